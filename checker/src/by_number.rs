@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 /// Keys below this are stored in the array.
 const SMALL: u32 = 1 << 12;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct ByNumber<T> {
     small: Vec<Option<T>>,
     others: FxHashMap<u32, T>,

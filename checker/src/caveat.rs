@@ -49,7 +49,7 @@ impl fmt::Display for Caveat {
 }
 
 /// Checks that event times increase from line to line, as they do unless several logs were concatenated.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Clock {
     first: Option<i64>,
     latest: i64,
@@ -59,7 +59,7 @@ pub(crate) struct Clock {
 }
 
 /// The events since the latest time.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Late {
     latest: i64,
     /// The line and the time of the first.
@@ -68,7 +68,7 @@ struct Late {
 }
 
 /// A place where time goes backwards.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Back {
     line: u64,
     from: i64,

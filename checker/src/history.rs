@@ -125,7 +125,7 @@ impl History {
 }
 
 /// Builds a [`History`] from a sequence of events.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Builder {
     values: Values,
     keys: Vec<KeyHistory>,

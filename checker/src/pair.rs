@@ -11,6 +11,7 @@ use crate::event::{Event, EventKind, NO_TIME, Name, PROCESS_MAX, Process};
 const SUCCESSOR: u32 = 1_000_000;
 
 /// Counts events and holds the open operations of all processes. `H` is what the caller keeps of an open operation.
+#[derive(Clone)]
 pub(crate) struct Pairing<H> {
     /// Number of events so far, which is the position of the latest.
     pub(crate) position: u32,
@@ -25,6 +26,7 @@ pub(crate) struct Pairing<H> {
     first: Option<(u32, u64)>,
 }
 
+#[derive(Clone)]
 enum State<H> {
     Open {
         handle: H,

@@ -149,6 +149,22 @@ pub struct PlainEvent {
 const NO_INDEX: u64 = u64::MAX;
 
 impl PlainEvent {
+    /// An event at `time` on the register `key`. `values` are the value read or written and `None`, or the expected
+    /// and the new value of a compare-and-set. Returns `None` for `i64::MIN`, which needs an [`Event`].
+    #[inline]
+    pub fn of(
+        time: i64,
+        process: u32,
+        kind: EventKind,
+        function: Function,
+        key: i64,
+        values: [Option<i64>; 2],
+    ) -> Option<Self> {
+        let scalar = |value: Option<i64>| value.map_or(Some(Scalar::NOTHING), Scalar::new);
+        let (key, value, new) = (Scalar::new(key)?, scalar(values[0])?, scalar(values[1])?);
+        Self { key, value, new, ..Self::new(0, process, kind, function) }.at(None, Some(time))
+    }
+
     /// An event without key, value, time or index.
     pub(crate) fn new(line: u64, process: u32, kind: EventKind, function: Function) -> Self {
         Self {

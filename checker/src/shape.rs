@@ -7,7 +7,7 @@ use crate::plain::PlainEvent;
 use crate::value::{EXPECTED_VALUE, Scalar, Value};
 
 /// Whether operations name their register; the first one decides.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Shapes {
     /// Whether the first operation named its register, and its line.
     first: Option<(bool, u64)>,

@@ -41,7 +41,7 @@ impl ReadAfterWrite {
 }
 
 /// Looks for the same among many registers, one of which suffices.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct AnyReadAfterWrite {
     /// By register; empty once it is found.
     registers: Vec<ReadAfterWrite>,

@@ -27,6 +27,7 @@ pub use register::StreamResult;
 pub use route::StreamRouter;
 
 /// An online checker for a history of registers.
+#[derive(Clone)]
 pub struct Stream {
     router: StreamRouter,
     registers: StreamRegisters,
@@ -37,6 +38,7 @@ pub struct Stream {
 ///
 /// Registers are independent. Those of one share are close together in memory, so processing events in large batches
 /// per share is several times faster than processing them in order.
+#[derive(Clone)]
 pub struct StreamRegisters {
     initial: Value,
     step: u32,

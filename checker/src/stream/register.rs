@@ -12,7 +12,7 @@ use crate::call::OPEN;
 use crate::value::Value;
 
 /// A value that took effect, with its write and the reads that returned it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Cluster {
     value: Value,
     /// The first return among its operations; [`OPEN`] if there is none yet.
@@ -22,7 +22,7 @@ struct Cluster {
 }
 
 /// A chain of values, each replaced by the next one in a compare-and-set. Initially a single plain write.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Chain {
     head: Cluster,
     /// The other values in order; the last one is current.
@@ -42,7 +42,7 @@ impl Chain {
 }
 
 /// A write or compare-and-set whose effect has not been observed.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct UnobservedWrite {
     call: u32,
     value: Value,
@@ -62,7 +62,7 @@ pub enum StreamResult {
 }
 
 /// The state of a register, limited to what can still matter.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Register {
     /// Calls of operations, oldest first, and whether they have ended. Starts with an open one.
     open: VecDeque<(u32, bool)>,
@@ -76,7 +76,7 @@ pub(super) struct Register {
 }
 
 /// Data that most registers lack, stored separately to keep registers compact.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Rare {
     /// Writes and compare-and-sets of unknown outcome whose effect has not been observed, by new value.
     lost: FxHashMap<Value, UnobservedWrite>,

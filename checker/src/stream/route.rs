@@ -15,6 +15,7 @@ use crate::value::{Scalar, Value, ValueId, Values};
 
 /// Processes events in order and determines their effect on registers. The resulting events can be passed to
 /// [`StreamRegisters`](super::StreamRegisters) on any thread, as long as each register gets its events in order.
+#[derive(Clone)]
 pub struct StreamRouter {
     rules: RegisterOptions,
     shapes: Shapes,
@@ -29,7 +30,7 @@ pub struct StreamRouter {
 }
 
 /// An operation that has not returned.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Open {
     key: u32,
     /// The key, if it is an integer or absent.
