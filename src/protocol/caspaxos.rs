@@ -234,7 +234,10 @@ impl CasPaxos {
 
     fn prepare(&mut self, from: NodeId, key: Key, ballot: Ballot, cx: &mut Context<'_, Self>) {
         let acceptor = self.acceptors.get(key);
-        if ballot < acceptor.promised && !cx.config().is(PROMISES_LOWER_BALLOTS) {
+        if ballot < acceptor.promised && cx.config().is(PROMISES_LOWER_BALLOTS) {
+            // Paxos stays safe if an acceptor only answers a lower ballot, so this one also forgets the higher.
+            self.acceptors.replace(key, Acceptor { promised: ballot, ..acceptor });
+        } else if ballot < acceptor.promised {
             cx.send(from, Message::Reject { key, ballot, promised: acceptor.promised });
             return;
         }

@@ -106,6 +106,13 @@ impl<H: RegisterState, T: Clone> Registers<H, T> {
         (register.state != before).then(|| register.state.clone())
     }
 
+    /// Replaces the content of a register in memory, even by an older one.
+    pub(super) fn replace(&mut self, key: Key, state: H) {
+        if let Some(register) = self.by_key.get_mut(key) {
+            register.state = state;
+        }
+    }
+
     /// Merges an update. A repeated one also waits until the content is on disk.
     pub(super) fn store(&mut self, key: Key, other: &H, waiting: T) -> Stores<H> {
         let new = || Register { state: H::default(), synced: H::default(), waiting: Vec::new() };
