@@ -7,7 +7,7 @@ mod measured;
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::OnceLock;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use rand::Rng as _;
 
@@ -187,8 +187,10 @@ const TAIL: f64 = 1.0 - 1.0 / 65_536.0;
 /// A distribution prepared for sampling.
 #[derive(Debug, Clone)]
 pub struct Sampler {
-    /// Quantiles at equal steps, and [`TAIL`].
-    quantiles: Box<[Nanos]>,
+    /// Quantiles at equal steps, and [`TAIL`], before they are scaled and shifted.
+    table: Arc<[f64]>,
+    scale: f64,
+    shift: f64,
 }
 
 /// The share of all draws below the start of a cell.
@@ -203,24 +205,49 @@ fn normal_quantiles() -> &'static [f64] {
     QUANTILES.get_or_init(|| (0..=CELL_COUNT).map(|cell| normal_quantile(share(cell))).collect())
 }
 
+/// The quantiles of a distribution at the start of each cell. Computing them takes as long as a short run, so recent
+/// tables are kept.
+fn table(latency: Latency) -> Arc<[f64]> {
+    const KEPT: usize = 32;
+    static TABLES: Mutex<Vec<(Latency, Arc<[f64]>)>> = Mutex::new(Vec::new());
+    let mut tables = TABLES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, table)) = tables.iter().find(|(other, _)| *other == latency) {
+        return Arc::clone(table);
+    }
+    let at = |cell: usize| match latency {
+        Latency::LogNormal(median, sigma) => {
+            median as f64 * libm::exp(sigma * normal_quantiles()[cell])
+        }
+        _ => latency.quantile(share(cell)),
+    };
+    let table: Arc<[f64]> = (0..=CELL_COUNT).map(at).collect();
+    tables.truncate(KEPT - 1);
+    tables.insert(0, (latency, Arc::clone(&table)));
+    table
+}
+
 impl Sampler {
-    /// Builds the table of a distribution.
+    /// Prepares a distribution.
     pub fn new(latency: Latency) -> Self {
-        let at = |cell: usize| match latency {
-            Latency::LogNormal(median, sigma) => {
-                median as f64 * libm::exp(sigma * normal_quantiles()[cell])
-            }
-            _ => latency.quantile(share(cell)),
+        let (shape, scale, shift) = match latency {
+            Latency::Constant(time) => (Latency::Constant(1), time, 0),
+            Latency::Uniform(from, to) => (Latency::Uniform(0, 1), to - from, from),
+            Latency::Exponential(mean) => (Latency::Exponential(1), mean, 0),
+            Latency::LogNormal(median, sigma) => (Latency::LogNormal(1, sigma), median, 0),
+            Latency::Pareto(minimum, alpha) => (Latency::Pareto(1, alpha), minimum, 0),
+            Latency::Quantiles(_) => (latency, 1, 0),
         };
-        Self { quantiles: (0..=CELL_COUNT).map(|cell| at(cell) as Nanos).collect() }
+        Self { table: table(shape), scale: scale as f64, shift: shift as f64 }
     }
 
     /// Draws a latency.
+    #[inline]
     pub fn draw(&self, rng: &mut Rng) -> Nanos {
         let draw = rng.next_u32();
         let cell = (draw >> (32 - CELL_BITS)) as usize;
         let within = u64::from(draw << CELL_BITS);
-        let (low, high) = (self.quantiles[cell], self.quantiles[cell + 1]);
+        let at = |cell: usize| (self.shift + self.scale * self.table[cell]) as i64 as Nanos;
+        let (low, high) = (at(cell), at(cell + 1));
         // The product overflows 64 bits for latencies of half a minute and more.
         low + ((u128::from(high - low) * u128::from(within)) >> 32) as Nanos
     }

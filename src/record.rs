@@ -4,8 +4,8 @@
 use std::io::{self, Write};
 
 use quorate_checker::{
-    Builder, Datum, Event, EventKind, History, Process, ReadError, RegisterOptions, Stream,
-    Verdict, write_jsonl,
+    Builder, Datum, Entry, Event, EventKind, Function, History, PlainEvent, Process, ReadError,
+    RegisterOptions, Stream, Verdict, write_jsonl,
 };
 
 use crate::client::{Action, Classified, Operation};
@@ -28,6 +28,20 @@ pub struct Recorder<'f> {
     index: u64,
     /// The time of the last event.
     latest: Nanos,
+}
+
+/// A clone continues in memory only: a file can have one history.
+impl Clone for Recorder<'_> {
+    fn clone(&self) -> Self {
+        Self {
+            builder: self.builder.clone(),
+            events: self.events.clone(),
+            stream: self.stream.clone(),
+            file: None,
+            line: Vec::new(),
+            ..*self
+        }
+    }
 }
 
 /// An error that prevents an event from being recorded.
@@ -89,6 +103,9 @@ impl<'f> Recorder<'f> {
         operation: &Operation,
     ) -> Result<(), RecordError> {
         let time = self.in_order(time);
+        if let Some(plain) = self.plain(time, process, operation, EventKind::Invoke, None) {
+            return self.record_plain(plain);
+        }
         let event = self.client_event(time, process, operation, EventKind::Invoke);
         self.record(&event)
     }
@@ -102,6 +119,11 @@ impl<'f> Recorder<'f> {
         classified: &Classified,
     ) -> Result<(), RecordError> {
         let time = self.in_order(time);
+        if let Classified { kind, read, answer: None, observed: None, .. } = *classified
+            && let Some(plain) = self.plain(time, process, operation, kind, read)
+        {
+            return self.record_plain(plain);
+        }
         let mut event = self.client_event(time, process, operation, classified.kind);
         if classified.kind == EventKind::Ok {
             match &classified.answer {
@@ -126,7 +148,9 @@ impl<'f> Recorder<'f> {
     ) -> Result<(), RecordError> {
         let time = self.in_order(time);
         let mut event = self.event(time, Process::Nemesis, EventKind::Info, fault.name());
-        event.value = fault.to_datum(node_names);
+        if self.keeps_events() {
+            event.value = fault.to_datum(node_names);
+        }
         if !changed {
             event.extra.push(("changed".into(), Datum::Bool(false)));
         }
@@ -218,6 +242,44 @@ impl<'f> Recorder<'f> {
         event.key = has_key.then(|| Datum::Int(operation.key.into()));
         event.value = value;
         event
+    }
+
+    /// Whether whole events are kept, rather than only what the checker needs of them.
+    fn keeps_events(&self) -> bool {
+        self.file.is_some() || !is_register(self.object)
+    }
+
+    /// The compact form of a client's event, if that suffices: it is recorded several times faster.
+    #[inline]
+    fn plain(
+        &self,
+        time: Nanos,
+        process: u32,
+        operation: &Operation,
+        kind: EventKind,
+        read: Option<Value>,
+    ) -> Option<PlainEvent> {
+        let (function, values) = match operation.action {
+            _ if self.keeps_events() => return None,
+            Action::Read => (Function::Read, [read, None]),
+            Action::Write(value) => (Function::Write, [Some(value), None]),
+            Action::Cas { expected, new } => (Function::Cas, [expected, Some(new)]),
+            _ => return None,
+        };
+        PlainEvent::of(time as i64, process, kind, function, operation.key.into(), values)
+    }
+
+    #[inline]
+    fn record_plain(&mut self, event: PlainEvent) -> Result<(), RecordError> {
+        self.index += 1;
+        let entry = Entry::Plain(event);
+        if let Some(builder) = &mut self.builder {
+            builder.push_entry(&entry)?;
+        }
+        if let Some(stream) = &mut self.stream {
+            stream.push_entry(&entry)?;
+        }
+        Ok(())
     }
 
     fn record(&mut self, event: &Event) -> Result<(), RecordError> {

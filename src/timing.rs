@@ -15,11 +15,15 @@ use crate::time::{Nanos, show_duration};
 
 /// The number of significant digits that are kept.
 const DIGITS: u8 = 2;
+/// Latencies are sorted into histograms in batches of this size. Most runs of a campaign are shorter, and never ask
+/// for their quantiles.
+const BATCH: usize = 2048;
 
 /// Latencies of ok operations, by function.
 #[derive(Debug, Clone, Default)]
 pub struct Timing {
     functions: BTreeMap<&'static str, Histogram<u64>>,
+    batch: Vec<(&'static str, Nanos)>,
 }
 
 /// Latency quantiles of one function, in nanoseconds.
@@ -41,24 +45,33 @@ pub struct Quantiles {
 
 impl Timing {
     /// Records the latency of an ok operation.
-    ///
-    /// # Panics
-    /// Never: the histogram resizes itself.
     pub fn add(&mut self, action: Action, time: Nanos) {
-        let new = || Histogram::new(DIGITS).expect("two digits are supported");
-        let histogram = self.functions.entry(action.name()).or_insert_with(new);
-        histogram.auto(true);
-        histogram.record(time).expect("it resizes itself");
+        self.batch.push((action.name(), time));
+        if self.batch.len() == BATCH {
+            self.flush();
+        }
+    }
+
+    fn flush(&mut self) {
+        while let Some(&(name, _)) = self.batch.first() {
+            let new = || Histogram::new(DIGITS).expect("two digits are supported");
+            let histogram = self.functions.entry(name).or_insert_with(new);
+            for (_, time) in self.batch.extract_if(.., |(other, _)| *other == name) {
+                histogram.record(time).expect("it resizes itself");
+            }
+        }
     }
 
     /// Whether no operation has been added.
     pub fn is_empty(&self) -> bool {
-        self.functions.is_empty()
+        self.functions.is_empty() && self.batch.is_empty()
     }
 
     /// The quantiles of each function that has been used.
     pub fn quantiles(&self) -> impl Iterator<Item = (&'static str, Quantiles)> {
-        self.functions.iter().map(|(name, histogram)| {
+        let mut all = self.clone();
+        all.flush();
+        all.functions.into_iter().map(|(name, histogram)| {
             let quantiles = Quantiles {
                 count: histogram.len(),
                 p50: histogram.value_at_quantile(0.5),
@@ -67,7 +80,7 @@ impl Timing {
                 p999: histogram.value_at_quantile(0.999),
                 max: histogram.max(),
             };
-            (*name, quantiles)
+            (name, quantiles)
         })
     }
 
