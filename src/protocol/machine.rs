@@ -114,6 +114,21 @@ pub struct NodeContext {
     pub incarnation: u32,
 }
 
+/// The role and the log of a node in a protocol with a leader.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct LogStatus {
+    /// Whether the node considers itself the leader.
+    pub is_leader: bool,
+    /// Its term.
+    pub term: u64,
+    /// The term of the last entry of its log.
+    pub last_term: u64,
+    /// The index of that entry.
+    pub last_index: u64,
+    /// The index of the last entry that it knows to be committed.
+    pub commit: u64,
+}
+
 /// A protocol, as the deterministic state machine of one node.
 ///
 /// The explorer hashes states. It takes every `u16` in them for a node id, so that it can treat states that differ only
@@ -160,6 +175,11 @@ pub(super) trait Machine: Clone + Debug + Eq + Hash + 'static {
         None
     }
 
+    /// The role and the log of this node, if the protocol has a leader. It guides faults, never verdicts.
+    fn log_status(&self) -> Option<LogStatus> {
+        None
+    }
+
     /// Whether this message can still have an effect here, now or later. `true` is always safe.
     fn awaits(&self, _from: NodeId, _message: &Self::Message) -> bool {
         true
@@ -170,8 +190,8 @@ pub(super) trait Machine: Clone + Debug + Eq + Hash + 'static {
 #[derive(Debug)]
 pub(super) struct Codec<M: Machine> {
     pub(super) wrap: fn(M::Message) -> Message,
-    pub(super) unwrap: fn(Message) -> Option<M::Message>,
-    pub(super) wrap_record: fn(M::Record) -> Record,
+    pub(super) send: fn(&mut Vec<Effect>, NodeId, M::Message),
+    pub(super) persist: fn(&mut Vec<Effect>, RecordId, M::Record),
     pub(super) unwrap_record: fn(Record) -> Option<M::Record>,
 }
 
@@ -199,11 +219,12 @@ impl<M: Machine> Context<'_, M> {
     }
 
     /// Sends a message. Messages of a node to itself do not use the network.
+    #[inline]
     pub(super) fn send(&mut self, to: NodeId, message: M::Message) {
         if to == self.node.id {
             self.to_self.push_back(message);
         } else {
-            self.effects.push(Effect::Send { to, message: (self.codec.wrap)(message) });
+            (self.codec.send)(self.effects, to, message);
         }
     }
 
@@ -215,7 +236,7 @@ impl<M: Machine> Context<'_, M> {
     }
 
     pub(super) fn persist(&mut self, slot: RecordId, record: M::Record) {
-        self.effects.push(Effect::Persist { slot, record: (self.codec.wrap_record)(record) });
+        (self.codec.persist)(self.effects, slot, record);
     }
 
     pub(super) fn reply(&mut self, request: RequestId, reply: ClientReply) {
@@ -253,31 +274,6 @@ impl<M: Machine> Running<M> {
         running
     }
 
-    /// Handles an input. Messages and records of other protocols are ignored.
-    pub(super) fn handle(
-        &mut self,
-        node: &NodeContext,
-        now: Nanos,
-        input: Input,
-        effects: &mut Vec<Effect>,
-    ) {
-        let codec = self.codec;
-        self.act(node, now, effects, |machine, cx| match input {
-            Input::Request(request) => machine.request(request, cx),
-            Input::Message { from, message } => {
-                if let Some(message) = (codec.unwrap)(message) {
-                    machine.message(from, message, cx);
-                }
-            }
-            Input::Persisted { slot, record } => {
-                if let Some(record) = (codec.unwrap_record)(record) {
-                    machine.persisted(slot, record, cx);
-                }
-            }
-            Input::Timer(timer) => machine.timer(timer, cx),
-        });
-    }
-
     pub(super) fn answer(&self, message: &M::Message) -> Option<Message> {
         self.machine.answer(message).map(self.codec.wrap)
     }
@@ -290,7 +286,13 @@ impl<M: Machine> Running<M> {
         self.machine.holds(key)
     }
 
-    fn act(
+    pub(super) fn log_status(&self) -> Option<LogStatus> {
+        self.machine.log_status()
+    }
+
+    /// Lets the machine do something, and then handle its messages to itself.
+    #[inline]
+    pub(super) fn act(
         &mut self,
         node: &NodeContext,
         now: Nanos,

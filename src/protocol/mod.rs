@@ -43,7 +43,7 @@ mod voting;
 
 pub use choice::{ByzantineReplies, Contact, Durability, MissingValue, Reads};
 pub use data_centres::{Level, Levels};
-pub use machine::{Disk, Effect, Input, NodeContext, RecordId, Timer};
+pub use machine::{Disk, Effect, Input, LogStatus, NodeContext, RecordId, Timer};
 pub use message::{ClientReply, ClientRequest, Object, Request, RequestId};
 pub use mutant::{Mutant, MutantClass};
 pub use registry::{Message, Node, Protocol, ProtocolInfo, ProtocolSettings, Record};

@@ -1,11 +1,12 @@
 //! The table of protocols. A new protocol is a file with a state machine, and an entry here.
 
-use std::hash::Hash;
+use std::hash::{Hash, Hasher};
+use std::mem::discriminant;
 
 use serde::{Deserialize, Serialize};
 
 use super::choice::Reads;
-use super::machine::{Codec, Disk, Effect, Input, Machine, NodeContext, Running};
+use super::machine::{Codec, Disk, Effect, Input, LogStatus, Machine, NodeContext, Running};
 use super::message::Object;
 use super::mutant::Mutant;
 use super::promise::{self, Hazards, Impossible, Promise, Survived};
@@ -86,6 +87,12 @@ macro_rules! protocols {
                 match self { $(Self::$name(message) => <super::$module::StateMachine as Machine>::kind(message),)* }
             }
 
+            /// Hashes its type, but not its content. This is faster than hashing its [kind](Self::kind).
+            #[inline]
+            pub fn hash_type(&self, hasher: &mut impl Hasher) {
+                match self { $(Self::$name(message) => discriminant(message).hash(hasher),)* }
+            }
+
             /// Whether it only repairs replicas, so that no operation waits for it: background read repair,
             /// anti-entropy and hinted handoff.
             pub fn is_repair(&self) -> bool {
@@ -113,11 +120,12 @@ macro_rules! protocols {
                     $(Protocol::$name => {
                         const CODEC: Codec<super::$module::StateMachine> = Codec {
                             wrap: Message::$name,
-                            unwrap: |message| match message {
-                                Message::$name(message) => Some(message),
-                                _ => None,
+                            send: |effects, to, message| {
+                                effects.push(Effect::Send { to, message: Message::$name(message) });
                             },
-                            wrap_record: Record::$name,
+                            persist: |effects, slot, record| {
+                                effects.push(Effect::Persist { slot, record: Record::$name(record) });
+                            },
                             unwrap_record: |record| match record {
                                 Record::$name(record) => Some(record),
                                 _ => None,
@@ -130,10 +138,22 @@ macro_rules! protocols {
             }
 
             /// Handles one input at `now` on the node's own clock. Adds the actions to perform, in this order and
-            /// before the next input, to `effects`.
+            /// before the next input, to `effects`. Messages and records of other protocols are ignored.
             pub fn handle(&mut self, now: Nanos, input: Input, effects: &mut Vec<Effect>) {
                 match &mut self.state {
-                    $(State::$name(running) => running.handle(&self.node_context, now, input, effects),)*
+                    $(State::$name(running) => running.act(&self.node_context, now, effects, |machine, cx| {
+                        match input {
+                            Input::Request(request) => machine.request(request, cx),
+                            Input::Message { from, message: Message::$name(message) } => {
+                                machine.message(from, message, cx);
+                            }
+                            Input::Persisted { slot, record: Record::$name(record) } => {
+                                machine.persisted(slot, record, cx);
+                            }
+                            Input::Timer(timer) => machine.timer(timer, cx),
+                            Input::Message { .. } | Input::Persisted { .. } => {}
+                        }
+                    }),)*
                 }
             }
 
@@ -152,6 +172,11 @@ macro_rules! protocols {
             /// The value of a register at this replica, for diagrams. `None` if there is none, or not a single one.
             pub fn holds(&self, key: Key) -> Option<Value> {
                 match &self.state { $(State::$name(running) => running.holds(key),)* }
+            }
+
+            /// Its role and its log, if the protocol has a leader.
+            pub fn log_status(&self) -> Option<LogStatus> {
+                match &self.state { $(State::$name(running) => running.log_status(),)* }
             }
 
             /// Whether a message can still have an effect here, now or later.
@@ -320,7 +345,7 @@ impl Eq for Node {}
 
 /// Ignores the configuration, which all nodes of a cluster share.
 impl Hash for Node {
-    fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
+    fn hash<H: Hasher>(&self, state: &mut H) {
         self.node_context.id.hash(state);
         self.state.hash(state);
     }

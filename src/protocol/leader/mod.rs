@@ -26,6 +26,7 @@ use super::ordered::{
     self, Call, Command, DeferredEffect, Entry, ForwardedRequests, Journal, Ledger, Position, Save,
     Store,
 };
+use crate::protocol::LogStatus;
 use crate::protocol::prelude::*;
 
 /// Ticks per operation timeout.
@@ -314,6 +315,12 @@ impl<R: RegisterOptions> Machine for LeaderBased<R> {
 
     fn holds(&self, key: Key) -> Option<Value> {
         self.ledger.store.read(key)
+    }
+
+    fn log_status(&self) -> Option<LogStatus> {
+        let Position { term: last_term, index: last_index } = self.ledger.log.last();
+        let is_leader = matches!(self.role, Role::Leading(_));
+        Some(LogStatus { is_leader, term: self.term, last_term, last_index, commit: self.commit })
     }
 
     fn kind(message: &Message) -> &'static str {

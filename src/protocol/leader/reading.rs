@@ -82,8 +82,10 @@ impl<R: RegisterOptions> LeaderBased<R> {
         if index < lead.first && !cx.config().is(READS_BEFORE_OWN_ENTRY) {
             return;
         }
-        let rest = lead.waiting_reads.split_off(&(lead.confirmed + 1, 0, 0));
-        for (_, from, serial) in std::mem::replace(&mut lead.waiting_reads, rest) {
+        while let Some(&(round, from, serial)) = lead.waiting_reads.first()
+            && round <= lead.confirmed
+        {
+            lead.waiting_reads.pop_first();
             cx.send(from, Message::ReadIndexResponse { term, serial, index });
         }
         if lead.round == lead.confirmed && !lead.waiting_reads.is_empty() {
@@ -104,8 +106,10 @@ impl<R: RegisterOptions> LeaderBased<R> {
 
     /// Answers the reads whose read index is applied.
     pub(super) fn answer_reads(&mut self, cx: &mut Context<'_, Self>) {
-        let rest = self.reads.split_off(&(self.ledger.applied() + 1, 0));
-        for (_, serial) in std::mem::replace(&mut self.reads, rest) {
+        while let Some(&(index, serial)) = self.reads.first()
+            && index <= self.ledger.applied()
+        {
+            self.reads.pop_first();
             if let Some(request) = self.forwarded.get(serial) {
                 self.is_fresh = true;
                 let reply = ClientReply::Value(self.ledger.store.read(request.key));

@@ -163,15 +163,13 @@ impl<R: RegisterOptions> LeaderBased<R> {
         insync: impl Fn(u64) -> Insync,
     ) -> u64 {
         let Role::Leading(lead) = &self.role else { return 0 };
-        let mut values: Vec<u64> = lead.followers.iter().map(&value).collect();
-        values.sort_unstable_by(|a, b| b.cmp(a));
-        values.dedup();
         let is_reached = |least: &u64| {
             let has = |(node, follower)| (value(follower) >= *least).then_some(node);
             let nodes = (0..).zip(&lead.followers).filter_map(has).collect();
             R::is_enough(cx.config(), cx.id(), nodes, insync(*least))
         };
-        values.into_iter().find(is_reached).unwrap_or(0)
+        let greater = |most, value| if value > most && is_reached(&value) { value } else { most };
+        lead.followers.iter().map(&value).fold(0, greater)
     }
 
     /// The log of a node conflicts with this one, or is too short.

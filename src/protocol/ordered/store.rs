@@ -66,7 +66,7 @@ impl Store {
         let session = self.sessions.entry(call.origin).or_default();
         if call.floor > session.floor {
             session.floor = call.floor;
-            session.done = session.done.split_off(&call.floor);
+            session.done.retain(|serial, _| *serial >= call.floor);
         }
         if self.is_over(call) {
             return None;

@@ -1,6 +1,6 @@
 //! How many node failures operations survive.
 
-use crate::protocol::{Configuration, Reads};
+use crate::protocol::{Configuration, Contact, Protocol, Reads};
 use crate::quorum::{ReadWriteSystem, Rule};
 
 /// How many nodes may be down, in the worst case, while clients of the others still get answers.
@@ -18,6 +18,21 @@ pub fn survived(config: &Configuration) -> Option<Survived> {
     let answers_alone =
         matches!(config.reads, Reads::Any | Reads::AnyUncommitted | Reads::AnyReplayed);
     Some(Survived { reads: if answers_alone { config.n - 1 } else { survived.reads }, ..survived })
+}
+
+/// How many nodes may fail for good, at any moment and after any other faults, while the others read and write. It is
+/// 0 unless any quorum will do: otherwise the nodes that fail may be the only ones that are in sync, members, in a
+/// client's data centre, or hold a value or a lock.
+pub fn survived_for_good(config: &Configuration) -> u16 {
+    use Protocol::{Abd, AbdSingleWriter, CasPaxos, Lww, Raft, Siblings};
+    let takes_any_quorum =
+        matches!(config.protocol, Abd | AbdSingleWriter | CasPaxos | Lww | Raft | Siblings)
+            && config.contact != Contact::RandomQuorum
+            && config.levels.is_none()
+            && !(0..config.n).any(|node| config.is_witness(node) || config.is_byzantine(node));
+    survived(config)
+        .filter(|_| takes_any_quorum)
+        .map_or(0, |survived| survived.reads.min(survived.writes))
 }
 
 /// Whether acknowledged writes survive a failover, provided that no disk loses data. `None` for protocols without a

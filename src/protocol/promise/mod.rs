@@ -7,7 +7,7 @@ mod theory;
 mod weaknesses;
 
 pub use data_centres::{DataCentreGuarantee, data_centre_guarantees, goes_on_without};
-pub use failures::{Survived, copies, keeps_acknowledged, survived};
+pub use failures::{Survived, copies, keeps_acknowledged, survived, survived_for_good};
 pub use theory::{Condition, Hazards, Promise, QuorumCondition, promise};
 pub use weaknesses::weaknesses;
 
