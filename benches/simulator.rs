@@ -8,9 +8,11 @@ use std::collections::BinaryHeap;
 use std::path::Path;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use quorate::judge::summarize;
 use quorate::rng::Seed;
 use quorate::run::simulate;
 use quorate::workload::{File, Workload};
+use quorate_checker::Budget;
 use rand::RngExt;
 
 const OPS: u64 = 100_000;
@@ -33,6 +35,23 @@ fn simulator(c: &mut Criterion) {
         group.bench_function(protocol, |b| {
             b.iter(|| {
                 simulate(&workload, Seed(1), None, &mut |_| true).expect("nothing is written")
+            });
+        });
+    }
+    group.finish();
+}
+
+fn checked_runs(c: &mut Criterion) {
+    let mut group = c.benchmark_group("checked runs of 1,000 operations");
+    group.throughput(Throughput::Elements(1));
+    for protocol in ["lww", "abd"] {
+        let (mut workload, mut seed) = (workload(protocol), 0);
+        workload.clients.ops = 1000;
+        group.bench_function(protocol, |b| {
+            b.iter(|| {
+                seed += 1;
+                let run = simulate(&workload, Seed(seed), None, &mut |_| true);
+                summarize(&workload, run.expect("nothing is written"), Budget::GENEROUS)
             });
         });
     }
@@ -80,5 +99,5 @@ fn baseline(c: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, simulator, baseline);
+criterion_group!(benches, simulator, baseline, checked_runs);
 criterion_main!(benches);

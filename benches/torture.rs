@@ -1,12 +1,13 @@
-//! Measures the CPU time until a campaign catches each mutant, a protocol with one deliberate bug: with faults at
-//! random times, and with the search of `quorate torture`. The two alternate, on one core and with the same seeds.
+//! Measures the CPU time until a campaign catches each mutant, a protocol with one deliberate bug: with random runs,
+//! and with the guided search of `quorate torture`. The two alternate, on one core and with the same seeds.
 //!
-//! `cargo bench --features bench --bench torture -- [REPETITIONS] [MUTANT...]`
+//! `cargo bench --features bench --bench torture -- [REPETITIONS] [CHART.svg] [MUTANT...]`
 
 use std::path::Path;
 
 use quorate::campaign::calibrate::mutated;
 use quorate::campaign::torture::{Search, trial};
+use quorate::judge::Judgement;
 use quorate::protocol::Mutant;
 use quorate::rng::Seed;
 use quorate::workload::{File, Workload};
@@ -30,8 +31,9 @@ const WORKLOADS: &[&str] = &[
     "protocols/crdt-set",
 ];
 const OPS: u64 = 1000;
-/// A campaign gives up after this CPU time in seconds, and the mutant survives.
-const SECONDS_MOST: f64 = 1.0;
+/// Each method, and the CPU time in seconds after which its campaign gives up. Random runs give up sooner, since they
+/// would take hours for some mutants. That does not change the time per catch: runs are independent.
+const METHODS: [(Search, f64); 2] = [(Search::Random, 2.0), (Search::Guided, 30.0)];
 
 fn load(name: &&str) -> Workload {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("workloads/{name}.toml"));
@@ -46,51 +48,102 @@ fn cpu_seconds() -> f64 {
     now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
 }
 
-/// CPU time in seconds until a run of these workloads, in turn, fails; and whether one did.
-fn search(workloads: &[Workload], first: u64, search: Search) -> (f64, bool) {
-    let begun = cpu_seconds();
-    let (mut number, mut is_caught) = (0, false);
-    while !is_caught && cpu_seconds() - begun < SECONDS_MOST {
-        let workload = &workloads[number as usize % workloads.len()];
-        is_caught = trial(workload, 0, number, Seed(first + number), OPS, search).is_failure();
-        number += 1;
+/// The campaigns of one method for one mutant.
+#[derive(Clone, Copy, Default)]
+struct Campaigns {
+    seconds: f64,
+    caught: u32,
+}
+
+impl Campaigns {
+    /// Runs these workloads in turn until one violates its guarantee.
+    fn add(&mut self, workloads: &[Workload], first: u64, (search, seconds): (Search, f64)) {
+        let begun = cpu_seconds();
+        let runs = (first..).zip(workloads.iter().cycle());
+        let is_caught =
+            runs.take_while(|_| cpu_seconds() - begun < seconds).any(|(seed, workload)| {
+                let row = trial(workload, 0, 0, Seed(seed), OPS, search);
+                row.judgement.as_deref() == Some(Judgement::Broken.name())
+            });
+        self.caught += u32::from(is_caught);
+        self.seconds += cpu_seconds() - begun;
     }
-    (cpu_seconds() - begun, is_caught)
+
+    /// CPU time per catch in milliseconds; without any, all the time that was spent.
+    fn mean(self) -> f64 {
+        1e3 * self.seconds / f64::from(self.caught.max(1))
+    }
+}
+
+/// A row for each mutant, with both times on a logarithmic axis.
+fn chart(results: &[(Mutant, [Campaigns; 2])]) -> String {
+    const COLOURS: [&str; 2] = ["#d55e00", "#0072b2"];
+    let x = |milliseconds: f64| (290.0 + 75.0 * milliseconds.max(0.05).log10()).round();
+    let height = 70 + 13 * results.len();
+    let ticks = [
+        (0.1, "0.1 ms"),
+        (1.0, "1 ms"),
+        (1e1, "10 ms"),
+        (1e2, "0.1 s"),
+        (1e3, "1 s"),
+        (1e4, "10 s"),
+    ];
+    let svg = maud::html! {
+        svg xmlns="http://www.w3.org/2000/svg" width="680" height=(height) font-family="sans-serif" font-size="11" {
+            rect width="680" height=(height) fill="white" {}
+            text x="10" y="20" font-size="13" {
+                "CPU time to catch a mutant: " tspan fill=(COLOURS[1]) { "● guided search " }
+                tspan fill=(COLOURS[0]) { "● random runs (○ not caught in that time)" }
+            }
+            @for (time, label) in ticks {
+                line x1=(x(time)) x2=(x(time)) y1="50" y2=(height - 12) stroke="#e5e5e5" {}
+                text x=(x(time)) y="44" text-anchor="middle" { (label) }
+            }
+            @for ((mutant, both), y) in results.iter().zip((60..).step_by(13)) {
+                text x="180" y=(y + 4) text-anchor="end" { (mutant.name()) }
+                line x1=(x(both[0].mean())) x2=(x(both[1].mean())) y1=(y) y2=(y) stroke="#aaa" {}
+                @for (one, colour) in both.iter().zip(COLOURS) {
+                    circle cx=(x(one.mean())) cy=(y) r="3.5" stroke=(colour) fill=(if one.caught > 0 { colour } else { "white" }) {}
+                }
+            }
+        }
+    };
+    svg.into_string() + "\n"
 }
 
 fn main() {
     let args: Vec<String> = std::env::args().skip(1).filter(|arg| arg != "--bench").collect();
-    let repetitions = args.iter().find_map(|arg| arg.parse().ok()).unwrap_or(2_u32);
+    let repetitions = args.iter().find_map(|arg| arg.parse().ok()).unwrap_or(20_u64);
     let chosen = |mutant: &Mutant| args.iter().any(|arg| arg == mutant.name());
     let is_any_chosen = Mutant::all().iter().any(chosen);
     let workloads: Vec<Workload> = WORKLOADS.iter().map(load).collect();
-    println!("{:26} {:>9} {:>9} {:>7}", "mutant", "random", "targeted", "ratio");
-    let mut ratios = Vec::new();
-    let mutants = Mutant::all().into_iter().filter(|it| !is_any_chosen || chosen(it));
-    for (number, mutant) in (1_u64..).zip(mutants) {
+    println!("{:26} {:>10} {:>10} {:>7}  caught", "mutant", "random", "guided", "ratio");
+    let mut results = Vec::new();
+    for (number, mutant) in
+        (1_u64..).zip(Mutant::all()).filter(|(_, it)| !is_any_chosen || chosen(it))
+    {
         let applying = workloads.iter().filter(|workload| mutant.applies_to(&workload.config));
         let own: Vec<Workload> = applying.map(|workload| mutated(workload, Some(mutant))).collect();
-        let (mut sums, mut survived) = ([0.0; 2], [0; 2]);
-        for repetition in 1..=u64::from(repetitions) {
-            let first = (repetition * 1000 + number) * 1_000_000;
-            for (place, method) in [Search::Random, Search::Targeted].into_iter().enumerate() {
-                let (seconds, is_caught) = search(&own, first, method);
-                sums[place] += seconds.ln();
-                survived[place] += u32::from(!is_caught);
+        let mut both = [Campaigns::default(); 2];
+        for repetition in 1..=repetitions {
+            for (campaigns, method) in both.iter_mut().zip(METHODS) {
+                campaigns.add(&own, (repetition * 1000 + number) * 1_000_000, method);
             }
         }
-        let [random, targeted] = sums.map(|sum| (sum / f64::from(repetitions)).exp());
-        ratios.push((targeted / random).ln());
+        let ([random, guided], caught) = (both.map(Campaigns::mean), both.map(|one| one.caught));
+        let (name, ratio) = (mutant.name(), guided / random);
         println!(
-            "{:26} {:6.1} ms {:6.1} ms {:7.2}  survived {} and {} of {repetitions} campaigns",
-            mutant.name(),
-            random * 1e3,
-            targeted * 1e3,
-            targeted / random,
-            survived[0],
-            survived[1]
+            "{name:26} {random:7.1} ms {guided:7.1} ms {ratio:7.3}  {} and {} of {repetitions}",
+            caught[0], caught[1]
         );
+        results.push((mutant, both));
     }
-    let mean = (ratios.iter().sum::<f64>() / ratios.len() as f64).exp();
-    println!("geometric mean of {} ratios: {mean:.2}", ratios.len());
+    let ratios = results.iter().map(|(_, [random, guided])| guided.mean() / random.mean());
+    let mean = (ratios.clone().map(f64::ln).sum::<f64>() / results.len() as f64).exp();
+    let worst = ratios.fold(0.0, f64::max);
+    println!("{} ratios: geometric mean {mean:.3}, at most {worst:.2}", results.len());
+    if let Some(path) = args.iter().find(|arg| Path::new(arg).extension().is_some()) {
+        results.sort_by(|(_, a), (_, b)| b[0].mean().total_cmp(&a[0].mean()));
+        std::fs::write(path, chart(&results)).expect("the chart is writable");
+    }
 }

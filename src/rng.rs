@@ -3,16 +3,51 @@
 //! A generator depends only on the seed and its name, so an additional draw in one place changes nothing elsewhere.
 //! ChaCha8 gives the same numbers on every machine and in every version of `rand`; a test pins the first ones.
 
+use std::convert::Infallible;
 use std::fmt;
 use std::str::FromStr;
 
-use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
+use rand::{SeedableRng, TryRng};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 /// A random number generator that gives the same numbers on every machine.
-pub type Rng = ChaCha8Rng;
+#[derive(Debug)]
+pub struct Rng(ChaCha8Rng);
+
+impl Rng {
+    /// An independent generator, seeded by this one.
+    #[must_use]
+    pub fn split(&mut self) -> Self {
+        Self(ChaCha8Rng::from_rng(self))
+    }
+}
+
+/// A clone gives the same numbers, as a snapshot of a run must.
+impl Clone for Rng {
+    fn clone(&self) -> Self {
+        Self(ChaCha8Rng::deserialize_state(&self.0.serialize_state()))
+    }
+}
+
+impl TryRng for Rng {
+    type Error = Infallible;
+
+    #[inline]
+    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+        self.0.try_next_u32()
+    }
+
+    #[inline]
+    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+        self.0.try_next_u64()
+    }
+
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+        self.0.try_fill_bytes(bytes)
+    }
+}
 
 /// The seed that determines all randomness of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -25,7 +60,7 @@ impl Seed {
         let mut hash = Sha256::new();
         hash.update(self.0.to_le_bytes());
         hash.update(name.as_bytes());
-        Rng::from_seed(hash.finalize().into())
+        Rng(ChaCha8Rng::from_seed(hash.finalize().into()))
     }
 }
 

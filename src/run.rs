@@ -12,7 +12,7 @@ mod script;
 pub use assignment::NodeAssignment;
 pub use faults::FaultWindow;
 pub use object_ops::ObjectOp;
-pub use runner::{FinalReads, Recovery};
+pub use runner::{FinalReads, Recovery, SimulatedRun};
 
 use std::io::Write;
 
@@ -29,7 +29,7 @@ use crate::time::Nanos;
 use crate::timing::Timing;
 use crate::workload::{Clients, Workload};
 use crate::world::live::{Live, LiveNodes, RunPaths};
-use crate::world::sim::{Coverage, Detail, Simulation};
+use crate::world::sim::{Coverage, Detail};
 use crate::world::trace::Recording;
 use crate::world::{Traffic, TrafficTimeline, World, WorldError, WorldKind};
 
@@ -171,12 +171,7 @@ pub fn simulate_with(
     if let Some(script) = &workload.script {
         return Ok(perform(workload, script, recorder)?);
     }
-    let (config, clients) = (workload.config.clone(), workload.clients.count);
-    let mut world = Simulation::detailed(config, &workload.sim, seed, detail, clients);
-    let runner = Runner::new(workload, seed, &mut world, recorder);
-    let run = runner.limited(detail.messages_most()).run(watch)?;
-    let (trace, coverage) = world.into_details();
-    Ok(Run { trace, coverage, ..run })
+    SimulatedRun::new(workload, seed, recorder, detail).finish(watch)
 }
 
 /// Like [`simulate`], but also returns a trace, which can be converted to a script or a space-time diagram.

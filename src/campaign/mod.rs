@@ -2,6 +2,7 @@
 
 pub mod calibrate;
 pub mod compare;
+pub mod guided;
 pub mod prove;
 pub mod recommend;
 mod shorten;

@@ -12,7 +12,7 @@ use super::interrupt::Interrupt;
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use crate::campaign::shrink::{self, Size, Unshrinkable};
-use crate::campaign::torture::{self, CampaignStore, Group, Search, Tally, UNAVAILABLE};
+use crate::campaign::torture::{self, CampaignStore, Group, Tally, UNAVAILABLE};
 use crate::judge::Mark;
 use crate::report::{
     campaign_json, campaign_junit, campaign_markdown, campaign_text, counted, entry,
@@ -81,7 +81,7 @@ impl OutcomeArgs {
     }
 }
 
-/// Saves the smallest reproduction of a finding or, if it cannot be shrunk, the generated workload. Returns the
+/// Saves the workload of a finding and, if it can be shrunk, its smallest reproduction. Returns the
 /// arguments with which `quorate run` reproduces it.
 fn saved(outcome: &Outcome, group: &Group, interrupt: Interrupt, quiet: bool) -> Result<String> {
     let Outcome { workloads, store, .. } = outcome;
@@ -98,13 +98,14 @@ fn saved(outcome: &Outcome, group: &Group, interrupt: Interrupt, quiet: bool) ->
         return Ok(again(&path));
     }
     let workload = &workloads[group.workload_index];
-    let drawn = torture::draw(workload, *seed, store.manifest().ops, Search::Targeted);
-    let story = shrunk(&drawn, group, interrupt, quiet);
+    let (drawn, seed) = torture::reproduction(workload, *seed, store.manifest().ops);
+    let whole = format!("# Run this with --seed {seed}.\n{}", drawn.to_toml());
+    let whole = store.save(&format!("{name}.toml"), &whole)?;
+    let story = shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, quiet);
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
         return Ok(again(&super::script::save(&story, path)?.path));
     }
-    let path = store.save(&format!("{name}.toml"), &drawn.to_toml())?;
-    Ok(format!("{} --seed {seed}", path.display()))
+    Ok(format!("{} --seed {seed}", whole.display()))
 }
 
 /// The smallest reproduction of a finding; `None` if it cannot be shrunk.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::Anomaly;
 use serde_json::json;
@@ -16,8 +16,9 @@ use super::script::{Saved, save, script_text};
 use super::{Exit, find_named, print};
 use crate::campaign::shrink::{self, Shrunk, Size, Unshrinkable};
 use crate::campaign::torture::UNAVAILABLE;
-use crate::judge::Headline;
-use crate::report::{configuration, counted, entry};
+use crate::judge::{Headline, most_telling};
+use crate::promise::{Condition, promise};
+use crate::report::{VerdictFile, configuration, counted, entry, wrap};
 use crate::rng::Seed;
 use crate::store::RunDir;
 use crate::time::{Nanos, parse_duration};
@@ -34,7 +35,11 @@ const EXAMPLES: &str = "Examples:
 If a run has no violation, but some client is unavailable after the last fault,
 the result is the smallest workload that reproduces this with the same seed.
 
-Exit codes: 0 a reproduction was saved, 1 nothing to shrink, 2 interrupted.";
+For the run of a real system, the result is a script in which the model of
+that system shows the same anomaly.
+
+Exit codes: 0 a reproduction was saved, 1 nothing to shrink or the model cannot
+show it, 2 interrupted or not found in the model.";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -67,7 +72,7 @@ impl ShrinkArgs {
     fn subject(&self) -> Result<(Workload, Seed)> {
         if self.path.is_dir() {
             let dir = RunDir::open(&self.path)?;
-            let mut workload = load(&dir.file("workload.toml"))?.resolve()?;
+            let mut workload = load(&dir.file("workload.toml"))?.resolve_to_run()?;
             let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
             workload.name = name.unwrap_or(workload.name);
             if self.seed.is_some() {
@@ -172,6 +177,9 @@ fn loaded(workload: &Workload) -> String {
 pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     let (workload, seed) = args.subject()?;
     let interrupt = Interrupt::listen()?;
+    if workload.system.is_some() || workload.program.is_some() {
+        return shrink_real(args, &workload, interrupt);
+    }
     let begun = Instant::now();
     let time = Duration::from_nanos(args.time);
     let mut progress = Progress::begin("shrinking", None, args.output.hides_progress());
@@ -187,13 +195,78 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
         }
         Err(error) => return not_shrunk(&workload, seed, &error),
     };
+    report(args, &workload, Some(seed), &shrunk, interrupt)
+}
+
+/// Reproduces the anomaly of a real system's run in the model of that system.
+fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Result<Exit> {
+    let path = args.path.join("verdict.json");
+    let unread = || format!("cannot read {}; expected a run that has ended", path.display());
+    let text = std::fs::read_to_string(&path).with_context(unread)?;
+    let verdict: VerdictFile = serde_json::from_str(&text).with_context(unread)?;
+    let without_script = |why: String, exit| {
+        let json = || json!({ "workload": real.name, "script": null, "why": why });
+        args.output.print(json, || wrap(&format!("{}: {why}", real.name), 0, 2))?;
+        Ok(exit)
+    };
+    let found = verdict.violations.iter().map(|violation| violation.anomaly);
+    let found = found.filter(|found| args.anomaly.is_none_or(|wanted| wanted == *found));
+    let Some(anomaly) = found.min_by_key(|anomaly| most_telling(real.expect, *anomaly)) else {
+        let wanted = args.anomaly.map_or("violation", Anomaly::name);
+        return without_script(format!("the run shows no {wanted}"), Exit::NotAsExpected);
+    };
+    let cannot = |why: &str| {
+        without_script(
+            format!("the simulator cannot show this {anomaly}: {why}"),
+            Exit::NotAsExpected,
+        )
+    };
+    let model = match real.model() {
+        Ok(_) if !Anomaly::REGISTER.contains(&anomaly) => {
+            return cannot("models only have registers");
+        }
+        Ok(model) => model,
+        Err(why) => return cannot(&why),
+    };
+    if promise(&model.config, model.hazards()).condition == Condition::Linearizable {
+        return cannot(&format!(
+            "the model of {} is linearizable under these faults, so the system has a bug or differs from its model",
+            model.name
+        ));
+    }
+    let progress = Progress::begin("searching the model", None, args.output.hides_progress());
+    let limit = interrupt.limit(Some(Duration::from_nanos(args.time)));
+    let shrunk = shrink::shrink_in_model(&model, anomaly, limit.cancel());
+    limit.end();
+    drop(progress);
+    let Some(mut shrunk) = shrunk else {
+        let why = format!(
+            "the search found no {anomaly} in the model of {}, though there may be one",
+            model.name
+        );
+        return without_script(why, Exit::Unknown);
+    };
+    shrunk.workload.name = format!("{}-model", real.name);
+    shrunk.workload.about =
+        format!("A {anomaly} in the model of {}, as in {}.", model.name, real.name);
+    report(args, &model, None, &shrunk, interrupt)
+}
+
+/// Saves and prints the script for the run with this seed or, without one, for the model of a real system.
+fn report(
+    args: &ShrinkArgs,
+    workload: &Workload,
+    seed: Option<Seed>,
+    shrunk: &Shrunk,
+    interrupt: Interrupt,
+) -> Result<Exit> {
     let saved = save(&shrunk.workload, args.target(&shrunk.workload))?;
     let json = || {
         json!({
             "workload": workload.name,
             "seed": seed,
             "anomaly": shrunk.anomaly,
-            "before": shrunk.before,
+            "before": seed.map(|_| shrunk.before),
             "after": shrunk.after,
             "interrupted": interrupt.pressed(),
             "script": shrunk.workload.script.as_ref().map(ToString::to_string),
@@ -202,16 +275,24 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
         })
     };
     args.output
-        .print(json, || interrupted(interrupt) + &as_text(&workload, seed, &shrunk, &saved))?;
+        .print(json, || interrupted(interrupt) + &as_text(workload, seed, shrunk, &saved))?;
     Ok(exit(interrupt))
 }
 
-fn as_text(workload: &Workload, seed: Seed, shrunk: &Shrunk, saved: &Saved) -> String {
+fn as_text(workload: &Workload, seed: Option<Seed>, shrunk: &Shrunk, saved: &Saved) -> String {
     let config = configuration(&workload.config);
-    let mut text = format!("{}: {config}; seed {seed}\n\n", workload.name);
+    let mut text = match seed {
+        Some(seed) => format!("{}: {config}; seed {seed}\n\n", workload.name),
+        None => wrap(&format!("The model of {}: {config}", workload.name), 0, 2) + "\n",
+    };
     entry(&mut text, "anomaly", shrunk.anomaly.name());
-    entry(&mut text, "before", &sized(shrunk.before));
-    entry(&mut text, "after", &sized(shrunk.after));
+    if seed.is_some() {
+        entry(&mut text, "before", &sized(shrunk.before));
+        entry(&mut text, "after", &sized(shrunk.after));
+    } else {
+        entry(&mut text, "script", &sized(shrunk.after));
+        entry(&mut text, "note", "one way to this anomaly; the real run may have taken another");
+    }
     text + &script_text(&shrunk.workload, saved)
 }
 

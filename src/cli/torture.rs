@@ -36,7 +36,9 @@ const EXAMPLES: &str = "Examples:
     --store ci --junit torture.xml
       for continuous integration
 
-Each seed determines the kinds and intensity of faults, the number of clients
+Each seed gets a guided search: short runs whose faults follow the steps of
+nodes, and which branch at near misses. Then comes one whole run, for which
+the seed determines the kinds and intensity of faults, the number of clients
 and registers, and all latencies; the cluster and its guarantee stay the same.
 At the end of each run all faults are healed, and every client must then be able
 to read and write.";

@@ -39,6 +39,9 @@ pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Resul
     if workload.script.is_some() {
         bail!("a script controls every message; expected --world sim");
     }
+    if workload.schedule.is_set() {
+        bail!("[schedule] controls the steps of nodes; expected --world sim");
+    }
     if workload.program.as_ref().is_some_and(|one| matches!(one.interface, Interface::Maelstrom(_)))
     {
         // All its messages pass through Quorate.

@@ -118,6 +118,19 @@ impl Generator {
         }
     }
 
+    /// Makes about `count` operations due at once, if operations have a pace.
+    pub fn burst(&mut self, now: Nanos, count: u64) {
+        match self {
+            Self::Limit(_, inner) | Self::TimeLimit { inner, .. } => inner.burst(now, count),
+            Self::Stagger {
+                pace: Pace::Fixed(interval) | Pace::Poisson(interval), due, ..
+            } => {
+                *due = Some(now.saturating_sub(count.saturating_mul(*interval)));
+            }
+            Self::Registers(_) => {}
+        }
+    }
+
     /// Decides what to do next. The caller must start the operation of a [`Next::Op`].
     pub fn next(&mut self, context: &Context<'_>, rng: &mut Rng) -> Next {
         match self {

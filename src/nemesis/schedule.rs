@@ -94,13 +94,13 @@ impl Fault {
 }
 
 /// The schedules of all recurring faults of a run.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Nemesis {
     config: Configuration,
     plans: Vec<Plan>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Plan {
     schedule: FaultSchedule,
     rng: Rng,
@@ -111,6 +111,8 @@ struct Plan {
     needs_message: bool,
     /// The link of that message, if one arrived.
     link: Option<Link>,
+    /// Whether the next fault begins as soon as the current one ends.
+    is_replaced: bool,
     /// The action that ends the current fault.
     undo: Option<Fault>,
     /// The nodes that crashed after the last operation.
@@ -163,6 +165,7 @@ impl Nemesis {
                 has_begun: false,
                 needs_message: schedule.at_message,
                 link: None,
+                is_replaced: false,
                 undo: None,
                 crashed: NodeSet::EMPTY,
             };
@@ -206,7 +209,8 @@ impl Nemesis {
         let at = plan.next_at;
         plan.has_begun = true;
         let fault = if let Some(undo) = plan.undo.take() {
-            if plan.schedule.at_message && plan.schedule.interval == 0 {
+            let is_replaced = std::mem::take(&mut plan.is_replaced);
+            if is_replaced || plan.schedule.at_message && plan.schedule.interval == 0 {
                 // The next fault replaces this one.
                 return Some((at, undo));
             }
@@ -220,6 +224,21 @@ impl Nemesis {
         };
         (plan.needs_message, plan.link) = (plan.schedule.at_message, None);
         Some((at, fault))
+    }
+
+    /// Makes the schedule with this index due now. Its current fault ends; if there is none, or it `is_replaced`, a new
+    /// one begins, which affects `node`.
+    pub fn aim(&mut self, schedule: usize, now: Nanos, node: NodeId, is_replaced: bool) {
+        let plan = &mut self.plans[schedule];
+        (plan.next_at, plan.link, plan.needs_message) = (now, Some((node, node)), false);
+        plan.is_replaced = is_replaced && plan.undo.is_some();
+    }
+
+    /// Draws all further faults from another source of randomness.
+    pub fn reseed(&mut self, rng: &mut Rng) {
+        for plan in &mut self.plans {
+            plan.rng = rng.split();
+        }
     }
 
     /// Moves the first fault of each schedule that has not begun forward to `now`.

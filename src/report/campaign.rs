@@ -20,6 +20,9 @@ pub fn campaign_text(
     let names: Vec<&str> = workloads.iter().map(|workload| workload.name.as_str()).collect();
     entry(&mut out, "runs", &format!("{} of {}", grouped(tally.trials), names.join(", ")));
     entry(&mut out, "operations", &grouped(tally.ops));
+    if tally.branches > 0 {
+        entry(&mut out, "search", &format!("{} short runs and branches", grouped(tally.branches)));
+    }
     // Without a violation, the headline says it.
     if let Some(missing) = missing.filter(|_| headline.mark == Mark::Violated) {
         entry(&mut out, "incomplete", missing);
@@ -30,6 +33,9 @@ pub fn campaign_text(
         entry(&mut out, if place == 0 { "inconclusive" } else { "" }, &text);
     }
     entry(&mut out, "coverage", &coverage(tally));
+    for (place, miss) in tally.near_misses().enumerate() {
+        entry(&mut out, if place == 0 { "near misses" } else { "" }, miss.about());
+    }
     for group in &tally.groups {
         out += &format!("\n{}\n", title(workloads, group));
         entry(&mut out, "first", &format!("seed {}", group.seed));
@@ -41,7 +47,7 @@ pub fn campaign_text(
 }
 
 fn coverage(tally: &Tally) -> String {
-    let so_far = format!("{} features covered", tally.covered);
+    let so_far = format!("{} behaviours covered", tally.covered);
     if tally.is_plateau() {
         let last = tally.nothing_new;
         return format!(

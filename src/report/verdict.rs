@@ -106,7 +106,7 @@ pub(crate) struct Guarantee {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Violation {
     pub(super) key: String,
-    anomaly: Anomaly,
+    pub(crate) anomaly: Anomaly,
     #[serde(flatten)]
     pub(super) counterexample: Counterexample,
     /// The index of its proof in the document of a page; only in pages.

@@ -20,7 +20,7 @@ pub struct FaultWindow {
 }
 
 /// An active fault.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Active {
     /// The fault that heals it.
     undo: Fault,
@@ -39,7 +39,7 @@ impl Active {
 }
 
 /// All faults so far.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Faults {
     on: Vec<Active>,
     over: Vec<FaultWindow>,

@@ -5,12 +5,15 @@ mod finish;
 mod phase;
 mod reading;
 mod recovery;
+mod simulated;
 mod waiting;
 
 pub use finish::FinalReads;
 pub use recovery::Recovery;
+pub use simulated::SimulatedRun;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::DerefMut;
 
 use quorate_checker::{EventKind, Verdict};
 
@@ -46,9 +49,11 @@ struct Worker {
     due: Nanos,
 }
 
+/// A run in progress, in a world that it borrows or owns.
+#[derive(Clone)]
 pub(super) struct Runner<'w, 'f, W> {
     workload: &'w Workload,
-    world: &'w mut W,
+    world: W,
     recorder: Recorder<'f>,
     generator: Generator,
     generator_rng: Rng,
@@ -81,11 +86,11 @@ pub(super) struct Runner<'w, 'f, W> {
     stage: Stage,
 }
 
-impl<'w, 'f, W: World> Runner<'w, 'f, W> {
+impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     pub(super) fn new(
         workload: &'w Workload,
         seed: Seed,
-        world: &'w mut W,
+        world: W,
         recorder: Recorder<'f>,
     ) -> Self {
         let clients = &workload.clients;
@@ -126,13 +131,13 @@ impl<'w, 'f, W: World> Runner<'w, 'f, W> {
         }
     }
 
-    /// Stops the run after this many messages.
-    pub(super) fn limited(self, messages_most: u64) -> Self {
-        Self { messages_most, ..self }
+    pub(super) fn run(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
+        while self.advance(watch)? {}
+        self.end(watch).map(|(run, _)| run)
     }
 
-    pub(super) fn run(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
-        self.go(watch)?;
+    /// Heals all faults, and runs the phases after them.
+    fn end(mut self, watch: Watch<'_>) -> Result<(Run, W), RunError> {
         self.world.await_message(None);
         for fault in self.nemesis.stop() {
             self.apply(&fault)?;
@@ -142,7 +147,7 @@ impl<'w, 'f, W: World> Runner<'w, 'f, W> {
         let duration = self.world.now();
         let verdict = self.recorder.verdict();
         let (history, events) = self.recorder.finish();
-        Ok(Run {
+        let run = Run {
             verdict,
             history,
             events,
@@ -165,11 +170,12 @@ impl<'w, 'f, W: World> Runner<'w, 'f, W> {
             stopped_at: self.stopped_at,
             trace: None,
             coverage: None,
-        })
+        };
+        Ok((run, self.world))
     }
 
-    /// Runs until the generator is done.
-    fn go(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+    /// Begins the faults and operations that are due, and waits once. Returns false if the generator is done.
+    fn advance(&mut self, watch: Watch<'_>) -> Result<bool, RunError> {
         while !self.is_stopped(watch)? {
             let now = self.world.now();
             self.start_pending_faults(now);
@@ -201,8 +207,9 @@ impl<'w, 'f, W: World> Runner<'w, 'f, W> {
             };
             let fault = self.nemesis.next_at().unwrap_or(Nanos::MAX);
             self.wait(until.min(self.rested_at()).min(fault))?;
+            return Ok(true);
         }
-        Ok(())
+        Ok(false)
     }
 
     /// Whether to stop the run: `watch` returned false, there was a violation, or too many messages were sent.
@@ -223,10 +230,11 @@ impl<'w, 'f, W: World> Runner<'w, 'f, W> {
     }
 
     /// Injects the remaining faults at once after half of the run, so that even a short run has operations during every
-    /// fault.
+    /// fault. A run with a schedule must not depend on its length, which a search only knows in the end.
     fn start_pending_faults(&mut self, now: Nanos) {
         let clients = &self.workload.clients;
-        if 2 * self.ops >= clients.ops || 2 * now >= clients.time_limit {
+        let is_late = 2 * self.ops >= clients.ops || 2 * now >= clients.time_limit;
+        if is_late && !self.workload.schedule.is_set() {
             self.nemesis.start_pending(now);
         }
     }

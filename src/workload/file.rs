@@ -59,6 +59,7 @@ impl File {
             ("clients", raw.clients),
             ("network", raw.network),
             ("disk", raw.disk),
+            ("schedule", raw.schedule),
         ];
         let head = [("name", name), ("about", about), ("expect", expect), ("script", script)];
         let head = head.into_iter().filter_map(|(name, field)| Some((name.to_owned(), field?)));
@@ -270,6 +271,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
             "restart_timeout",
             "settle",
             "recovery",
+            "recovery_without",
         ],
         "network" => vec![
             "latency",
@@ -281,6 +283,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
             "cut",
             "links",
         ],
+        "schedule" => super::schedule::FIELDS.into(),
         "disk" => vec!["sync", "fsync"],
         _ => {
             let mut names = vec!["protocol", "nodes", "start_timeout", "data_centres"];
@@ -451,6 +454,8 @@ struct RawWorkload {
     network: Table,
     #[serde(default)]
     disk: Table,
+    #[serde(default)]
+    schedule: Table,
     #[serde(default)]
     nemesis: Vec<RawFault>,
 }

@@ -11,6 +11,7 @@ mod objects;
 mod program;
 mod quorums;
 mod resolve;
+mod schedule;
 mod standard;
 mod symptom;
 mod system;
@@ -21,6 +22,7 @@ use std::fmt;
 
 pub use file::{File, Overrides, WorkloadError};
 pub use name::slug;
+pub use schedule::{Branch, Schedule};
 pub use symptom::{Symptom, Symptoms};
 pub use vocabulary::{
     DatabaseConfig, DatabaseSetting, DatabaseSettings, ModeledSystem, Remedies, Remedy,
@@ -33,7 +35,7 @@ use crate::generator::{Pace, RegisterSettings, Writers};
 use crate::nemesis::FaultSchedule;
 use crate::program::Program;
 use crate::promise::{Hazards, Promise, Survived, promise, survived};
-use crate::protocol::{Configuration, Object};
+use crate::protocol::{Configuration, NodeId, Object};
 use crate::systems;
 use crate::time::Nanos;
 use crate::world::live::LiveSettings;
@@ -69,6 +71,8 @@ pub struct Workload {
     pub live: LiveSettings,
     /// The faults to inject.
     pub nemesis: Vec<FaultSchedule>,
+    /// What steers the simulator besides the seed.
+    pub schedule: Schedule,
     /// A script of the whole run. If there is one, clients, simulator settings and faults are ignored.
     pub script: Option<Script>,
 }
@@ -96,6 +100,8 @@ pub struct Clients {
     /// The time after the last fault within which every client must complete a read and a write (or a dequeue and an
     /// enqueue); `None` to skip this check.
     pub recovery: Option<Nanos>,
+    /// Nodes that stay isolated during that check, as after a permanent failure. Their own clients are exempt.
+    pub recovery_without: Vec<NodeId>,
 }
 
 /// The expected outcome of a run.

@@ -7,7 +7,7 @@ use super::faults::fault;
 use super::file::{Duration, Field, File, Nodes, Place, Source, is_foreign};
 use super::{
     Clients, Expectation, Workload, WorkloadError, data_centres, name, objects, program, quorums,
-    system,
+    schedule, system,
 };
 use crate::client::Action;
 use crate::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
@@ -189,8 +189,10 @@ impl File {
                 .iter()
                 .map(|raw| fault(source, raw, &traits, has_data_centres))
                 .collect::<Resolved<_>>()?,
+            schedule: schedule::schedule(self, &traits)?,
             script,
         };
+        workload.clients.recovery_without = recovery_without(self, &workload, traits.kind)?;
         if let Some(existing) = &workload.existing {
             for (raw, fault) in self.nemesis.iter().zip(&mut workload.nemesis) {
                 let checked = existing.check(fault);
@@ -408,7 +410,30 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
             None => None,
             Some(_) => Some(time(file, "clients.recovery", 0)?),
         },
+        recovery_without: Vec::new(),
     })
+}
+
+/// The nodes that stay isolated during the check of recovery.
+fn recovery_without(file: &File, workload: &Workload, kind: Kind) -> Resolved<Vec<NodeId>> {
+    const NAME: &str = "clients.recovery_without";
+    let Some(Field { value, place }) = file.get::<Vec<String>>(NAME)? else {
+        return Ok(Vec::new());
+    };
+    let Workload { clients, node_names: names, .. } = workload;
+    let problem = if let Some(unknown) = value.iter().find(|name| !names.contains(name)) {
+        format!("unknown node \"{unknown}\"; expected {}", list(names))
+    } else if kind != Kind::ProtocolSettings {
+        "is not supported for real systems and programs; expected a protocol".to_owned()
+    } else if clients.recovery.is_none() {
+        "has no effect alone; expected also a time limit, such as recovery = \"5s\"".to_owned()
+    } else if names.iter().take(clients.count as usize).all(|name| value.contains(name)) {
+        "leaves no client to check; expected fewer nodes, or more clients".to_owned()
+    } else {
+        let isolated = (0..).zip(names).filter(|(_, name)| value.contains(name));
+        return Ok(isolated.map(|(node, _)| node).collect());
+    };
+    Err(file.source.error(&place, NAME, problem))
 }
 
 fn pace(file: &File) -> Resolved<Option<Pace>> {

@@ -98,6 +98,7 @@ impl Workload {
             writeln!(out, "\n[disk]\nsync = \"{}\"", self.sim.sync_latency)?;
             writeln!(out, "fsync = {}", self.live.fsync)?;
         }
+        self.schedule.write(out)?;
         self.nemesis.iter().try_for_each(|fault| write_fault(out, fault))
     }
 
@@ -206,6 +207,11 @@ impl Workload {
         writeln!(out, "final_reads = {}", clients.final_reads)?;
         writeln!(out, "restart_timeout = {}", time(clients.restart_timeout))?;
         writeln!(out, "settle = {}", time(clients.settle))?;
+        if !clients.recovery_without.is_empty() {
+            let names =
+                clients.recovery_without.iter().map(|node| &self.node_names[usize::from(*node)]);
+            writeln!(out, "recovery_without = {}", texts(names))?;
+        }
         match clients.recovery {
             None => Ok(()),
             Some(recovery) => writeln!(out, "recovery = {}", time(recovery)),

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use crate::protocol::{
-    Configuration, Disk, Effect, Input, Node, NodeContext, NodeId, Record, RecordId,
+    Configuration, Disk, Effect, Input, LogStatus, Node, NodeContext, NodeId, Record, RecordId,
 };
 use crate::time::Nanos;
 
@@ -102,6 +102,14 @@ impl Host {
         }
     }
 
+    /// The role and the log of the node, unless it is down or its protocol has no leader.
+    pub(super) fn log_status(&self) -> Option<LogStatus> {
+        match &self.state {
+            State::Running(node) | State::Paused(node, _) => node.log_status(),
+            State::Down => None,
+        }
+    }
+
     /// The queued inputs of a paused node.
     pub(super) fn arrived(&self) -> Option<&[Input]> {
         match &self.state {
@@ -120,6 +128,7 @@ impl Host {
     }
 
     /// Gives the node an input; a paused node handles it on resume.
+    #[inline]
     pub(super) fn handle(&mut self, now: Nanos, input: Input, effects: &mut Vec<Effect>) {
         let clock = self.clock(now);
         match &mut self.state {
@@ -238,12 +247,13 @@ impl Host {
         was_free
     }
 
-    /// Whether handling this input needs a write that fails because the disk is full.
+    pub(super) fn is_disk_full(&self) -> bool {
+        self.space != Space::Free
+    }
+
+    /// Whether handling this input needs a write, which fails on a disk that [is full](Self::is_disk_full).
     pub(super) fn misses_space(&mut self, now: Nanos, input: &Input) -> bool {
         let State::Running(node) = &self.state else { return false };
-        if self.space == Space::Free {
-            return false;
-        }
         let mut effects = Vec::new();
         node.clone().handle(self.clock(now), input.clone(), &mut effects);
         let misses = effects.iter().any(|effect| matches!(effect, Effect::Persist { .. }));

@@ -22,6 +22,16 @@ fn refused_options(options: &str, expected: &Expect) {
 }
 
 #[test]
+fn invalid_schedules_and_permanent_faults() {
+    refused("[schedule]\naim = 2", &expect![""]);
+    refused("[schedule]\nbranches = [[5, 1], [5, 2]]", &expect![""]);
+    refused("[system]\nname = \"etcd\"\n[schedule]\nchange_points = 1", &expect![""]);
+    refused("[clients]\nrecovery_without = [\"n1\"]", &expect![""]);
+    refused("[clients]\nrecovery = \"1s\"\nrecovery_without = [\"n4\"]", &expect![""]);
+    refused("[clients]\ncount = 1\nrecovery = \"1s\"\nrecovery_without = [\"n1\"]", &expect![""]);
+}
+
+#[test]
 fn invalid_quorums() {
     refused(
         "[cluster]\nnodes = 3\nr = 4\n",

@@ -133,8 +133,10 @@ fn an_interrupted_shard_is_incomplete_until_it_is_resumed() {
 fn campaign_results_do_not_depend_on_the_number_of_jobs() {
     let shell = Shell::new();
     shell.write("one.toml", super::campaigns::STALE);
+    shell.write("raft.toml", "[cluster]\nprotocol = \"raft\"\nmutant = \"keeps-conflicts\"");
     let result = |jobs: u32| {
-        let call = format!("torture one.toml --ops 120 --runs 40 --jobs {jobs} --store s{jobs}");
+        let call =
+            format!("torture one.toml raft.toml --ops 120 --runs 40 --jobs {jobs} --store s{jobs}");
         shell.quorate(&call).ends(1);
         let text = fs::read_to_string(shell.path(&format!("s{jobs}/result.json")));
         text.expect("it is written").replace(&format!("s{jobs}/"), "")

@@ -69,7 +69,11 @@ fn etcd_is_linearizable_under_partitions_and_crashes() {
 
 #[test]
 fn serializable_reads_of_etcd_are_stale_in_a_partition() {
-    run_as_expected("etcd", "etcd-serializable", "weaker by design");
+    run_as_expected_and("etcd", "etcd-serializable", "weaker by design", "", |shell, run| {
+        let model = shell.quorate(&format!("shrink {run} --save model.toml --json")).ends(0).json();
+        assert_eq!(model["anomaly"], "stale-read");
+        shell.quorate("run model.toml --store model").ends(0);
+    });
 }
 
 #[test]

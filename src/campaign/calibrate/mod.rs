@@ -105,7 +105,7 @@ fn examine(
     let (mut shows_as, mut first) = (BTreeMap::new(), None);
     while done < plan.runs || (caught == 0 && mutant.is_some() && done < plan.most) {
         let seed = Seed(plan.first.0.wrapping_add(done));
-        let search = Search::Targeted;
+        let search = Search::Guided;
         let trial = run_trial(&workload, workload_index, done, seed, plan.ops, search, cancel);
         let Some(trial) = trial else {
             is_whole = false;

@@ -2,6 +2,7 @@
 //! faults and messages, shorter delays, smaller values. The script replays without a seed.
 
 mod minimise;
+mod model;
 mod moves;
 mod nodes;
 mod replay;
@@ -26,6 +27,7 @@ use moves::Move;
 use nodes::on_fewest_nodes;
 use replay::{Setting, anomalies, shows};
 
+pub use model::shrink_in_model;
 pub use unavailable::shrink_unavailable;
 
 /// Number of operations of the shortest run that is tried.

@@ -49,6 +49,7 @@ fn with_nodes(workload: &Workload, config: Configuration) -> Workload {
     fewer.config = config;
     fewer.node_names.truncate(usize::from(n));
     fewer.sim.network.links.retain(|(from, to, _)| *from < n && *to < n);
+    fewer.clients.recovery_without.retain(|node| *node < n);
     fewer.clients.ops = fewer.clients.ops.min(OPS_MOST);
     fewer
 }

@@ -7,7 +7,7 @@ use crate::campaign::torture::messages_most;
 use crate::generator::Mix;
 use crate::record::Recorder;
 use crate::rng::Seed;
-use crate::run::simulate_with;
+use crate::run::SimulatedRun;
 use crate::workload::Workload;
 use crate::world::sim::Detail;
 
@@ -44,10 +44,9 @@ pub fn shrink_unavailable(
 /// Whether some client is unavailable at the end. Runs with a message flood are a different finding.
 fn is_stuck(workload: &Workload, seed: Seed, cancel: Cancel) -> bool {
     let messages_most = messages_most(workload);
-    let detail = Detail::Coverage { messages_most };
     let go_on = &mut |_| !cancel.is_requested();
-    let run = simulate_with(workload, seed, Recorder::new(None), detail, go_on);
-    run.is_ok_and(|run| {
+    let run = SimulatedRun::new(workload, seed, Recorder::new(None), Detail::History);
+    run.limit_messages(messages_most).finish(go_on).is_ok_and(|run| {
         run.traffic.messages <= messages_most
             && run.recovery.is_some_and(|recovery| recovery.took.is_none())
     })
@@ -73,6 +72,7 @@ fn simpler(workload: &Workload) -> Vec<Workload> {
         });
         propose(&|workload| workload.clients.count = (workload.clients.count / share).max(1));
     }
+    propose(&|workload| workload.clients.recovery_without.clear());
     propose(&|workload| workload.clients.registers.keys = 1);
     propose(&|workload| workload.sim.network.loss = 0.0);
     propose(&|workload| workload.sim.network.duplication = 0.0);

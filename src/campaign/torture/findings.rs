@@ -7,6 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde::Serialize;
 
 use super::trial::{Row, wants_violation};
+use crate::campaign::guided::NearMiss;
 use crate::judge::Judgement;
 use crate::rng::Seed;
 use crate::workload::Workload;
@@ -64,6 +65,8 @@ pub struct Tally {
     pub trials: u64,
     /// Operations in all trials.
     pub ops: u64,
+    /// Short runs of their guided searches, each branch counted as one.
+    pub branches: u64,
     /// Inconclusive trials, by reason.
     pub inconclusive: Vec<Inconclusive>,
     /// Findings, grouped; failures first.
@@ -100,6 +103,7 @@ impl Tally {
         self.trials += 1;
         self.runs[row.workload] += 1;
         self.ops += row.ops;
+        self.branches += row.branches;
         self.coverage.add(row);
         self.covered = self.coverage.first.len() as u64;
         self.nothing_new = if row.new.is_empty() { self.nothing_new + 1 } else { 0 };
@@ -178,6 +182,11 @@ impl Tally {
         let mut new: Vec<u64> = covered.iter().filter(is_new).copied().collect();
         new.sort_unstable();
         new
+    }
+
+    /// The near misses that guided searches have reached.
+    pub fn near_misses(&self) -> impl Iterator<Item = NearMiss> {
+        NearMiss::ALL.into_iter().filter(|miss| self.coverage.first.contains_key(&miss.coverage()))
     }
 
     /// Whether coverage has stopped growing (see [`PLATEAU`]).

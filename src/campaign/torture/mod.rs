@@ -28,7 +28,7 @@ pub use store::{
 pub use swarm::{Search, draw};
 pub(in crate::campaign) use trial::messages_most;
 pub(in crate::campaign) use trial::run as run_trial;
-pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, trial, wants_violation};
+pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial, wants_violation};
 
 use trial::Trial;
 
@@ -63,7 +63,7 @@ pub fn torture(
                 while let Some(trial) = next().filter(|_| !cancel.is_requested()) {
                     let (place, seed) = plan.trial(trial);
                     let workload = &plan.workloads[place];
-                    let search = Search::Targeted;
+                    let search = Search::Guided;
                     let done = trial::run(workload, place, trial, seed, plan.ops, search, cancel);
                     if done.is_none_or(|trial| sender.send(trial).is_err()) {
                         return;

@@ -20,7 +20,7 @@ use crate::workload::{File as WorkloadFile, Workload, slug};
 const MANIFEST: &str = "campaign.json";
 const WORKLOADS: &str = "workloads";
 /// Format version of the store.
-const VERSION: u32 = 3;
+const VERSION: u32 = 4;
 
 /// `campaign.json`: the parameters that must match for a campaign to be resumed or merged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,11 +5,12 @@
 //! change.
 
 use rand::RngExt as _;
+use rand::seq::SliceRandom as _;
 
 use crate::generator::{Mix, Pace, Values};
 use crate::latency::Latency;
 use crate::nemesis::{FaultKind, FaultSchedule, SettingUnit, Targets};
-use crate::promise::promise;
+use crate::promise::{promise, survived_for_good};
 use crate::protocol::NodeId;
 use crate::rng::{Rng, Seed};
 use crate::time::{MILLISECOND, Nanos};
@@ -21,8 +22,6 @@ const RECOVERY_TIMEOUTS: u64 = 40;
 const TIME_LIMIT_TIMEOUTS: u64 = 100;
 /// Maximum interval and duration of faults before scaling: runs are short, so faults must follow quickly.
 const FAULTS: Nanos = 60 * MILLISECOND;
-/// The usual time between operations in runs with few of them per fault, several times that of busy clients.
-const SPARSE: Nanos = 3 * MILLISECOND;
 /// Maximum slowdown of links and disks.
 const SLOWNESS_MOST: u32 = 10;
 
@@ -31,9 +30,9 @@ const SLOWNESS_MOST: u32 = 10;
 pub enum Search {
     /// Faults occur at random times, and every run is complete. The baseline of measurements.
     Random,
-    /// In half of the runs, faults also follow messages, and there are more faults per operation. A violation ends a
-    /// run.
-    Targeted,
+    /// A [guided search](crate::campaign::guided) comes before each run. In some runs, nodes fail permanently. A
+    /// violation ends a run.
+    Guided,
 }
 
 /// Draws a variant of `workload` with `ops` operations. Scripts are returned unchanged.
@@ -47,8 +46,8 @@ pub fn draw(workload: &Workload, seed: Seed, ops: u64, search: Search) -> Worklo
     draw_clients(&mut drawn, ops, &mut rng);
     draw_world(&mut drawn, &mut rng);
     drawn.nemesis = draw_nemesis(workload, &mut rng);
-    if search == Search::Targeted {
-        target(&mut drawn, &mut seed.fork("targets"));
+    if search == Search::Guided {
+        draw_permanent_faults(&mut drawn, &mut rng);
     }
     let late = u64::from(SLOWNESS_MOST) * drawn.sim.network.latency.longest();
     let recovery = RECOVERY_TIMEOUTS * drawn.sim.timeout + late;
@@ -131,7 +130,7 @@ fn draw_latency(base: Latency, limit: Nanos, rng: &mut Rng) -> Latency {
 }
 
 /// Scales by a random factor, log-uniform from `1 / most` to `most`.
-fn scale(base: Nanos, most: u32, rng: &mut Rng) -> Nanos {
+pub(super) fn scale(base: Nanos, most: u32, rng: &mut Rng) -> Nanos {
     let exponent = f64::from(rng.random_range(-100..=100_i32)) / 100.0;
     let factor = libm::pow(f64::from(most), exponent);
     ((base as f64 * factor) as Nanos).max(1)
@@ -161,30 +160,26 @@ fn draw_nemesis(workload: &Workload, rng: &mut Rng) -> Vec<FaultSchedule> {
     drawn
 }
 
-/// In half of the runs, some faults follow messages. The other runs keep random times, which find many bugs sooner.
-fn target(workload: &mut Workload, rng: &mut Rng) {
-    if rng.random_ratio(1, 2) {
-        return;
-    }
-    for fault in &mut workload.nemesis {
-        fault.at_message |= rng.random_ratio(3, 4);
-        if fault.at_message && rng.random_ratio(1, 3) {
-            fault.interval = 0;
-        }
-    }
-    // Time is cheap to simulate, and operations are not: with fewer of them per second, a run has more faults.
-    if rng.random_ratio(3, 4) {
-        workload.clients.pace = Some(Pace::Poisson(scale(SPARSE, 4, rng)));
+/// In a quarter of the runs, as many nodes as the cluster survives stay isolated while it has to recover.
+fn draw_permanent_faults(workload: &mut Workload, rng: &mut Rng) {
+    if !workload.clients.recovery_without.is_empty() {
+        workload.clients.count = workload.clients.count.max(workload.config.n.into());
+    } else if rng.random_ratio(1, 4) {
+        let mut nodes: Vec<NodeId> = (0..workload.config.n).collect();
+        // The node of some client remains.
+        nodes.remove(rng.random_range(0..nodes.len().min(workload.clients.count as usize)));
+        nodes.shuffle(rng);
+        nodes.truncate(survived_for_good(&workload.config).into());
+        nodes.sort_unstable();
+        workload.clients.recovery_without = nodes;
     }
 }
 
 /// The faults of the workload, and all others that do not weaken its guarantee.
-fn possible(workload: &Workload) -> Vec<FaultSchedule> {
+pub(super) fn possible(workload: &Workload) -> Vec<FaultSchedule> {
     let mut possible = workload.nemesis.clone();
-    let promised = |nemesis: Vec<FaultSchedule>| {
-        let workload = Workload { nemesis, ..workload.clone() };
-        promise(&workload.config, workload.hazards()).condition
-    };
+    let promised = |hazards| promise(&workload.config, hazards).condition;
+    let hazards = workload.hazards();
     for kind in FaultKind::ALL.iter().copied().filter(|kind| kind.in_torture) {
         let more = FaultSchedule {
             kind,
@@ -195,8 +190,9 @@ fn possible(workload: &Workload) -> Vec<FaultSchedule> {
             at_message: false,
         };
         let is_there = possible.iter().any(|other| other.kind == kind);
-        let with_it = workload.nemesis.iter().chain([&more]).cloned().collect();
-        if !is_there && promised(with_it) == promised(workload.nemesis.clone()) {
+        let mut with_it = hazards;
+        (kind.endangers)(&mut with_it, more.value);
+        if !is_there && (with_it == hazards || promised(with_it) == promised(hazards)) {
             possible.push(more);
         }
     }
@@ -204,7 +200,7 @@ fn possible(workload: &Workload) -> Vec<FaultSchedule> {
 }
 
 /// Draws a non-empty subset.
-fn some<T: Copy>(all: &[T], rng: &mut Rng) -> Vec<T> {
+pub(super) fn some<T: Copy>(all: &[T], rng: &mut Rng) -> Vec<T> {
     let certain = rng.random_range(0..all.len());
     let chosen =
         |(place, item): (usize, &T)| (place == certain || rng.random_ratio(1, 2)).then_some(*item);
@@ -222,15 +218,15 @@ mod tests {
     #[test]
     fn drawn_workloads_can_be_saved_and_read() {
         let base = File::standard().resolve().expect("it is possible");
-        let mut replacing = 0;
+        let mut permanent = 0;
         for seed in 0..100 {
-            let drawn = draw(&base, Seed(seed), 100, Search::Targeted);
+            let drawn = draw(&base, Seed(seed), 100, Search::Guided);
             let file = File::parse(Path::new("drawn.toml"), &drawn.to_toml()).expect("it is TOML");
             let read = file.resolve().unwrap_or_else(|error| panic!("seed {seed}: {error}"));
             assert_eq!(read.nemesis, drawn.nemesis, "seed {seed}");
-            assert_eq!(read.clients.pace, drawn.clients.pace, "seed {seed}");
-            replacing += drawn.nemesis.iter().filter(|fault| fault.interval == 0).count();
+            assert_eq!(read.clients, drawn.clients, "seed {seed}");
+            permanent += drawn.clients.recovery_without.len();
         }
-        assert!(replacing > 10, "only {replacing} faults replace the one before");
+        assert!(permanent > 10, "only {permanent} permanent faults");
     }
 }

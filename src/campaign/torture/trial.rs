@@ -1,17 +1,18 @@
-//! One trial of a campaign: draws a workload from the seed, runs it, checks the history and judges the result.
+//! One trial of a campaign: a guided search and, unless that finds a failure, one whole run of a variant.
 
 use quorate_checker::{Budget, Cancel, NO_TIME, Outcome, Verdict};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
 use super::{Search, swarm};
+use crate::campaign::guided::{Check, Failure, GuidedSearch};
 use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize};
 use crate::nemesis::FaultKind;
 use crate::promise::Condition;
 use crate::protocol::Object;
 use crate::record::Recorder;
 use crate::rng::Seed;
-use crate::run::{FaultWindow, Run, simulate_with};
+use crate::run::{FaultWindow, Run, SimulatedRun, simulate_with};
 use crate::workload::Workload;
 use crate::world::sim::{Detail, number};
 
@@ -19,6 +20,8 @@ use crate::world::sim::{Detail, number};
 const MESSAGES_MOST: u64 = 300;
 /// Allowance for the operations at the end of a run, which are not counted in `ops`.
 const OPS_BESIDES: u64 = 500;
+/// Steps of the guided search per operation of a trial, which gives it about three quarters of the time.
+const STEPS_PER_OP: u64 = 24;
 
 /// The result of a trial: one line of the store, hence the short field names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +36,9 @@ pub struct Row {
     pub workload: usize,
     /// Number of operations.
     pub ops: u64,
+    /// Number of short runs of the guided search, each branch counted as one.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub branches: u64,
     /// The judgement, omitted if the history is valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub judgement: Option<String>,
@@ -50,9 +56,8 @@ pub struct Row {
     pub new: Vec<u64>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature is serde's")]
-fn is_zero(number: &usize) -> bool {
-    *number == 0
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }
 
 /// Finding: the nodes sent so many messages that the run was stopped.
@@ -113,25 +118,68 @@ pub(in crate::campaign) fn run(
     search: Search,
     cancel: Cancel,
 ) -> Option<Trial> {
+    let mut guided = guided(base, seed).filter(|_| search == Search::Guided);
+    let failure = guided.as_mut().and_then(|it| it.next_failure(STEPS_PER_OP * ops, cancel));
+    let mut done = match failure {
+        Some(Failure { summary, ops, .. }) => {
+            Trial { row: row(&summary, trial, seed, place, ops), covered: FxHashSet::default() }
+        }
+        None => run_whole(base, place, trial, seed, ops, search, cancel),
+    };
+    if let Some(guided) = guided {
+        done.row.branches = guided.branches;
+        done.covered.extend(guided.covered);
+    }
+    (!cancel.is_requested()).then_some(done)
+}
+
+/// The guided search of a trial; `None` for a script, and if the workload expects a violation.
+fn guided(base: &Workload, seed: Seed) -> Option<GuidedSearch<'_>> {
+    let check = if ends_with_violation(base) { Check::Streaming } else { Check::AtTheEnd };
+    (base.script.is_none() && !wants_violation(base))
+        .then(|| GuidedSearch::new(base, swarm::possible(base), check, seed))
+}
+
+/// The run that gave a trial its result, as an ordinary workload and its seed. This repeats the trial's search.
+pub fn reproduction(base: &Workload, seed: Seed, ops: u64) -> (Workload, Seed) {
+    match guided(base, seed).and_then(|mut it| it.next_failure(STEPS_PER_OP * ops, Cancel::NEVER)) {
+        Some(Failure { workload, seed: its_seed, .. }) => {
+            (Workload { name: format!("{}-{seed}", base.name), ..workload }, its_seed)
+        }
+        None => (swarm::draw(base, seed, ops, Search::Guided), seed),
+    }
+}
+
+/// Runs a variant with `ops` operations, final reads and the check of recovery.
+fn run_whole(
+    base: &Workload,
+    place: usize,
+    trial: u64,
+    seed: Seed,
+    ops: u64,
+    search: Search,
+    cancel: Cancel,
+) -> Trial {
     let drawn = swarm::draw(base, seed, ops, search);
     let messages_most = messages_most(&drawn);
     let go_on = &mut |_| !cancel.is_requested();
-    let detail = Detail::Coverage { messages_most };
     let mut recorder = Recorder::new(None);
-    if search == Search::Targeted && ends_with_violation(base) {
+    if search == Search::Guided && ends_with_violation(base) {
         recorder = recorder.checking();
     }
-    let mut run =
-        simulate_with(&drawn, seed, recorder, detail, go_on).expect("no file to write to");
+    let run = if drawn.script.is_some() {
+        simulate_with(&drawn, seed, recorder, Detail::History, go_on)
+    } else {
+        let run = SimulatedRun::new(&drawn, seed, recorder, Detail::Coverage);
+        run.limit_messages(messages_most).finish(go_on)
+    };
+    let mut run = run.expect("no file to write to");
     let is_flooded = run.traffic.messages > messages_most;
     let mut covered = overlaps(&run);
     let coverage = run.coverage.take().unwrap_or_default();
     covered.extend(coverage.steps.into_iter().chain(coverage.pairs));
     let ops = run.op_count() as u64;
     let glance = summarize(&drawn, run, Budget { cancel, ..Budget::GENEROUS });
-    if cancel.is_requested() {
-        return None;
-    }
     let mut row = row(&glance, trial, seed, place, ops);
     if is_flooded {
         row.found.push(FLOOD.to_owned());
@@ -148,11 +196,11 @@ pub(in crate::campaign) fn run(
         row.inconclusive = row.inconclusive.filter(|_| !glance.evidence.vacuous.is_empty());
         row.expected = row.found.iter().any(|found| found == UNAVAILABLE).then_some(false);
     }
-    Some(Trial { row, covered })
+    Trial { row, covered }
 }
 
 /// Whether the first violation of linearizability decides the result of a run.
-fn ends_with_violation(workload: &Workload) -> bool {
+pub(super) fn ends_with_violation(workload: &Workload) -> bool {
     workload.clients.registers.object == Object::Register
         && !wants_violation(workload)
         && workload.promise().condition == Condition::Linearizable
@@ -172,6 +220,7 @@ fn row(glance: &Summary, trial: u64, seed: Seed, workload: usize, ops: u64) -> R
         seed,
         workload,
         ops,
+        branches: 0,
         judgement: (!is_kept).then(|| glance.judgement.name().to_owned()),
         found,
         expected: glance.as_expected.filter(|as_expected| !as_expected),

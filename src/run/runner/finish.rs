@@ -2,6 +2,7 @@
 //! write again, and checks that the cluster recovers, if the workload asks for that.
 
 use std::collections::VecDeque;
+use std::ops::DerefMut;
 
 use quorate_checker::Consistency;
 use serde::Serialize;
@@ -41,7 +42,7 @@ pub struct FinalReads {
     pub restart_timeout: Nanos,
 }
 
-impl<W: World> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     /// Runs all phases after the last fault. Returns the final reads and the recovery, if the workload asks for them.
     pub(super) fn finish(
         &mut self,
@@ -53,6 +54,7 @@ impl<W: World> Runner<'_, '_, W> {
         if self.stopped_at.is_some() || !is_read && clients.recovery.is_none() {
             return Ok((None, None));
         }
+        let recovered = self.recover_without_some(watch)?;
         let mut begun = self.world.now();
         self.stage = Stage::Restart;
         self.drain()?;
@@ -69,11 +71,12 @@ impl<W: World> Runner<'_, '_, W> {
             restart_timeout: clients.restart_timeout,
             ..FinalReads::default()
         };
-        let is_read_again = clients.recovery.is_some();
+        let is_read_again = clients.recovery.is_some() && recovered.is_none();
         if is_read && !has_end {
             self.read_everything(&mut reads, silent, !is_read_again, watch)?;
         }
         let recovery = match clients.recovery {
+            _ if recovered.is_some() => recovered,
             Some(within) if self.stopped_at.is_none() => Some(self.recover(within, waited, watch)?),
             _ => None,
         };

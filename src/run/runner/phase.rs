@@ -1,5 +1,7 @@
 //! The phases of a run after the last fault has been healed.
 
+use std::ops::DerefMut;
+
 use quorate_checker::EventKind;
 
 use super::{RECONNECT, RunError, Runner, Watch};
@@ -25,7 +27,7 @@ pub(super) trait Phase {
     }
 }
 
-impl<W: World> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     /// Runs a phase, until `until` at most. After an operation that did not succeed, a client pauses; the pauses grow
     /// with the duration of the phase.
     pub(super) fn carry_out(

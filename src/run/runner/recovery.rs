@@ -1,11 +1,14 @@
 //! The recovery check: after the last fault, every client must complete a read and a write.
 
+use std::ops::DerefMut;
+
 use quorate_checker::EventKind;
 
 use super::phase::Phase;
 use super::{RunError, Runner, Watch};
 use crate::client::{Action, Operation, Response, Transaction};
 use crate::generator::{SET_SIZE, Writers};
+use crate::nemesis::{Fault, FaultAction, FaultKind, Targets};
 use crate::protocol::{Key, NodeId, Object, Value};
 use crate::run::NodeAssignment;
 use crate::time::Nanos;
@@ -58,7 +61,7 @@ impl Phase for Recovering {
     }
 }
 
-impl<W: World> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     /// Runs the recovery check within the time limit `within`, of which `waited` has already passed.
     pub(super) fn recover(
         &mut self,
@@ -82,6 +85,32 @@ impl<W: World> Runner<'_, '_, W> {
         Ok(Recovery { within, took, stuck })
     }
 
+    /// Runs the recovery check while some nodes are isolated, if the workload asks for that. Healing every fault hides
+    /// a cluster that only makes progress with all its nodes.
+    pub(super) fn recover_without_some(
+        &mut self,
+        watch: Watch<'_>,
+    ) -> Result<Option<Recovery>, RunError> {
+        let (clients, n) = (&self.workload.clients, self.workload.config.n);
+        let (Some(within), nodes @ [_, ..]) = (clients.recovery, &clients.recovery_without[..])
+        else {
+            return Ok(None);
+        };
+        let links = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
+        let cut = links.filter(|(from, to)| nodes.contains(from) != nodes.contains(to)).collect();
+        let targets = if nodes.len() == 1 { Targets::One } else { Targets::Halves };
+        let fault = Fault {
+            kind: &FaultKind::PARTITION,
+            targets,
+            is_end: false,
+            change: FaultAction::Cut(cut),
+        };
+        self.apply(&fault)?;
+        let recovery = self.recover(within, 0, watch)?;
+        fault.undo().iter().try_for_each(|heal| self.apply(heal))?;
+        Ok(self.stopped_at.is_none().then_some(recovery))
+    }
+
     /// The operations that each client has to complete, last first.
     fn to_recover(&self) -> Vec<Vec<Operation>> {
         let registers = self.workload.clients.registers;
@@ -98,6 +127,10 @@ impl<W: World> Runner<'_, '_, W> {
             },
         );
         let task = |worker: u32| {
+            let node = NodeAssignment::home(worker, self.workload.config.n);
+            if self.workload.clients.recovery_without.contains(&node) {
+                return Vec::new();
+            }
             let key = match registers.writers {
                 Writers::All => keys.get(worker as usize % keys.len().max(1)).copied().unwrap_or(0),
                 // Each register has a single writer.

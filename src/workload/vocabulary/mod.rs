@@ -18,6 +18,7 @@ mod logs;
 mod mongodb;
 mod nats;
 mod postgresql;
+mod real;
 mod redis;
 mod remedies;
 mod replication;

@@ -275,10 +275,9 @@ struct Pump {
 
 impl Pump {
     fn new(direction: &Direction, rng: &mut Rng) -> Self {
-        use rand::SeedableRng as _;
         Self {
             direction: direction.clone(),
-            rng: Rng::from_rng(rng),
+            rng: rng.split(),
             on_its_way: VecDeque::new(),
             byte_count: 0,
             has_hole: false,

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 
 use rustc_hash::{FxHashSet, FxHasher};
 
-use crate::protocol::{ClientReply, Effect, Input, NodeId, Request};
+use super::NodeStep;
 
 /// Behavior that a run has covered.
 #[derive(Debug, Clone, Default)]
@@ -24,46 +24,8 @@ pub struct Coverage {
 const RECENT: usize = 1024;
 
 impl Coverage {
-    /// The hash of an input's kind.
-    pub(super) fn input(input: &Input) -> u64 {
-        match input {
-            Input::Request(request) => number(match request.request {
-                Request::Read => "read",
-                Request::Write(_) => "write",
-                Request::Cas { .. } => "cas",
-                Request::Add(_) | Request::Insert(_) => "add",
-                Request::Enqueue(_) => "enqueue",
-                Request::Dequeue => "dequeue",
-                Request::Send(_) => "send",
-                Request::Poll(_) => "poll",
-            }),
-            Input::Message { message, .. } => number(message.kind()),
-            Input::Persisted { slot, .. } => number(("persisted", slot.kind)),
-            Input::Timer(timer) => number(("timer", timer.kind)),
-        }
-    }
-
-    /// Records that a node has handled an input with this hash.
-    pub(super) fn add(&mut self, node: NodeId, input: u64, effects: &[Effect]) {
-        let mut hasher = FxHasher::default();
-        input.hash(&mut hasher);
-        let (mut before, mut sent_before) = (0, None);
-        for effect in effects {
-            let sent = match effect {
-                Effect::Send { message, .. } => Some(message.kind()),
-                _ => None,
-            };
-            // A broadcast counts once.
-            if sent.is_some() && sent == sent_before {
-                continue;
-            }
-            let kind = kind(effect);
-            if kind != before {
-                kind.hash(&mut hasher);
-            }
-            (before, sent_before) = (kind, sent);
-        }
-        let step = hasher.finish();
+    /// Records a step.
+    pub(super) fn add(&mut self, NodeStep { node, kind: step, .. }: NodeStep) {
         self.last.resize(self.last.len().max(usize::from(node) + 1), 0);
         let last = std::mem::replace(&mut self.last[usize::from(node)], step);
         let pair = number((last, step));
@@ -74,21 +36,6 @@ impl Coverage {
             self.steps.insert(step);
             self.pairs.insert(pair);
         }
-    }
-}
-
-fn kind(effect: &Effect) -> u64 {
-    match effect {
-        Effect::Send { message, .. } => number(("send", message.kind())),
-        Effect::Persist { slot, .. } => number(("persist", slot.kind)),
-        Effect::Reply { reply, .. } => number(match reply {
-            ClientReply::Value(None) => "nothing",
-            ClientReply::Value(Some(_)) => "value",
-            ClientReply::Written => "written",
-            ClientReply::Differs(_) => "differs",
-            ClientReply::Unavailable => "unavailable",
-        }),
-        Effect::SetTimer { timer, .. } => number(("set", timer.kind)),
     }
 }
 

@@ -39,10 +39,6 @@ impl Simulation {
         }
     }
 
-    fn host(&mut self, node: NodeId) -> &mut Host {
-        &mut self.hosts[usize::from(node)]
-    }
-
     fn restart(&mut self, node: NodeId) -> bool {
         if self.host(node).is_down() {
             self.note(|| Step::Restart { node });

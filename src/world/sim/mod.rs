@@ -7,15 +7,20 @@
 mod coverage;
 mod faults;
 mod network;
+mod priorities;
 mod queue;
+mod stepwise;
 
 use std::collections::VecDeque;
+use std::rc::Rc;
 use std::sync::Arc;
 
 pub use coverage::{Coverage, number};
 pub use network::NetworkSettings;
+pub use stepwise::NodeStep;
 
 pub(super) use network::Network;
+use priorities::Priorities;
 use queue::Queue;
 
 use super::host::Host;
@@ -60,20 +65,7 @@ pub enum Detail {
     /// Every step, which can be converted to a script or a space-time diagram.
     Trace,
     /// The behavior that the run covers.
-    Coverage {
-        /// The run ends after this many messages.
-        messages_most: u64,
-    },
-}
-
-impl Detail {
-    /// The number of messages after which the run ends.
-    pub(crate) fn messages_most(self) -> u64 {
-        match self {
-            Self::Coverage { messages_most } => messages_most,
-            Self::History | Self::TrafficTimeline | Self::Trace => u64::MAX,
-        }
-    }
+    Coverage,
 }
 
 /// A scheduled event.
@@ -89,6 +81,8 @@ enum Event {
     Synced { node: NodeId, incarnation: u32, number: u64 },
     /// A node's timer fires.
     Timer { node: NodeId, incarnation: u32, timer: Timer },
+    /// The message or sync with the highest priority is delivered.
+    Turn,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -108,11 +102,12 @@ struct Waiting {
 }
 
 /// A cluster of nodes in virtual time.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Simulation {
     now: Nanos,
     queue: Queue<Event>,
-    hosts: Vec<Host>,
+    /// A clone shares them until they change.
+    hosts: Vec<Rc<Host>>,
     network: Network,
     network_rng: Rng,
     client_latency: Sampler,
@@ -128,12 +123,18 @@ pub struct Simulation {
     effects: Vec<Effect>,
     /// The simulation ends after this many messages.
     messages_most: u64,
-    /// The kinds of messages that have arrived so far.
-    message_kinds: Vec<&'static str>,
+    /// The kinds of messages that have arrived so far, if faults wait for messages.
+    message_kinds: Option<Vec<&'static str>>,
     /// The kind of message after which `next` returns.
     awaited: Option<&'static str>,
     /// The link over which it has arrived.
     arrived: Option<Link>,
+    /// Whether `next` returns after every step of a node.
+    is_stepwise: bool,
+    /// The step after which it has returned.
+    step: Option<NodeStep>,
+    /// Set while priorities, rather than latencies, decide the order of messages and syncs.
+    priorities: Option<Box<Priorities<Event>>>,
     /// Trace of the run, if requested.
     recording: Option<Recording>,
     /// Coverage, if requested.
@@ -166,8 +167,7 @@ impl Simulation {
         let recording = || Recording::new(client_count, 2 * settings.timeout);
         Self {
             recording: (detail == Detail::Trace).then(recording),
-            coverage: matches!(detail, Detail::Coverage { .. }).then(Box::default),
-            messages_most: detail.messages_most(),
+            coverage: (detail == Detail::Coverage).then(Box::default),
             ..simulation
         }
     }
@@ -175,7 +175,7 @@ impl Simulation {
     fn before_start(config: Configuration, settings: &SimSettings, seed: Seed) -> Self {
         let n = config.n;
         let config = Arc::new(config);
-        let host = |id| Host::new(id, Arc::clone(&config), 2 * settings.timeout);
+        let host = |id| Rc::new(Host::new(id, Arc::clone(&config), 2 * settings.timeout));
         Self {
             now: 0,
             queue: Queue::new(),
@@ -192,7 +192,10 @@ impl Simulation {
             deadlines: VecDeque::new(),
             effects: Vec::new(),
             messages_most: u64::MAX,
-            message_kinds: Vec::new(),
+            message_kinds: None,
+            is_stepwise: false,
+            step: None,
+            priorities: None,
             awaited: None,
             arrived: None,
             recording: None,
@@ -201,22 +204,37 @@ impl Simulation {
         }
     }
 
+    /// Ends the simulation after this many messages.
+    pub fn limit_messages(&mut self, most: u64) {
+        self.messages_most = most;
+    }
+
+    /// Keeps track of the kinds of messages from now on, so that faults can wait for them.
+    pub fn notice_messages(&mut self) {
+        self.message_kinds.get_or_insert_default();
+    }
+
     /// The trace and the coverage, if they were recorded.
     pub fn into_details(self) -> (Option<Recording>, Option<Coverage>) {
         (self.recording, self.coverage.map(|coverage| *coverage))
     }
 
-    /// Processes one event. Returns the operation that it completes, if any.
-    fn happen(&mut self, event: Event) -> Option<Completion> {
-        match event {
+    #[inline]
+    fn host(&mut self, node: NodeId) -> &mut Host {
+        Rc::make_mut(&mut self.hosts[usize::from(node)])
+    }
+
+    /// Processes the next event. Returns the operation that it completes, if any.
+    #[inline]
+    fn happen(&mut self) -> Option<Completion> {
+        match self.queue.pop()? {
             Event::Message { from, to, message } => {
                 if self.network.is_cut(from, to) {
                     self.network.traffic.cut += 1;
                     self.note_loss(LossReason::Cut, || Envelope { from, to, message });
                 } else {
-                    let kind = message.kind();
+                    self.notice(&message, (from, to));
                     self.give(to, Input::Message { from, message });
-                    self.notice(kind, (from, to));
                 }
             }
             Event::Request { to, request } => {
@@ -225,10 +243,11 @@ impl Simulation {
                     self.give(to, Input::Request(request));
                 }
             }
+            Event::Turn => self.take_turn(),
             Event::Response { id, response } => return self.respond(id, response),
             Event::Synced { node, incarnation, number } => {
                 while self.hosts[usize::from(node)].incarnation == incarnation
-                    && let Some((slot, record)) = self.hosts[usize::from(node)].sync(number)
+                    && let Some((slot, record)) = self.host(node).sync(number)
                 {
                     self.give(node, Input::Persisted { slot, record });
                 }
@@ -243,9 +262,11 @@ impl Simulation {
     }
 
     /// Remembers the kind of a message that has arrived, and whether it was awaited.
-    fn notice(&mut self, kind: &'static str, link: Link) {
-        if !self.message_kinds.contains(&kind) {
-            self.message_kinds.push(kind);
+    fn notice(&mut self, message: &Message, link: Link) {
+        let Some(kinds) = &mut self.message_kinds else { return };
+        let kind = message.kind();
+        if !kinds.contains(&kind) {
+            kinds.push(kind);
         }
         if self.awaited == Some(kind) {
             (self.awaited, self.arrived) = (None, Some(link));
@@ -254,38 +275,48 @@ impl Simulation {
 
     /// Starts a node that is down. False if it is not down.
     fn start(&mut self, node: NodeId) -> bool {
-        let mut effects = std::mem::take(&mut self.effects);
-        let started = self.hosts[usize::from(node)].start(self.now, &mut effects);
-        self.perform(node, effects);
+        let started =
+            Rc::make_mut(&mut self.hosts[usize::from(node)]).start(self.now, &mut self.effects);
+        self.perform(node);
         started
     }
 
     /// Gives a node an input and performs the effects. A node that needs to write to a full disk crashes first.
     fn give(&mut self, id: NodeId, input: Input) {
-        if self.hosts[usize::from(id)].misses_space(self.now, &input) {
+        let now = self.now;
+        if self.hosts[usize::from(id)].is_disk_full() && self.host(id).misses_space(now, &input) {
             self.crash(id, false);
         }
         if let Some(recording) = &mut self.recording {
             recording.input(self.now, id, &self.hosts[usize::from(id)], &input);
         }
-        let kind = self.coverage.as_ref().map_or(0, |_| Coverage::input(&input));
-        let mut effects = std::mem::take(&mut self.effects);
-        self.hosts[usize::from(id)].handle(self.now, input, &mut effects);
-        if let Some(coverage) = &mut self.coverage {
-            coverage.add(id, kind, &effects);
+        let is_observed = self.is_stepwise || self.coverage.is_some();
+        let begun = is_observed.then(|| NodeStep::begin(id, &input));
+        Rc::make_mut(&mut self.hosts[usize::from(id)]).handle(now, input, &mut self.effects);
+        if let Some(step) = begun.map(|step| step.with_effects(&self.effects)) {
+            if let Some(coverage) = &mut self.coverage {
+                coverage.add(step);
+            }
+            // Nothing depends on whether a fault comes before or after a step without effects.
+            if self.is_stepwise && !self.effects.is_empty() {
+                self.step = Some(step);
+            }
         }
-        self.perform(id, effects);
+        if !self.effects.is_empty() {
+            self.perform(id);
+        }
     }
 
     /// Performs the effects of a node, and keeps the vector for reuse.
-    fn perform(&mut self, id: NodeId, mut effects: Vec<Effect>) {
+    fn perform(&mut self, id: NodeId) {
+        let mut effects = std::mem::take(&mut self.effects);
         let mut written = None;
         let incarnation = self.hosts[usize::from(id)].incarnation;
         for effect in effects.drain(..) {
             match effect {
                 Effect::Send { to, message } => self.send(id, to, message),
                 Effect::Persist { slot, record } => {
-                    written = Some(self.hosts[usize::from(id)].write(slot, record));
+                    written = Some(self.host(id).write(slot, record));
                 }
                 Effect::Reply { request, reply } => self.answer(request, reply.into()),
                 Effect::SetTimer { after, spread, timer } => {
@@ -298,7 +329,7 @@ impl Simulation {
             let slowness = u64::from(self.hosts[usize::from(id)].disk_slowness);
             let latency = self.sync_latency.draw(&mut self.disk_rng);
             let at = self.now + latency.saturating_mul(slowness);
-            self.queue.push(at, Event::Synced { node: id, incarnation, number });
+            self.deliver(at, (id, id), Event::Synced { node: id, incarnation, number });
         }
         self.effects = effects;
     }
@@ -320,10 +351,10 @@ impl Simulation {
         if let Some(at) = second {
             self.note(|| Step::Duplicate(Envelope { from, to, message: message.clone() }));
             let message = message.clone();
-            self.queue.push(at, Event::Message { from, to, message });
+            self.deliver(at, (from, to), Event::Message { from, to, message });
         }
         if let Some(at) = first {
-            self.queue.push(at, Event::Message { from, to, message });
+            self.deliver(at, (from, to), Event::Message { from, to, message });
         }
     }
 
@@ -412,17 +443,20 @@ impl World for Simulation {
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
+        // Skip the timeouts of completed requests.
+        while let Some((_, id)) = self.deadlines.front()
+            && self.waiting(*id).is_none()
+        {
+            self.deadlines.pop_front();
+        }
+        let deadline = self.deadlines.front().map_or(Nanos::MAX, |(at, _)| *at);
         loop {
-            // Skip the timeouts of completed requests.
-            while let Some((_, id)) = self.deadlines.front()
-                && self.waiting(*id).is_none()
+            if self.step.is_some()
+                || self.arrived.is_some()
+                || self.network.traffic.messages > self.messages_most
             {
-                self.deadlines.pop_front();
-            }
-            if self.arrived.is_some() || self.network.traffic.messages > self.messages_most {
                 return None;
             }
-            let deadline = self.deadlines.front().map_or(Nanos::MAX, |(at, _)| *at);
             let event = self.queue.next_at().unwrap_or(Nanos::MAX);
             if deadline.min(event) > until {
                 self.now = self.now.max(until);
@@ -433,10 +467,8 @@ impl World for Simulation {
                 let id = self.deadlines.pop_front().map(|(_, id)| id);
                 id.and_then(|id| self.respond(id, Response::TimedOut))
             } else {
-                self.queue.pop().and_then(|(at, event)| {
-                    self.now = at;
-                    self.happen(event)
-                })
+                self.now = event;
+                self.happen()
             };
             if let Some(completion) = completion {
                 return Some((self.now, completion));
@@ -445,7 +477,7 @@ impl World for Simulation {
     }
 
     fn message_kinds(&self) -> &[&'static str] {
-        &self.message_kinds
+        self.message_kinds.as_deref().unwrap_or_default()
     }
 
     fn await_message(&mut self, kind: Option<&'static str>) {

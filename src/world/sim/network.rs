@@ -59,7 +59,7 @@ impl Link {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(in crate::world) struct Network {
     n: usize,
     links: Vec<Link>,
@@ -123,6 +123,7 @@ impl Network {
     }
 
     /// The arrival times of a message that is sent now: none, one, or two if it is duplicated.
+    #[inline]
     pub(in crate::world) fn send(
         &mut self,
         now: Nanos,
@@ -149,6 +150,7 @@ impl Network {
         [Some(first), None]
     }
 
+    #[inline]
     fn arrival(&mut self, now: Nanos, from: NodeId, to: NodeId, rng: &mut Rng) -> Nanos {
         let link = &mut self.links[usize::from(from) * self.n + usize::from(to)];
         let latency = self.samplers[link.sampler].draw(rng);

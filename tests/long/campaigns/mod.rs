@@ -1,6 +1,7 @@
 //! Campaigns through the library: measurements against closed forms, and mutants against the harness.
 
 mod compare;
+mod guided;
 mod mutants;
 mod rounds;
 

@@ -5,19 +5,19 @@ use std::path::Path;
 
 use quorate::campaign::calibrate::mutated;
 use quorate::campaign::torture::{self, Row, Search};
+use quorate::judge::{Judgement, summarize};
 use quorate::protocol::{Mutant, Protocol};
 use quorate::rng::Seed;
+use quorate::run::simulate;
 use quorate::workload::Workload;
+use quorate_checker::Budget;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::resolve;
 
-/// Every mutant except the rare ones is caught within this number of seeds.
-const SEEDS: u64 = 200;
+/// Every mutant is caught within this number of seeds.
+const SEEDS: u64 = 1000;
 const OPS: u64 = 300;
-/// These need a coincidence too rare for a few small runs. `quorate calibrate` reports how many runs each takes, or
-/// that it survives.
-const RARE: [&str; 3] = ["leader-counts-unsynced", "no-leader-stickiness", "commits-old-terms"];
 
 fn standard() -> Vec<Workload> {
     let files = [
@@ -43,29 +43,38 @@ fn standard() -> Vec<Workload> {
 }
 
 fn trial(workload: &Workload, seed: u64) -> Row {
-    torture::trial(workload, 0, seed, Seed(seed), OPS, Search::Targeted)
+    torture::trial(workload, 0, seed, Seed(seed), OPS, Search::Guided)
 }
 
-/// The first seed with which some workload catches the mutant, and the name of that workload.
-fn caught(workloads: &[Workload], mutant: Mutant) -> Option<(u64, String)> {
+/// The first seed with which some workload catches the mutant, and that workload.
+fn caught(workloads: &[Workload], mutant: Mutant) -> Option<(u64, Workload)> {
     let applying: Vec<Workload> = (workloads.iter())
         .filter(|workload| mutant.applies_to(&workload.config))
         .map(|workload| mutated(workload, Some(mutant)))
         .collect();
     assert!(!applying.is_empty(), "{}: no workload can have it", mutant.name());
     (1..=SEEDS).find_map(|seed| {
-        let fails = |workload: &&Workload| trial(workload, seed).is_failure();
-        applying.iter().find(fails).map(|workload| (seed, workload.name.clone()))
+        // Not any failure: CASPaxos can livelock without a bug.
+        let fails = |workload: &&Workload| {
+            trial(workload, seed).judgement.as_deref() == Some(Judgement::Broken.name())
+        };
+        applying.iter().find(fails).map(|workload| (seed, workload.clone()))
     })
 }
 
 #[test]
-fn every_mutant_except_the_rare_ones_is_caught() {
+fn every_mutant_is_caught_by_a_run_that_its_workload_file_repeats() {
     let workloads = standard();
-    let survives = |mutant: &Mutant| caught(&workloads, *mutant).is_none();
-    let survivors: Vec<&str> =
-        Mutant::all().into_par_iter().filter(survives).map(Mutant::name).collect();
-    assert_eq!(survivors, RARE, "{SEEDS} seeds catch all others");
+    Mutant::all().into_par_iter().for_each(|mutant| {
+        let name = mutant.name();
+        let (seed, base) = caught(&workloads, mutant).unwrap_or_else(|| panic!("{name} survives"));
+        let (found, seed) = torture::reproduction(&base, Seed(seed), OPS);
+        let mut saved = resolve("found.toml", &found.to_toml());
+        // Final reads of a mutant may never end.
+        saved.clients.restart_timeout = 10 * saved.sim.timeout;
+        let run = simulate(&saved, seed, None, &mut |_| true).expect("nothing is written");
+        assert_eq!(summarize(&saved, run, Budget::GENEROUS).judgement, Judgement::Broken, "{name}");
+    });
 }
 
 #[test]
