@@ -56,6 +56,7 @@ class Node:
         self.leader, self.votes = None, set()
         self.commit, self.applied = 0, 0
         self.next, self.match = {}, {}
+        self.attempt = {other: 0 for other in self.others}
         self.store, self.done = {}, set()
         self.journal = self.recover()
         self.wait()
@@ -77,7 +78,7 @@ class Node:
         self.journal.flush()
 
     def send(self, dest, body):
-        print(json.dumps({"src": self.name, "dest": dest, "body": body}), flush=True)
+        sys.stdout.write(json.dumps({"src": self.name, "dest": dest, "body": body}) + "\n")
 
     def reply(self, client, number, body):
         self.send(client, {**body, "in_reply_to": number})
@@ -152,7 +153,7 @@ class Node:
         entries = self.log[before + 1:before + 1 + ENTRIES_MAX]
         self.send(other, {
             "type": "entries", "term": self.term, "before": [self.log[before]["term"], before],
-            "entries": entries, "commit": self.commit,
+            "entries": entries, "commit": self.commit, "attempt": self.attempt[other],
         })
         # Further entries follow without waiting. A refusal sets this back.
         self.next[other] += len(entries)
@@ -166,8 +167,9 @@ class Node:
         is_known = before < len(self.log) and (
             self.log[before]["term"] == term or bug == "previous-term-ignored")
         if not is_known:
-            has = min(len(self.log), before) - 1
-            self.send(src, {"type": "refused", "term": body["term"], "has": max(has, 0)})
+            # Committed entries cannot conflict. Going back one entry at a time would take a round trip for each.
+            has = len(self.log) - 1 if before >= len(self.log) else min(self.commit, before - 1)
+            self.send(src, {"type": "refused", "term": body["term"], "has": has, "attempt": body["attempt"]})
             return
         same = 0
         while same < len(entries) and before + 1 + same < len(self.log) and (
@@ -197,7 +199,9 @@ class Node:
             self.apply()
 
     def refused(self, src, body):
-        if self.leader == self.name and body["term"] == self.term:
+        # One gap makes a follower refuse all messages in flight. Sending entries again for each would flood it.
+        if self.leader == self.name and body["term"] == self.term and body["attempt"] == self.attempt[src]:
+            self.attempt[src] += 1
             self.next[src] = max(self.match[src], body["has"]) + 1
             self.replicate_to(src)
 
@@ -270,11 +274,12 @@ class Node:
                 self.propose({"id": number, "client": src, "request": body, "at": [self.name, self.life]})
 
 
-def messages():
-    """Yields the messages on standard input, and None at least every few milliseconds."""
+def messages(deadline):
+    """Yields the messages on standard input, and None after each batch or at the deadline."""
     rest = b""
     while True:
-        if not select.select([0], [], [], 0.01)[0]:
+        sys.stdout.flush()
+        if not select.select([0], [], [], max(0, deadline() - time.monotonic()))[0]:
             yield None
             continue
         read = os.read(0, 1 << 16)
@@ -288,7 +293,7 @@ def messages():
 
 def main():
     node = None
-    for message in messages():
+    for message in messages(lambda: node.deadline if node else time.monotonic() + 1):
         if message is None:
             if node:
                 node.tick()
