@@ -8,7 +8,7 @@ use super::draw::{Draw, Targets};
 use super::faults::FaultKind;
 use crate::protocol::{Configuration, NodeId, NodeSet};
 use crate::rng::{Rng, Seed};
-use crate::time::Nanos;
+use crate::time::{Nanos, SECOND};
 
 /// A fault that recurs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -229,6 +229,15 @@ impl Nemesis {
         }
     }
 
+    /// Postpones all faults if they are long overdue. If real faults take longer to inject than their schedule allows,
+    /// one would otherwise always be due, and the run would neither begin an operation nor end.
+    pub fn postpone_overdue(&mut self, now: Nanos) {
+        let late = self.next_at().map_or(0, |at| now.saturating_sub(at));
+        if late > 2 * SECOND {
+            self.plans.iter_mut().for_each(|plan| plan.next_at += late + SECOND / 2);
+        }
+    }
+
     /// Stops all schedules, and returns the actions that end the current faults.
     pub fn stop(&mut self) -> Vec<Fault> {
         self.plans.iter_mut().filter_map(|plan| plan.undo.take()).collect()
@@ -257,7 +266,7 @@ mod tests {
 
     use super::*;
     use crate::protocol::Protocol;
-    use crate::time::{MILLISECOND, SECOND};
+    use crate::time::MILLISECOND;
 
     #[test]
     fn every_fault_ends_and_schedules_are_independent() {
@@ -325,6 +334,19 @@ mod tests {
         }
         assert_eq!(crashed, BTreeSet::from([2, 4]));
         assert_eq!(awaited, KINDS.iter().copied().collect::<BTreeSet<_>>());
+    }
+
+    #[test]
+    fn slow_faults_leave_time_for_operations() {
+        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
+        let schedule =
+            FaultSchedule { kind, targets, value: 0, interval: 9, duration: 9, at_message: false };
+        let config = Configuration::new(Protocol::Abd, 3, 2, 2);
+        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+        for (now, is_due) in [(SECOND, true), (3 * SECOND, false)] {
+            nemesis.postpone_overdue(now);
+            assert_eq!(nemesis.next_at() <= Some(now), is_due);
+        }
     }
 
     #[test]

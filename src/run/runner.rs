@@ -183,6 +183,7 @@ impl<'w, 'f, W: World> Runner<'w, 'f, W> {
                 }
                 let fault = self.nemesis.take_next(&mut || self.world.leader());
                 fault.map_or(Ok(()), |(_, fault)| self.apply(&fault))?;
+                self.nemesis.postpone_overdue(self.world.now());
                 continue;
             }
             let until = match self.ask(now) {
