@@ -28,7 +28,7 @@ use crate::rng::Seed;
 use crate::time::Nanos;
 use crate::timing::Timing;
 use crate::workload::{Clients, Workload};
-use crate::world::live::{Live, LiveNodes, RunPaths};
+use crate::world::live::{Live, LiveError, LiveNodes, RunPaths};
 use crate::world::sim::{Coverage, Detail, Simulation};
 use crate::world::trace::Recording;
 use crate::world::{Traffic, TrafficTimeline, World, WorldError, WorldKind};
@@ -202,6 +202,17 @@ pub fn run_live(
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
+    let mut world = start_live(place, kind, workload, seed).map_err(WorldError::from)?;
+    run_in(&mut world, recorder, workload, seed, watch)
+}
+
+/// Starts the cluster for [`run_live`].
+pub fn start_live(
+    place: &RunPaths,
+    kind: WorldKind,
+    workload: &Workload,
+    seed: Seed,
+) -> Result<Live, LiveError> {
     let Workload { node_names: names, sim, live, .. } = workload;
     let nodes = match (workload.system, &workload.existing, &workload.program) {
         (Some(choice), Some(existing), _) => LiveNodes::Existing(choice, existing),
@@ -209,8 +220,7 @@ pub fn run_live(
         (None, _, Some(program)) => LiveNodes::Program(program),
         (None, _, None) => LiveNodes::Embedded(kind),
     };
-    let world = Live::start(place, nodes, names, workload.clients.count, sim, *live, seed);
-    run_in(&mut world.map_err(WorldError::from)?, recorder, workload, seed, watch)
+    Live::start(place, nodes, names, workload.clients.count, sim, *live, seed)
 }
 
 /// Runs a workload without a script in any world.

@@ -6,15 +6,19 @@ use anyhow::Result;
 use clap::Args;
 
 use super::interrupt::Interrupt;
+use super::live;
 use super::number::{number, number_in};
 use super::output::{OutputArgs, write_file};
 use super::progress::Progress;
 use super::run::load;
 use super::{Exit, find_named};
-use crate::campaign::calibrate::{self, CalibrationPlan, Power};
+use crate::campaign::calibrate::{self, CalibrationPlan, DetectionRate, Power};
+use crate::campaign::torture::live::LiveCampaign;
+use crate::campaign::torture::{CampaignManifest, CampaignStore, Plan, Shard};
 use crate::protocol::Mutant;
 use crate::report::{calibrated, calibrated_json};
 use crate::rng::Seed;
+use crate::time::{Nanos, SECOND, parse_duration};
 use crate::workload::{File, Workload};
 
 /// The workloads calibrated by default, all of which guarantee linearizability.
@@ -43,6 +47,9 @@ const EXAMPLES: &str = "Examples:
   quorate calibrate --mutants no-write-back,ack-before-sync --json
       calibrate for two bugs only
 
+For real systems and external programs, the bugs are the anomalies that their
+workloads expect, or --bugs: see docs/torturing-real-systems.md.
+
 Exit codes: 0 some workload catches each bug, without false alarms; 1 a bug
 survives, or there is a false alarm; 2 inconclusive, such as interrupted.";
 
@@ -54,16 +61,15 @@ pub(super) struct CalibrateArgs {
     /// Bugs to inject (default: all that apply to the protocol).
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = mutant)]
     mutants: Vec<Mutant>,
-    /// Number of runs of each workload with each bug.
-    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX), default_value_t = 100)]
-    runs: u64,
-    /// Maximum number of runs for a bug that is not caught.
-    #[arg(long, value_name = "COUNT", value_parser = number::<u64>, default_value_t = 1000)]
-    max_runs: u64,
-    /// Number of operations per run.
-    #[arg(long, value_name = "COUNT", default_value_t = 1000,
-          value_parser = number_in(1_u64..=10_000_000))]
-    ops: u64,
+    /// Number of runs of each workload with each bug (default: 100; for real nodes, 20).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX))]
+    runs: Option<u64>,
+    /// Maximum number of simulated runs for a bug that is not caught (default: 1000).
+    #[arg(long, value_name = "COUNT", value_parser = number::<u64>)]
+    max_runs: Option<u64>,
+    /// Number of operations per simulated run (default: 1000).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]
+    ops: Option<u64>,
     /// Seed of the first run; later runs count up from it.
     #[arg(long, value_name = "SEED", default_value = "1")]
     seed_from: Seed,
@@ -72,17 +78,70 @@ pub(super) struct CalibrateArgs {
     save: Option<PathBuf>,
     #[command(flatten)]
     output: OutputArgs,
+    /// Bugs that the program has if `--bug NAME` is added to its command.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = bug, help_heading = live::HEADING)]
+    bugs: Vec<String>,
+    /// Duration of each run (default: 1m).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = live::HEADING)]
+    run_time: Option<Nanos>,
+    /// Number of parallel runs (default: 1).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024), help_heading = live::HEADING)]
+    jobs: Option<u16>,
+    /// Directory for the runs, from which the same command continues (default: calibration).
+    #[arg(long, value_name = "DIR", help_heading = live::HEADING)]
+    store: Option<PathBuf>,
 }
 
 fn mutant(name: &str) -> Result<Mutant, String> {
     find_named(&Mutant::all(), Mutant::name, name)
 }
 
+fn bug(name: &str) -> Result<String, String> {
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
+        return Err("expected letters, digits, - and _, such as votes-twice".to_owned());
+    }
+    Ok(name.to_owned())
+}
+
 impl CalibrateArgs {
+    fn are_real(&self, workloads: &[Workload]) -> Result<bool> {
+        let simulated = [
+            ("--mutants", !self.mutants.is_empty()),
+            ("--max-runs", self.max_runs.is_some()),
+            ("--ops", self.ops.is_some()),
+            ("--save", self.save.is_some()),
+        ];
+        let real = [
+            ("--bugs", !self.bugs.is_empty()),
+            ("--run-time", self.run_time.is_some()),
+            ("--jobs", self.jobs.is_some()),
+            ("--store", self.store.is_some()),
+        ];
+        live::are_real(workloads, &simulated, &real)
+    }
+
+    /// Measures real nodes, as a campaign with a workload for each bug.
+    fn measure_real(&self, workloads: &[Workload]) -> Result<Vec<DetectionRate>> {
+        let subjects = calibrate::live::subjects(workloads, &self.bugs)?;
+        let mut workloads: Vec<Workload> = subjects.iter().map(|it| it.workload.clone()).collect();
+        let campaign =
+            live::prepare(&mut workloads, self.run_time.or(Some(60 * SECOND)), self.jobs)?;
+        let campaign =
+            LiveCampaign { cancel: Interrupt::listen()?.cancel(), is_steered: false, ..campaign };
+        let runs = self.runs.unwrap_or(20);
+        let trials = Some(runs.saturating_mul(workloads.len() as u64));
+        let plan = Plan { workloads, first: self.seed_from, trials, shard: Shard::WHOLE, ops: 0 };
+        let dir = self.store.as_deref().unwrap_or(Path::new("calibration"));
+        let (mut store, mut rows) =
+            CampaignStore::open(dir, &CampaignManifest::of(&plan), &plan.workloads)?;
+        live::run(&campaign, &plan, &mut store, &mut rows, self.output.hides_progress())?;
+        Ok(calibrate::live::rates(&subjects, &rows, runs))
+    }
+
     fn plan(&self) -> Result<CalibrationPlan> {
         let mut workloads: Vec<Workload> = Vec::new();
         for path in &self.workloads {
-            workloads.push(load(path)?.resolve()?);
+            workloads.push(load(path)?.resolve_to_run()?);
         }
         if workloads.is_empty() {
             for (path, text) in STANDARD {
@@ -91,13 +150,22 @@ impl CalibrateArgs {
         }
         let all = Mutant::all();
         let mutants = if self.mutants.is_empty() { all } else { self.mutants.clone() };
-        let (runs, most, ops, first) = (self.runs, self.max_runs, self.ops, self.seed_from);
+        let (runs, most, ops, first) = (
+            self.runs.unwrap_or(100),
+            self.max_runs.unwrap_or(1000),
+            self.ops.unwrap_or(1000),
+            self.seed_from,
+        );
         Ok(CalibrationPlan { workloads, mutants, runs, most, ops, first })
     }
 }
 
 pub(super) fn calibrate(args: &CalibrateArgs) -> Result<Exit> {
     let plan = args.plan()?;
+    if args.are_real(&plan.workloads)? {
+        let all = args.measure_real(&plan.workloads)?;
+        return report(args, &plan, &all, &Power::of(0, &all));
+    }
     let interrupt = Interrupt::listen()?;
     let mut progress = Progress::begin("calibrating", 1000, args.output.hides_progress());
     let all = calibrate::calibrate(&plan, interrupt.cancel(), &mut |done, of| {
@@ -119,8 +187,17 @@ pub(super) fn calibrate(args: &CalibrateArgs) -> Result<Exit> {
         }
         None => {}
     }
-    let headline = calibrate::headline(&all);
-    let json = || calibrated_json(&all, &power, &headline);
-    args.output.print(json, || calibrated(&plan.workloads, &all, &headline))?;
+    report(args, &plan, &all, &power)
+}
+
+fn report(
+    args: &CalibrateArgs,
+    plan: &CalibrationPlan,
+    all: &[DetectionRate],
+    power: &Power,
+) -> Result<Exit> {
+    let headline = calibrate::headline(all);
+    let json = || calibrated_json(all, power, &headline);
+    args.output.print(json, || calibrated(&plan.workloads, all, &headline))?;
     Ok(Exit::of_headline(&headline))
 }

@@ -19,6 +19,7 @@ mod help;
 mod input;
 mod interrupt;
 mod latencies;
+mod live;
 mod measure;
 mod merge;
 mod node;

@@ -12,10 +12,13 @@ use super::interrupt::Interrupt;
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use crate::campaign::shrink::{self, Size, Unshrinkable};
-use crate::campaign::torture::{self, CampaignStore, Group, Search, Tally, UNAVAILABLE};
+use crate::campaign::torture::{
+    self, CampaignStore, Group, Search, Tally, UNAVAILABLE, live, read_rows,
+};
 use crate::judge::Mark;
 use crate::report::{
     campaign_json, campaign_junit, campaign_markdown, campaign_text, counted, entry,
+    near_misses_text,
 };
 use crate::workload::Workload;
 
@@ -64,7 +67,12 @@ impl OutcomeArgs {
         if headline.mark == Mark::Holds && store.manifest().missing_shards().is_some() {
             headline.text += &format!(" of shard {}", store.manifest().shown_parts());
         }
-        let json = campaign_json(store.manifest(), &tally, &headline);
+        let mut json = campaign_json(store.manifest(), &tally, &headline);
+        let mut misses = live::NearMisses::default();
+        if workloads.iter().any(Workload::is_real) {
+            misses = live::nearest_misses(&store, &read_rows(&store.file(""))?.0);
+            json["near_misses"] = serde_json::to_value(misses)?;
+        }
         store.save("result.json", &(serde_json::to_string_pretty(&json)? + "\n"))?;
         let junit = campaign_junit(&workloads, &tally, missing);
         self.ci.write(&junit, &campaign_markdown(&workloads, &tally, &headline))?;
@@ -74,7 +82,7 @@ impl OutcomeArgs {
                 entry(&mut text, if place == 0 { "power" } else { "" }, line);
             }
             let store = store.file("rows.jsonl");
-            text + &format!("\nstored       {}\n", store.display())
+            text + &format!("\n{}stored       {}\n", near_misses_text(misses), store.display())
         };
         self.output.print(|| json, text)?;
         Ok(Exit::of_headline(&headline))
@@ -85,6 +93,9 @@ impl OutcomeArgs {
 /// arguments with which `quorate run` reproduces it.
 fn saved(outcome: &Outcome, group: &Group, interrupt: Interrupt, quiet: bool) -> Result<String> {
     let Outcome { workloads, store, .. } = outcome;
+    if workloads[group.workload_index].is_real() {
+        return Ok(live::reproduction(store, group));
+    }
     let Group { finding, seed, .. } = group;
     let name = format!("{}-{finding}-{seed}", group.workload);
     let path = store.file(&format!("{name}-shrunk.toml"));

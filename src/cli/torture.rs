@@ -10,11 +10,13 @@ use quorate_checker::Cancel;
 
 use super::Exit;
 use super::interrupt::Interrupt;
+use super::live;
 use super::number::number_in;
 use super::outcome::{Outcome, OutcomeArgs};
 use super::progress::Progress;
 use super::run::load;
 use crate::campaign::calibrate::Power;
+use crate::campaign::torture::live::LiveCampaign;
 use crate::campaign::torture::{
     self, CampaignManifest, CampaignStore, Plan, Row, Shard, Stop, Tally,
 };
@@ -39,7 +41,10 @@ const EXAMPLES: &str = "Examples:
 Each seed determines the kinds and intensity of faults, the number of clients
 and registers, and all latencies; the cluster and its guarantee stay the same.
 At the end of each run all faults are healed, and every client must then be able
-to read and write.";
+to read and write.
+
+Workloads of real systems and external programs run in real time, each run on a
+new cluster: see docs/torturing-real-systems.md.";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -52,11 +57,10 @@ pub(super) struct TortureArgs {
     /// Time limit, such as 30m; if it ends the campaign before --runs, the result is inconclusive.
     #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
-    /// Number of operations per run.
-    #[arg(long, value_name = "COUNT", default_value_t = 1000,
-          value_parser = number_in(1_u64..=10_000_000))]
-    ops: u64,
-    /// Number of parallel runs (default: one per core).
+    /// Number of operations per simulated run (default: 1000).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]
+    ops: Option<u64>,
+    /// Number of parallel runs (default: one per core; for real nodes, 1).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
     jobs: Option<u16>,
     /// Shard of the campaign to run here, such as 3/8.
@@ -73,13 +77,19 @@ pub(super) struct TortureArgs {
     calibration: Option<PathBuf>,
     #[command(flatten)]
     outcome: OutcomeArgs,
+    /// Duration of each run (default: the time limit of the workload).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = live::HEADING)]
+    run_time: Option<Nanos>,
+    /// Most runs with fewer faults to shrink a workload's first failure, after the time limit (default: 12).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000), help_heading = live::HEADING)]
+    shrink_runs: Option<u64>,
 }
 
 impl TortureArgs {
     fn plan(&self) -> Result<Plan> {
         let mut workloads = Vec::new();
         for path in &self.workloads {
-            workloads.push(load(path)?.resolve()?);
+            workloads.push(load(path)?.resolve_to_run()?);
         }
         if workloads.is_empty() {
             workloads.push(WorkloadFile::standard().resolve()?);
@@ -97,8 +107,20 @@ impl TortureArgs {
             first: self.seed_from,
             trials: self.runs,
             shard: self.shard,
-            ops: self.ops,
+            ops: self.ops.unwrap_or(1000),
         })
+    }
+
+    /// How to run the plan if its nodes are real.
+    fn live(&self, plan: &mut Plan) -> Result<Option<LiveCampaign>> {
+        let simulated =
+            [("--ops", self.ops.is_some()), ("--calibration", self.calibration.is_some())];
+        let real = [
+            ("--run-time", self.run_time.is_some()),
+            ("--shrink-runs", self.shrink_runs.is_some()),
+        ];
+        let are_real = live::are_real(&plan.workloads, &simulated, &real)?;
+        are_real.then(|| live::prepare(&mut plan.workloads, self.run_time, self.jobs)).transpose()
     }
 
     fn jobs(&self) -> usize {
@@ -109,12 +131,16 @@ impl TortureArgs {
 
 /// Runs the trials that are not in the store yet, and reports the result of all.
 pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
-    let plan = args.plan()?;
+    let mut plan = args.plan()?;
+    let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
     let interrupt = Interrupt::listen()?;
-    let (mut store, rows) =
+    let (mut store, mut rows) =
         CampaignStore::open(&args.store, &CampaignManifest::of(&plan), &plan.workloads)?;
     let limit = interrupt.limit(args.time.map(Duration::from_nanos));
-    let tally = campaign(args, &plan, &mut store, &rows, limit.cancel())?;
+    let tally = match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
+        Some(real) => live::run(&real, &plan, &mut store, &mut rows, quiet)?,
+        None => campaign(args, &plan, &mut store, &rows, limit.cancel())?,
+    };
     let is_out_of_time = limit.end();
     let stop = if interrupt.pressed() {
         Some(Stop::Interrupted)
@@ -123,6 +149,9 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     };
     if stop != Some(Stop::Interrupted) {
         store.end()?;
+    }
+    if let Some(real) = real.map(|real| LiveCampaign { cancel: interrupt.cancel(), ..real }) {
+        live::shrink(&real, &store, &tally, args.shrink_runs.unwrap_or(12), quiet)?;
     }
     let missing = store.manifest().missing_runs(&tally, stop);
     let power = power(args, &plan, &tally)?;

@@ -24,6 +24,8 @@ pub struct Program {
     pub stop: Option<String>,
     /// The shell command that kills a node, run before its processes are killed.
     pub kill: Option<String>,
+    /// The shell command that succeeds for the node that leads.
+    pub leader: Option<String>,
     /// The consistency that it is said to guarantee.
     pub promised: Condition,
 }
@@ -64,6 +66,11 @@ impl Interface {
 }
 
 impl Program {
+    /// Whether faults can target the leader: a command reports it, or the messages between nodes reveal it.
+    pub fn has_leader(&self) -> bool {
+        self.leader.is_some() || self.interface != Interface::Http
+    }
+
     /// The guarantee, as the workload states it.
     pub fn promise(&self) -> Promise {
         Promise {

@@ -26,7 +26,7 @@ pub fn calibrated(workloads: &[Workload], all: &[DetectionRate], headline: &Head
     let survivors = survivors(all);
     for name in survivors {
         let mutant = Mutant::all().into_iter().find(|mutant| mutant.name() == name);
-        let about = mutant.map_or("", |mutant| mutant.about());
+        let about = mutant.map_or("no run found it", |mutant| mutant.about());
         entry(&mut out, "survivor", &format!("{name}: {about}"));
     }
     for caught in false_alarms(all) {

@@ -3,9 +3,11 @@
 use serde_json::{Value as Json, json};
 
 use super::ci::{suite, test_case};
-use super::text::{configuration, counted, entry, wrap};
+use super::text::{counted, entry, subject, wrap};
+use crate::campaign::torture::live::NearMisses;
 use crate::campaign::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped};
 use crate::judge::{Headline, Mark};
+use crate::time::show_duration;
 use crate::workload::Workload;
 
 /// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
@@ -53,7 +55,7 @@ fn coverage(tally: &Tally) -> String {
 
 fn title(workloads: &[Workload], group: &Group) -> String {
     let sign = if group.is_failure { "FAILED" } else { "found" };
-    let config = configuration(&workloads[group.workload_index].config);
+    let config = subject(&workloads[group.workload_index]);
     let Group { workload, finding, count, .. } = group;
     format!("{sign}: {finding} in {} of {workload}, {config}", counted(*count, "run"))
 }
@@ -90,6 +92,27 @@ fn reproduction(workloads: &[Workload], group: &Group) -> String {
         None => format!("seed {}", group.seed),
     };
     format!("{}\nreproduce: {again}\n", title(workloads, group))
+}
+
+/// The nearest misses of a campaign as an entry of its text; empty if there were none.
+pub fn near_misses_text(misses: NearMisses) -> String {
+    let NearMisses { stale_margin_ns, versions, split_brain_ns } = misses;
+    let lines = [
+        stale_margin_ns
+            .map(|margin| format!("a read was {} from being stale", show_duration(margin))),
+        (versions > 1).then(|| format!("{versions} versions were read at once")),
+        (split_brain_ns > 0).then(|| {
+            format!(
+                "both sides of a partition served clients for {}",
+                show_duration(split_brain_ns)
+            )
+        }),
+    ];
+    let mut out = String::new();
+    for (place, line) in lines.iter().flatten().enumerate() {
+        entry(&mut out, if place == 0 { "near misses" } else { "" }, line);
+    }
+    out
 }
 
 /// The result of a campaign as Markdown.

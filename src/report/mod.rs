@@ -21,7 +21,9 @@ mod trace;
 mod verdict;
 
 pub use calibration::{calibrated, calibrated_json, detection_power};
-pub use campaign::{campaign_json, campaign_junit, campaign_markdown, campaign_text};
+pub use campaign::{
+    campaign_json, campaign_junit, campaign_markdown, campaign_text, near_misses_text,
+};
 pub use ci::{junit, markdown, one_line};
 pub use compare::{
     comparison_csv, comparison_headline, comparison_json, comparison_page, comparison_picture,

@@ -149,7 +149,7 @@ pub fn title(workload: &Workload) -> String {
     format!("{}: {}", workload.name, subject(workload))
 }
 
-fn subject(workload: &Workload) -> String {
+pub(super) fn subject(workload: &Workload) -> String {
     match (&workload.system, &workload.program) {
         (None, None) => configuration(&workload.config),
         (None, Some(program)) => format!("{program} with N = {}", workload.config.n),

@@ -5,6 +5,7 @@ use serde::de::DeserializeOwned;
 use super::file::{Duration, Field, RawFault, Source};
 use super::resolve::{Kind, NodeTraits, Resolved, duration, many_of, one_of, within};
 use crate::nemesis::{FaultKind, FaultSchedule, FaultSetting, Part, SettingUnit, Targets};
+use crate::program::Interface;
 use crate::protocol::{list, typed};
 
 /// The field that times faults by messages.
@@ -29,8 +30,7 @@ pub(super) fn fault(
     let targets = match raw.get(source, kind.field)? {
         None => Targets::of(kind.usual, false, has_data_centres),
         Some(field) => {
-            let has_leader = traits.kind == Kind::Installed;
-            let all = Targets::of(kind.targets, has_leader, has_data_centres);
+            let all = Targets::of(kind.targets, traits.has_leader, has_data_centres);
             let name = format!("nemesis.{}", kind.field);
             let chosen = many_of(source, &field, &name, &all, Targets::name)?;
             if kind.needs_majority && traits.kind == Kind::Installed {
@@ -59,9 +59,11 @@ pub(super) fn fault(
             raw.get(source, name)?.map_or(usual, |field| field.value).into()
         }
     };
+    let has_messages =
+        matches!(traits.kind, Kind::ProtocolSettings | Kind::Program(Interface::Maelstrom(_)));
     let at_message = match raw.get(source, AT_MESSAGE)? {
-        Some(Field { value: true, place }) if traits.kind != Kind::ProtocolSettings => {
-            let problem = "the messages of real nodes are unknown; expected false";
+        Some(Field { value: true, place }) if !has_messages => {
+            let problem = "the messages of these nodes are unknown; expected false";
             return Err(source.error(&place, "nemesis.at_message", problem));
         }
         field => field.is_some_and(|field| field.value),

@@ -251,7 +251,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
         }
         "sql" => STATEMENTS.map(|(name, _)| name).into(),
         "maelstrom" => vec!["start", "workload", "stop", "kill", "promise"],
-        "http" => vec!["start", "stop", "kill", "promise"],
+        "http" => vec!["start", "stop", "kill", "leader", "promise"],
         "clients" => vec![
             "object",
             "count",

@@ -196,6 +196,11 @@ impl Workload {
         }
     }
 
+    /// Whether the nodes are those of a real system or an external program, which cannot be simulated.
+    pub fn is_real(&self) -> bool {
+        self.system.is_some() || self.program.is_some()
+    }
+
     /// How many failures the cluster survives; `None` if it has too many quorums to compute this.
     pub fn survived(&self) -> Option<Survived> {
         self.like.as_ref().map_or_else(|| survived(&self.config), |like| like.survived)

@@ -67,13 +67,16 @@ pub(super) fn program(file: &File) -> Result<Option<Program>, WorkloadError> {
 fn of_table(file: &File, interface: Interface) -> Result<Option<Program>, WorkloadError> {
     let wrong =
         |(name, place): (&str, &Place), problem: &str| Err(file.source.error(place, name, problem));
-    let names = ["start", "stop", "kill", "promise", "workload"];
+    let names = ["start", "stop", "kill", "leader", "promise", "workload"];
     let names = names.map(|name| format!("{}.{name}", interface.name()));
-    let [start, stop, kill, promise, workload] = names;
+    let [start, stop, kill, leader, promise, workload] = names;
     let Some(Field { value: command, place }) = file.get::<String>(&start)? else {
-        return file.first([&*stop, &*kill, &*promise, &*workload]).map_or(Ok(None), |field| {
-            wrong(field, "has no effect without a program; expected a field `start` as well")
-        });
+        return file.first([&*stop, &*kill, &*leader, &*promise, &*workload]).map_or(
+            Ok(None),
+            |field| {
+                wrong(field, "has no effect without a program; expected a field `start` as well")
+            },
+        );
     };
     if command.trim().is_empty() {
         let problem = "empty command; expected one that runs a node, such as \"python3 node.py\"";
@@ -97,10 +100,11 @@ fn of_table(file: &File, interface: Interface) -> Result<Option<Program>, Worklo
         }
     };
     let [stop, kill] = [file.get_or(&stop, None)?, file.get_or(&kill, None)?];
-    Ok(Some(Program { interface, start: command, stop, kill, promised }))
+    let leader = file.get_or(&leader, None)?;
+    Ok(Some(Program { interface, start: command, stop, kill, leader, promised }))
 }
 
-/// Rejects workloads with an external program, which only `quorate run` supports.
+/// Rejects workloads with an external program, where only the simulator is supported.
 pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
     file.first(["maelstrom.start", "http.start"]).map_or(Ok(()), |(name, place)| {
         let problem = "an external program cannot be simulated; expected `quorate run`";

@@ -53,6 +53,8 @@ pub(super) struct NodeTraits {
     /// The workload of Maelstrom that the program implements, if it has a single object.
     only_object: Option<MaelstromWorkload>,
     pub(super) kind: Kind,
+    /// Whether faults can target the leader.
+    pub(super) has_leader: bool,
     /// Why clocks cannot be skewed, if so.
     pub(super) clock_skew_unsupported: Option<&'static str>,
     ops: i64,
@@ -84,6 +86,7 @@ impl NodeTraits {
             single_writer: facts.single_writer,
             only_object: None,
             kind: Kind::ProtocolSettings,
+            has_leader: false,
             clock_skew_unsupported: None,
             ops: 10_000,
             time_limit: 60 * SECOND,
@@ -103,6 +106,7 @@ impl NodeTraits {
             single_writer: false,
             only_object: None,
             kind: Kind::Installed,
+            has_leader: true,
             clock_skew_unsupported: system.clock_skew_unsupported(),
             ops: 1_000_000,
             time_limit: 30 * SECOND,
@@ -124,6 +128,7 @@ impl NodeTraits {
                 _ => None,
             },
             kind: Kind::Program(program.interface),
+            has_leader: program.has_leader(),
             clock_skew_unsupported: Some("how it reads the clock is unknown"),
             ops: 1_000_000,
             time_limit: 30 * SECOND,

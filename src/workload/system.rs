@@ -144,7 +144,7 @@ fn tls(file: &File) -> Result<Option<TlsFiles>, WorkloadError> {
     })
 }
 
-/// Rejects workloads with an installed system, which only `quorate run` supports.
+/// Rejects workloads with an installed system, where only the simulator is supported.
 pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
     file.first(["system.name", "system.url"]).map_or(Ok(()), |(name, place)| {
         let problem = "a real system cannot be simulated; expected `quorate run`";

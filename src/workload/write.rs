@@ -69,7 +69,9 @@ impl Workload {
             if let Interface::Maelstrom(workload) = program.interface {
                 writeln!(out, "workload = \"{}\"", workload.name())?;
             }
-            for (name, command) in [("stop", &program.stop), ("kill", &program.kill)] {
+            for (name, command) in
+                [("stop", &program.stop), ("kill", &program.kill), ("leader", &program.leader)]
+            {
                 if let Some(command) = command {
                     writeln!(out, "{name} = {}", quoted(command))?;
                 }

@@ -181,3 +181,24 @@ fn start_failures_show_the_log_and_invalid_tables_are_rejected() {
         assert!(err.contains(problem), "{err}");
     }
 }
+
+#[test]
+fn a_command_reports_the_leader() {
+    if !has_python() {
+        return;
+    }
+    let (shell, store) = (Shell::new(), project("workloads/http/store.py"));
+    let workload = |leader: &str| {
+        let rest = "[clients]\nrate = 50\ntime_limit = \"1s\"\nfinal_reads = false\n[[nemesis]]\n\
+                    fault = \"pause\"\ntargets = [\"leader\"]\ninterval = \"50ms\"\nduration = \"50ms\"";
+        shell.write("w.toml", format!("[http]\nstart = \"python3 {store}\"\n{leader}\n{rest}"));
+        shell.quorate("run w.toml --seed 1")
+    };
+    assert!(workload("").ends(254).err.contains("nemesis.targets"));
+    workload("leader = \"test $QUORATE_NODE = n2\"");
+    let history = fs::read_to_string(shell.path(&format!("{}/history.jsonl", shell.only_run())));
+    let history = history.expect("it was recorded");
+    let pauses: Vec<&str> = history.lines().filter(|line| line.contains("\"pause\"")).collect();
+    assert!(!pauses.is_empty() && pauses.iter().all(|line| line.contains("n2")), "{pauses:?}");
+    assert!(workload("leader = \"./missing\"").err.contains("cannot run `./missing`"));
+}

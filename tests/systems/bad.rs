@@ -132,7 +132,7 @@ fn settings_that_a_system_does_not_have_are_rejected() {
         assert!(err.contains(problem), "{err}");
     }
     shell.write("w.toml", "[system]\nname = \"etcd\"");
-    let err = shell.quorate("torture w.toml --runs 1").ends(254).err;
+    let err = shell.quorate("shrink w.toml --seed 1").ends(254).err;
     assert!(err.contains("a real system cannot be simulated"), "{err}");
 }
 

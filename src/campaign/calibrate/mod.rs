@@ -1,6 +1,7 @@
 //! Measures the detection power of workloads: how often a run catches each mutant, a protocol with one known bug.
 
 mod headline;
+pub mod live;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

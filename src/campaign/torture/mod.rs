@@ -5,6 +5,7 @@
 
 mod findings;
 mod headline;
+pub mod live;
 mod missing;
 mod plan;
 mod store;

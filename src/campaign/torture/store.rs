@@ -248,7 +248,7 @@ pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<Wor
         let path = dir.join(WORKLOADS).join(format!("{}.toml", slug(&listed.name)));
         let text =
             fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let workload = WorkloadFile::parse(&path, &text)?.resolve()?;
+        let workload = WorkloadFile::parse(&path, &text)?.resolve_to_run()?;
         if hex(&workload.to_toml()) != listed.digest {
             bail!("{} has changed since the campaign started", path.display());
         }

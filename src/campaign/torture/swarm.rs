@@ -131,7 +131,7 @@ fn draw_latency(base: Latency, limit: Nanos, rng: &mut Rng) -> Latency {
 }
 
 /// Scales by a random factor, log-uniform from `1 / most` to `most`.
-fn scale(base: Nanos, most: u32, rng: &mut Rng) -> Nanos {
+pub(super) fn scale(base: Nanos, most: u32, rng: &mut Rng) -> Nanos {
     let exponent = f64::from(rng.random_range(-100..=100_i32)) / 100.0;
     let factor = libm::pow(f64::from(most), exponent);
     ((base as f64 * factor) as Nanos).max(1)
@@ -204,7 +204,7 @@ fn possible(workload: &Workload) -> Vec<FaultSchedule> {
 }
 
 /// Draws a non-empty subset.
-fn some<T: Copy>(all: &[T], rng: &mut Rng) -> Vec<T> {
+pub(super) fn some<T: Copy>(all: &[T], rng: &mut Rng) -> Vec<T> {
     let certain = rng.random_range(0..all.len());
     let chosen =
         |(place, item): (usize, &T)| (place == certain || rng.random_ratio(1, 2)).then_some(*item);

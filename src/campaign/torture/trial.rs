@@ -152,7 +152,7 @@ pub(in crate::campaign) fn run(
 }
 
 /// Whether the first violation of linearizability decides the result of a run.
-fn ends_with_violation(workload: &Workload) -> bool {
+pub(super) fn ends_with_violation(workload: &Workload) -> bool {
     workload.clients.registers.object == Object::Register
         && !wants_violation(workload)
         && workload.promise().condition == Condition::Linearizable
@@ -163,7 +163,7 @@ pub fn wants_violation(workload: &Workload) -> bool {
     workload.expect.is_found()
 }
 
-fn row(glance: &Summary, trial: u64, seed: Seed, workload: usize, ops: u64) -> Row {
+pub(super) fn row(glance: &Summary, trial: u64, seed: Seed, workload: usize, ops: u64) -> Row {
     let mut found: Vec<String> = glance.anomalies.iter().map(ToString::to_string).collect();
     found.extend(glance.is_stuck.then(|| UNAVAILABLE.to_owned()));
     let is_kept = glance.verdict == Verdict::Valid;
@@ -185,7 +185,7 @@ fn row(glance: &Summary, trial: u64, seed: Seed, workload: usize, ops: u64) -> R
 }
 
 /// Hashes of each combination of active faults, operation and outcome.
-fn overlaps(run: &Run) -> FxHashSet<u64> {
+pub(super) fn overlaps(run: &Run) -> FxHashSet<u64> {
     let mut covered = FxHashSet::default();
     let place = |window: &FaultWindow| FaultKind::ALL.iter().position(|kind| *kind == window.kind);
     let mut cover = |function: &str, outcome: Outcome, (from, to): (i64, i64)| {

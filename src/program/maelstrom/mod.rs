@@ -48,9 +48,14 @@ impl Message {
         self.body.get("in_reply_to")?.as_u64()
     }
 
+    /// The type of the message; empty if it has none.
+    pub fn kind(&self) -> &str {
+        self.body.get("type").and_then(Json::as_str).unwrap_or_default()
+    }
+
     /// Whether the message has this type.
     pub fn is(&self, kind: &str) -> bool {
-        self.body.get("type").is_some_and(|found| found == kind)
+        self.kind() == kind
     }
 }
 

@@ -112,6 +112,9 @@ pub(super) trait Hosts: Debug {
         None
     }
 
+    /// Asks for an [`Event::Awaited`](super::Event) when the next message of this kind arrives.
+    fn await_message(&mut self, _kind: Option<&'static str>) {}
+
     /// The process id of a node; `None` if it is down.
     fn process(&self, id: NodeId) -> Option<u32>;
 

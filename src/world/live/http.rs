@@ -107,6 +107,29 @@ impl HttpNodes {
         Err(self.programs.wrong(id, what))
     }
 
+    /// The first node for which the command `leader` succeeds in time.
+    fn find_leader(&self, command: &str) -> Result<Option<NodeId>, LiveError> {
+        let mut asked = Vec::new();
+        for id in self.programs.ids().filter(|id| self.programs.process(*id).is_some()) {
+            let process = Process::start_alone(self.command(id, command)?, &self.programs.log(id));
+            asked.push((id, process.map_err(|error| self.programs.cannot(id, error))?));
+        }
+        let deadline = Instant::now() + MAX_WAIT;
+        for (id, mut process) in asked {
+            let status = process.wait(deadline.saturating_duration_since(Instant::now()));
+            match status.and_then(|status| status.code()) {
+                Some(0) => return Ok(Some(id)),
+                // The codes of a shell for a command that it cannot run.
+                Some(126 | 127) => {
+                    let error = io::Error::other(format!("cannot run `{command}`"));
+                    return Err(LiveError::SetUp { what: "the command `leader`", error });
+                }
+                _ => {}
+            }
+        }
+        Ok(None)
+    }
+
     /// Waits until all nodes respond, whatever the response is.
     fn wait_for_all(&mut self) -> Result<(), LiveError> {
         let health_checks = Background::start("health checks", None)
@@ -192,6 +215,13 @@ impl Hosts for HttpNodes {
 
     fn failure(&mut self) -> Option<LiveError> {
         self.failure.take().or_else(|| self.programs.ended())
+    }
+
+    fn leader(&mut self) -> Option<NodeId> {
+        self.find_leader(self.program.leader.as_ref()?).unwrap_or_else(|error| {
+            self.failure.get_or_insert(error);
+            None
+        })
     }
 
     fn process(&self, id: NodeId) -> Option<u32> {

@@ -52,7 +52,7 @@ use super::sim::SimSettings;
 use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
 use crate::client::{Client, Operation, Request};
 use crate::leftovers::{self, TempDir};
-use crate::nemesis::FaultAction;
+use crate::nemesis::{FaultAction, Link};
 use crate::process::end_orphans;
 use crate::program::{Interface, Program};
 use crate::promise::Hazards;
@@ -138,6 +138,10 @@ enum Event {
     Listens(NodeId),
     /// A process has exited or closed its standard output.
     Ended(NodeId, u32),
+    /// A node has sent the first message of this kind.
+    MessageKind(&'static str),
+    /// The awaited message has arrived over this link.
+    Awaited(Link),
 }
 
 /// The nodes of a live cluster.
@@ -170,6 +174,9 @@ pub struct Live {
     /// When the nodes were last checked for unexpected exits.
     looked_at: Nanos,
     failure: Option<LiveError>,
+    message_kinds: Vec<&'static str>,
+    /// The link over which the awaited message has arrived.
+    awaited: Option<Link>,
 }
 
 impl Live {
@@ -211,9 +218,16 @@ impl Live {
             }
             LiveNodes::Program(program) => match program.interface {
                 Interface::Maelstrom(workload) => {
-                    let names = (node_names, clients);
-                    let (nodes, all) =
-                        Maelstrom::start(program, workload, place, names, settings, live, seed)?;
+                    let (names, settings) = ((node_names, clients), (settings, live));
+                    let (nodes, all) = Maelstrom::start(
+                        program,
+                        workload,
+                        place,
+                        names,
+                        settings,
+                        seed,
+                        sender.clone(),
+                    )?;
                     Self::of((disks, Box::new(nodes)), all, None, max_wait, sender, events)
                 }
                 Interface::Http => {
@@ -239,7 +253,17 @@ impl Live {
         let tell = move |at, completion| sender.send(Event::Learned(at, completion)).is_ok();
         let clients = Clients::start(clients, namespace, max_wait, began, tell)
             .map_err(|error| LiveError::SetUp { what: "the clients", error })?;
-        Ok(Self { began, clients, hosts, _disks: disks, events, looked_at: 0, failure: None })
+        Ok(Self {
+            began,
+            clients,
+            hosts,
+            _disks: disks,
+            events,
+            looked_at: 0,
+            failure: None,
+            message_kinds: Vec::new(),
+            awaited: None,
+        })
     }
 
     /// The process id of a node; `None` if it is down.
@@ -297,6 +321,11 @@ impl World for Live {
                 Ok(Event::Learned(at, completion)) => return Some((at, completion)),
                 Ok(Event::Listens(node)) => tracing::debug!(node, "listening again"),
                 Ok(Event::Ended(node, process)) => self.failure = self.hosts.ended(node, process),
+                Ok(Event::MessageKind(kind)) => self.message_kinds.push(kind),
+                Ok(Event::Awaited(link)) => {
+                    self.awaited = Some(link);
+                    return None;
+                }
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => return None,
             }
         }
@@ -304,6 +333,18 @@ impl World for Live {
 
     fn leader(&mut self) -> Option<NodeId> {
         self.hosts.leader()
+    }
+
+    fn message_kinds(&self) -> &[&'static str] {
+        &self.message_kinds
+    }
+
+    fn await_message(&mut self, kind: Option<&'static str>) {
+        self.hosts.await_message(kind);
+    }
+
+    fn take_awaited(&mut self) -> Option<Link> {
+        self.awaited.take()
     }
 
     fn traffic(&self) -> Traffic {

@@ -1,6 +1,7 @@
 //! Unmodified Maelstrom programs as nodes: verdicts and error messages.
 
 mod bad;
+mod campaigns;
 mod known;
 
 use std::process::{Command, Stdio};

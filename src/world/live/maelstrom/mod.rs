@@ -4,6 +4,7 @@ mod client;
 mod mailbox;
 mod network;
 mod node;
+mod observer;
 
 use std::io;
 use std::sync::Arc;
@@ -16,10 +17,11 @@ pub(super) use client::MaelstromClient;
 use mailbox::Mailboxes;
 use network::Network;
 use node::NodeReport;
+use observer::Observer;
 
 use super::hosts::Hosts;
 use super::programs::Programs;
-use super::{LiveError, LiveSettings, RunPaths};
+use super::{Event, LiveError, LiveSettings, RunPaths};
 use crate::nemesis::Link;
 use crate::program::Program;
 use crate::program::maelstrom::MaelstromWorkload;
@@ -51,15 +53,16 @@ impl Maelstrom {
         workload: MaelstromWorkload,
         place: &RunPaths,
         (names, clients): (&[String], u32),
-        settings: &SimSettings,
-        live: LiveSettings,
+        (settings, live): (&SimSettings, LiveSettings),
         seed: Seed,
+        events: Sender<Event>,
     ) -> Result<(Self, Vec<MaelstromClient>), LiveError> {
         let programs = Programs::new(names, place, live, None)?;
         let (reporter, reports) = channel();
         let (mailboxes, queues) = Mailboxes::new(names, clients, reporter.clone());
         let mailboxes = Arc::new(mailboxes);
-        let network = Network::start(Arc::clone(&mailboxes), settings, seed)
+        let observer = Observer::new(names.len(), events);
+        let network = Network::start(Arc::clone(&mailboxes), observer, settings, seed)
             .map_err(|error| LiveError::SetUp { what: "the network", error })?;
         let clients = (0..).zip(queues);
         let clients = clients.map(|(number, queues)| {
@@ -152,6 +155,14 @@ impl Hosts for Maelstrom {
         let late = |(_, since): &&(NodeId, Instant)| since.elapsed() > self.programs.max_wait;
         let (id, _) = self.starting.iter().find(late)?;
         Some(self.programs.not_ready(*id, self.workload.not_ready()))
+    }
+
+    fn leader(&mut self) -> Option<NodeId> {
+        self.network.observer().leader()
+    }
+
+    fn await_message(&mut self, kind: Option<&'static str>) {
+        self.network.observer().awaited = kind;
     }
 
     fn process(&self, id: NodeId) -> Option<u32> {

@@ -12,6 +12,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use super::mailbox::{Mailboxes, Party};
+use super::observer::Observer;
 use crate::latency::Sampler;
 use crate::nemesis::Link;
 use crate::program::maelstrom::{Message, Services};
@@ -47,6 +48,7 @@ pub(super) struct Network {
     outbox: Outbox,
     links: Arc<Mutex<sim::Network>>,
     traffic_timeline: Arc<SharedLedger>,
+    observer: Arc<Mutex<Observer>>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -54,18 +56,21 @@ impl Network {
     /// Starts the thread of the network.
     pub(super) fn start(
         mailboxes: Arc<Mailboxes>,
+        observer: Observer,
         settings: &SimSettings,
         seed: Seed,
     ) -> io::Result<Self> {
         let n = mailboxes.names().len() as u16;
         let links = Arc::new(Mutex::new(sim::Network::new(n, &settings.network)));
         let traffic_timeline = Arc::new(SharedLedger::new(n));
+        let observer = Arc::new(Mutex::new(observer));
         let (outbox, envelopes) = channel();
         let thread_state = NetworkThread {
             began: Instant::now(),
             mailboxes,
             links: Arc::clone(&links),
             traffic_timeline: Arc::clone(&traffic_timeline),
+            observer: Arc::clone(&observer),
             usual: Sampler::new(settings.network.latency),
             of_clients: Sampler::new(settings.client_latency),
             services: Services::new(seed.fork("services")),
@@ -77,11 +82,15 @@ impl Network {
         };
         let thread = thread::Builder::new().name("network".to_owned());
         let thread = thread.spawn(move || thread_state.carry(&envelopes))?;
-        Ok(Self { outbox: Outbox(outbox), links, traffic_timeline, thread: Some(thread) })
+        Ok(Self { outbox: Outbox(outbox), links, traffic_timeline, observer, thread: Some(thread) })
     }
 
     pub(super) fn outbox(&self) -> Outbox {
         self.outbox.clone()
+    }
+
+    pub(super) fn observer(&self) -> MutexGuard<'_, Observer> {
+        lock(&self.observer)
     }
 
     /// Changes links. True if any changed.
@@ -117,8 +126,8 @@ impl Drop for Network {
     }
 }
 
-fn lock(network: &Mutex<sim::Network>) -> MutexGuard<'_, sim::Network> {
-    network.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The thread that delivers messages.
@@ -127,6 +136,7 @@ struct NetworkThread {
     mailboxes: Arc<Mailboxes>,
     links: Arc<Mutex<sim::Network>>,
     traffic_timeline: Arc<SharedLedger>,
+    observer: Arc<Mutex<Observer>>,
     usual: Sampler,
     of_clients: Sampler,
     services: Services,
@@ -170,6 +180,7 @@ impl NetworkThread {
         let rng = self.rngs.entry(link).or_insert_with(fresh);
         let arrivals = match (from, to) {
             (Party::Node(from), Party::Node(to)) if from != to => {
+                lock(&self.observer).sent(now, (from, to), message.kind());
                 self.traffic_timeline.add(from, TrafficSample::one(0, false), 0);
                 let mut network = lock(&self.links);
                 let bytes = if network.weighs() { message.line().len() as u64 } else { 0 };
@@ -200,6 +211,10 @@ impl NetworkThread {
                 self.envelopes.remove(&number).expect("every message in flight is stored");
             match (envelope.from, envelope.to) {
                 (Party::Node(from), Party::Node(to)) if self.is_lost(from, to) => {}
+                (Party::Node(from), Party::Node(to)) => {
+                    lock(&self.observer).arrived((from, to), envelope.message.kind());
+                    self.mailboxes.deliver(envelope.to, envelope.message);
+                }
                 (_, Party::Service(service)) => {
                     let Message { src, dest, body } = envelope.message;
                     let body = self.services.answer(service, &src, &body);

@@ -1,0 +1,94 @@
+//! `torture` and `calibrate` with external programs.
+
+use std::fs;
+use std::process::Stdio;
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::super::shell::{Shell, project};
+use super::has_python;
+
+/// A directory with `w.toml`: registers that return zeros with `--bug zeros`, or garbage with `--bug garbage`.
+fn prepared(more: &str) -> Shell {
+    let (shell, program) = (Shell::new(), project("workloads/maelstrom/abd.py"));
+    let filter = r#"case $2 in
+        zeros) edit='/"dest": "c/s/"value": [0-9a-z]*/"value": 0/' ;;
+        garbage) edit='/"dest": "c[1-9]/s/.*/Traceback/' ;;
+    esac"#;
+    shell.write("node.sh", format!("{filter}\npython3 {program} | sed -u \"$edit\"\n"));
+    let clients = "[clients]\ncount = 3\nkeys = 1\nops = 60\ntimeout = \"10s\"\nsettle = \"1ms\"";
+    shell.write("w.toml", format!("{clients}\n[maelstrom]\nstart = \"sh node.sh{more}"));
+    shell
+}
+
+#[test]
+fn a_killed_campaign_continues() {
+    if !has_python() {
+        return;
+    }
+    let shell = prepared("\"");
+    let mut command = shell.command("torture w.toml --runs 1000");
+    let mut child = command.stderr(Stdio::null()).spawn().expect("it starts");
+    let rows = || fs::read_to_string(shell.path("torture/rows.jsonl")).unwrap_or_default();
+    while rows().is_empty() {
+        assert!(matches!(child.try_wait(), Ok(None)), "the campaign has ended");
+        sleep(Duration::from_millis(10));
+    }
+    child.kill().and_then(|()| child.wait()).expect("it is a child");
+    let before = rows();
+    let runs = before.lines().count() + 2;
+    let out = shell.quorate(&format!("torture w.toml --runs {runs} --jobs 2")).ends(0).out;
+    assert!(out.starts_with(&format!("✓ As expected in {runs} runs")), "{out}");
+    assert!(rows().starts_with(&before));
+    let out = shell.quorate("torture w.toml --runs 1000 --time-limit 1ms").ends(2).out;
+    assert!(out.contains("time limit reached"), "{out}");
+}
+
+#[test]
+fn a_failure_is_shrunk_and_can_be_run_again() {
+    if !has_python() {
+        return;
+    }
+    let shell = prepared(" --bug zeros\"\n[[nemesis]]\nfault = \"pause\"\nduration = \"10ms\"");
+    let result = shell.quorate("torture w.toml --runs 1 --shrink-runs 1 --json").ends(1).json();
+    assert_eq!(result["groups"][0]["file"], "torture/w-1-shrunk.toml --seed 1", "{result:#}");
+    let has_fault = |name| fs::read_to_string(shell.path(name)).expect("saved").contains("pause");
+    assert!(has_fault("torture/w-1.toml") && !has_fault("torture/w-1-shrunk.toml"));
+    shell.quorate("check torture/runs/1/history.jsonl").ends(1);
+    shell.quorate("merge torture --into all").ends(1);
+    shell.quorate("run all/w-1-shrunk.toml --seed 1").ends(1);
+}
+
+#[test]
+fn calibration_counts_only_the_bugs_that_show() {
+    if !has_python() {
+        return;
+    }
+    let command = "calibrate w.toml --bugs zeros,harmless --runs 1 --jobs 3 --json";
+    let result = prepared("\"").quorate(command).ends(1).json();
+    assert_eq!(result["headline"]["text"], "1 of 2 mutants survive: harmless", "{result:#}");
+    let command = "torture w.toml --runs 1 --shrink-runs 0";
+    let out = prepared(" --bug garbage\"").quorate(command).ends(1).out;
+    assert!(out.starts_with("✗ Not as expected: node-failure"), "{out}");
+}
+
+#[test]
+fn what_does_not_apply_is_refused_before_any_run() {
+    let shell = prepared("\"");
+    shell.write("sim.toml", "");
+    shell.write("http.toml", "[http]\nstart = \"x\"");
+    shell.write("url.toml", "[system]\nurl = \"etcd://127.0.0.1\"");
+    for (command, problem) in [
+        ("torture w.toml sim.toml", "w has real nodes, and sim is simulated"),
+        ("torture w.toml --ops 5", "--ops does not apply to w"),
+        ("torture sim.toml --run-time 1s", "--run-time does not apply to sim"),
+        ("torture http.toml --jobs 2", "expected --jobs 1"),
+        ("torture url.toml", "a cluster that already runs"),
+        ("calibrate w.toml", "no known bug"),
+        ("calibrate sim.toml --bugs x", "--bugs does not apply to sim"),
+    ] {
+        let err = shell.quorate(&format!("{command} --runs 1")).ends(254).err;
+        assert!(err.contains(problem), "{command}: {err}");
+    }
+    assert!(!shell.path("torture").exists() && !shell.path("calibration").exists());
+}
