@@ -55,7 +55,7 @@ pub(super) fn merge(args: &MergeArgs) -> Result<Exit> {
     let stop = interrupt.pressed().then_some(Stop::Interrupted);
     let missing = manifest.missing_shards().or_else(|| manifest.missing_runs(&tally, stop));
     let power = Vec::new();
-    args.outcome.report(Outcome { workloads, store, tally, missing, power }, interrupt)
+    args.outcome.report(Outcome { time: None, workloads, store, tally, missing, power }, interrupt)
 }
 
 /// Copies the reproductions that a shard has already saved.

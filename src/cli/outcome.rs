@@ -18,6 +18,7 @@ use crate::report::{
     campaign_json, campaign_junit, campaign_markdown, campaign_text, counted, entry,
     near_misses_text,
 };
+use crate::time::show_duration;
 use crate::workload::Workload;
 
 /// Time limit for shrinking a finding.
@@ -41,6 +42,8 @@ pub(super) struct Outcome {
     pub(super) missing: Option<String>,
     /// How likely the runs were to catch bugs, if calibrated.
     pub(super) power: Vec<String>,
+    /// How long this command simulated runs, and how much of that came after the last new behaviour.
+    pub(super) time: Option<[Duration; 2]>,
 }
 
 impl OutcomeArgs {
@@ -56,7 +59,7 @@ impl OutcomeArgs {
             group.file = Some(saved(&outcome, group, interrupt, self.hides_progress())?);
         }
         outcome.tally.groups = groups;
-        let Outcome { workloads, store, tally, mut missing, power } = outcome;
+        let Outcome { workloads, store, tally, mut missing, power, time } = outcome;
         if interrupt.pressed() {
             missing.get_or_insert_with(|| "interrupted while shrinking findings".to_owned());
         }
@@ -79,8 +82,17 @@ impl OutcomeArgs {
             for (place, line) in power.iter().enumerate() {
                 entry(&mut text, if place == 0 { "power" } else { "" }, line);
             }
+            text.push('\n');
+            if let Some(time) = time {
+                let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
+                entry(
+                    &mut text,
+                    "time",
+                    &format!("{all}, the last {last} without a new behaviour"),
+                );
+            }
             let store = store.file("rows.jsonl");
-            text + &format!("\n{}stored       {}\n", near_misses_text(misses), store.display())
+            text + &format!("{}stored       {}\n", near_misses_text(misses), store.display())
         };
         self.output.print(|| json, text)?;
         Ok(Exit::of_headline(&headline))

@@ -177,7 +177,7 @@ fn loaded(workload: &Workload) -> String {
 pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     let (workload, seed) = args.subject()?;
     let interrupt = Interrupt::listen()?;
-    if workload.system.is_some() || workload.program.is_some() {
+    if workload.is_real() {
         return shrink_real(args, &workload, interrupt);
     }
     let begun = Instant::now();

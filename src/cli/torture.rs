@@ -139,10 +139,11 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     let (mut store, mut rows) =
         CampaignStore::open(&args.store, &CampaignManifest::of(&plan), &plan.workloads)?;
     let limit = interrupt.limit(args.time.map(Duration::from_nanos));
-    let tally = match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
-        Some(real) => live::run(&real, &plan, &mut store, &mut rows, quiet)?,
-        None => campaign(args, &plan, &mut store, &rows, limit.cancel())?,
-    };
+    let (tally, time) =
+        match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
+            Some(real) => (live::run(&real, &plan, &mut store, &mut rows, quiet)?, None),
+            None => campaign(args, &plan, &mut store, &rows, limit.cancel())?,
+        };
     let is_out_of_time = limit.end();
     let stop = if interrupt.pressed() {
         Some(Stop::Interrupted)
@@ -158,22 +159,29 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     let missing = store.manifest().missing_runs(&tally, stop);
     let power = power(args, &plan, &tally)?;
     let Plan { workloads, .. } = plan;
-    args.outcome.report(Outcome { workloads, store, tally, missing, power }, interrupt)
+    args.outcome.report(Outcome { workloads, store, tally, missing, power, time }, interrupt)
 }
 
+/// Runs simulated trials. Also returns [`Outcome::time`], unless there were none left.
 fn campaign(
     args: &TortureArgs,
     plan: &Plan,
     store: &mut CampaignStore,
     rows: &[Row],
     cancel: Cancel,
-) -> Result<Tally> {
+) -> Result<(Tally, Option<[Duration; 2]>)> {
     let begun = Instant::now();
     let mut progress = Progress::begin("torturing", None, args.outcome.hides_progress());
     let before = rows.len() as u64;
-    torture::torture(plan, args.jobs(), cancel, store, rows, &mut |tally| {
+    let (mut covered, mut grown) = (Tally::of(&plan.workloads, rows).covered, begun);
+    let tally = torture::torture(plan, args.jobs(), cancel, store, rows, &mut |tally| {
         progress.describe(|| far(plan, tally, before, begun.elapsed()));
-    })
+        if tally.covered > covered {
+            (covered, grown) = (tally.covered, Instant::now());
+        }
+    })?;
+    let time = (tally.trials > before).then(|| [begun.elapsed(), grown.elapsed()]);
+    Ok((tally, time))
 }
 
 /// The progress as text.
