@@ -237,11 +237,11 @@ fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Resu
     let progress = Progress::begin("searching the model", None, args.output.hides_progress());
     let limit = interrupt.limit(Some(Duration::from_nanos(args.time)));
     let shrunk = shrink::shrink_in_model(&model, anomaly, limit.cancel());
-    limit.end();
+    let early = if limit.end() || interrupt.pressed() { "was stopped, and had " } else { "" };
     drop(progress);
     let Some(mut shrunk) = shrunk else {
         let why = format!(
-            "the search found no {anomaly} in the model of {}, though there may be one",
+            "the search {early}found no {anomaly} in the model of {}, though there may be one",
             model.name
         );
         return without_script(why, Exit::Unknown);

@@ -23,6 +23,11 @@ pub struct Mix {
     pub cas: u32,
 }
 
+impl Mix {
+    /// The highest frequency in a workload.
+    pub const WEIGHT_MAX: u32 = 1000;
+}
+
 /// Which values are written. Values added to a set, queue or log are always unique.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Values {

@@ -67,7 +67,9 @@ pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mi
         return Ok(Mix { read: has_reads.into(), write: 1, cas: 0 });
     };
     let wrong = |problem: String| Err(file.source.error(&place, "clients.mix", problem));
-    if let Some((name, weight)) = said.iter().find(|(_, weight)| !(0..=1000).contains(*weight)) {
+    if let Some((name, weight)) =
+        said.iter().find(|(_, weight)| !(0..=Mix::WEIGHT_MAX.into()).contains(*weight))
+    {
         return wrong(format!("{name} = {weight}; expected a weight from 0 to 1000"));
     }
     let foreign = said.iter().find(|(name, _)| !functions.contains(&name.as_str()));

@@ -4,6 +4,7 @@ use std::fmt::{self, Write};
 
 use super::file::{Field, File};
 use super::resolve::{Kind, NodeTraits, Resolved, within};
+use crate::nemesis::FaultKind;
 
 /// The fields of the table.
 pub(super) const FIELDS: [&str; 3] = ["aim", "change_points", "branches"];
@@ -60,6 +61,16 @@ pub(super) fn schedule(file: &File, traits: &NodeTraits) -> Resolved<Schedule> {
     let mut schedule = Schedule::default();
     if let Some(Field { value, place }) = file.get("schedule.change_points")? {
         let count = within(source, &place, "schedule.change_points", value, 0, 100)?;
+        let mut slowdowns = FaultKind::ALL.iter().filter(|kind| kind.is_slowdown());
+        if let Some(kind) =
+            slowdowns.find(|kind| file.nemesis.iter().any(|raw| raw.fault.value == kind.name))
+        {
+            let problem = format!(
+                "replaces latencies, so the fault {} has no effect; expected one of the two",
+                kind.name
+            );
+            return Err(source.error(&place, "schedule.change_points", problem));
+        }
         schedule.change_points = Some(count as u32);
     }
     if let Some(Field { value, place }) = file.get::<f64>("schedule.aim")? {

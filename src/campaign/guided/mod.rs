@@ -15,7 +15,7 @@ use rustc_hash::FxHashSet;
 
 pub use near_miss::NearMiss;
 
-use crate::judge::{Judgement, Summary, summarize};
+use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize};
 use crate::nemesis::FaultSchedule;
 use crate::record::Recorder;
 use crate::rng::{Rng, Seed};
@@ -61,6 +61,8 @@ pub(super) struct GuidedSearch<'w> {
     steps: u64,
     /// The number of short runs so far, each branch counted as one.
     pub(super) branches: u64,
+    /// Whether the check of a run exceeded its budget, so that the run may hide a violation.
+    pub(super) is_undecided: bool,
     /// Hashes of the kinds of steps and the near misses so far.
     pub(super) covered: FxHashSet<u64>,
 }
@@ -74,7 +76,7 @@ impl<'w> GuidedSearch<'w> {
         seed: Seed,
     ) -> Self {
         let (rng, covered) = (seed.fork("search"), FxHashSet::default());
-        Self { base, faults, check, rng, steps: 0, branches: 0, covered }
+        Self { base, faults, check, rng, steps: 0, branches: 0, is_undecided: false, covered }
     }
 
     /// The next failure; `None` once the whole search has taken `steps` steps, or if it is cancelled.
@@ -100,6 +102,7 @@ impl<'w> GuidedSearch<'w> {
             let ops = run.op_count() as u64;
             self.steps += START_STEPS + ops + run.traffic.messages;
             let summary = summarize(&workload, run, Budget { cancel, ..Budget::GENEROUS });
+            self.is_undecided |= summary.headline.reason() == Some(OUT_OF_BUDGET);
             if summary.judgement == Judgement::Broken || summary.as_expected == Some(false) {
                 return Some(Failure { workload, seed, summary, ops });
             }

@@ -106,7 +106,7 @@ impl ClusterState {
                     NearMiss::StaleLeader => is_deposed && lacks,
                     NearMiss::DivergedLogs => has_diverged,
                     NearMiss::ThreeTerms => {
-                        later().any(|a| later().any(|b| a.last_term < b.last_term))
+                        later().zip(later().skip(1)).any(|(a, b)| a.last_term != b.last_term)
                     }
                     NearMiss::TwoLeadersInATerm => {
                         leaders().filter(|other| other.term == node.term).count() > 1

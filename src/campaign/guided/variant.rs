@@ -9,11 +9,11 @@ use rand::seq::IndexedRandom as _;
 use super::Check;
 use crate::generator::{Mix, Pace, Values};
 use crate::latency::Latency;
-use crate::nemesis::{FaultKind, FaultSchedule, SettingUnit, Targets};
+use crate::nemesis::{FaultKind, FaultSchedule, Targets};
 use crate::promise::keeps_acknowledged;
 use crate::protocol::Object;
 use crate::rng::Rng;
-use crate::time::Nanos;
+use crate::time::{Nanos, SECOND};
 use crate::workload::{Schedule, Workload};
 
 /// Settings that go together. Each list has the values to choose from; times are in client timeouts.
@@ -114,21 +114,26 @@ pub(super) fn draw(
     drawn.schedule = Schedule { aim: pick(profile.aim, rng), change_points, branches: Vec::new() };
     drawn.nemesis =
         faults.iter().filter_map(|fault| draw_fault(fault, profile, timeout, rng)).collect();
-    (drawn, pick(profile.steps, rng))
+    drawn.nemesis.retain(|fault| change_points.is_none() || !fault.kind.is_slowdown());
+    // Both the clients and the messages of an operation grow with the number of nodes.
+    let size = (u32::from(base.config.n).pow(2) / 25).max(1);
+    (drawn, size * pick(profile.steps, rng))
 }
 
 fn draw_clients(workload: &mut Workload, profile: &Profile, check: Check, rng: &mut Rng) {
     let (clients, timeout) = (&mut workload.clients, workload.sim.timeout);
     clients.count = u32::from(workload.config.n.max(2)) * pick(profile.clients_per_node, rng);
     let pace = pick(profile.pace, rng);
-    clients.pace = (pace > 0.0).then(|| Pace::Poisson(times(timeout, pace)));
+    clients.pace = (pace > 0.0).then(|| Pace::Poisson(times(timeout, pace).min(100 * SECOND)));
     clients.ops = if check == Check::Streaming { 1000 } else { pick(&[20, 50], rng) };
     clients.final_reads &= check == Check::AtTheEnd;
     (clients.settle, clients.time_limit, clients.recovery) = (2 * timeout, 100 * timeout, None);
     clients.recovery_without.clear();
+    // Replicas must have time to converge, however slow the slowest message is.
+    clients.restart_timeout = clients.restart_timeout.max(600 * timeout);
     let registers = &mut clients.registers;
     registers.keys = pick(&[1, 1, 2, 2, 4], rng);
-    registers.mix = Mix { read: registers.mix.read * pick(profile.reads, rng), ..registers.mix };
+    registers.mix.read = (registers.mix.read * pick(profile.reads, rng)).min(Mix::WEIGHT_MAX);
     if registers.object == Object::Register {
         registers.values = Values::Unique;
     }
@@ -149,7 +154,6 @@ fn draw_fault(
         _ => &[0.0, 0.0, 0.0, 0.0, 0.5],
     };
     let duration = Some(pick(durations, rng)).filter(|duration| *duration > 0.0)?;
-    let is_factor = kind.setting.is_some_and(|setting| setting.unit == SettingUnit::Factor);
     Some(FaultSchedule {
         kind,
         targets: match rng.random_range(0..3_u32) {
@@ -157,7 +161,7 @@ fn draw_fault(
             1 => vec![pick(targets, rng)],
             _ => targets.clone(),
         },
-        value: if is_factor { 30 } else { value },
+        value: if kind.is_slowdown() { 30 } else { value },
         interval: times(timeout, pick(&[0.7, 0.7, 3.0], rng)),
         duration: times(timeout, duration),
         at_message: false,
@@ -170,4 +174,33 @@ fn pick<T: Copy>(values: &[T], rng: &mut Rng) -> T {
 
 fn times(time: Nanos, factor: f64) -> Nanos {
     ((time as f64 * factor) as Nanos).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::rng::Seed;
+    use crate::workload::File;
+
+    #[test]
+    fn variants_can_be_saved_and_read() {
+        let read = |text: &str| {
+            let file = File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve());
+            file.unwrap_or_else(|error| panic!("{error}\n{text}"))
+        };
+        for text in [
+            "[cluster]\nnodes = 1\n[clients]\nmix = { read = 900, write = 100 }\ntimeout = \"1ms\"",
+            "[cluster]\nprotocol = \"raft\"\n[clients]\ntimeout = \"60s\"",
+            "[cluster]\nprotocol = \"lww\"\ndata_centres = { a = 2, b = 2 }",
+        ] {
+            let base = read(&format!("{text}\n[[nemesis]]\nfault = \"slow-links\""));
+            let mut rng = Seed(1).fork("test");
+            for _ in 0..50 {
+                let (drawn, _) = draw(&base, &base.nemesis, Check::Streaming, &mut rng);
+                assert_eq!(read(&drawn.to_toml()), drawn);
+            }
+        }
+    }
 }

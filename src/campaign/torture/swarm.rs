@@ -14,7 +14,7 @@ use crate::promise::{promise, survived_for_good};
 use crate::protocol::NodeId;
 use crate::rng::{Rng, Seed};
 use crate::time::{MILLISECOND, Nanos};
-use crate::workload::Workload;
+use crate::workload::{Schedule, Workload};
 
 /// Time allowed for recovery once delayed messages have arrived, in client timeouts.
 const RECOVERY_TIMEOUTS: u64 = 40;
@@ -41,7 +41,7 @@ pub fn draw(workload: &Workload, seed: Seed, ops: u64, search: Search) -> Worklo
         return workload.clone();
     }
     let mut rng = seed.fork("swarm");
-    let mut drawn = workload.clone();
+    let mut drawn = Workload { schedule: Schedule::default(), ..workload.clone() };
     drawn.name = format!("{}-{seed}", workload.name);
     draw_clients(&mut drawn, ops, &mut rng);
     draw_world(&mut drawn, &mut rng);
@@ -66,7 +66,7 @@ fn draw_clients(workload: &mut Workload, ops: u64, rng: &mut Rng) {
     }
     let registers = &mut clients.registers;
     registers.keys = rng.random_range(1..=2 * registers.keys);
-    let mut weight = |base: u32| base * rng.random_range(1..=4);
+    let mut weight = |base: u32| (base * rng.random_range(1..=4)).min(Mix::WEIGHT_MAX);
     let Mix { read, write, cas } = registers.mix;
     registers.mix = Mix { read: weight(read), write: weight(write), cas: weight(cas) };
     if let Values::Domain(size) = registers.values {
@@ -172,6 +172,10 @@ fn draw_permanent_faults(workload: &mut Workload, rng: &mut Rng) {
         nodes.truncate(survived_for_good(&workload.config).into());
         nodes.sort_unstable();
         workload.clients.recovery_without = nodes;
+    }
+    if !workload.clients.recovery_without.is_empty() {
+        // A bare quorum needs every message, and most protocols send none twice.
+        workload.sim.network.loss = 0.0;
     }
 }
 

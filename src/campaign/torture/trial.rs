@@ -20,8 +20,6 @@ use crate::world::sim::{Detail, number};
 const MESSAGES_MOST: u64 = 300;
 /// Allowance for the operations at the end of a run, which are not counted in `ops`.
 const OPS_BESIDES: u64 = 500;
-/// Steps of the guided search per operation of a trial, which gives it about three quarters of the time.
-const STEPS_PER_OP: u64 = 24;
 
 /// The result of a trial: one line of the store, hence the short field names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +117,7 @@ pub(in crate::campaign) fn run(
     cancel: Cancel,
 ) -> Option<Trial> {
     let mut guided = guided(base, seed).filter(|_| search == Search::Guided);
-    let failure = guided.as_mut().and_then(|it| it.next_failure(STEPS_PER_OP * ops, cancel));
+    let failure = guided.as_mut().and_then(|it| it.next_failure(search_steps(ops), cancel));
     let mut done = match failure {
         Some(Failure { summary, ops, .. }) => {
             Trial { row: row(&summary, trial, seed, place, ops), covered: FxHashSet::default() }
@@ -127,10 +125,18 @@ pub(in crate::campaign) fn run(
         None => run_whole(base, place, trial, seed, ops, search, cancel),
     };
     if let Some(guided) = guided {
+        if guided.is_undecided && !done.row.is_failure() {
+            done.row.inconclusive = Some(UNDECIDED.to_owned());
+        }
         done.row.branches = guided.branches;
         done.covered.extend(guided.covered);
     }
     (!cancel.is_requested()).then_some(done)
+}
+
+/// The steps of a trial's search: about three quarters of its time, but so few that repeating them is quick.
+fn search_steps(ops: u64) -> u64 {
+    24 * ops.min(10_000)
 }
 
 /// The guided search of a trial; `None` for a script, and if the workload expects a violation.
@@ -142,7 +148,7 @@ fn guided(base: &Workload, seed: Seed) -> Option<GuidedSearch<'_>> {
 
 /// The run that gave a trial its result, as an ordinary workload and its seed. This repeats the trial's search.
 pub fn reproduction(base: &Workload, seed: Seed, ops: u64) -> (Workload, Seed) {
-    match guided(base, seed).and_then(|mut it| it.next_failure(STEPS_PER_OP * ops, Cancel::NEVER)) {
+    match guided(base, seed).and_then(|mut it| it.next_failure(search_steps(ops), Cancel::NEVER)) {
         Some(Failure { workload, seed: its_seed, .. }) => {
             (Workload { name: format!("{}-{seed}", base.name), ..workload }, its_seed)
         }

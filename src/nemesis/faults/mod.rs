@@ -68,6 +68,11 @@ impl FaultKind {
         endangers: |_, _| {},
         draw: |draw| FaultAction::Pause(draw.nodes()),
     };
+
+    /// Whether it multiplies latencies.
+    pub fn is_slowdown(&self) -> bool {
+        self.setting.is_some_and(|setting| setting.unit == SettingUnit::Factor)
+    }
 }
 
 impl PartialEq for FaultKind {
