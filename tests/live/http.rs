@@ -190,7 +190,7 @@ fn a_command_reports_the_leader() {
     let (shell, store) = (Shell::new(), project("workloads/http/store.py"));
     let workload = |leader: &str| {
         let rest = "[clients]\nrate = 50\ntime_limit = \"1s\"\nfinal_reads = false\n[[nemesis]]\n\
-                    fault = \"pause\"\ntargets = [\"leader\"]\ninterval = \"50ms\"\nduration = \"50ms\"";
+                    fault = \"pause\"\ntargets = [\"leader\"]\ninterval = \"100ms\"\nduration = \"100ms\"";
         shell.write("w.toml", format!("[http]\nstart = \"python3 {store}\"\n{leader}\n{rest}"));
         shell.quorate("run w.toml --seed 1")
     };

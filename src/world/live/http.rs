@@ -24,6 +24,8 @@ use crate::world::{Traffic, each};
 
 /// Timeout of a readiness check.
 const MAX_WAIT: Duration = Duration::from_secs(1);
+/// Timeout of the command `leader`.
+const LEADER_WAIT: Duration = Duration::from_secs(3);
 /// Polling interval for nodes and commands.
 const ASK_EVERY: Duration = Duration::from_millis(20);
 
@@ -60,6 +62,10 @@ impl HttpNodes {
             nodes.launch(id)?;
         }
         nodes.wait_for_all()?;
+        if let Some(command) = &nodes.program.leader {
+            // A command that cannot run is reported before the first operation.
+            nodes.find_leader(command)?;
+        }
         Ok(nodes)
     }
 
@@ -114,7 +120,7 @@ impl HttpNodes {
             let process = Process::start_alone(self.command(id, command)?, &self.programs.log(id));
             asked.push((id, process.map_err(|error| self.programs.cannot(id, error))?));
         }
-        let deadline = Instant::now() + MAX_WAIT;
+        let deadline = Instant::now() + LEADER_WAIT;
         for (id, mut process) in asked {
             let status = process.wait(deadline.saturating_duration_since(Instant::now()));
             match status.and_then(|status| status.code()) {

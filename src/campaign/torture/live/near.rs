@@ -136,7 +136,7 @@ impl<W> Measured<W> {
         self.meter.serve(node, self.n, from, to);
         match operation.action {
             Action::Read => {
-                self.meter.read(operation.key, Access { value: outcome.read, from, to })
+                self.meter.read(operation.key, Access { value: outcome.read, from, to });
             }
             Action::Write(new) | Action::Cas { new, .. } => {
                 let writes = self.meter.writes.entry(operation.key).or_default();

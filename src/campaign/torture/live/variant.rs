@@ -1,7 +1,7 @@
 //! Swarm testing of real nodes: each run has other clients, and other faults.
 //!
 //! What a real system survives is unknown, so a variant has no kind of fault that the workload lacks, except for slow
-//! links, and no higher rate. Timeouts and typical latencies stay the same, so recovery is judged as in the workload.
+//! links, and no higher rate. Timeouts and typical latencies stay the same.
 
 use std::ops::RangeInclusive;
 
@@ -93,8 +93,12 @@ fn draw_clients(mut clients: Clients, aim: Aim, rng: &mut Rng) -> Clients {
     let mut grow = |count: &mut u32, doublings: RangeInclusive<u32>| {
         *count = (*count << rng.random_range(doublings)).min(COUNT_MAX).max(*count);
     };
+    let count = clients.count;
     // A client that waits for an isolated node tests nothing else.
     grow(&mut clients.count, if aim == Aim::Elections { 2..=2 } else { 0..=1 });
+    // Each client has to read and write within this time, and they compete for the nodes.
+    let factor = u64::from(clients.count.div_ceil(count));
+    clients.recovery = clients.recovery.map(|time| time.saturating_mul(factor));
     if clients.registers.object == Object::Register {
         // With more registers, a wrong value is more likely to be read before it is overwritten.
         grow(&mut clients.registers.keys, if is_starved { 5..=6 } else { 1..=3 });
