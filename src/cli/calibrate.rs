@@ -79,16 +79,16 @@ pub(super) struct CalibrateArgs {
     #[command(flatten)]
     output: OutputArgs,
     /// Bugs that the program has if `--bug NAME` is added to its command.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = bug, help_heading = live::HEADING)]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = bug)]
     bugs: Vec<String>,
     /// Duration of each run (default: 1m).
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = live::HEADING)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
-    /// Number of parallel runs (default: 1).
-    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024), help_heading = live::HEADING)]
+    /// Number of parallel runs of real nodes (default: 1).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
     jobs: Option<u16>,
-    /// Directory for the runs, from which the same command continues (default: calibration).
-    #[arg(long, value_name = "DIR", help_heading = live::HEADING)]
+    /// Directory for runs of real nodes, from which the same command continues (default: calibration).
+    #[arg(long, value_name = "DIR")]
     store: Option<PathBuf>,
 }
 

@@ -16,7 +16,7 @@ const TASKS: [(&str, &[&str]); 5] = [
 ];
 
 /// Options by subject, separated by spaces. An option has the same meaning in every command.
-const SUBJECTS: [(&str, &str); 14] = [
+const SUBJECTS: [(&str, &str); 15] = [
     (
         "Cluster",
         "n r w protocol system maelstrom maelstrom_workload f reads writes nodes quorums zone",
@@ -35,7 +35,8 @@ const SUBJECTS: [(&str, &str); 14] = [
     ("Nodes", "capacity fail latency"),
     ("Strategy", "read_fraction optimize load_limit network_limit latency_limit spare"),
     ("Search", "search resilience max_tried"),
-    ("Runs", "runs jobs shard seed_from calibration"),
+    ("Runs", "runs jobs shard seed_from calibration mutants max_runs"),
+    ("Real systems and external programs", "run_time shrink_runs bugs"),
     ("Limits", "time_limit time rounds depth states memory budget"),
     (
         "Result",

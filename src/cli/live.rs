@@ -15,9 +15,6 @@ use crate::time::Nanos;
 use crate::workload::Workload;
 use crate::world::live::enter_own_mounts;
 
-/// The heading of their options in `--help`.
-pub(super) const HEADING: &str = "Real systems and external programs";
-
 /// Options, and whether each was given.
 type Given<'a> = &'a [(&'a str, bool)];
 

@@ -78,10 +78,10 @@ pub(super) struct TortureArgs {
     #[command(flatten)]
     outcome: OutcomeArgs,
     /// Duration of each run (default: the time limit of the workload).
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = live::HEADING)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
     /// Most runs with fewer faults to shrink a workload's first failure, after the time limit (default: 12).
-    #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000), help_heading = live::HEADING)]
+    #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
     shrink_runs: Option<u64>,
 }
 
