@@ -16,6 +16,9 @@ use crate::run::{FaultWindow, Run};
 use crate::time::show_duration;
 use crate::workload::Workload;
 
+/// How the reason begins if nodes did not return after the last fault.
+pub const NO_RESPONSE: &str = "no valid response from";
+
 /// Numbers of operations by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcomes {
@@ -233,7 +236,7 @@ pub(super) fn untested(
     {
         let nodes = reads.silent_nodes.join(", ");
         let within = show_duration(reads.restart_timeout);
-        return format!("no valid response from {nodes} within {within} after the last fault");
+        return format!("{NO_RESPONSE} {nodes} within {within} after the last fault");
     }
     let healed_at = run.faults.iter().map(|window| window.to).max();
     if healed_at.is_some_and(|healed_at| read_at.is_none_or(|read_at| read_at < healed_at as i64)) {

@@ -60,7 +60,9 @@ pub fn rates(subjects: &[Subject], rows: &[Row], runs: u64) -> Vec<DetectionRate
             if wants_violation(workload) {
                 row.found.iter().any(is_expected)
             } else {
-                row.is_failure()
+                // A node that only dies or hangs has not shown its bug, but without a bug that is a false alarm.
+                let is_anomaly = |found| found != NODE_FAILURE && found != UNAVAILABLE;
+                row.is_failure() && (bug.is_none() || row.finding().is_none_or(is_anomaly))
             }
         };
         let mut shows_as = BTreeMap::new();

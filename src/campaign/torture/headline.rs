@@ -4,7 +4,7 @@
 use super::findings::Inconclusive;
 use super::{Group, Tally, UNDECIDED};
 use crate::campaign::listed;
-use crate::judge::Headline;
+use crate::judge::{Headline, NO_RESPONSE};
 use crate::promise::Condition;
 use crate::workload::{Expectation, Workload};
 
@@ -48,7 +48,7 @@ impl Tally {
         {
             return Headline::inconclusive(format!("nothing is guaranteed by {name}"));
         }
-        if let Some(why) = self.doubt(place) {
+        if let Some(why) = self.doubt(place, workload.is_real()) {
             return Headline::inconclusive(why);
         }
         if self.shown.get(name) == Some(&false) {
@@ -60,13 +60,15 @@ impl Tally {
     }
 
     /// Why the runs of a workload are inconclusive: some may hide a violation, or most tested nothing.
-    fn doubt(&self, place: usize) -> Option<String> {
+    fn doubt(&self, place: usize, is_real: bool) -> Option<String> {
         let runs = self.runs[place];
         let of_it = || self.inconclusive.iter().filter(|alike| alike.workload_index == place);
         let told = |alike: &Inconclusive, count: u64| {
             format!("{} of {} of {}: {}", grouped(count), shown(runs), alike.workload, alike.why)
         };
-        if let Some(undecided) = of_it().find(|alike| alike.why == UNDECIDED) {
+        // Only simulated runs always check recovery. A real node that never returns may have lost its data.
+        let may_hide = |why: &str| why == UNDECIDED || is_real && why.starts_with(NO_RESPONSE);
+        if let Some(undecided) = of_it().find(|alike| may_hide(&alike.why)) {
             return Some(told(undecided, undecided.count));
         }
         let untested: u64 = of_it().map(|alike| alike.count).sum();

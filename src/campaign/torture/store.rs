@@ -60,6 +60,9 @@ pub struct Listed {
     pub name: String,
     /// SHA-256 of the resolved workload.
     pub digest: String,
+    /// What real nodes run: the version of a system, or a SHA-256 of the files that the command of a program names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub software: Option<String>,
 }
 
 impl CampaignManifest {
@@ -67,7 +70,8 @@ impl CampaignManifest {
     pub fn of(plan: &Plan) -> Self {
         let listed = |workload: &Workload| Listed {
             name: workload.name.clone(),
-            digest: hex(&workload.to_toml()),
+            digest: hex(workload.to_toml()),
+            software: software(workload),
         };
         Self {
             version: VERSION,
@@ -105,8 +109,20 @@ impl CampaignManifest {
     }
 }
 
-fn hex(text: &str) -> String {
-    let digest = Sha256::digest(text.as_bytes());
+/// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
+fn software(workload: &Workload) -> Option<String> {
+    if let Some(choice) = &workload.system {
+        return choice.system.facts().find().ok().map(|found| found.version);
+    }
+    // Files after `>` are output.
+    let words = workload.program.as_ref()?.start.split('>').next()?.split([' ', '\'', '"']);
+    let files =
+        words.filter(|word| Path::new(word).is_file()).filter_map(|word| fs::read(word).ok());
+    Some(hex(files.map(hex).collect::<String>()))
+}
+
+fn hex(bytes: impl AsRef<[u8]>) -> String {
+    let digest = Sha256::digest(bytes);
     digest.iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }
 
@@ -249,7 +265,7 @@ pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<Wor
         let text =
             fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
         let workload = WorkloadFile::parse(&path, &text)?.resolve_to_run()?;
-        if hex(&workload.to_toml()) != listed.digest {
+        if hex(workload.to_toml()) != listed.digest {
             bail!("{} has changed since the campaign started", path.display());
         }
         Ok(workload)
@@ -298,9 +314,10 @@ fn difference(found: &CampaignManifest, now: &CampaignManifest) -> String {
             names(now).join(", ")
         );
     }
-    let changed = found.workloads.iter().zip(&now.workloads).find(|(a, b)| a.digest != b.digest);
-    if let Some((listed, _)) = changed {
-        return format!("{} has changed", listed.name);
+    let changed = found.workloads.iter().zip(&now.workloads).find(|(a, b)| a != b);
+    if let Some((listed, now)) = changed {
+        let what = if listed.digest == now.digest { "the software of " } else { "" };
+        return format!("{what}{} has changed", listed.name);
     }
     let fields = [
         ("version", found.quorate.clone(), now.quorate.clone()),

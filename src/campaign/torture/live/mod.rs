@@ -14,7 +14,7 @@ use std::sync::mpsc::channel;
 use std::thread;
 
 use anyhow::{Context, Result};
-use quorate_checker::{Budget, Cancel};
+use quorate_checker::{Budget, Cancel, Verdict};
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
@@ -93,8 +93,16 @@ impl LiveCampaign {
                     let (workload, seed) = plan.trial(trial);
                     let drawn = self.draw(plan, trial, store, rows)?;
                     let (sender, dir) = (sender.clone(), run_dir(store, seed));
+                    let has_started = rows.iter().any(|row| row.workload == workload);
                     scope.spawn(move || {
-                        let run = std::panic::AssertUnwindSafe(|| self.run(&drawn, seed, &dir));
+                        let run =
+                            std::panic::AssertUnwindSafe(|| match self.run(&drawn, seed, &dir) {
+                                // One slow start must not end a night of runs.
+                                Err(error) if has_started && error.is::<LiveError>() => {
+                                    self.run(&drawn, seed, &dir)
+                                }
+                                run => run,
+                            });
                         let _ = sender.send((trial, workload, std::panic::catch_unwind(run)));
                     });
                     running += 1;
@@ -168,6 +176,8 @@ impl LiveCampaign {
             run => run.with_context(in_dir)?,
         };
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
+        // A violation outranks an interruption: this run cannot be repeated.
+        let cancel = if run.verdict == Some(Verdict::Invalid) { Cancel::NEVER } else { cancel };
         let summary = summarize(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let mut row = row(&summary, 0, seed, 0, ops);
         if wants_violation(workload) {
@@ -197,7 +207,8 @@ impl LiveCampaign {
             if self.cancel.is_requested() {
                 return Ok(false);
             }
-            let run = self.run(smaller, group.seed, &dir)?;
+            // The finding must be reported even if it cannot be shrunk.
+            let run = self.run(smaller, group.seed, &dir).unwrap_or(None);
             fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
             Ok(run
                 .is_some_and(|run| run.row.is_failure() && run.row.found.contains(&group.finding)))
@@ -211,11 +222,11 @@ impl LiveCampaign {
 
 fn node_failure(seed: Seed) -> Finished {
     let row = Row {
-        branches: 0,
         trial: 0,
         seed,
         workload: 0,
         ops: 0,
+        branches: 0,
         judgement: None,
         found: vec![NODE_FAILURE.to_owned()],
         expected: Some(false),
