@@ -23,12 +23,42 @@ fn refused_options(options: &str, expected: &Expect) {
 
 #[test]
 fn invalid_schedules_and_permanent_faults() {
-    refused("[schedule]\naim = 2", &expect![""]);
-    refused("[schedule]\nbranches = [[5, 1], [5, 2]]", &expect![""]);
-    refused("[system]\nname = \"etcd\"\n[schedule]\nchange_points = 1", &expect![""]);
-    refused("[clients]\nrecovery_without = [\"n1\"]", &expect![""]);
-    refused("[clients]\nrecovery = \"1s\"\nrecovery_without = [\"n4\"]", &expect![""]);
-    refused("[clients]\ncount = 1\nrecovery = \"1s\"\nrecovery_without = [\"n1\"]", &expect![""]);
+    refused(
+        "[schedule]\naim = 2",
+        &expect![
+            "quorate: bad.toml:2: field `schedule.aim`: found 2; expected a probability from 0 to 1"
+        ],
+    );
+    refused(
+        "[schedule]\nbranches = [[5, 1], [5, 2]]",
+        &expect![
+            "quorate: bad.toml:2: field `schedule.branches`: found a branch at step 5; expected a step after 5"
+        ],
+    );
+    refused(
+        "[system]\nname = \"etcd\"\n[schedule]\nchange_points = 1",
+        &expect![
+            "quorate: bad.toml:4: field `schedule.change_points`: only the simulator controls the steps of nodes; expected no [schedule]"
+        ],
+    );
+    refused(
+        "[clients]\nrecovery_without = [\"n1\"]",
+        &expect![[
+            r#"quorate: bad.toml:2: field `clients.recovery_without`: has no effect alone; expected also a time limit, such as recovery = "5s""#
+        ]],
+    );
+    refused(
+        "[clients]\nrecovery = \"1s\"\nrecovery_without = [\"n4\"]",
+        &expect![[
+            r#"quorate: bad.toml:3: field `clients.recovery_without`: unknown node "n4"; expected n1, n2 or n3"#
+        ]],
+    );
+    refused(
+        "[clients]\ncount = 1\nrecovery = \"1s\"\nrecovery_without = [\"n1\"]",
+        &expect![
+            "quorate: bad.toml:4: field `clients.recovery_without`: leaves no client to check; expected fewer nodes, or more clients"
+        ],
+    );
 }
 
 #[test]

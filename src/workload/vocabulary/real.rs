@@ -43,6 +43,7 @@ impl Workload {
 /// The settings of a system with `n` nodes in these modes, as `name=value,…`; `None` if it has no model.
 fn settings(system: &str, Modes { read, write, .. }: Modes, n: u16) -> Option<String> {
     Some(match (system, read, write) {
+        ("cassandra", "ONE" | "QUORUM" | "ALL", "SERIAL") => return None,
         ("cassandra", ..) => format!("read={read},write={write},commitlog_sync=batch"),
         ("ceph", "primary", _) => format!("min_size={}", write.strip_prefix("min-size-")?),
         ("consul" | "etcd" | "zookeeper", ..) | ("hbase", _, "put") => format!("read={read}"),
