@@ -47,14 +47,23 @@ pub struct CertifiedReading {
     /// Whether a transaction may miss its own writes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_internal_anomalies: bool,
+    /// The field by which the writes to each key are ordered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version_order: Option<String>,
 }
 
 impl CertifiedReading {
     pub(crate) fn of(model: Object, reading: &HistoryOptions) -> Self {
-        let HistoryOptions { initial, failed_cas, nil_read, allow_internal_anomalies, .. } =
-            reading.clone();
+        let HistoryOptions {
+            initial,
+            failed_cas,
+            nil_read,
+            allow_internal_anomalies,
+            version_order,
+            ..
+        } = reading.clone();
         let initial = initial.unwrap_or(Datum::Nil);
-        Self { model, initial, failed_cas, nil_read, allow_internal_anomalies }
+        Self { model, initial, failed_cas, nil_read, allow_internal_anomalies, version_order }
     }
 
     /// The [`HistoryOptions`] with which to read the history.
@@ -65,6 +74,7 @@ impl CertifiedReading {
             failed_cas: self.failed_cas,
             nil_read: self.nil_read,
             allow_internal_anomalies: self.allow_internal_anomalies,
+            version_order: self.version_order.clone(),
         }
     }
 }

@@ -78,6 +78,10 @@ const ALL: &[ConditionArg] = &[
         "Transactions: once one has read from another, it sees all of that one's writes",
     ),
     arg("cursor-stability", "Transactions: no lost updates (PL-CS)"),
+    arg(
+        "strong-session-read-committed",
+        "Transactions: read committed, with those of each process committed in order",
+    ),
     arg("read-committed", "Transactions: only committed, final values are read"),
     arg("read-uncommitted", "Transactions: no dirty writes"),
     arg("all", "All of these, and the staleness of reads; the first one determines the exit code"),

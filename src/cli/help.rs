@@ -28,7 +28,10 @@ const SUBJECTS: [(&str, &str); 14] = [
          clients_in",
     ),
     ("Database settings", "like rf read write pr pw min_insync with set"),
-    ("History", "model format initial failed_cas nil_read allow_internal_anomalies stream"),
+    (
+        "History",
+        "model format initial failed_cas nil_read allow_internal_anomalies version_order stream",
+    ),
     ("Clients", "clients keys ops rate writers readers ops_per_client"),
     ("Faults", "nemesis conditions crashes duplicates skews timers"),
     ("World", "world hosts ssh_config start_timeout latencies seed"),

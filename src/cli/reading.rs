@@ -27,6 +27,10 @@ pub(super) struct ReadingArgs {
     /// commit.
     #[arg(long)]
     allow_internal_anomalies: bool,
+    /// Field with the commit timestamp or revision of each transaction. The writes to each key must then take effect
+    /// in this order.
+    #[arg(long, value_name = "FIELD")]
+    version_order: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -102,6 +106,7 @@ impl ReadingArgs {
             || !matches!(self.failed_cas, FailedCasArg::Ignore)
             || !matches!(self.nil_read, NilReadArg::Value)
             || self.allow_internal_anomalies
+            || self.version_order.is_some()
     }
 
     /// How to interpret the events.
@@ -118,6 +123,7 @@ impl ReadingArgs {
                 NilReadArg::Any => NilRead::Any,
             },
             allow_internal_anomalies: self.allow_internal_anomalies,
+            version_order: self.version_order.clone(),
         }
     }
 

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use quorate_checker::{
-    Caveat, Consistency, Decision, Finding, Isolation, KeyResult, LoadedHistory, Object, OutOf,
-    Verdict,
+    Caveat, Consistency, Decision, Engine, Finding, Isolation, KeyResult, LoadedHistory, Object,
+    OutOf, Verdict,
 };
 
 use super::Headline;
@@ -103,6 +103,11 @@ impl HistoryResult {
                 Finding::Unknown { gave_up, .. } => {
                     let why = match gave_up.out_of {
                         OutOf::Time => "the check was ended early",
+                        OutOf::Steps
+                            if gave_up.steps == 0 && key.engine == Engine::Dependencies =>
+                        {
+                            key.why
+                        }
                         OutOf::Steps if gave_up.steps == 0 => "not everything was read in the end",
                         OutOf::Steps | OutOf::Memory => "the budget ran out",
                     };

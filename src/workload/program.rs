@@ -1,5 +1,7 @@
 //! The tables `maelstrom` and `http` of a workload, which select an external program.
 
+use std::sync::LazyLock;
+
 use quorate_checker::Isolation;
 
 use super::WorkloadError;
@@ -10,8 +12,8 @@ use crate::program::maelstrom::MaelstromWorkload;
 use crate::program::{Interface, Program};
 use crate::promise::Condition;
 
-/// The guarantees that a program can claim, and their names in workload files.
-const PROMISES: [(Condition, &str); 22] = [
+/// The guarantees that a program can claim besides isolation levels, and their names in workload files.
+const PROMISES: [(Condition, &str); 8] = [
     (Condition::Linearizable, "linearizable"),
     (Condition::Regular, "regular"),
     (Condition::WeaklyRegular, "weakly-regular"),
@@ -20,27 +22,15 @@ const PROMISES: [(Condition, &str); 22] = [
     (Condition::Durable, "durable"),
     (Condition::WrittenValues, "nothing"),
     (Condition::Correct, "correct"),
-    (Condition::Isolated(Isolation::StrictSerializable), "strict-serializable"),
-    (Condition::Isolated(Isolation::StrongSessionSerializable), "strong-session-serializable"),
-    (Condition::Isolated(Isolation::Serializable), "serializable"),
-    (Condition::Isolated(Isolation::RepeatableRead), "repeatable-read"),
-    (Condition::Isolated(Isolation::StrongSnapshotIsolation), "strong-snapshot-isolation"),
-    (
-        Condition::Isolated(Isolation::StrongSessionSnapshotIsolation),
-        "strong-session-snapshot-isolation",
-    ),
-    (Condition::Isolated(Isolation::SnapshotIsolation), "snapshot-isolation"),
-    (Condition::Isolated(Isolation::ConsistentView), "consistent-view"),
-    (Condition::Isolated(Isolation::Causal), "causal"),
-    (Condition::Isolated(Isolation::ReadAtomic), "read-atomic"),
-    (Condition::Isolated(Isolation::MonotonicAtomicView), "monotonic-atomic-view"),
-    (Condition::Isolated(Isolation::CursorStability), "cursor-stability"),
-    (Condition::Isolated(Isolation::ReadCommitted), "read-committed"),
-    (Condition::Isolated(Isolation::ReadUncommitted), "read-uncommitted"),
 ];
 
 /// The name of a guarantee in workload files.
 pub(super) fn word(promised: Condition) -> &'static str {
+    static LEVELS: LazyLock<[String; Isolation::ALL.len()]> =
+        LazyLock::new(|| Isolation::ALL.map(|level| level.name().replace(' ', "-")));
+    if let Condition::Isolated(level) = promised {
+        return &LEVELS[level as usize];
+    }
     PROMISES.iter().find(|(one, _)| *one == promised).map_or("nothing", |(_, word)| word)
 }
 

@@ -91,7 +91,9 @@ impl Explainer<'_> {
                 Outcome::Fail => ", which failed",
                 Outcome::Info => ", whose outcome is unknown",
             };
-            let call = transaction.with(self.describe_steps(*number));
+            let timestamp = self.history.timestamps.get(number);
+            let version = timestamp.map(|at| format!(", as version {at}")).unwrap_or_default();
+            let call = transaction.with(self.describe_steps(*number) + &version);
             Named { name: self.name(*number), call, note }
         };
         introduce(&self.named.iter().map(named).collect::<Vec<_>>())

@@ -20,6 +20,9 @@ pub struct HistoryOptions {
     pub nil_read: NilRead,
     /// Whether a transaction may miss its own writes, as in stores that apply writes only at commit.
     pub allow_internal_anomalies: bool,
+    /// The field of committed transactions by which the store orders the writes to each key, such as a commit
+    /// timestamp. Without it, any order that explains the reads is accepted.
+    pub version_order: Option<String>,
 }
 
 impl HistoryOptions {
@@ -96,6 +99,10 @@ impl HistoryOptions {
         let is_transactional = matches!(object, Object::ListAppend | Object::MultiRegister);
         if self.allow_internal_anomalies && !is_transactional {
             return problem("internal anomalies are allowed", "a history of transactions");
+        }
+        if self.version_order.is_some() && !is_transactional {
+            let expected = "a history of transactions, or only --model revisioned-register";
+            return problem("a field has the version order", expected);
         }
         if self.nil_read == NilRead::Any
             && !matches!(object, Object::Register | Object::MultiRegister)

@@ -194,7 +194,7 @@ impl LoadedHistory {
             initial: Some(rules.initial.to_datum()).filter(|initial| *initial != Datum::Nil),
             failed_cas: rules.failed_cas,
             nil_read: rules.nil_read,
-            allow_internal_anomalies: false,
+            ..HistoryOptions::default()
         };
         let interned = InternedRules::new(&rules, &history.values);
         let is_tested = history.keys.iter().any(|key| {
@@ -250,7 +250,8 @@ impl LoadedHistory {
             Workload::Lists => (Object::ListAppend, transactions::Kind::Lists),
             Workload::Registers(_) => (Object::MultiRegister, transactions::Kind::Registers),
         };
-        let mut builder = TransactionBuilder::new(kind, has_invocations);
+        let mut builder =
+            TransactionBuilder::new(kind, has_invocations, reading.version_order.clone());
         for_each(batches, &mut |entry| builder.push(entry))?;
         let notes = builder.successors().into_iter().collect();
         let history = builder.finish();

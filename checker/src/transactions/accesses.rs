@@ -59,6 +59,8 @@ pub(super) struct Accesses {
     /// For each key, the writes whose order is known, in that order. All other writes come after them. Empty for
     /// registers.
     pub(super) versions: Vec<Vec<u32>>,
+    /// The timestamps by which the store claims to order the writes to each key, by index of the transaction.
+    pub(super) timestamps: FxHashMap<u32, i64>,
     /// Whether a read shows all earlier writes to the key, as for lists, but not for registers.
     pub(super) shows_all: bool,
     /// Transactions for which neither real time nor the order of their process counts.
@@ -119,6 +121,15 @@ impl Accesses {
         ranks
     }
 
+    /// For each key with timestamps, its writes in their order.
+    pub(super) fn by_timestamp(&self) -> Vec<Vec<Write>> {
+        let timestamp = |write: &Write| self.timestamps.get(&write.by);
+        let mut writes: Vec<Write> =
+            self.writes.iter().copied().filter(|write| timestamp(write).is_some()).collect();
+        writes.sort_unstable_by_key(|write| (write.key, timestamp(write)));
+        writes.chunk_by(|one, other| one.key == other.key).map(<[Write]>::to_vec).collect()
+    }
+
     /// Whether some read may have observed any of several writes.
     pub(super) fn is_ambiguous(&self) -> bool {
         self.reads.iter().any(|read| matches!(read.found, Found::OneOf(_)))
@@ -149,6 +160,7 @@ impl Accesses {
                 kept.insert(write, part.writes.len() as u32);
                 part.writes.push(Write { by, ..self.writes[write as usize] });
             }
+            part.timestamps.extend(self.timestamps.get(place).map(|timestamp| (by, *timestamp)));
             let writes = from..part.writes.len() as u32;
             part.transactions.push(Transaction { writes, reads: 0..0, ..self.of(*place).clone() });
         }
@@ -234,6 +246,7 @@ impl<'h> Collector<'h> {
             }
             let by = accesses.transactions.len() as u32;
             places[number as usize] = Some(by);
+            accesses.timestamps.extend(history.timestamps.get(&number).map(|at| (by, *at)));
             let written = history.steps(number).iter().filter(|step| step.act.leaves().is_some());
             keys.clear();
             keys.extend(written.map(|step| step.key));

@@ -182,7 +182,17 @@ impl Part<'_> {
                 }
             }
         }
-        Ok(self.unordered())
+        for writes in accesses.by_timestamp() {
+            for (place, first) in writes.iter().enumerate() {
+                for then in &writes[place + 1..] {
+                    self.links.extend(self.suppose((first.key, first.by, then.by)));
+                }
+            }
+        }
+        let mut open = self.unordered();
+        let is_stamped = |place| accesses.timestamps.contains_key(&place);
+        open.retain(|(_, one, other)| !(is_stamped(*one) && is_stamped(*other)));
+        Ok(open)
     }
 
     /// Places writes of unknown rank after all known versions. Returns the pairs whose order remains unknown.

@@ -68,6 +68,9 @@ fn solver(accesses: &Accesses, level: Isolation) -> Solver {
         arcs.extend(versions.windows(2).map(|pair| (by(&pair[0]), by(&pair[1]))));
     }
     arcs.extend(later_writes(accesses));
+    for writes in accesses.by_timestamp() {
+        arcs.extend(writes.windows(2).map(|pair| (pair[0].by, pair[1].by)));
+    }
     if level.visible() >= Visible::Read {
         for place in accesses.places() {
             for read in accesses.reads_of(place) {

@@ -1,6 +1,6 @@
 //! Histories of transactions with their reads and writes.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 
 use crate::call::{Call, OPEN, Outcome};
@@ -68,6 +68,8 @@ pub(crate) struct TransactionHistory {
     pub(crate) event_count: u32,
     /// Whether the order of transactions of different processes is known.
     pub(crate) has_real_time: bool,
+    /// The commit timestamps or revisions by which the store orders writes, by transaction, if it exposes them.
+    pub(crate) timestamps: FxHashMap<u32, i64>,
     steps: Vec<Step>,
     elements: Vec<ValueId>,
 }
@@ -176,6 +178,10 @@ pub(crate) struct TransactionBuilder {
     kind: Kind,
     history: TransactionHistory,
     open: Pairing<usize>,
+    /// The field that has the timestamp of a transaction, if there is one.
+    version_order: Option<String>,
+    /// By key and timestamp, the transaction that wrote this version, and its line.
+    stamped: FxHashMap<(u32, i64), (u32, u64)>,
 }
 
 impl Kind {
@@ -188,14 +194,20 @@ impl Kind {
 }
 
 impl TransactionBuilder {
-    pub(crate) fn new(kind: Kind, has_real_time: bool) -> Self {
+    pub(crate) fn new(kind: Kind, has_real_time: bool, version_order: Option<String>) -> Self {
         let history = TransactionHistory { has_real_time, ..TransactionHistory::default() };
-        Self { kind, history, open: Pairing::default() }
+        Self {
+            kind,
+            history,
+            open: Pairing::default(),
+            version_order,
+            stamped: FxHashMap::default(),
+        }
     }
 
     /// Adds the next event. Nemesis events only count as positions.
     pub(crate) fn push(&mut self, entry: &Entry) -> Result<(), ReadError> {
-        let Self { kind, history, open } = self;
+        let Self { kind, history, open, .. } = self;
         let event = match entry {
             Entry::Transaction(plain) => Cow::Owned(plain.without_steps()),
             _ => entry.whole(),
@@ -220,6 +232,39 @@ impl TransactionBuilder {
         let transaction = &mut history.transactions[number];
         transaction.op.outcome = outcome;
         transaction.complete(outcome, open.position, event.time);
+        if outcome == Outcome::Ok { self.add_timestamp(number as u32, entry) } else { Ok(()) }
+    }
+
+    /// Records the timestamp of a committed transaction, if it writes and the store exposes its version order.
+    fn add_timestamp(&mut self, number: u32, entry: &Entry) -> Result<(), ReadError> {
+        let Some(field) = &self.version_order else { return Ok(()) };
+        let steps = self.history.steps(number).iter();
+        let mut writes = steps.filter(|step| step.act.leaves().is_some()).peekable();
+        if writes.peek().is_none() {
+            return Ok(());
+        }
+        let event = entry.whole();
+        let wrong = |problem: String, expected: &str| {
+            Err(ReadError::new(event.line, format!("field `{field}`: {problem}"), expected))
+        };
+        let timestamp = match event.extra(field) {
+            Some(Datum::Int(timestamp)) => *timestamp,
+            other => {
+                let found = other.map(|other| format!("found {}", other.brief()));
+                let expected = "an integer in the `ok` of every transaction that writes, for the version order";
+                return wrong(found.unwrap_or_else(|| "missing".to_owned()), expected);
+            }
+        };
+        for Step { key, .. } in writes {
+            let first = self.stamped.insert((*key, timestamp), (number, event.line));
+            if let Some((_, line)) = first.filter(|(first, _)| *first != number) {
+                let key = self.history.keys.get(ValueId(*key));
+                let problem =
+                    format!("found {timestamp} as in line {line}, and both write key {key}");
+                return wrong(problem, "a different number for each version of a key");
+            }
+        }
+        self.history.timestamps.insert(number, timestamp);
         Ok(())
     }
 
@@ -294,9 +339,11 @@ impl TransactionHistory {
         let not_a_step = || wrong(format!("found {}", datum.brief()), kind.expected());
         let Datum::List(parts) = datum else { return Err(not_a_step()) };
         let (function, key, value) = match parts.as_slice() {
-            [function, key, value] => (function, key, Some(value)),
-            // The result of a read may be omitted.
-            [function, key] => (function, key, None),
+            [function, key, value] => (function, key, value),
+            // As in Elle, a read without a result found nothing.
+            [function, key] if matches!(function.as_function(), Some("r" | "read")) => {
+                (function, key, &Datum::Nil)
+            }
             _ => return Err(not_a_step()),
         };
         let key = Value::from_datum(key).ok_or_else(|| {
@@ -305,18 +352,12 @@ impl TransactionHistory {
         })?;
         let key = self.keys.intern(&key).0;
         let act = match (kind, function.as_function(), value) {
-            (Kind::Lists, Some("append" | "a"), Some(value)) => {
-                Act::Append(self.intern(event, value)?)
-            }
-            (Kind::Registers, Some("w" | "write"), Some(value)) => {
-                Act::Write(self.intern(event, value)?)
-            }
-            (_, Some("r" | "read"), value) if !completed || value.is_none() => Act::Unknown,
-            (Kind::Registers, Some("r" | "read"), Some(value)) => {
-                Act::Read(self.intern(event, value)?)
-            }
-            (Kind::Lists, Some("r" | "read"), Some(Datum::Nil)) => Act::List { from: 0, len: 0 },
-            (Kind::Lists, Some("r" | "read"), Some(Datum::List(elements))) => {
+            (Kind::Lists, Some("append" | "a"), _) => Act::Append(self.intern(event, value)?),
+            (Kind::Registers, Some("w" | "write"), _) => Act::Write(self.intern(event, value)?),
+            (_, Some("r" | "read"), _) if !completed => Act::Unknown,
+            (Kind::Registers, Some("r" | "read"), _) => Act::Read(self.intern(event, value)?),
+            (Kind::Lists, Some("r" | "read"), Datum::Nil) => Act::List { from: 0, len: 0 },
+            (Kind::Lists, Some("r" | "read"), Datum::List(elements)) => {
                 let from = self.elements.len() as u32;
                 for element in elements {
                     let element = self.intern(event, element)?;

@@ -43,6 +43,8 @@ named! {
         MonotonicAtomicView = "monotonic atomic view",
         /// A transaction that reads and writes a key overwrites the version that it read (PL-CS): no update is lost.
         CursorStability = "cursor stability",
+        /// As read committed, in a commit order that respects the order of each process.
+        StrongSessionReadCommitted = "strong session read committed",
         /// Only final values of committed transactions are read (PL-2).
         ReadCommitted = "read committed",
         /// Transactions overwrite each other in a consistent order (PL-1).
@@ -95,6 +97,7 @@ impl Isolation {
             Self::StrictSerializable | Self::StrongSnapshotIsolation => Scope::RealTime,
             Self::StrongSessionSerializable
             | Self::StrongSessionSnapshotIsolation
+            | Self::StrongSessionReadCommitted
             | Self::Causal
             | Self::ReadAtomic => Scope::Process,
             _ => Scope::Data,
@@ -134,7 +137,7 @@ impl Isolation {
             Self::ReadAtomic => Visible::Sources,
             Self::MonotonicAtomicView => Visible::Earlier,
             Self::CursorStability => Visible::Replaced,
-            Self::ReadCommitted => Visible::Read,
+            Self::StrongSessionReadCommitted | Self::ReadCommitted => Visible::Read,
             Self::ReadUncommitted => Visible::Nothing,
         }
     }

@@ -60,7 +60,7 @@ pub(super) fn accesses(
     for number in history.numbers().filter(|n| history.of(*n).op.outcome == Outcome::Ok) {
         lists.observe(number);
     }
-    lists.find_longest();
+    lists.compare_with_longest();
     for key in 0..lists.longest.len() as u32 {
         lists.follow_longest(key);
     }
@@ -87,13 +87,7 @@ impl<'h> Lists<'h> {
         Ok(())
     }
 
-    fn find_longest(&mut self) {
-        for observed in &self.observed {
-            let known = &mut self.longest[observed.key as usize];
-            if observed.len > known.map_or(0, |known| known.len) {
-                *known = Some(*observed);
-            }
-        }
+    fn compare_with_longest(&mut self) {
         let mut disputed = FxHashSet::default();
         let mut observed = std::mem::take(&mut self.observed);
         observed.retain(|Observed { reader, key, from, len }| {
@@ -180,6 +174,12 @@ impl<'h> Lists<'h> {
                 self.appended.get(&(key, element)).is_some_and(|appended| appended.by == reader)
             };
             let before = self.before_own(list, own);
+            // Even a list that contradicts its reader shows the order of the appends.
+            let len = before.unwrap_or(list).len() as u32;
+            let longest = &mut self.longest[key as usize];
+            if len > longest.map_or(0, |longest| longest.len) {
+                *longest = Some(Observed { reader, key, from, len });
+            }
             let before = before.filter(|before| !before.iter().copied().any(by_itself));
             let Some(before) = before else {
                 let flaw = self.flaw(reader, key, list);
@@ -198,7 +198,7 @@ impl<'h> Lists<'h> {
                 None => {}
             }
             *found = Some(before);
-            self.observed.push(Observed { reader, key, from, len: before.len() as u32 });
+            self.observed.push(Observed { reader, key, from, len });
         }
     }
 
@@ -215,8 +215,8 @@ impl<'h> Lists<'h> {
             let is_torn = |appended: &&Appended| {
                 appended.next.is_some_and(|next| !self.places.contains_key(&(key, next)))
             };
-            let torn = self.longest(key).iter().filter_map(appended).find(is_torn);
-            versions.extend(torn.and_then(|appended| collector.write(appended.by, key)));
+            let torn = self.longest(key).iter().filter_map(appended).filter(is_torn);
+            versions.extend(torn.filter_map(|appended| collector.write(appended.by, key)));
             versions.dedup();
             collector.order(key, versions);
         }

@@ -26,6 +26,8 @@ pub(super) struct Found {
     pub(super) values: Vec<ValueId>,
     /// Whether this is the initial value of the key.
     pub(super) is_initial: bool,
+    /// The whole result, if it contradicts the transaction's own writes.
+    pub(super) contradicting: Option<Vec<ValueId>>,
 }
 
 /// The type of the keys' values.
@@ -33,9 +35,9 @@ pub(super) struct Found {
 pub(super) enum Known {
     /// Registers with a single value.
     Registers,
-    /// Lists, which show all earlier appends, with the required order of elements if it does not follow from the
-    /// reads.
-    Lists(HashMap<u32, Vec<ValueId>>),
+    /// Lists, which show all earlier appends, with the required order of each key's writers if it does not
+    /// follow from the reads. No transaction may take the place of one whose appends are not adjacent.
+    Lists(HashMap<u32, Vec<Option<u32>>>),
 }
 
 /// The writes to a key so far.
@@ -44,6 +46,8 @@ struct Key {
     written: Vec<ValueId>,
     /// For each transaction that wrote the key: its position, and the number of values written up to it.
     versions: Vec<(usize, usize)>,
+    /// The timestamp of the last writer that has one.
+    timestamp: Option<i64>,
 }
 
 /// A transaction in the order, with the positions of the transactions visible to it.
@@ -136,15 +140,19 @@ impl<'a> Replay<'a> {
         let place = self.placed.len();
         for (number_of_key, values) in &effect.written {
             let key = self.keys.entry(*number_of_key).or_default();
-            let from = key.written.len();
-            key.written.extend(values);
-            key.versions.push((place, key.written.len()));
             if let Known::Lists(known) = &self.known
-                && let Some(known) = known.get(number_of_key).and_then(|known| known.get(from..))
-                && !known.iter().zip(values).all(|(known, value)| known == value)
+                && let Some(next) = known.get(number_of_key).and_then(|k| k.get(key.versions.len()))
+                && *next != Some(number)
             {
                 return Err(Rejection::OutOfOrder(number));
             }
+            if let Some(timestamp) = self.history.timestamps.get(&number)
+                && key.timestamp.replace(*timestamp) > Some(*timestamp)
+            {
+                return Err(Rejection::OutOfOrder(number));
+            }
+            key.written.extend(values);
+            key.versions.push((place, key.written.len()));
         }
         let (latest_call, last) = self.processes.entry(transaction.process).or_default();
         *latest_call = transaction.call.max(*latest_call);

@@ -38,15 +38,13 @@ impl<'a> TransactionVerifier<'a> {
 
     /// Verifies that a commit order satisfies the level.
     pub(crate) fn follow(&self, level: Isolation, order: &[u32]) -> Result<(), Rejection> {
-        // Above the weakest level, the order of versions follows from the reads.
-        let counts = |number: u32| {
-            level.visible() == Visible::Nothing
-                && self.history.of(number).op.outcome != Outcome::Fail
-        };
-        let known = self.known_versions(counts);
-        if level.visible() == Visible::Nothing {
+        let known = if level.visible() == Visible::Nothing {
             self.check_sources()?;
-        }
+            self.known_versions(|number| self.history.of(number).op.outcome != Outcome::Fail)
+        } else {
+            // Above the weakest level, the order of versions follows from the reads.
+            self.registers.map_or_else(|| Known::Lists(HashMap::new()), |_| Known::Registers)
+        };
         let mut replay = Replay::new(self.history, level, known);
         for number in order {
             replay.place(*number, &self.effect(*number))?;
@@ -145,10 +143,12 @@ impl<'a> TransactionVerifier<'a> {
             if self.registers.is_some() && !own.is_empty() && found == own {
                 continue;
             }
+            let others = self.without_own(found, own);
+            let contradicting = others.is_none().then(|| found.to_vec());
             // `NONE` is never written, so it never matches.
-            let values = self.without_own(found, own).unwrap_or(&[ValueId::NONE]).to_vec();
+            let values = others.unwrap_or(&[ValueId::NONE]).to_vec();
             let is_initial = values == self.initial(step.key);
-            effect.found.push(Found { key: step.key, values, is_initial });
+            effect.found.push(Found { key: step.key, values, is_initial, contradicting });
         }
         effect
     }
@@ -235,25 +235,39 @@ impl<'a> TransactionVerifier<'a> {
         reader.ret < writer.call || effects.iter().any(replaced)
     }
 
-    /// The order of elements according to the longest reads, limited to transactions that count.
+    /// The order of the writers of each key according to the longest reads, limited to transactions that count.
     fn known_versions(&self, counts: impl Fn(u32) -> bool) -> Known {
         if self.registers.is_some() {
             return Known::Registers;
         }
         let mut longest: HashMap<u32, Vec<ValueId>> = HashMap::new();
-        for Found { key, values, .. } in self.history.numbers().flat_map(|n| self.effect(n).found) {
-            let known = longest.entry(key).or_default();
+        for found in self.history.numbers().flat_map(|number| self.effect(number).found) {
+            let values = found.contradicting.unwrap_or(found.values);
+            let known = longest.entry(found.key).or_default();
             if known.len() < values.len() {
                 *known = values;
             }
         }
         let counted = self.history.numbers().filter(|number| counts(*number));
         let written = counted.flat_map(|number| {
-            self.keys(number).flat_map(move |key| self.written(number, key).map(move |v| (key, v)))
+            let steps = self.history.steps(number).iter();
+            steps.filter_map(move |step| Some(((step.key, step.act.leaves()?), number)))
         });
-        let written: HashSet<(u32, ValueId)> = written.collect();
+        let written: HashMap<(u32, ValueId), u32> = written.collect();
         let of_counted = |(key, list): (u32, Vec<ValueId>)| {
-            (key, list.into_iter().filter(|value| written.contains(&(key, *value))).collect())
+            let writers = list.iter().filter_map(|value| written.get(&(key, *value)).copied());
+            let mut writers: Vec<u32> = writers.collect();
+            writers.dedup();
+            // If only the first appends of a transaction were read, the others come later.
+            let list: HashSet<ValueId> = list.into_iter().collect();
+            let is_torn = |writer: &u32| {
+                !self.written(*writer, key).map(|value| list.contains(&value)).is_sorted()
+            };
+            writers.extend(writers.clone().into_iter().filter(is_torn));
+            writers.dedup();
+            let last: HashMap<u32, usize> = writers.iter().copied().zip(0..).collect();
+            let adjacent = |(place, writer)| (last[&writer] == place).then_some(writer);
+            (key, writers.into_iter().enumerate().map(adjacent).collect())
         };
         Known::Lists(longest.into_iter().map(of_counted).collect())
     }

@@ -14,8 +14,9 @@ impl Verdicts {
     }
 
     /// Prints the numbers, and asserts that at least one in ten decided histories is valid, and one in ten invalid.
+    /// Returns the least number of histories for a condition.
     #[track_caller]
-    pub(crate) fn are_mixed(&self, condition_count: usize) {
+    pub(crate) fn are_mixed(&self, condition_count: usize) -> u64 {
         for (condition, [valid, invalid]) in &self.0 {
             println!("{condition}: {valid} valid, {invalid} invalid");
         }
@@ -24,5 +25,6 @@ impl Verdicts {
             let least = (valid + invalid) / 10;
             assert!(*valid >= least && *invalid >= least, "{condition}: {valid}, {invalid}");
         }
+        self.0.values().map(|[valid, invalid]| valid + invalid).min().unwrap_or(0)
     }
 }

@@ -20,11 +20,13 @@ pub(crate) struct Shape {
     pub(crate) repeats: bool,
     /// Whether transactions do not see their own writes.
     pub(crate) hides_own: bool,
+    /// Whether committed transactions have a timestamp in the field `commit`.
+    pub(crate) has_timestamps: bool,
 }
 
 impl Shape {
     pub(crate) fn new(kind: Kind, count_max: usize) -> Self {
-        Self { kind, count_max, repeats: false, hides_own: false }
+        Self { kind, count_max, repeats: false, hides_own: false, has_timestamps: false }
     }
 }
 
@@ -40,7 +42,7 @@ pub(crate) const KEYS: usize = 2;
 pub(crate) const UNWRITTEN: i64 = 999;
 
 /// A transaction with the positions of its events.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Txn {
     pub(crate) process: u32,
     pub(crate) call: usize,
@@ -50,6 +52,8 @@ pub(crate) struct Txn {
     pub(crate) steps: Vec<Asked>,
     /// The results of its reads, if it completed.
     pub(crate) found: Vec<Vec<i64>>,
+    /// Its place in the version order, if the store exposes it.
+    pub(crate) timestamp: Option<i64>,
 }
 
 /// Executes the steps on this state, and returns the results of the reads.
@@ -147,14 +151,7 @@ pub(crate) fn history(rng: &mut ChaCha8Rng, shape: Shape) -> (Vec<Event>, Vec<Tx
                 events.push(event(kind, EventKind::Invoke, process, &steps, None));
                 open[client] = Some(Open { process, txn: txns.len(), ran: Ran::NotYet });
                 let call = events.len();
-                txns.push(Txn {
-                    process,
-                    call,
-                    ret: None,
-                    failed: false,
-                    steps,
-                    found: Vec::new(),
-                });
+                txns.push(Txn { process, call, steps, ..Txn::default() });
             }
             None => idle_rounds += 1,
             Some(Open { txn, ran: ran @ Ran::NotYet, .. }) => {
@@ -201,6 +198,16 @@ pub(crate) fn history(rng: &mut ChaCha8Rng, shape: Shape) -> (Vec<Event>, Vec<Tx
         }
     }
     (events, txns)
+}
+
+/// Gives committed transactions distinct timestamps, roughly in the order of their completions.
+pub(crate) fn add_timestamps(rng: &mut ChaCha8Rng, events: &mut [Event], txns: &mut [Txn]) {
+    for txn in txns {
+        let Some(ret) = txn.ret else { continue };
+        let timestamp = (100 * (ret + rng.random_range(0..4)) + ret) as i64;
+        txn.timestamp = Some(timestamp);
+        events[ret - 1].extra.push(("commit".into(), Datum::Int(timestamp)));
+    }
 }
 
 /// Makes each read of a register return the last write of any transaction, even of an open one.

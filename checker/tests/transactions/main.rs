@@ -62,7 +62,8 @@ const BY_ORDERS: [Isolation; 7] = [
 ];
 
 /// Levels defined by dependencies.
-const BY_VERSIONS: [Isolation; 7] = [
+const BY_VERSIONS: [Isolation; 8] = [
+    Isolation::StrongSessionReadCommitted,
     Isolation::ConsistentView,
     Isolation::Causal,
     Isolation::ReadAtomic,
@@ -89,18 +90,22 @@ const BY_DATA: [Isolation; 8] = [
 fn agrees(shape: Shape, count: u64, first_seed: u64) -> Verdicts {
     let mut verdicts = Verdicts::default();
     for seed in first_seed..first_seed + scaled(count) {
-        let (events, txns) = made::history(&mut rng(seed), shape);
-        let reading =
-            HistoryOptions { allow_internal_anomalies: shape.hides_own, ..object(shape.kind) };
+        let mut rng = rng(seed);
+        let (mut events, mut txns) = made::history(&mut rng, shape);
+        if shape.has_timestamps {
+            made::add_timestamps(&mut rng, &mut events, &mut txns);
+        }
+        let reading = HistoryOptions {
+            allow_internal_anomalies: shape.hides_own,
+            version_order: shape.has_timestamps.then(|| "commit".to_owned()),
+            ..object(shape.kind)
+        };
         let recorded = LoadedHistory::read(events.iter().cloned().map(Ok), &reading)
             .expect("made histories are well-formed");
-        let by_orders = BY_ORDERS.map(|level| Some((level, oracle::holds(level, shape, &txns))));
-        let by_versions = BY_VERSIONS.map(|level| {
-            let is_defined = !shape.repeats && !shape.hides_own;
-            let holds = is_defined.then(|| versions::holds(level, shape.kind, &txns)).flatten();
-            holds.map(|holds| (level, holds))
-        });
-        let all: Vec<_> = by_orders.into_iter().chain(by_versions).flatten().collect();
+        let mut all = BY_ORDERS.map(|level| (level, oracle::holds(level, shape, &txns))).to_vec();
+        if !shape.repeats && !shape.hides_own {
+            all.extend(versions::hold(&BY_VERSIONS, shape.kind, &txns).into_iter().flatten());
+        }
         // Results must not depend on the order of the queries.
         let (early, late) = all.split_at(seed as usize % all.len());
         for (level, holds) in late.iter().chain(early) {
@@ -128,6 +133,15 @@ fn agrees(shape: Shape, count: u64, first_seed: u64) -> Verdicts {
             assert!(verified.is_err(), "{certificate:?}\n{}", context());
             verdicts.add(level, *holds);
         }
+        // Where dirty reads leave the weakest level without a definition, its proof must still be accepted.
+        if all.iter().all(|(level, _)| *level != Isolation::ReadUncommitted) {
+            let mut certificate = recorded.certificate();
+            certificate.isolation = Some(Isolation::ReadUncommitted);
+            let result = recorded.at_level(Isolation::ReadUncommitted, Budget::GENEROUS);
+            certificate.keys.extend(result.as_ref().map(KeyResult::certificate));
+            let verified = recorded.verify(&certificate);
+            assert!(verified.is_ok(), "{verified:?}: seed {seed}\n{}\n{result:?}", shown(&events));
+        }
     }
     verdicts
 }
@@ -140,14 +154,29 @@ fn object(kind: Kind) -> HistoryOptions {
     HistoryOptions { object: Some(object), ..HistoryOptions::default() }
 }
 
+/// Not every history has a definition of every level, so it takes more than 100,000 to compare that many.
+fn agrees_at_every_level(kind: Kind, first_seed: u64) {
+    let verdicts = agrees(Shape::new(kind, 6), 110_000, first_seed);
+    let fewest = verdicts.are_mixed(Isolation::ALL.len());
+    assert!(fewest >= scaled(100_000), "only {fewest}");
+}
+
+#[test]
+fn exposed_version_orders_agree_with_every_definition() {
+    for kind in [Kind::Lists, Kind::Registers] {
+        let shape = Shape { has_timestamps: true, ..Shape::new(kind, 6) };
+        agrees(shape, 5_000, 4 << 32).are_mixed(Isolation::ALL.len());
+    }
+}
+
 #[test]
 fn lists_agree_with_every_definition() {
-    agrees(Shape::new(Kind::Lists, 6), 130_000, 0).are_mixed(14);
+    agrees_at_every_level(Kind::Lists, 0);
 }
 
 #[test]
 fn registers_agree_with_every_definition() {
-    agrees(Shape::new(Kind::Registers, 6), 130_000, 1 << 32).are_mixed(14);
+    agrees_at_every_level(Kind::Registers, 1 << 32);
 }
 
 #[test]

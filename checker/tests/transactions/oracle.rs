@@ -82,6 +82,10 @@ impl Trial<'_> {
             };
             (0..2).any(|key| writes(earlier, key) && writes(txn, key))
         };
+        let is_newer = |earlier: &Txn| txn.timestamp.is_some() && earlier.timestamp > txn.timestamp;
+        if order.iter().any(|i| is_newer(self.txns[*i]) && overwrites(self.txns[*i])) {
+            return Vec::new();
+        }
         let must_see = |place: &usize| {
             let earlier = self.txns[order[*place]];
             serial || before(earlier) || overwrites(earlier)

@@ -90,6 +90,7 @@ fn write_skew() {
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: holds
+            strong session read committed: holds
             read committed: holds
             read uncommitted: holds
         "#]],
@@ -137,6 +138,7 @@ fn long_fork() {
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: holds
+            strong session read committed: holds
             read committed: holds
             read uncommitted: holds
         "#]],
@@ -173,6 +175,7 @@ fn lost_update() {
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: violated
+            strong session read committed: holds
             read committed: holds
             read uncommitted: holds
         "#]],
@@ -210,6 +213,7 @@ fn stale_read() {
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: holds
+            strong session read committed: holds
             read committed: holds
             read uncommitted: holds
         "#]],
@@ -247,6 +251,7 @@ fn fractured_read() {
             read atomic: violated
             monotonic atomic view: violated
             cursor stability: holds
+            strong session read committed: holds
             read committed: holds
             read uncommitted: holds
         "#]],
@@ -305,4 +310,44 @@ fn anomalies_have_the_names_of_adya() {
     ];
     let expected = ("G-single-process".to_owned(), Some(Isolation::Serializable));
     assert_eq!(named(&sessions), expected);
+}
+
+#[test]
+fn a_completed_read_without_a_result_found_nothing() {
+    for write in ["append", "w"] {
+        let (one, other) = (format!("[[:r 1] [:{write} 2 5]]"), format!("[[:r 2] [:{write} 1 6]]"));
+        assert_eq!(named(&[(0, "ok", &one), (1, "ok", &other)]).0, "G2-item");
+    }
+}
+
+#[test]
+fn an_append_between_two_of_another_transaction_is_a_dirty_write() {
+    let (outer, inner) = ("[[:append 0 7] [:append 0 9]]", "[[:append 0 8] [:r 0 [7 8 9]]]");
+    assert_eq!(named(&[(0, "ok", outer), (1, "ok", inner)]), ("G0".to_owned(), None));
+}
+
+#[test]
+fn an_exposed_version_order_must_be_complete_and_explain_the_reads() {
+    let with = |field: &str| {
+        let text = format!(
+            "{{:type :ok, :value [[:w 0 5]], :at 20}}\n{{:type :ok, :value [[:r 0 5] [:w 0 6]] {field}}}\n"
+        );
+        let reading =
+            HistoryOptions { version_order: Some("at".into()), ..HistoryOptions::default() };
+        let reader = Reader::new(text.as_bytes(), None).expect("it is EDN");
+        match LoadedHistory::read(reader, &reading).map(|recorded| check(&recorded).decision()) {
+            Ok(Decision::Violated(explanation)) => explanation.story.join("\n"),
+            Ok(other) => format!("{other:?}"),
+            Err(error) => error.to_string(),
+        }
+    };
+    expect![[r#"
+        Holds
+        Let T1 be process 0's write of 5 to key 0, as version 20, from event 1 to event 3,
+        and T2 be process 1's read of 5 in key 0, write of 6 to key 0, as version 19, from event 2 to event 4.
+        Then T1 came before T2: T2 found 5 in key 0, which T1 wrote.
+        However, T2 came before T1: its 6 in key 0 was replaced by 5. A contradiction.
+        line 2: field `at`: found 20 as in line 1, and both write key 0; expected a different number for each version of a key
+        line 2: field `at`: found 1.5; expected an integer in the `ok` of every transaction that writes, for the version order
+        line 2: field `at`: missing; expected an integer in the `ok` of every transaction that writes, for the version order"#]].assert_eq(&[":at 21", ":at 19", ":at 20", ":at 1.5", ""].map(with).join("\n"));
 }

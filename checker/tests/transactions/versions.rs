@@ -24,12 +24,17 @@ struct Graph {
     sessions: BTreeSet<(usize, usize)>,
 }
 
-/// Whether the level holds. `None` if a read does not show a version, so that the level is not defined by dependencies.
-pub(crate) fn holds(level: Isolation, kind: Kind, txns: &[Txn]) -> Option<bool> {
+/// Whether each level holds. `None` if a read does not show a version, so that they are not defined by dependencies.
+pub(crate) fn hold(
+    levels: &[Isolation],
+    kind: Kind,
+    txns: &[Txn],
+) -> Option<Vec<(Isolation, bool)>> {
+    let mut results: Vec<_> = levels.iter().map(|level| (*level, false)).collect();
     // Every level forbids values from nowhere.
     let is_alone = |txn: &Txn| txn.found.iter().any(|list| list[..] == [UNWRITTEN]);
     if txns.iter().any(|txn| txn.ret.is_some() && is_alone(txn)) {
-        return Some(false);
+        return Some(results);
     }
     let found = |txn: &Txn| txn.found.iter().flatten().copied().collect::<Vec<_>>();
     let seen: BTreeSet<i64> = txns.iter().filter(|t| t.ret.is_some()).flat_map(found).collect();
@@ -59,12 +64,17 @@ pub(crate) fn holds(level: Isolation, kind: Kind, txns: &[Txn]) -> Option<bool> 
             graph.versions = [first.clone(), second.clone()];
             let agrees = kind == Kind::Registers || graph.agrees_with_lists();
             is_ordered |= agrees;
-            if agrees && graph.allows(level) {
-                return Some(true);
+            let by_timestamp =
+                |order: &Vec<usize>| order.iter().filter_map(|by| txns[*by].timestamp).is_sorted();
+            if agrees && graph.versions.iter().all(by_timestamp) {
+                for (level, holds) in &mut results {
+                    *holds = *holds || graph.allows(*level);
+                }
             }
         }
     }
-    (is_ordered || level != Isolation::ReadUncommitted).then_some(false)
+    results.retain(|(level, _)| is_ordered || *level != Isolation::ReadUncommitted);
+    Some(results)
 }
 
 /// The reads of versions by other transactions; `None` if a read does not show a version.
@@ -139,8 +149,8 @@ impl Graph {
     }
 
     /// The transitive closure of these pairs.
-    fn closure(&self, pairs: impl Iterator<Item = (usize, usize)>) -> Vec<Vec<bool>> {
-        let mut leads = vec![vec![false; self.count]; self.count];
+    fn closure(&self, pairs: impl Iterator<Item = (usize, usize)>) -> [[bool; 8]; 8] {
+        let mut leads = [[false; 8]; 8];
         for (from, to) in pairs {
             leads[from][to] = true;
         }
@@ -159,12 +169,13 @@ impl Graph {
             self.versions.iter().flat_map(|versions| versions.windows(2)).map(|p| (p[0], p[1]));
         let seen = self.reads.iter().flat_map(|r| r.shows.iter().map(|w| (*w, r.by)));
         let sessions = self.sessions.iter().copied();
-        let acyclic = |leads: &[Vec<bool>]| (0..self.count).all(|by| !leads[by][by]);
+        let acyclic = |leads: &[[bool; 8]]| (0..self.count).all(|by| !leads[by][by]);
         let depends = self.closure(overwrites.clone().chain(seen.clone()));
         let caused = self.closure(seen.clone().chain(sessions.clone()));
         let with_sessions = self.closure(overwrites.clone().chain(seen.clone()).chain(sessions));
         match level {
             Isolation::ReadUncommitted => return acyclic(&self.closure(overwrites)),
+            Isolation::StrongSessionReadCommitted => return acyclic(&with_sessions),
             Isolation::ReadAtomic | Isolation::Causal if !acyclic(&with_sessions) => return false,
             _ if !acyclic(&depends) => return false,
             _ => {}
