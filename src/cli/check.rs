@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -128,14 +129,16 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
     let limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
     let limits = Limits { budget: args.budget.within(limit.cancel()), interrupt };
-    let mut results = Results::default();
+    let (shared, mut results) = (Arc::new(args.clone()), Arc::new(Results::default()));
     for (place, path) in args.files.iter().enumerate() {
-        let rest = Rest { args: args.clone(), place, results: results.clone() };
+        let rest = Rest { args: Arc::clone(&shared), place, results: Arc::clone(&results) };
         let checked = if args.stream {
             stream::check(args, path, limits, rest)
         } else {
             check_file(args, path, limits, rest)
         };
+        // `rest` is gone by now, so nothing is copied.
+        let results = Arc::make_mut(&mut results);
         match checked {
             Ok(checked) => results.add(checked),
             Err(error) if args.files.len() == 1 || super::is_broken_pipe(&error) => {
@@ -150,7 +153,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
             }
         }
     }
-    results.print(args)
+    Arc::unwrap_or_clone(results).print(args)
 }
 
 /// The results of the files so far.
@@ -185,19 +188,20 @@ impl Results {
 
 /// The files that are left, and the results of those before.
 pub(super) struct Rest {
-    args: CheckArgs,
+    args: Arc<CheckArgs>,
     /// Index of the first file that is left.
     place: usize,
-    results: Results,
+    results: Arc<Results>,
 }
 
 impl Rest {
     /// Prints the results without reading the rest. Returns the exit code.
-    pub(super) fn give_up(mut self, over: &str) -> u8 {
+    pub(super) fn give_up(self, over: &str) -> u8 {
+        let mut results = Arc::unwrap_or_clone(self.results);
         for path in &self.args.files[self.place..] {
-            self.results.add(not_read(path, over));
+            results.add(not_read(path, over));
         }
-        self.results.print(&self.args).map_or(255, Exit::code)
+        results.print(&self.args).map_or(255, Exit::code)
     }
 }
 

@@ -19,8 +19,8 @@ use super::progress::Progress;
 
 /// Files of at least this size are parsed in parallel.
 const LARGE_BYTES: u64 = 8 << 20;
-/// Events per batch of a smaller file.
-const BATCH_EVENTS: usize = 1 << 12;
+/// Events per batch of a smaller file: few enough to stay in the cache.
+const BATCH_EVENTS: usize = 1 << 9;
 
 /// The events of one file.
 pub(super) struct Source {

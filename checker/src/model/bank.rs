@@ -153,7 +153,7 @@ impl Model for Bank {
     }
 
     /// Each read is valid or invalid on its own.
-    fn version_order(&self, calls: &[Call<Balances>]) -> Option<VersionOrder> {
+    fn version_order(&self, calls: &[Call<Balances>], _: Budget) -> Option<VersionOrder> {
         let is_right = calls.iter().all(|call| call.op.fault().is_none());
         is_right.then(|| VersionOrder::Linearization((0..calls.len() as u32).collect()))
     }

@@ -78,17 +78,26 @@ fn groups(part: &dyn Part, key: Option<&Datum>) -> (Vec<Datum>, Vec<usize>) {
 
 /// Checks the operations on one object within the budget.
 pub(crate) fn check(part: &dyn Part, budget: Budget) -> CallReport {
-    let (Searched { search, mut engine, steps }, elements) = search(part, budget);
+    let suspects = match part.version_order(budget) {
+        Some(VersionOrder::Linearization(order)) => {
+            let engine = part.without_search().0;
+            return CallReport { engine, proof: CallProof::Linearization(order) };
+        }
+        Some(VersionOrder::Contradiction(elements)) => Some(elements),
+        None => None,
+    };
+    let index = Index::new(part);
+    let (Searched { search, mut engine, steps }, elements) = search(part, &index, suspects, budget);
     let proof = match search {
         Search::Linearization(order) => CallProof::Linearization(order),
         Search::GaveUp(gave_up) if elements.is_empty() => CallProof::GaveUp(gave_up),
         Search::GaveUp(_) => {
             engine = part.without_search().0;
-            CallProof::Counterexample(unsearched(part, elements))
+            CallProof::Counterexample(unsearched(part, &index, elements))
         }
         Search::Counterexample(op) => {
             let until = part.calls()[op as usize].ret;
-            let (index, effort) = (Index::new(part), Effort::after(steps, budget));
+            let effort = Effort::after(steps, budget);
             let minimiser = Minimiser { part, index, until, effort };
             CallProof::Counterexample(minimiser.minimise(elements))
         }
@@ -97,8 +106,8 @@ pub(crate) fn check(part: &dyn Part, budget: Budget) -> CallReport {
 }
 
 /// The counterexample that these elements contradict each other, if no search could tell when.
-fn unsearched(part: &dyn Part, elements: BTreeSet<Value>) -> CallCounterexample {
-    let (calls, numbers) = (part.calls(), Index::new(part).numbers(&elements));
+fn unsearched(part: &dyn Part, index: &Index, elements: BTreeSet<Value>) -> CallCounterexample {
+    let (calls, numbers) = (part.calls(), index.numbers(&elements));
     let returns = numbers.iter().map(|op| calls[*op as usize].ret).filter(|ret| *ret != OPEN);
     let until = returns.max().unwrap_or(OPEN);
     let (ops, _) = part.rest(&numbers, Some(&elements), until);
@@ -110,30 +119,28 @@ const STEPS_PER_OP: u64 = 50;
 /// Each element is paired with this many that were observed next.
 const NEIGHBOURS: usize = 4;
 
-/// Decides by versions if the model has them. Otherwise runs up to three searches: a short one for a linearization
+/// Tries the `suspects` that the model found, if any. Then runs up to three searches: a short one for a linearization
 /// of the whole object, short ones for one or two elements that are invalid on their own, and finally a full
 /// search. Returns the elements to which the search was restricted or, if it gave up, those that are known to
 /// contradict each other.
-fn search(part: &dyn Part, budget: Budget) -> (Searched, BTreeSet<Value>) {
+fn search(
+    part: &dyn Part,
+    index: &Index,
+    suspects: Option<BTreeSet<Value>>,
+    budget: Budget,
+) -> (Searched, BTreeSet<Value>) {
     let quick = |count: usize| {
         let steps = STEPS_PER_OP * count as u64 + 1000;
         Budget { steps: steps.min(budget.steps), ..budget }
     };
-    let versions = part.version_order();
-    if let Some(VersionOrder::Linearization(order)) = versions {
-        let (search, engine) = (Search::Linearization(order), part.without_search().0);
-        return (Searched { search, engine, steps: 0 }, BTreeSet::new());
-    }
-    let index = Index::new(part);
-    let (mut steps, mut known) = (0, BTreeSet::new());
+    let mut known = BTreeSet::new();
     // Searches for a violation by these elements alone.
     let refute = |elements: &BTreeSet<Value>| {
         let (numbers, rest) = part.rest(&index.numbers(elements), Some(elements), OPEN);
         system::check(&*rest, quick(numbers.len())).renamed(&numbers)
     };
-    if let Some(VersionOrder::Contradiction(elements)) = versions {
+    if let Some(elements) = suspects {
         let searched = refute(&elements);
-        steps += searched.steps;
         match searched.search {
             Search::Counterexample(_) => {
                 let engine: Engine = part.without_search().0;
@@ -147,27 +154,24 @@ fn search(part: &dyn Part, budget: Budget) -> (Searched, BTreeSet<Value>) {
         let op_count = part.calls().len();
         let searched = system::check(part, quick(op_count));
         if !matches!(searched.search, Search::GaveUp(_)) {
-            return (searched, index.calls_of.into_keys().collect());
+            return (searched, index.calls_of.keys().cloned().collect());
         }
         let effort = Effort::of(budget);
         for elements in index.few(&part.hints().seen) {
             let op_count = index.numbers(&elements).len() + 10;
-            if effort.look_at(STEPS_PER_OP as usize * op_count + index.shown).is_err() {
+            if effort.next_search(STEPS_PER_OP as usize * op_count + index.shown).is_err() {
                 break;
             }
             let searched = refute(&elements);
-            steps += searched.steps;
+            effort.spend(searched.steps, false);
             if matches!(searched.search, Search::Counterexample(_)) {
                 return (searched, elements);
-            }
-            if steps > budget.steps {
-                break;
             }
         }
     }
     let searched = system::check(part, budget);
     let gave_up = matches!(searched.search, Search::GaveUp(_));
-    (searched, if gave_up { known } else { index.calls_of.into_keys().collect() })
+    (searched, if gave_up { known } else { index.calls_of.keys().cloned().collect() })
 }
 
 /// An index of operations by element.

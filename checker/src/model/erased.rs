@@ -111,7 +111,7 @@ pub(crate) trait Part {
     /// See [`Model::hints`].
     fn hints(&self) -> Hints;
     /// See [`Model::version_order`].
-    fn version_order(&self) -> Option<VersionOrder>;
+    fn version_order(&self, budget: Budget) -> Option<VersionOrder>;
     /// See [`Model::without_search`].
     fn without_search(&self) -> (Engine, &'static str);
     /// See [`Model::anomaly`].
@@ -216,8 +216,8 @@ impl<M: Model> Part for Typed<'_, M> {
         self.model.hints(&self.calls)
     }
 
-    fn version_order(&self) -> Option<VersionOrder> {
-        self.model.version_order(&self.calls)
+    fn version_order(&self, budget: Budget) -> Option<VersionOrder> {
+        self.model.version_order(&self.calls, budget)
     }
 
     fn without_search(&self) -> (Engine, &'static str) {

@@ -13,6 +13,7 @@ use std::marker::PhantomData;
 use super::events::{any_value, element, elements, listed, unknown_function, wrong_value};
 use super::sequence::{BYTES, Bag, List};
 use super::{Call, Hints, Model, Object, Operation, VersionOrder};
+use crate::budget::Budget;
 use crate::call::Outcome;
 use crate::datum::Datum;
 use crate::error::ReadError;
@@ -353,8 +354,8 @@ impl<S: Storage> Model for QueueOf<S> {
         Hints { seen: calls.iter().map(seen).collect(), in_order: S::NEXT == Next::First }
     }
 
-    fn version_order(&self, calls: &[Call<QueueOp>]) -> Option<VersionOrder> {
-        order(calls, S::NEXT)
+    fn version_order(&self, calls: &[Call<QueueOp>], budget: Budget) -> Option<VersionOrder> {
+        order(calls, S::NEXT, budget.cancel)
     }
 
     fn without_search(&self) -> (Engine, &'static str) {

@@ -97,8 +97,8 @@ pub trait Model {
     }
 
     /// Decides without a search if the operations reveal their order, for instance by versions. `None` by default,
-    /// or if undecided.
-    fn version_order(&self, _calls: &[Call<Self::Op>]) -> Option<VersionOrder> {
+    /// or if undecided, as when the check is cancelled.
+    fn version_order(&self, _calls: &[Call<Self::Op>], _budget: Budget) -> Option<VersionOrder> {
         None
     }
 

@@ -65,7 +65,7 @@ impl Model for UniqueIds {
     }
 
     /// Without duplicates, any order is valid.
-    fn version_order(&self, calls: &[Call<Value>]) -> Option<VersionOrder> {
+    fn version_order(&self, calls: &[Call<Value>], _: Budget) -> Option<VersionOrder> {
         let mut seen = FxHashSet::default();
         Some(match calls.iter().find(|call| !seen.insert(&call.op)) {
             None => VersionOrder::Linearization((0..calls.len() as u32).collect()),

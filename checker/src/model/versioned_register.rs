@@ -228,7 +228,7 @@ impl Model for VersionedRegister {
         }
     }
 
-    fn version_order(&self, calls: &[Call<VersionedOp>]) -> Option<VersionOrder> {
+    fn version_order(&self, calls: &[Call<VersionedOp>], _: Budget) -> Option<VersionOrder> {
         sweep::version_order(self, calls)
     }
 

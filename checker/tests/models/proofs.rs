@@ -156,7 +156,9 @@ pub(crate) fn verdict<M: Model>(model: &M, events: &[Event], seed: u64) -> Verdi
             }
             CallProof::GaveUp(gave_up) => panic!("{gave_up:?} on a small history"),
         }
-        if let Some(VersionOrder::Contradiction(elements)) = model.version_order(calls) {
+        if let Some(VersionOrder::Contradiction(elements)) =
+            model.version_order(calls, Budget::GENEROUS)
+        {
             assert_eq!(report.verdict(), Verdict::Invalid, "{elements:?}\n{}", what());
         }
         verdict = verdict.max(report.verdict());

@@ -14,6 +14,7 @@ use std::ops::Range;
 use rustc_hash::FxHashMap;
 
 use super::{Next, QueueOp, priority, stack, unknown};
+use crate::budget::Cancel;
 use crate::call::OPEN;
 use crate::model::{Call, VersionOrder};
 use crate::value::Value;
@@ -80,8 +81,8 @@ impl<'c> Late<'c> {
 
 /// Decides the operations on one queue; `None` if a value was enqueued repeatedly, or if it depends on the choice of the
 /// values that dequeues of unknown outcome removed.
-pub(super) fn order(calls: &[Call<QueueOp>], next: Next) -> Option<VersionOrder> {
-    match decide(calls, next) {
+pub(super) fn order(calls: &[Call<QueueOp>], next: Next, cancel: Cancel) -> Option<VersionOrder> {
+    match decide(calls, next, cancel) {
         Ok(order) => Some(VersionOrder::Linearization(order)),
         Err(Failed::Contradiction(values)) => {
             let values: BTreeSet<Value> = values.into_iter().cloned().collect();
@@ -91,12 +92,12 @@ pub(super) fn order(calls: &[Call<QueueOp>], next: Next) -> Option<VersionOrder>
     }
 }
 
-fn decide(calls: &[Call<QueueOp>], next: Next) -> Result<Vec<u32>, Failed<'_>> {
+fn decide(calls: &[Call<QueueOp>], next: Next, cancel: Cancel) -> Result<Vec<u32>, Failed<'_>> {
     let History { dequeued, left, empty, unknown } = History::new(calls)?;
     if !unknown.is_empty() && !left.is_empty() {
         // What is known may contradict itself whatever the unknown dequeues removed.
         arrange(dequeued.clone(), &empty, next)?;
-        return unknown::arrange_all(&dequeued, left, &empty, &unknown, next);
+        return unknown::arrange_all(&dequeued, left, &empty, &unknown, next, cancel);
     }
     match arrange([dequeued, left].concat(), &empty, next) {
         Err(Failed::Late(late)) => {

@@ -74,7 +74,10 @@ fn nest<'c>(elements: &[Element<'c>]) -> Result<Vec<(u32, Option<u32>)>, Failed<
             let end = points[to];
             let mut bottom = points[at];
             if ret <= i64::from(end) {
-                let others = elements.iter().zip(&is_placed).filter(|(_, is_placed)| !**is_placed);
+                let others = elements[first..].iter().zip(&is_placed[first..]);
+                let others = others
+                    .take_while(|(other, _)| other.enqueue.ret < end)
+                    .filter(|(_, is_placed)| !**is_placed);
                 late.push(contradiction(others.map(|(element, _)| *element), start..end)?);
                 if late.len() == Late::COUNT_MAX {
                     return Err(Failed::Late(late));
@@ -83,8 +86,10 @@ fn nest<'c>(elements: &[Element<'c>]) -> Result<Vec<(u32, Option<u32>)>, Failed<
                 let is_late = |element: &&Element<'_>| {
                     Some(element.value) == late.last().map(|late| late.value)
                 };
-                bottom =
-                    elements.iter().find(is_late).map_or(bottom, |element| element.enqueue.ret);
+                bottom = elements[first..]
+                    .iter()
+                    .find(is_late)
+                    .map_or(bottom, |element| element.enqueue.ret);
             }
             let bottom = elements.partition_point(|element| element.enqueue.ret < bottom);
             is_placed[bottom] = true;

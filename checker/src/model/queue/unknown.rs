@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use super::Next;
 use super::intervals::{Cover, Element, Failed, Interval, Late, arrange, fewest};
+use crate::budget::Cancel;
 use crate::call::OPEN;
 use crate::value::Value;
 
@@ -33,10 +34,11 @@ pub(super) fn arrange_all<'c>(
     empty: &[Interval],
     unknown: &[Interval],
     next: Next,
+    cancel: Cancel,
 ) -> Result<Vec<u32>, Failed<'c>> {
     left.sort_unstable_by_key(|element| element.enqueue.ret);
     let mut due = first_due(dequeued, &left, empty, unknown, next)?;
-    for _ in 0..ATTEMPTS_MAX {
+    for _ in (0..ATTEMPTS_MAX).take_while(|_| !cancel.is_requested()) {
         let removed = remove(&left, dequeued, &due, unknown, next)?;
         match arrange([dequeued, &removed].concat(), empty, next) {
             Err(Failed::Late(late)) => {
