@@ -65,6 +65,8 @@ pub enum Anomaly {
     LostUpdate,
     /// Two transactions saw two writes in opposite orders.
     LongFork,
+    /// Two transactions each missed the other's insert in a read by predicate (Adya's G2).
+    G2,
     /// A cycle of transactions, each of which must precede the next.
     Cycle(CycleKind, Scope),
 }
@@ -116,7 +118,7 @@ const CYCLES: [[&str; 3]; 5] = [
 ];
 
 /// The names of all anomalies but cycles.
-const NAMES: [(Anomaly, &str); 26] = [
+const NAMES: [(Anomaly, &str); 27] = [
     (Anomaly::UnwrittenValue, "unwritten-value"),
     (Anomaly::DirtyRead, "dirty-read"),
     (Anomaly::FutureRead, "future-read"),
@@ -143,6 +145,7 @@ const NAMES: [(Anomaly, &str); 26] = [
     (Anomaly::NonmonotonicSend, "nonmonotonic-send"),
     (Anomaly::LostUpdate, "lost-update"),
     (Anomaly::LongFork, "long-fork"),
+    (Anomaly::G2, "G2"),
 ];
 
 impl Anomaly {

@@ -126,6 +126,13 @@ impl Datum {
         }
     }
 
+    /// The value of a map for this string or keyword; null if there is none.
+    pub(crate) fn field(&self, name: &str) -> &Self {
+        let Self::Map(entries) = self else { return &Self::Nil };
+        let found = entries.iter().find(|(key, _)| key.as_function() == Some(name));
+        found.map_or(&Self::Nil, |(_, value)| value)
+    }
+
     /// The text of a string or keyword.
     pub fn as_name(&self) -> Option<&str> {
         match self {

@@ -12,7 +12,7 @@ pub(super) fn unknown_function(event: &Event, object: Object) -> ReadError {
         [others @ .., last] if !others.is_empty() => format!("{} or {last}", others.join(", ")),
         only => only.concat(),
     };
-    let mut others = Object::ALL.into_iter().filter(|other| other.functions().contains(&&*event.f));
+    let mut others = Object::ALL.into_iter().filter(|other| other.fits(event));
     if let (Some(other), None) = (others.next(), others.next()) {
         expected.push_str(&format!("; {} requires --model {}", event.f, other.name()));
     }

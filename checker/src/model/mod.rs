@@ -15,12 +15,15 @@ mod counter;
 mod echo;
 mod erased;
 mod events;
+mod fenced_lock;
 mod growing;
 mod kv;
 mod log;
+mod monotonic;
 mod multi_register;
 mod mutex;
 mod object;
+mod predicate;
 mod queue;
 mod reading;
 mod sequence;
@@ -41,11 +44,14 @@ pub use calls::{CallBuilder, CallHistory, KeyCalls};
 pub(crate) use check::check;
 pub use counter::Counter;
 pub(crate) use erased::{ModelHistory, Part, States, Typed, read_calls};
+pub use fenced_lock::FencedLock;
 pub use kv::Kv;
 pub(crate) use log::{Fault, Log, LogOp, Records, by_log};
+pub use monotonic::Monotonic;
 pub use multi_register::{MicroOp, MultiRegister};
 pub use mutex::Mutex;
 pub(crate) use object::Kind;
+pub use predicate::AdyaG2;
 pub use queue::{Next, PriorityQueue, Queue, QueueOf, QueueOp, Stack, Storage, UnorderedQueue};
 pub use reading::HistoryOptions;
 pub use sequence::{Bag, List};
@@ -69,16 +75,20 @@ objects! {
     Register: "register" | "cas-register", "Registers", ["read", "write", "cas"] => Kind::Registers;
     ListAppend: "list-append", "Transactions that append to lists and read them", ["txn"]
         if |event| accesses(event, Object::ListAppend) => Kind::Lists;
-    MultiRegister: "multi-register" | "rw-register", "Transactions that write and read several registers", ["txn"]
+    MultiRegister: "multi-register" | "rw-register" | "long-fork", "Transactions that write and read several registers", ["txn"]
         if |event| accesses(event, Object::MultiRegister) => Kind::MultiRegister;
     Mutex: "mutex", "A lock", ["acquire", "release"]
         => Kind::Model(|reading, batches| read_empty(Mutex, reading, batches));
+    FencedMutex: "fenced-mutex", "A lock with fencing tokens", ["acquire", "release", "write"]
+        if |_| false => Kind::Model(|reading, batches| read_empty(FencedLock::MUTEX, reading, batches));
+    Lease: "lease", "A lock with fencing tokens that may expire", ["acquire", "release", "write"]
+        if |_| false => Kind::Model(|reading, batches| read_empty(FencedLock::LEASE, reading, batches));
     Kv: "kv", "Strings by key", ["get", "put", "append"]
         if |event| event.f != "append" || matches!(event.value, Datum::Text(_))
         => Kind::Model(|reading, batches| read_empty(Kv, reading, batches));
-    Set: "set", "A set", ["add", "broadcast", "remove", "contains", "read"]
-        if |event| reads(event, |value| matches!(value, Datum::List(_)))
-        => Kind::Model(|reading, batches| read_empty(Set, reading, batches));
+    Set: "set" | "set-full" | "causal-reverse", "A set", ["add", "broadcast", "write", "remove", "contains", "read"]
+        if |event| event.f != "write" && reads(event, |value| matches!(value, Datum::List(_)))
+        => Kind::Model(set::read);
     Counter: "counter", "A counter", ["add", "increment", "decrement", "add-and-get", "get-and-add", "read"]
         if |event| reads(event, |value| matches!(value, Datum::Int(_)))
         => Kind::Model(|reading, batches| ModelHistory::read(Counter { initial: reading.count()? }, batches));
@@ -95,6 +105,12 @@ objects! {
     Bank: "bank", "Bank accounts with a constant total, none negative", ["transfer", "read"]
         if |event| reads(event, |value| matches!(value, Datum::Map(_) | Datum::List(_)))
         => Kind::Model(|reading, batches| bank::read(reading.total()?, batches));
+    Monotonic: "monotonic", "Keys whose values only increase", ["inc", "read"]
+        if |event| reads(event, |value| matches!(value, Datum::Map(_)))
+        => Kind::Model(|reading, batches| read_empty(Monotonic, reading, batches));
+    AdyaG2: "adya-g2", "Transactions that insert a row if none matches a predicate", ["insert"]
+        if |event| event.value.as_pair().is_some_and(|(a, b)| (*a == Datum::Nil) != (*b == Datum::Nil))
+        => Kind::Model(|reading, batches| read_empty(AdyaG2, reading, batches));
     Log: "log" | "kafka", "Kafka-style logs of records, by key", ["send", "poll", "txn", "assign", "subscribe", "crash"]
         if |event| accesses(event, Object::Log) => Kind::Logs;
     UniqueIds: "unique-ids", "A generator of unique identifiers", ["generate"]

@@ -7,21 +7,23 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::events::{element, elements, listed, unknown_function, wrong_value};
 use super::growing::{self, Fit, Growing, Kind, anomaly};
 use super::sequence::{BYTES, Bag};
-use super::{Call, Hints, Model, Object, Operation};
+use super::{Call, Hints, HistoryOptions, Model, ModelHistory, Object, Operation, read_calls};
 use crate::anomaly::Anomaly;
 use crate::budget::Budget;
+use crate::call::OPEN;
 use crate::datum::Datum;
 use crate::effort::Effort;
 use crate::error::ReadError;
 use crate::event::Event;
 use crate::hierarchy::Hierarchy;
+use crate::plain::Batches;
 use crate::value::Value;
 
 /// A set, initially empty.
 ///
 /// | function | argument | result | effect |
 /// |---|---|---|---|
-/// | `add`, `broadcast` | element | null, the element, or whether the set changed | adds the element |
+/// | `add`, `broadcast`, `write` | element | null, the element, or whether the set changed | adds the element |
 /// | `remove` | element | the same | removes the element |
 /// | `contains` | element | boolean | tests whether the set contains the element |
 /// | `read` | | list of elements | returns all elements in any order |
@@ -76,6 +78,73 @@ fn changed(invocation: &Event, completion: Option<&Event>) -> Option<bool> {
     }
 }
 
+/// Reads a history of sets, with a note on the elements that reads missed, if there are any.
+pub(super) fn read(reading: &HistoryOptions, batches: Batches) -> Result<ModelHistory, ReadError> {
+    reading.no_initial()?;
+    let (history, mut notes) = read_calls(&Set, batches)?;
+    let mut counts = Counts::default();
+    for (_, calls) in &history.keys {
+        counts.add(calls);
+    }
+    let Counts { known, lost, stale, never_read } = counts;
+    if lost + stale + never_read > 0 {
+        notes.push(format!(
+            "elements: {known} added, {lost} lost, {stale} stale, {never_read} never read"
+        ));
+    }
+    Ok(ModelHistory::new(Set, history, notes))
+}
+
+/// Numbers of elements of sets that only grow, by the criteria of Jepsen's `set-full`.
+#[derive(Default)]
+struct Counts {
+    /// Their add was acknowledged, or a read returned them.
+    known: usize,
+    /// The last read began after that, and missed them.
+    lost: usize,
+    /// Only earlier reads did so.
+    stale: usize,
+    /// No read returned them, or began late enough to have to.
+    never_read: usize,
+}
+
+impl Counts {
+    fn add(&mut self, calls: &[Call<SetOp>]) {
+        let mut reads = Vec::new();
+        let mut acknowledged: Vec<(&Value, u32)> = Vec::new();
+        let mut first_read: FxHashMap<&Value, u32> = FxHashMap::default();
+        for Call { op, call, ret, .. } in calls {
+            match op {
+                SetOp::Add(element, _) => acknowledged.push((element, *ret)),
+                SetOp::Read(found) => {
+                    reads.push((*call, found));
+                    for element in found {
+                        let first = first_read.entry(element).or_insert(OPEN);
+                        *first = (*first).min(*ret);
+                    }
+                }
+                SetOp::Remove(..) | SetOp::Contains(..) => return,
+            }
+        }
+        if reads.is_empty() {
+            return;
+        }
+        acknowledged.sort_unstable();
+        acknowledged.dedup_by_key(|(element, _)| *element);
+        for (element, ret) in acknowledged {
+            let read = first_read.get(element).copied().unwrap_or(OPEN);
+            let since = ret.min(read);
+            self.known += usize::from(since != OPEN);
+            let mut later = reads.iter().rev().take_while(|(call, _)| *call > since);
+            match later.position(|(_, found)| found.binary_search(element).is_err()) {
+                Some(0) => self.lost += 1,
+                Some(_) => self.stale += 1,
+                None => self.never_read += usize::from(since != OPEN && read == OPEN),
+            }
+        }
+    }
+}
+
 impl Model for Set {
     type Op = SetOp;
     type State = Bag;
@@ -87,7 +156,7 @@ impl Model for Set {
     fn op(&self, operation: &Operation) -> Result<Option<SetOp>, ReadError> {
         let completion = operation.result();
         let op = match (operation.f(), completion) {
-            ("add" | "broadcast", _) => SetOp::Add(
+            ("add" | "broadcast" | "write", _) => SetOp::Add(
                 element(operation.invocation)?,
                 changed(operation.invocation, completion),
             ),

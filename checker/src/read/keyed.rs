@@ -53,6 +53,7 @@ fn told_by(event: &Event) -> Keyed {
     match (&*event.f, value) {
         _ if !is_key => Keyed::ByField,
         (f, Datum::Nil) if WITHOUT_ARGUMENT.contains(&f) => Keyed::ByTuple,
+        ("insert", Datum::List(_)) => Keyed::ByTuple,
         ("cas", Datum::List(_)) => Keyed::Unknown,
         ("cas", _) => Keyed::ByField,
         _ => Keyed::Unknown,

@@ -1,4 +1,4 @@
-//! Banks and unique identifiers against one-line definitions; every proof is verified.
+//! Banks, unique identifiers, echoes and inserts by predicate against one-line definitions; every proof is verified.
 
 use std::collections::BTreeSet;
 
@@ -101,17 +101,32 @@ fn banks_keep_their_total_and_have_no_negative_balance() {
     verdicts.are_mixed(1);
 }
 
-#[test]
-fn duplicate_identifiers_are_invalid() {
+/// Compares the verdicts on an object with one function with a rule for its answers.
+fn agrees(object: Object, answer: fn(u32) -> Datum, is_right: fn(&[&Datum]) -> bool) {
     let mut verdicts = Verdicts::default();
     for seed in 0..scaled(100_000) {
-        let events = history(seed, "generate", |rng| Datum::Int(rng.random_range(0..12)));
-        let answers: Vec<String> = answers(&events).map(ToString::to_string).collect();
-        let distinct: BTreeSet<&String> = answers.iter().collect();
-        let is_right = distinct.len() == answers.len();
+        let events = history(seed, object.functions()[0], |rng| answer(rng.random_range(0..12)));
+        let is_right = is_right(&answers(&events).collect::<Vec<_>>());
         let expected = if is_right { Verdict::Valid } else { Verdict::Invalid };
-        assert_eq!(verdict(seed, &events, Object::UniqueIds, None), expected, "{}", shown(&events));
-        verdicts.add("unique-ids", is_right);
+        assert_eq!(verdict(seed, &events, object, None), expected, "{}", shown(&events));
+        verdicts.add(object, is_right);
     }
     verdicts.are_mixed(1);
+}
+
+#[test]
+fn duplicate_identifiers_are_invalid() {
+    let are_distinct = |ids: &[&Datum]| ids.iter().collect::<BTreeSet<_>>().len() == ids.len();
+    agrees(Object::UniqueIds, |id| Datum::Int(id.into()), are_distinct);
+}
+
+#[test]
+fn every_echo_returns_its_argument() {
+    let answer = |number| if number == 0 { Datum::Int(0) } else { Datum::Nil };
+    agrees(Object::Echo, answer, |answers| answers.iter().all(|answer| **answer == Datum::Nil));
+}
+
+#[test]
+fn at_most_one_insert_by_predicate_commits() {
+    agrees(Object::AdyaG2, |_| Datum::Nil, |committed| committed.len() <= 1);
 }

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use quorate_checker::model::{
-    AppendList, Counter, Kv, Model, MultiRegister, Operation, PriorityQueue, Queue, Set, Stack,
-    UnorderedQueue, VersionedRegister, check_calls,
+    AppendList, Counter, FencedLock, Kv, Model, Monotonic, MultiRegister, Operation, PriorityQueue,
+    Queue, Set, Stack, UnorderedQueue, VersionedRegister, check_calls,
 };
 use quorate_checker::verify::verify_calls;
 use quorate_checker::{
@@ -90,6 +90,21 @@ fn multi_registers_agree_with_the_oracle() {
 #[test]
 fn strings_agree_with_the_oracle() {
     compare(|| Kv, objects::KV, objects::KV);
+}
+
+#[test]
+fn fenced_mutexes_agree_with_the_oracle() {
+    compare(|| FencedLock::MUTEX, objects::BROKEN_LOCK, objects::FENCED_MUTEX);
+}
+
+#[test]
+fn leases_agree_with_the_oracle() {
+    compare(|| FencedLock::LEASE, objects::BROKEN_LOCK, objects::LEASE);
+}
+
+#[test]
+fn monotonic_keys_agree_with_the_oracle() {
+    compare(|| Monotonic, objects::MONOTONIC, objects::MONOTONIC);
 }
 
 #[test]

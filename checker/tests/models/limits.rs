@@ -222,6 +222,9 @@ fn others() -> Vec<(Model, Vec<Event>)> {
 fn hard() -> Vec<(Model, Vec<Event>)> {
     let made = [
         made(objects::SET, Model::Set),
+        made(objects::BROKEN_LOCK, Model::FencedMutex),
+        made(objects::BROKEN_LOCK, Model::Lease),
+        made(objects::MONOTONIC, Model::Monotonic),
         made(objects::COUNTER, Model::Counter),
         made(objects::QUEUE, Model::Queue),
         made(objects::UNORDERED_QUEUE, Model::UnorderedQueue),

@@ -310,3 +310,69 @@ pub(crate) const REVISIONED: Object =
 /// Like [`REVISIONED`], but by more than any version in the histories.
 pub(crate) const REVISIONED_BY_ANY: Object =
     Object { apply: |state, f, argument| apply_versioned(state, f, argument, 30), ..VERSIONED };
+
+/// The state is whether the lock is held, the last token granted, and the last one accepted.
+pub(crate) const FENCED_MUTEX: Object = Object {
+    initial: &[0, 0, 0],
+    ask: |rng, _| match rng.random_range(0..5) {
+        0 | 1 => ("acquire", NIL),
+        2 => ("release", NIL),
+        _ => ("write", element(rng)),
+    },
+    apply: |state, f, token| match (f, state[0]) {
+        // No client depends on a token that none of them received.
+        ("acquire", 0) => (state[1] + 1..=4)
+            .map(|token| (vec![1, token, state[2]], vec![Datum::Int(token)]))
+            .chain([(vec![1, state[1], state[2]], vec![])])
+            .collect(),
+        ("release", 1) => vec![(vec![0, state[1], state[2]], vec![NIL])],
+        ("write", held) if int(token) >= state[2] => {
+            vec![(vec![held, state[1], int(token)], vec![NIL])]
+        }
+        _ => Vec::new(),
+    },
+    guess: |rng, f, _| if f == "acquire" { element(rng) } else { NIL },
+};
+
+pub(crate) const LEASE: Object = Object {
+    apply: |state, f, token| {
+        (FENCED_MUTEX.apply)(&vec![i64::from(f == "release"), state[1], state[2]], f, token)
+    },
+    ..FENCED_MUTEX
+};
+
+/// Grants any token at any time, and accepts every write.
+pub(crate) const BROKEN_LOCK: Object = Object {
+    apply: |state, f, _| {
+        vec![(
+            state.clone(),
+            if f == "acquire" { (1..=4).map(Datum::Int).collect() } else { vec![NIL] },
+        )]
+    },
+    ..FENCED_MUTEX
+};
+
+/// The values of the two keys, or of the one that was asked for.
+fn counts(state: &[i64], asked: &Datum) -> Datum {
+    let all = (0..).map(Datum::Int).zip(state.iter().copied().map(Datum::Int));
+    Datum::Map(all.filter(|(key, _)| *asked == NIL || key == asked).collect())
+}
+
+/// Two keys, which may increase at any time, up to 2.
+pub(crate) const MONOTONIC: Object = Object {
+    initial: &[-1, -1],
+    ask: |rng, _| match rng.random_range(0..4) {
+        key @ (0 | 1) => ("inc", Datum::Int(key)),
+        _ => ("read", NIL),
+    },
+    apply: |state, f, asked| {
+        let values = |key: usize| match f {
+            "read" => state[key]..=2,
+            _ if int(asked) == key as i64 => state[key] + 1..=2,
+            _ => state[key]..=state[key],
+        };
+        let next = values(0).flat_map(|x| values(1).map(move |y| [x, y]));
+        next.map(|next| (next.to_vec(), vec![counts(&next, asked)])).collect()
+    },
+    guess: |rng, _, asked| counts(&[rng.random_range(0..=2), rng.random_range(0..=2)], asked),
+};

@@ -6,7 +6,7 @@ use quorate_checker::{
 };
 
 /// Parses a history with one event per line: process, type, function, value, and optional further fields.
-fn recorded(object: Object, history: &str) -> LoadedHistory {
+pub(super) fn recorded(object: Object, history: &str) -> LoadedHistory {
     let event = |line: &str| {
         let mut words = line.trim().splitn(4, ' ');
         let [process, kind, f, value] = std::array::from_fn(|_| words.next().expect("four words"));

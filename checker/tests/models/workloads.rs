@@ -1,9 +1,9 @@
-//! Valid and invalid histories of logs, banks and unique identifiers, with the explanations of the latter.
+//! Valid and invalid histories of Jepsen's workloads, with the explanations of the latter.
 
 use expect_test::expect;
 use quorate_checker::Object;
 
-use super::stories::{invalid, valid};
+use super::stories::{invalid, recorded, valid};
 
 #[test]
 fn a_log_that_loses_or_changes_a_record() {
@@ -196,4 +196,118 @@ fn an_identifier_that_is_generated_twice() {
             process 0                        |- B generate of 4 -|
         "#]],
     );
+}
+
+/// A history of operations that succeed one after the other, each given as function, argument and result.
+fn in_turn(ops: &[(&str, &str, &str)]) -> String {
+    let events = ops
+        .iter()
+        .map(|(f, argument, result)| format!("0 invoke {f} {argument}\n0 ok {f} {result}"));
+    events.collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn a_write_with_an_old_fencing_token() {
+    let written = |first, then| {
+        let acquired = [("acquire", "null", "4"), ("acquire", "null", r#"{"fence":6}"#)];
+        in_turn(&[acquired, [("write", first, first), ("write", then, then)]].concat())
+    };
+    valid(Object::Lease, &written("4", "6"));
+    invalid(
+        Object::Lease,
+        &written("6", "4"),
+        &expect![[r#"
+        contradiction: no order of these operations explains what they returned
+          Let A be process 0's acquire of token 4, from event 1 to event 2,
+          and B be process 0's acquire of token 6, from event 3 to event 4,
+          and C be process 0's write with token 6, from event 5 to event 6,
+          and D be process 0's write with token 4, from event 7 to event 8.
+          Every attempt to order them fails:
+            after A, B, C: D is due, but token 6 was already accepted;
+          So no order explains these results. A contradiction.
+
+        process 0  |- A acquire of token 4 -| |- B acquire of token 6 -| |- C write with token 6 -| |- D write with token 4 -|
+    "#]],
+    );
+    assert!(recorded(Object::Lease, &in_turn(&[("acquire", "null", "4")])).caveat.is_some());
+}
+
+#[test]
+fn a_key_that_decreases() {
+    let inc = ("inc", r#""a""#, r#"{"a":1}"#);
+    let read = |found| in_turn(&[inc, ("read", "null", found)]);
+    valid(Object::Monotonic, &read(r#"{"a":1,"b":null}"#));
+    invalid(
+        Object::Monotonic,
+        &read(r#"{"a":null,"b":2}"#),
+        &expect![[r#"
+        contradiction: no order of these operations explains what they returned
+          Consider only {"a": null} and {"a": 1}.
+          Let A be process 0's inc to {"a": 1}, from event 1 to event 2,
+          and B be process 0's read of {"a": null}, from event 3 to event 4.
+          Every attempt to order them fails:
+            after A: B is due, but "a" is already 1;
+          So no order explains these results. A contradiction.
+
+        process 0  |- A inc to {"a": 1} -| |- B read of {"a": null} -|
+    "#]],
+    );
+    let is_tested = |found| recorded(Object::Monotonic, &read(found)).caveat.is_none();
+    assert_eq!([r#"{"a":1}"#, r#"{"b":1}"#].map(is_tested), [true, false]);
+}
+
+#[test]
+fn two_inserts_that_miss_each_other() {
+    let both =
+        |other| in_turn(&[("insert", "[3,[8,null]]", "[3,[8,null]]"), ("insert", other, other)]);
+    invalid(
+        Object::AdyaG2,
+        &both("[3,[null,9]]"),
+        &expect![[r#"
+        G2 on key 3: two transactions missed each other's inserts in reads by predicate
+          Let A be process 0's insert, from event 1 to event 2,
+          and B be process 0's insert, from event 3 to event 4.
+          Every attempt to order them fails:
+            after A: B is due, but a row already matches its predicate;
+          So no order explains these results. A contradiction.
+
+        process 0  |- A insert -| |- B insert -|
+    "#]],
+    );
+    let on_two_keys = both("[4,[null,9]]");
+    valid(Object::AdyaG2, &on_two_keys);
+    assert!(recorded(Object::AdyaG2, &on_two_keys).caveat.is_some());
+}
+
+#[test]
+fn a_write_that_is_visible_without_an_earlier_one() {
+    let read = |found| {
+        let writes = in_turn(&[("write", "5", "5"), ("write", "6", "6")]);
+        format!("1 invoke read null\n{writes}\n1 ok read {found}")
+    };
+    valid(Object::Set, &read("[5]"));
+    invalid(
+        Object::Set,
+        &read("[6]"),
+        &expect![[r#"
+        contradiction: no order of these operations explains what they returned
+          Let A be process 1's read of {6}, from event 1 to event 6,
+          and B be process 0's add of 5, from event 2 to event 3,
+          and C be process 0's add of 6, from event 4 to event 5.
+          Every attempt to order them fails:
+            after B, C: A is due, but the set is {5, 6};
+          So no order explains these results. A contradiction.
+
+        process 1  |- A read of {6} -------------------|
+        process 0    |- B add of 5 -| |- C add of 6 -|
+    "#]],
+    );
+}
+
+#[test]
+fn lost_stale_and_unread_elements_are_counted() {
+    let (add, read) = (|element| ("add", element, element), |found| ("read", "null", found));
+    let ops = [add("1"), add("2"), add("3"), add("4"), read("[1,2]"), read("[1,3]"), add("5")];
+    let notes = recorded(Object::Set, &in_turn(&ops)).notes;
+    assert_eq!(notes, ["elements: 5 added, 2 lost, 1 stale, 1 never read"]);
 }
