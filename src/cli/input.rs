@@ -17,13 +17,43 @@ const BESIDES: [&str; 4] = ["run.json", "verdict.json", "certificate.json", "tra
 /// Extensions of other histories.
 const ENDINGS: [&str; 6] = [".jsonl", ".bin", ".edn", ".json", ".txt", ".log"];
 
-/// Opens a history: a file, the only one in a directory, or standard input for `-`.
+/// Opens a history: a file, the only one in a directory, those of a report of etcd's robustness tests, or
+/// standard input for `-`.
 pub(super) fn open(path: &Path) -> Result<File> {
     if is_standard_input(path) {
         return standard_input();
     }
+    if let Some(joined) =
+        of_clients(path).with_context(|| format!("cannot read {}", path.display()))?
+    {
+        return Ok(joined);
+    }
     let found = if path.is_dir() { in_directory(path)? } else { path.to_owned() };
     File::open(&found).with_context(|| format!("cannot open {}", found.display()))
+}
+
+/// The operations of all clients in one file, if this is the directory of a report of etcd's robustness tests.
+fn of_clients(path: &Path) -> io::Result<Option<File>> {
+    let Ok(entries) = fs::read_dir(path) else { return Ok(None) };
+    let mut files = Vec::new();
+    for entry in entries {
+        let entry = entry?;
+        let file = entry.path().join("operations.json");
+        // Clients that only watch have no such file.
+        if entry.file_name().to_string_lossy().starts_with("client-") && file.is_file() {
+            files.push(file);
+        }
+    }
+    if files.is_empty() {
+        return Ok(None);
+    }
+    files.sort();
+    let mut joined = tempfile::tempfile()?;
+    for file in files {
+        io::copy(&mut File::open(file)?, &mut joined)?;
+    }
+    joined.rewind()?;
+    Ok(Some(joined))
 }
 
 /// Fails if the input is a pipe, which can be read only once.
@@ -62,7 +92,8 @@ fn in_directory(directory: &Path) -> Result<PathBuf> {
     let entries = fs::read_dir(directory).with_context(|| format!("cannot read {shown}"))?;
     let files = entries.filter_map(|entry| Some(entry.ok()?.path())).filter(|path| path.is_file());
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let unzipped = |path: &Path| name(path).trim_end_matches(".gz").to_owned();
+    let unzipped =
+        |path: &Path| name(path).trim_end_matches(".gz").trim_end_matches(".zst").to_owned();
     let mut found: Vec<PathBuf> = files
         .filter(|path| ENDINGS.iter().any(|ending| unzipped(path).ends_with(ending)))
         .filter(|path| !BESIDES.contains(&&*name(path)))

@@ -70,6 +70,8 @@ enum FileFormat {
     JepsenLog,
     /// The text format of Plume, PolySI and AWDIT.
     Plume,
+    /// Porcupine's operations as JSON, as in etcd's robustness reports.
+    Porcupine,
     /// Quorate's binary format.
     Binary,
 }
@@ -135,6 +137,7 @@ impl ReadingArgs {
             FileFormat::Json => Format::Json,
             FileFormat::JepsenLog => Format::JepsenLog,
             FileFormat::Plume => Format::Plume,
+            FileFormat::Porcupine => Format::Porcupine,
             FileFormat::Binary => Format::Binary,
         })
     }

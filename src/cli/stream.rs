@@ -34,6 +34,10 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
     let is_register = reading.object.is_none_or(|object| object == Object::Register);
     ensure!(is_register, "--stream checks registers; other objects need their whole history");
     ensure!(!args.asks_for_more(), "--stream checks linearizability only");
+    ensure!(
+        reading.version_order.is_none(),
+        "--stream checks registers; --version-order is for transactions"
+    );
     ensure_readable_twice(path)?;
     let in_file = || path.display().to_string();
     let rules = reading.register_rules().with_context(in_file)?;

@@ -14,6 +14,7 @@ mod check;
 mod counter;
 mod echo;
 mod erased;
+mod etcd;
 mod events;
 mod fenced_lock;
 mod growing;
@@ -44,6 +45,7 @@ pub use calls::{CallBuilder, CallHistory, KeyCalls};
 pub(crate) use check::check;
 pub use counter::Counter;
 pub(crate) use erased::{ModelHistory, Part, States, Typed, read_calls};
+pub use etcd::Etcd;
 pub use fenced_lock::FencedLock;
 pub use kv::Kv;
 pub(crate) use log::{Fault, Log, LogOp, Records, by_log};
@@ -124,6 +126,8 @@ objects! {
         if |_| false => Kind::Model(|reading, batches| versioned_register::read(true, reading, batches));
     RevisionedRegister: "revisioned-register", "A register whose version increases with each write", ["read", "write"]
         if |_| false => Kind::Model(|reading, batches| versioned_register::read(false, reading, batches));
+    Etcd: "etcd", "The keys, revisions and leases of etcd, as its robustness tests record them", ["request"]
+        => Kind::Model(etcd::read);
 }
 
 /// The evidence for a verdict on one key.

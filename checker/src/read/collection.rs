@@ -7,7 +7,6 @@ use std::io::BufRead;
 use super::source::Source;
 use super::{Step, edn};
 use crate::error::ReadError;
-use crate::event::Event;
 
 /// The position of the reader relative to the collection of events.
 #[derive(Debug, Default, Clone, Copy, PartialEq)]
@@ -38,11 +37,11 @@ impl From<ReadError> for Stop {
 
 /// Reads the next event. `read` parses it, starting at its opening bracket. Comments, tags and discarded forms
 /// follow EDN syntax.
-pub(super) fn next<R: BufRead>(
+pub(super) fn next<R: BufRead, T: Into<U>, U>(
     source: &mut Source<R>,
     nesting: &mut Nesting,
-    read: impl Fn(&mut Source<R>) -> Result<Event, Stop>,
-) -> Result<Step, ReadError> {
+    read: impl Fn(&mut Source<R>) -> Result<T, Stop>,
+) -> Result<Step<U>, ReadError> {
     if source.line == 0 {
         source.line = 1;
         skip_byte_order_mark(source)?;

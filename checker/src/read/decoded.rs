@@ -1,15 +1,18 @@
-//! Transparent decoding of gzip, and of UTF-16 as written by Windows.
+//! Transparent decoding of gzip and zstd, and of UTF-16 as written by Windows.
 
 use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::bufread::MultiGzDecoder;
+use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
+use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-/// A reader that decodes gzip and UTF-16 and passes on all other input unchanged.
+/// A reader that decodes gzip, zstd and UTF-16 and passes on all other input unchanged.
 pub struct Decoded<R: BufRead>(Coding<R>);
 
 enum Coding<R: BufRead> {
     None(R),
     Gzip(Box<BufReader<MultiGzDecoder<R>>>),
+    Zstd(Box<BufReader<Zstd<R>>>),
     Utf16(Box<BufReader<Utf16<R>>>),
 }
 
@@ -27,6 +30,10 @@ impl<R: BufRead> Decoded<R> {
                 1 << 18,
                 MultiGzDecoder::new(input),
             ))),
+            // A frame with data, or one to skip.
+            [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
+                Coding::Zstd(Box::new(BufReader::new(Zstd { input, frame: FrameDecoder::new() })))
+            }
             // A byte-order mark, or a bracket in two bytes.
             [0xff, 0xfe, ..] | [b'{' | b'[' | b'(', 0, ..] => utf16(input, true),
             [0xfe, 0xff, ..] | [0, b'{' | b'[' | b'(', ..] => utf16(input, false),
@@ -40,10 +47,8 @@ impl<R: BufRead> BufRead for Decoded<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         match &mut self.0 {
             Coding::None(input) => input.fill_buf(),
-            Coding::Gzip(input) => input.fill_buf().map_err(|error| {
-                let problem = format!("the compressed file is damaged or truncated ({error})");
-                io::Error::new(error.kind(), problem)
-            }),
+            Coding::Gzip(input) => input.fill_buf().map_err(|error| damaged(&error)),
+            Coding::Zstd(input) => input.fill_buf().map_err(|error| damaged(&error)),
             Coding::Utf16(input) => input.fill_buf(),
         }
     }
@@ -53,6 +58,7 @@ impl<R: BufRead> BufRead for Decoded<R> {
         match &mut self.0 {
             Coding::None(input) => input.consume(count),
             Coding::Gzip(input) => input.consume(count),
+            Coding::Zstd(input) => input.consume(count),
             Coding::Utf16(input) => input.consume(count),
         }
     }
@@ -66,6 +72,50 @@ impl<R: BufRead> Read for Decoded<R> {
         let count = self.fill_buf()?.read(buffer)?;
         self.consume(count);
         Ok(count)
+    }
+}
+
+fn damaged(error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("the compressed file is damaged or truncated ({error})"))
+}
+
+/// Decodes all frames of a zstd file, and verifies their checksums.
+struct Zstd<R> {
+    input: R,
+    frame: FrameDecoder,
+}
+
+impl<R: BufRead> Read for Zstd<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        // Without its type, all inputs share one copy of the decoder.
+        let (frame, input): (_, &mut dyn BufRead) = (&mut self.frame, &mut self.input);
+        while frame.can_collect() == 0 {
+            if !frame.is_finished() {
+                let one = BlockDecodingStrategy::UptoBlocks(1);
+                frame.decode_blocks(&mut *input, one).map_err(io::Error::other)?;
+                continue;
+            }
+            let stored = frame.get_checksum_from_data();
+            if stored.is_some() && stored != frame.get_calculated_checksum() {
+                return Err(io::Error::other("wrong checksum"));
+            }
+            if input.fill_buf()?.is_empty() {
+                return Ok(0);
+            }
+            match frame.reset(&mut *input) {
+                Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
+                    length,
+                    ..
+                })) => {
+                    let length = u64::from(length);
+                    if io::copy(&mut input.take(length), &mut io::sink())? < length {
+                        return Err(io::ErrorKind::UnexpectedEof.into());
+                    }
+                }
+                begun => begun.map_err(io::Error::other)?,
+            }
+        }
+        frame.read(buffer)
     }
 }
 

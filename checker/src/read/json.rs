@@ -76,6 +76,22 @@ pub(super) fn line(line: u64, text: &[u8]) -> Result<Event, ReadError> {
 /// Reads one event, which may span several lines, starting at its opening bracket.
 pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Event, Stop> {
     let line = source.line;
+    take_object(source)?;
+    parse(line, &source.text, &mut source.processes)
+}
+
+/// Reads any object, starting at its opening bracket. Returns its line as well.
+pub(super) fn object<R: BufRead>(source: &mut Source<R>) -> Result<(u64, Datum), Stop> {
+    let line = source.line;
+    take_object(source)?;
+    with_fields(line, &source.text, |fields| {
+        let fields = fields.0.into_iter().map(|(name, value)| (Datum::text(&name), value));
+        Ok((line, Datum::Map(fields.collect())))
+    })
+}
+
+/// Reads the text of an object into `source.text`.
+fn take_object<R: BufRead>(source: &mut Source<R>) -> Result<(), Stop> {
     source.text.clear();
     let (mut depth, mut is_text) = (0, false);
     loop {
@@ -99,13 +115,24 @@ pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Event, Stop> {
             _ => depth -= 1,
         }
         if depth == 0 {
-            return parse(line, &source.text, &mut source.processes);
+            return Ok(());
         }
     }
 }
 
 /// Parses one event. `line` is the line on which the text begins.
 fn parse(line: u64, text: &[u8], processes: &mut Processes) -> Result<Event, Stop> {
+    with_fields(line, text, |fields| {
+        Event::with_process(line, fields.0, |said, kind| processes.process(line, said, kind))
+    })
+}
+
+/// Parses an object, and converts its fields.
+fn with_fields<T>(
+    line: u64,
+    text: &[u8],
+    convert: impl FnOnce(Fields<'_>) -> Result<T, ReadError>,
+) -> Result<T, Stop> {
     let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text).trim_ascii_end();
     // In an array, a comma follows.
     let text = text.strip_suffix(b",").unwrap_or(text);
@@ -141,7 +168,7 @@ fn parse(line: u64, text: &[u8], processes: &mut Processes) -> Result<Event, Sto
              {\"process\":3,\"type\":\"invoke\",\"f\":\"write\",\"key\":\"x\",\"value\":7}",
         ))
     })?;
-    Ok(Event::with_process(line, fields.0, |said, kind| processes.process(line, said, kind))?)
+    Ok(convert(fields)?)
 }
 
 /// Python's notation for numbers that JSON does not support.

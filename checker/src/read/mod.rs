@@ -16,6 +16,7 @@ mod jepsen_log;
 mod json;
 mod keyed;
 mod plume;
+mod porcupine;
 mod processes;
 mod sniff;
 mod source;
@@ -51,12 +52,15 @@ named! {
         JepsenLog = "jepsen-log",
         /// The text format of Plume, PolySI and AWDIT for transactions: `r(key,value,session,transaction)`.
         Plume = "plume",
+        /// Porcupine's operations as JSON, as in the reports of etcd's robustness tests.
+        Porcupine = "porcupine",
         /// Quorate's columnar binary format for large histories.
         Binary = "binary",
     }
 }
 
-/// Reads the events of one file in order. Memory is bounded by the longest single event.
+/// Reads the events of one file in order. Memory is bounded by the longest single event, except for
+/// [`Format::Porcupine`], whose events must be sorted.
 pub struct Reader<R: BufRead> {
     source: Source<R>,
     format: Format,
@@ -75,7 +79,7 @@ pub struct Reader<R: BufRead> {
 }
 
 impl<R: BufRead> Reader<R> {
-    /// Reads `input` as `format`, or as the format detected from its first event. Gzip and UTF-16 are decoded.
+    /// Reads `input` as `format`, or as the format detected from its first event. Gzip, zstd and UTF-16 are decoded.
     pub fn new(input: R, format: Option<Format>) -> Result<Self, ReadError> {
         let mut input = Decoded::new(input).map_err(|error| ReadError::io(1, error))?;
         let (head, sniffed) = sniff::sniff(&mut input)?;
@@ -246,6 +250,10 @@ impl<R: BufRead> Reader<R> {
                 let step = binary::next(source, &mut self.has_begun, entries)?;
                 self.settle(step);
                 return Ok(());
+            }
+            Format::Porcupine => {
+                porcupine::read(source, entries)?;
+                Step::End
             }
             Format::Jsonl => {
                 let before = entries.len();

@@ -3,7 +3,7 @@
 use std::io::BufRead;
 
 use super::source::{EVENT_BYTES_MAX, read_line};
-use super::{Format, jepsen_log, plume};
+use super::{Format, jepsen_log, plume, porcupine};
 use crate::binary::MAGIC;
 use crate::datum::brief;
 use crate::error::ReadError;
@@ -65,6 +65,9 @@ fn look(head: &[u8], start: usize, places: &[usize]) -> Sniffed {
     }
     let Some(at) = places.first().copied() else { return Sniffed::More };
     let nth = |n: usize| places.get(n).map(|at| head[*at]);
+    if places.iter().any(|at| porcupine::is_first_field(&head[*at..])) {
+        return Sniffed::Format(Format::Porcupine);
+    }
     match (head[at], nth(1), nth(2)) {
         // A tagged literal or a discarded form. In other files, `#` begins a comment or a title.
         (b'#', ..) => match head.get(at + 1) {
@@ -114,7 +117,7 @@ impl Beginning {
 }
 
 /// Files often found next to histories, with what to pass instead.
-const OTHERS: [(Beginning, &str, &str); 14] = [
+const OTHERS: [(Beginning, &str, &str); 13] = [
     (
         Beginning::With(b"JEPSEN"),
         "this is test.jepsen, which only Jepsen can read",
@@ -131,19 +134,14 @@ const OTHERS: [(Beginning, &str, &str); 14] = [
         "the history in it: `tar -xOf FILE NAME | quorate check -`",
     ),
     (
-        Beginning::With(b"\x28\xb5\x2f\xfd"),
-        "this is compressed with zstd",
-        "gzip or no compression: `zstd -dc FILE | quorate check -`",
-    ),
-    (
         Beginning::With(b"\xfd7zXZ"),
         "this is compressed with xz",
-        "gzip or no compression: `xz -dc FILE | quorate check -`",
+        "gzip, zstd or no compression: `xz -dc FILE | quorate check -`",
     ),
     (
         Beginning::With(b"BZh"),
         "this is compressed with bzip2",
-        "gzip or no compression: `bzip2 -dc FILE | quorate check -`",
+        "gzip, zstd or no compression: `bzip2 -dc FILE | quorate check -`",
     ),
     (Beginning::With(b"\x89PNG"), "this is an image (PNG)", EXPECTED),
     (Beginning::With(b"\xff\xd8\xff"), "this is an image (JPEG)", EXPECTED),

@@ -12,6 +12,7 @@ mod verdicts;
 
 mod bank;
 mod collections;
+mod etcd;
 mod growing;
 mod limits;
 mod log;

@@ -25,14 +25,14 @@ pub(crate) struct Object {
     pub(crate) guess: fn(&mut ChaCha8Rng, &str, &Datum) -> Datum,
 }
 
-fn int(datum: &Datum) -> i64 {
+pub(crate) fn int(datum: &Datum) -> i64 {
     match datum {
         Datum::Int(value) => *value,
         _ => panic!("{datum:?} is not an integer"),
     }
 }
 
-fn list(values: impl IntoIterator<Item = i64>) -> Datum {
+pub(crate) fn list(values: impl IntoIterator<Item = i64>) -> Datum {
     Datum::List(values.into_iter().map(Datum::Int).collect())
 }
 

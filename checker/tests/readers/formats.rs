@@ -8,6 +8,7 @@ use flate2::write::GzEncoder;
 use quorate_checker::{
     Budget, Format, HistoryOptions, Isolation, LoadedHistory, Object, Reader, Verdict,
 };
+use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 use super::fine;
 
@@ -272,7 +273,7 @@ fn files_of_other_types_are_recognized() {
         (b"PK\x03\x04\0\0", "this is a ZIP archive; expected the history in it"),
         (b"JEPSEN\0\0\0\x01", "this is test.jepsen, which only Jepsen can read; expected history"),
         (b"<!DOCTYPE html>", "this is an HTML, XML or SVG file"),
-        (b"\x28\xb5\x2f\xfd\0", "this is compressed with zstd; expected gzip or no compression"),
+        (b"\xfd7zXZ\0", "this is compressed with xz; expected gzip, zstd or no compression"),
         (b"time,process,f\n1,0,read\n", "not a history: begins with `time,process,f`"),
         (b"\0\0\0", "not a history: begins with byte 0x00"),
         (b"just a note\nof two lines", "not a history: begins with `just a note`"),
@@ -351,5 +352,70 @@ fn a_wrong_line_of_plume_s_format_is_an_error() {
     for line in ["r(1,2,3)", "x(1,2,3,4)", "r(1,2,-3,4)", "r(1,2,3,4,5)", "r(1.5,2,3,4)"] {
         let error = super::read(format!("w(1,7,0,0)\n{line}\n").as_bytes()).err().expect(line);
         assert!(error.starts_with(&format!("line 2: found `{line}`; expected r(key,")), "{error}");
+    }
+}
+
+#[test]
+fn all_frames_of_a_zstd_file_are_read_and_verified() {
+    let frames = STALE
+        .map(|line| compress_to_vec(format!("{line}\n").as_bytes(), CompressionLevel::Fastest));
+    let mut file = frames.join(&b"\x50\x2a\x4d\x18\x04\0\0\0skip"[..]);
+    is_stale(&file, Format::Jsonl);
+    *file.last_mut().expect("it ends with a checksum") ^= 1;
+    for damaged in [&file[..], &file[..file.len() - 9]] {
+        let error = super::read(damaged).err().expect("it is damaged");
+        assert!(error.contains("damaged or truncated"), "{error}");
+    }
+}
+
+/// An operation of Porcupine that takes 10 units of time.
+fn operation(input: &str, call: u32, output: &str) -> String {
+    let ret = call + 10;
+    format!(
+        "{{\n\"ClientId\":0,\"Input\":{input},\"Call\":{call},\"Output\":{output},\"Return\":{ret}}}"
+    )
+}
+
+#[test]
+fn porcupine_operations_are_sorted_and_have_closed_intervals() {
+    let put = operation(r#"{"Op":1,"Key":"k","Value":"v"}"#, 0, r#"{"Value":""}"#);
+    let get = |call| operation(r#"{"Op":"Get","Key":"k","Value":""}"#, call, r#"{"Value":""}"#);
+    is_stale(format!("[{},{put}]", get(11)), Format::Porcupine);
+    assert_eq!(verdict(&fine(get(10) + &put).0), Verdict::Valid);
+    for (text, problem) in [
+        (put.replace("Key", "Other"), "field `Input`"),
+        (operation(r#"{"Op":0}"#, 0, r#"{"Ok":false}"#), "field `Output`"),
+        (put.replace(":10", ":-1"), "field `Return`"),
+        (format!("[{put},"), "truncated"),
+    ] {
+        let error = super::read(text.as_bytes()).err().expect("it is wrong");
+        assert!(error.contains(problem), "{error}");
+    }
+}
+
+#[test]
+fn etcd_may_apply_a_request_after_its_error() {
+    let put = |value: &str, call, output| {
+        let put = format!(
+            r#"{{"Type":"put-operation","Put":{{"Key":"k","Value":{{"Value":"{value}"}}}}}}"#
+        );
+        operation(
+            &format!(r#"{{"Type":"txn","Txn":{{"OperationsOnSuccess":[{put}]}}}}"#),
+            call,
+            output,
+        )
+    };
+    let puts = put("late", 0, r#"{"Error":"timeout"}"#)
+        + &put("early", 20, r#"{"Txn":{"Results":[{}]},"Revision":2}"#);
+    for (value, version, expected) in
+        [("late", 2, Verdict::Valid), ("early", 2, Verdict::Invalid), ("late", 1, Verdict::Invalid)]
+    {
+        let row = format!(
+            r#"{{"Key":"k","Value":{{"Value":"{value}"}},"ModRevision":3,"Version":{version}}}"#
+        );
+        let output = format!(r#"{{"Range":{{"KVs":[{row}],"Count":1}},"Revision":3}}"#);
+        let (recorded, ..) =
+            fine(operation(r#"{"Type":"range","Range":{"Start":"k"}}"#, 40, &output) + &puts);
+        assert_eq!((recorded.object, verdict(&recorded)), (Object::Etcd, expected));
     }
 }
