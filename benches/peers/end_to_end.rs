@@ -89,6 +89,8 @@ pub(crate) struct Run {
     pub(crate) cpu_seconds: f64,
     /// Peak resident memory.
     pub(crate) kilobytes: u64,
+    /// The same without the pages of the program and its libraries.
+    pub(crate) data_kilobytes: u64,
 }
 
 /// Runs a program. Returns its cost, its output and its exit code.
@@ -98,19 +100,23 @@ pub(crate) fn run(command: &mut Command) -> (Run, String, Option<i32>) {
     command.stdout(output.try_clone().expect("it is open")).stderr(Stdio::null());
     let mut child = command.spawn().expect("it starts");
     let status = format!("/proc/{}/status", child.id());
-    let mut kilobytes = 0;
+    let (mut kilobytes, mut data_kilobytes) = (0, 0);
     let code = loop {
         let text = fs::read_to_string(&status).unwrap_or_default();
-        let peak = text.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let peak = peak.and_then(|peak| peak.trim().strip_suffix(" kB")?.parse().ok());
-        kilobytes = kilobytes.max(peak.unwrap_or(0));
+        let field = |name: &str| {
+            let value = text.lines().find_map(|line| line.strip_prefix(name));
+            value.and_then(|value| value.trim().strip_suffix(" kB")?.parse().ok()).unwrap_or(0_u64)
+        };
+        kilobytes = kilobytes.max(field("VmHWM:"));
+        data_kilobytes = data_kilobytes.max(field("VmHWM:").saturating_sub(field("RssFile:")));
         if let Some(code) = child.try_wait().expect("it can be waited for") {
             break code;
         }
         std::thread::sleep(Duration::from_millis(2));
     };
     let cpu_seconds = cpu_seconds_of_children() - cpu_begun;
-    let run = Run { seconds: begun.elapsed().as_secs_f64(), cpu_seconds, kilobytes };
+    let run =
+        Run { seconds: begun.elapsed().as_secs_f64(), cpu_seconds, kilobytes, data_kilobytes };
     let mut text = String::new();
     output.rewind().and_then(|()| output.read_to_string(&mut text)).expect("it is text");
     (run, text, code.code())

@@ -2,8 +2,8 @@
 //! grows with the history, `quorate check` on files, also beside tools for queues and transactions, and a corpus of other
 //! projects' histories, if there is one.
 //!
-//! `cargo bench --bench peers`, or with a history of a hundred million operations
-//! `QUORATE_HUGE=1 cargo bench --bench peers`
+//! `cargo bench --features bench --bench peers` runs all parts, and `... -- specialised` only that one. `QUORATE_HUGE=1`
+//! adds a history of a hundred million operations.
 
 #[path = "../../checker/tests/common/index.rs"]
 mod index;
@@ -178,13 +178,34 @@ fn porcupine(binary: &Path, file: &Path) -> Cost {
 }
 
 fn main() {
-    // The options that Cargo passes are ignored.
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let parts: [(&str, &dyn Fn()); 5] = [
+        ("porcupine", &|| beside_porcupine(dir)),
+        ("curve", &curve),
+        ("files", &|| end_to_end::table(dir)),
+        ("specialised", &|| specialised::table(dir)),
+        ("corpus", &corpus::row),
+    ];
+    // The options that Cargo passes are ignored.
+    let chosen: Vec<String> =
+        std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
+    let names = parts.map(|(name, _)| name);
+    for name in &chosen {
+        assert!(names.contains(&&**name), "found `{name}`; expected one of {}", names.join(", "));
+    }
+    println!("{}\n", machine::facts());
+    for (name, print) in parts {
+        if chosen.is_empty() || chosen.iter().any(|chosen| chosen == name) {
+            print();
+        }
+    }
+}
+
+fn beside_porcupine(dir: &Path) {
     let peer = build_porcupine(dir);
     if peer.is_none() {
         println!("skipped: needs go, to build Porcupine");
     }
-    println!("{}\n", machine::facts());
     println!(
         "| history | verdict | quorate | | Porcupine | | ratio |\n|---|---|---|---|---|---|---|"
     );
@@ -227,8 +248,4 @@ fn main() {
         }
         println!("{line}");
     }
-    curve();
-    end_to_end::table(dir);
-    specialised::table(dir);
-    corpus::row();
 }

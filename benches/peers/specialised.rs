@@ -13,7 +13,6 @@ use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 
 use crate::end_to_end::{Run, run};
-use crate::made::Kind;
 use crate::queues::{self, Queues};
 use crate::store::{self, Store};
 
@@ -49,18 +48,18 @@ const fn awdit(level: &'static [&'static str]) -> Peer {
 /// Prints a table with a row per history.
 pub(crate) fn table(dir: &Path) {
     println!("\n| history | verdict | quorate | | other tool | |\n|---|---|---|---|---|---|");
-    let damaged = queues::history(1, Queues { is_damaged: true, ..Queues::PLAIN });
+    let damaged = [queues::history(1, Queues { is_damaged: true, ..Queues::PLAIN })];
     row(dir, "queue, 10,000 operations, one violation", &damaged, "linearizable", Some(LIMO));
-    let large = queues::history(1, Queues { op_count: 100_000, ..Queues::PLAIN });
+    let large = [queues::history(1, Queues { op_count: 100_000, ..Queues::PLAIN })];
     row(dir, "queue, 100,000 operations", &large, "linearizable", Some(LIMO));
     let empty = Queues { op_count: 1_000, clients: 50, finds_empty: true, ..Queues::PLAIN };
-    let empty = queues::history(1, empty);
+    let empty = [queues::history(1, empty)];
     let name = "queue, 1,000 operations, 50 clients, with empty dequeues";
     row(dir, name, &empty, "linearizable", None);
     let registers = Store { serializable: true, info_per_mille: 0, ..Store::REGISTERS };
     let make = |store: Store, seed| store::history(&mut ChaCha8Rng::seed_from_u64(seed), store);
-    let large = make(Store { count: 100_000, ..registers }, 1);
-    let stale = make(Store { lag_max: 3, serializable: false, ..registers }, 1);
+    let large = [make(Store { count: 100_000, ..registers }, 1)];
+    let stale = [with_stale_read(make(registers, 1))];
     let levels = [
         ("read-committed", awdit(&["check", "-i", "read-committed"])),
         ("read-atomic", awdit(&["check", "-i", "read-atomic"])),
@@ -70,27 +69,63 @@ pub(crate) fn table(dir: &Path) {
         row(dir, &format!("100,000 register transactions, {level}"), &large, level, Some(peer));
     }
     for (level, peer) in levels {
-        let name = format!("10,000 register transactions with stale reads, {level}");
+        let name = format!("10,000 register transactions with one stale read, {level}");
         row(dir, &name, &stale, level, Some(peer));
     }
+    let name = "10,000 register transactions with one stale read, snapshot-isolation";
+    row(dir, name, &stale, "snapshot-isolation", None);
     for level in ["snapshot-isolation", "serializable"] {
         row(dir, &format!("100,000 register transactions, {level}"), &large, level, None);
     }
-    let lists = make(Store { kind: Kind::Lists, ..Store::LISTS }, 1);
-    row(dir, "2,000 list transactions, snapshot isolation", &lists, "snapshot-isolation", None);
+    let lists = (1..=15).map(|seed| make(Store::LISTS, seed)).collect::<Vec<_>>();
+    row(
+        dir,
+        "15 histories of 2,000 list transactions, snapshot-isolation",
+        &lists,
+        "snapshot-isolation",
+        None,
+    );
 }
 
-fn row(dir: &Path, name: &str, events: &[Event], condition: &str, peer: Option<Peer>) {
-    let file = dir.join("history.jsonl");
-    let mut text = Vec::new();
-    for event in events {
-        write_jsonl(&mut text, event).expect("a vector has room");
+/// Makes a transaction in the second half, which only reads one key, return a value that its own process wrote long ago.
+fn with_stale_read(mut events: Vec<Event>) -> Vec<Event> {
+    let only_step = |event: &Event, f: &str| match &event.value {
+        Datum::List(steps) if event.kind == EventKind::Ok => match &steps[..] {
+            [Datum::List(parts)] if parts[0] == Datum::text(f) => Some(parts.clone()),
+            _ => None,
+        },
+        _ => None,
+    };
+    let (place, write) = (events.len() / 2..events.len())
+        .find_map(|place| {
+            let read = only_step(&events[place], "r")?;
+            let early =
+                events[..place / 2].iter().filter(|event| event.process == events[place].process);
+            let mut writes = early.filter_map(|event| only_step(event, "w"));
+            Some((place, writes.rfind(|write| write[1] == read[1])?))
+        })
+        .expect("some process reads a key that it wrote");
+    events[place].value =
+        Datum::List(vec![Datum::List([&[Datum::text("r")], &write[1..]].concat())]);
+    events
+}
+
+/// Prints the cost of checking these histories with one command. Another tool checks the first of them.
+fn row(dir: &Path, name: &str, histories: &[Vec<Event>], condition: &str, peer: Option<Peer>) {
+    let files: Vec<_> =
+        (0..histories.len()).map(|number| dir.join(format!("history-{number}.jsonl"))).collect();
+    for (file, events) in files.iter().zip(histories) {
+        let mut text = Vec::new();
+        for event in events {
+            write_jsonl(&mut text, event).expect("a vector has room");
+        }
+        fs::write(file, text).expect("the disk has room");
     }
-    fs::write(&file, text).expect("the disk has room");
+    let (file, events) = (&files[0], &histories[0]);
     let model = if events[0].f == "txn" { &[][..] } else { &["--model", "queue"] };
     let (ours, _, code) = median(|| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-        command.arg("check").arg(&file).args(model);
+        command.arg("check").args(&files).args(model);
         if condition != "linearizable" {
             command.args(["--condition", condition]);
         }
@@ -99,18 +134,25 @@ fn row(dir: &Path, name: &str, events: &[Event], condition: &str, peer: Option<P
     let verdict = match code {
         Some(0) => "valid",
         Some(1) => "invalid",
-        _ => "unknown",
+        _ => panic!("{name} is undecided"),
     };
-    let cost = |run: &Run| format!("{:.2} s | {} MB", run.cpu_seconds, run.kilobytes >> 10);
+    let cost = |run: &Run| {
+        format!(
+            "{:.2} s | {} MB ({} of data)",
+            run.cpu_seconds,
+            run.kilobytes >> 10,
+            run.data_kilobytes >> 10
+        )
+    };
     let mut line = format!("| {name} | {verdict} | {} |", cost(&ours));
     let installed = peer.filter(|peer| Command::new(peer.program).arg("--help").output().is_ok());
     match installed {
         None => line += " | |",
         Some(peer) => {
-            fs::write(&file, (peer.format)(events)).expect("the disk has room");
+            fs::write(file, (peer.format)(events)).expect("the disk has room");
             let (theirs, said, _) = median(|| {
                 let mut command = Command::new(peer.program);
-                command.args(peer.arguments).arg(&file);
+                command.args(peer.arguments).arg(file);
                 command
             });
             let expected = peer.answers[usize::from(verdict == "invalid")];
@@ -118,7 +160,9 @@ fn row(dir: &Path, name: &str, events: &[Event], condition: &str, peer: Option<P
             let _ = write!(line, " {} |", cost(&theirs));
         }
     }
-    fs::remove_file(&file).expect("it was written");
+    for file in &files {
+        fs::remove_file(file).expect("it was written");
+    }
     println!("{line}");
 }
 
