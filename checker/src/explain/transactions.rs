@@ -20,6 +20,7 @@ const STEPS_SHOWN: usize = 20;
 pub(crate) fn explain_evidence(history: &TransactionHistory, evidence: &Evidence) -> Explanation {
     let mut named = evidence.transactions.clone();
     named.sort_unstable();
+    named.dedup();
     let mut keys = Vec::new();
     match &evidence.reason {
         Reason::Local(local) => keys.push(local.key()),

@@ -336,6 +336,8 @@ fn shown_by(
     };
     let mut places: Vec<u32> = numbers.iter().filter_map(|n| Some(place(n).ok()? as u32)).collect();
     places.sort_unstable();
+    // Two incompatible reads may be of one transaction.
+    places.dedup();
     let places = impossible(accesses, level, &places, effort)?;
     Some(evidence(accesses, level, &places, effort))
 }

@@ -351,3 +351,14 @@ fn an_exposed_version_order_must_be_complete_and_explain_the_reads() {
         line 2: field `at`: found 1.5; expected an integer in the `ok` of every transaction that writes, for the version order
         line 2: field `at`: missing; expected an integer in the `ok` of every transaction that writes, for the version order"#]].assert_eq(&[":at 21", ":at 19", ":at 20", ":at 1.5", ""].map(with).join("\n"));
 }
+
+#[test]
+fn a_transaction_with_incompatible_reads_does_not_overwrite_itself() {
+    let text = "{:type :ok, :value [[:append 0 1] [:append 0 2]], :at 1}
+                {:type :ok, :value [[:r 0 [1 2]] [:r 0 [2 1]] [:append 1 3]], :at 2}";
+    let reading = HistoryOptions { version_order: Some("at".into()), ..HistoryOptions::default() };
+    let reader = Reader::new(text.as_bytes(), None).expect("it is EDN");
+    let recorded = LoadedHistory::read(reader, &reading).expect("it is well-formed");
+    let weakest = recorded.isolation(Budget::GENEROUS).pop();
+    assert!(matches!(weakest, Some((_, Decision::Holds))), "{weakest:?}");
+}
