@@ -116,6 +116,8 @@ fn unsearched(part: &dyn Part, index: &Index, elements: BTreeSet<Value>) -> Call
 
 /// Search steps per operation, in the initial search and in searches for few elements.
 const STEPS_PER_OP: u64 = 50;
+/// Steps of each search in a history that is known to be invalid, worth a fraction of a second.
+const STEPS_IF_SETTLED: u64 = 100_000;
 /// Each element is paired with this many that were observed next.
 const NEIGHBOURS: usize = 4;
 
@@ -127,32 +129,35 @@ fn search(
     part: &dyn Part,
     index: &Index,
     suspects: Option<BTreeSet<Value>>,
-    budget: Budget,
+    mut budget: Budget,
 ) -> (Searched, BTreeSet<Value>) {
-    let quick = |count: usize| {
+    let quick = |count: usize, budget: Budget| {
         let steps = STEPS_PER_OP * count as u64 + 1000;
         Budget { steps: steps.min(budget.steps), ..budget }
     };
     let mut known = BTreeSet::new();
     // Searches for a violation by these elements alone.
-    let refute = |elements: &BTreeSet<Value>| {
+    let refute = |elements: &BTreeSet<Value>, budget| {
         let (numbers, rest) = part.rest(&index.numbers(elements), Some(elements), OPEN);
-        system::check(&*rest, quick(numbers.len())).renamed(&numbers)
+        system::check(&*rest, quick(numbers.len(), budget)).renamed(&numbers)
     };
     if let Some(elements) = suspects {
-        let searched = refute(&elements);
+        let searched = refute(&elements, budget);
         match searched.search {
             Search::Counterexample(_) => {
                 let engine: Engine = part.without_search().0;
                 return (Searched { engine, ..searched }, elements);
             }
-            Search::GaveUp(_) => known = elements,
+            // The verdict is settled, so further searches could only find a better counterexample.
+            Search::GaveUp(_) => {
+                (known, budget.steps) = (elements, budget.steps.min(STEPS_IF_SETTLED));
+            }
             Search::Linearization(_) => {}
         }
     }
     if index.calls_of.len() > 1 {
         let op_count = part.calls().len();
-        let searched = system::check(part, quick(op_count));
+        let searched = system::check(part, quick(op_count, budget));
         if !matches!(searched.search, Search::GaveUp(_)) {
             return (searched, index.calls_of.keys().cloned().collect());
         }
@@ -162,7 +167,7 @@ fn search(
             if effort.next_search(STEPS_PER_OP as usize * op_count + index.shown).is_err() {
                 break;
             }
-            let searched = refute(&elements);
+            let searched = refute(&elements, budget);
             effort.spend(searched.steps, false);
             if matches!(searched.search, Search::Counterexample(_)) {
                 return (searched, elements);

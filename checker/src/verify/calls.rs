@@ -1,6 +1,6 @@
 //! Verifies proofs for objects other than registers, using their models.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use super::{Rejection, STATES_MAX};
 use crate::call::{Call, OPEN};
@@ -76,6 +76,10 @@ fn refute(part: &dyn Part, counterexample: &CallCounterexample) -> Result<(), Re
 fn try_every_order(part: &dyn Part, until: u32) -> Result<(), Rejection> {
     let (calls, first_equal, mut states) = (part.calls(), part.first_equal(), part.states());
     let certain = |i: &usize| calls[*i].ret <= until;
+    // Of equivalent operations of unknown outcome, the first called comes first.
+    let mut latest = HashMap::new();
+    let twin_before = |i| if certain(&i) { None } else { latest.insert(first_equal[i], i) };
+    let twins: Vec<Option<usize>> = (0..calls.len()).map(twin_before).collect();
     let mut tried: HashSet<(Vec<bool>, u32)> = HashSet::new();
     let mut work = vec![(vec![false; calls.len()], 0)];
     while let Some((placed, state)) = work.pop() {
@@ -91,11 +95,7 @@ fn try_every_order(part: &dyn Part, until: u32) -> Result<(), Rejection> {
             return Err(Rejection::Explicable(Vec::new()));
         }
         for i in waiting().filter(|i| calls[*i].call < first_return) {
-            // Of equivalent operations of unknown outcome, the first called comes first.
-            let twin_before = |j: usize| {
-                j < i && !certain(&i) && !certain(&j) && first_equal[j] == first_equal[i]
-            };
-            if waiting().any(twin_before) {
+            if twins[i].is_some_and(|twin| !placed[twin]) {
                 continue;
             }
             if let Ok(next) = states.step(state, i as u32) {

@@ -2,6 +2,7 @@
 //! element against checking the whole.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
 
 use quorate_checker::model::{
     AppendList, Counter, FencedLock, Kv, Model, Monotonic, MultiRegister, Operation, PriorityQueue,
@@ -319,4 +320,19 @@ fn versioned_registers_agree_with_the_oracle() {
 #[test]
 fn revisioned_registers_agree_with_the_oracle() {
     compare_versions(false, objects::REVISIONED, objects::REVISIONED_BY_ANY);
+}
+
+/// Here, hundreds of values must have been popped, by one pop of unknown outcome too few. No search can confirm that.
+#[test]
+fn a_settled_verdict_does_not_wait_for_the_budget() {
+    static QUESTIONS: AtomicU64 = AtomicU64::new(2_000_000);
+    let object = quorate_checker::Object::Stack;
+    let shape =
+        Queues { object, op_count: 100_000, is_damaged: true, info_per_mille: 10, ..Queues::PLAIN };
+    let (model, events) = (Stack::default(), queues::history(3, shape));
+    let cancel = quorate_checker::Cancel::after(&QUESTIONS);
+    let budget = Budget { cancel, ..Budget::GENEROUS };
+    let report = check_calls(&model, &recorded(&model, &events), [0], budget).next();
+    assert_eq!(report.map(|report| report.verdict()), Some(Verdict::Invalid));
+    assert!(!cancel.is_requested());
 }
