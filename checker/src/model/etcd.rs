@@ -8,15 +8,65 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 
 use super::events::{unknown_function, wrong_value};
-use super::object::read_empty;
-use super::{Call, Hints, HistoryOptions, Model, ModelHistory, Object, Operation};
+use super::{
+    Call, Hints, HistoryOptions, Model, ModelHistory, Object, Operation, VersionOrder, read_calls,
+};
+use crate::budget::Budget;
 use crate::error::ReadError;
 use crate::plain::Batches;
+use crate::value::Value;
 
 /// A new cluster of etcd, at revision 1. The argument and the result of a `request` are the `Input` and the `Output`
 /// in the reports of etcd's robustness tests. Leases only end when they are revoked.
-#[derive(Debug, Clone, Copy)]
-pub struct Etcd;
+#[derive(Debug, Clone, Default)]
+pub struct Etcd {
+    /// What responses reveal of revisions; see [`Etcd::for_history`].
+    known: FxHashMap<i64, Known>,
+    /// The highest revision of any response.
+    last: Option<i64>,
+}
+
+#[derive(Debug, Clone)]
+enum Known {
+    /// A request with a response created the revision.
+    Acknowledged,
+    /// The revision put this key.
+    Put(Text),
+}
+
+impl Etcd {
+    /// The model for these requests only. Those of unknown outcome may just fill the gaps between the revisions of the
+    /// others, as they do in every linearization. Without this, a search would try all their subsets at each step.
+    pub fn for_history(calls: &[Call<Request>]) -> Self {
+        let mut model = Self::default();
+        for Call { op: request, .. } in calls {
+            let Some(response) = &request.response else { continue };
+            model.last = model.last.max(Some(response.revision));
+            if request.revisions().is_some_and(|(before, after)| before < after) {
+                model.known.insert(response.revision, Known::Acknowledged);
+            }
+            for (step, found) in request.steps().zip(&response.results) {
+                if let Step::Range(Range { revision: 0, .. }) = step {
+                    for Row { key, revision, .. } in &found.rows {
+                        model.known.entry(*revision).or_insert_with(|| Known::Put(key.clone()));
+                    }
+                }
+            }
+        }
+        model
+    }
+
+    /// Whether a request of unknown outcome may create this revision.
+    fn may_create(&self, request: &Request, revision: i64) -> bool {
+        match self.known.get(&revision) {
+            Some(Known::Acknowledged) => false,
+            Some(Known::Put(put)) => {
+                request.steps().any(|step| matches!(step, Step::Put { key, .. } if key == put))
+            }
+            None => self.last.is_none_or(|last| revision <= last),
+        }
+    }
+}
 
 /// A key or a value, shared by many states.
 type Text = Arc<str>;
@@ -40,13 +90,15 @@ struct Row {
 }
 
 /// A request to [`Etcd`]. Each is a transaction, perhaps of a single step.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Request {
     conditions: Vec<Condition>,
     /// The steps if all conditions hold, and those otherwise.
     branches: [Vec<Step>; 2],
     /// `None` if the outcome is unknown.
     response: Option<Response>,
+    /// Whether only its revision counts, as in a counterexample that leaves out the requests in between.
+    is_restricted: bool,
 }
 
 /// The expected version of a key or, if that is 0, the revision of its last put.
@@ -96,11 +148,15 @@ struct Found {
 
 /// Reads a history, with a note on what only etcd's own tests check.
 pub(super) fn read(reading: &HistoryOptions, batches: Batches) -> Result<ModelHistory, ReadError> {
-    let mut history = read_empty(Etcd, reading, batches)?;
-    history
-        .notes
+    reading.no_initial()?;
+    let (history, mut notes) = read_calls(&Etcd::default(), batches)?;
+    notes
         .push("watches, compactions and the contents of past revisions are not checked".to_owned());
-    Ok(history)
+    let model = match &history.keys[..] {
+        [(_, calls)] => Etcd::for_history(calls),
+        _ => Etcd::default(),
+    };
+    Ok(ModelHistory::new(model, history, notes))
 }
 
 impl Store {
@@ -177,6 +233,17 @@ impl Store {
 }
 
 impl Request {
+    /// The revisions before and after the request, if it has a response. The first may be one too high, since a
+    /// response does not tell whether a revoke deleted keys.
+    fn revisions(&self) -> Option<(i64, i64)> {
+        let Response { results, revision, .. } = self.response.as_ref()?;
+        let mut steps = self.steps().zip(results);
+        let writes = steps.any(|(step, found)| {
+            matches!((step, found.count), (Step::Put { .. }, _) | (Step::Delete(_), 1))
+        });
+        Some((revision.saturating_sub(writes.into()), *revision))
+    }
+
     /// The steps that were taken, or may have been.
     fn steps(&self) -> impl Iterator<Item = &Step> {
         let taken = self.response.as_ref().map(|response| usize::from(response.failed));
@@ -218,9 +285,24 @@ impl Model for Etcd {
     fn step(&self, store: &Store, request: &Request) -> Result<Store, String> {
         let response = request.response.as_ref();
         let wrong_revision = || Err(format!("the revision is {}", store.revision));
+        if request.is_restricted
+            && let Some((before, revision)) = request.revisions()
+        {
+            let is_late = before < store.revision;
+            return if is_late {
+                wrong_revision()
+            } else {
+                Ok(Store { revision, ..self.initial() })
+            };
+        }
         // This rules out most steps of a search before the store is copied.
         if response.is_some_and(|r| ![store.revision, store.revision + 1].contains(&r.revision)) {
             return wrong_revision();
+        }
+        let is_of_lease =
+            request.steps().any(|step| matches!(step, Step::Grant(_) | Step::Revoke(_)));
+        if response.is_none() && !is_of_lease && !self.may_create(request, store.revision + 1) {
+            return Err("the responses leave no revision for it".to_owned());
         }
         let failed = !request.conditions.iter().all(|condition| store.holds(condition));
         if response.is_some_and(|response| response.failed != failed) {
@@ -243,7 +325,7 @@ impl Model for Etcd {
     }
 
     fn is_read_only(&self, request: &Request) -> bool {
-        request.steps().all(|step| matches!(step, Step::Range(_)))
+        !request.is_restricted && request.steps().all(|step| matches!(step, Step::Range(_)))
     }
 
     fn observes(&self, request: &Request) -> bool {
@@ -263,6 +345,30 @@ impl Model for Etcd {
         let revision =
             request.response.iter().map(|response| format!("at revision {}", response.revision));
         compared.chain(steps).chain(revision).collect::<Vec<_>>().join(", ")
+    }
+
+    fn elements(&self, request: &Request) -> Vec<Value> {
+        request.response.iter().map(|response| Value::Int(response.revision)).collect()
+    }
+
+    fn restrict(&self, request: &Request, revisions: &BTreeSet<Value>) -> Option<Request> {
+        let revision = Value::Int(request.response.as_ref()?.revision);
+        revisions.contains(&revision).then(|| Request { is_restricted: true, ..request.clone() })
+    }
+
+    /// Stale reads and lost writes usually show as a revision that goes back.
+    fn version_order(&self, calls: &[Call<Request>], _: Budget) -> Option<VersionOrder> {
+        let known = || calls.iter().filter_map(|call| Some((call, call.op.revisions()?)));
+        let mut returns: Vec<_> = known().map(|(call, (_, after))| (call.ret, after)).collect();
+        returns.sort_unstable();
+        let (mut returns, mut highest) = (returns.into_iter().peekable(), 1);
+        known().find_map(|(call, (before, after))| {
+            while let Some((_, revision)) = returns.next_if(|(ret, _)| *ret < call.call) {
+                highest = highest.max(revision);
+            }
+            (before < highest)
+                .then(|| VersionOrder::Contradiction([highest, after].map(Value::Int).into()))
+        })
     }
 
     /// A request of unknown outcome probably has the revision with which its value was read.

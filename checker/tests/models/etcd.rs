@@ -7,7 +7,7 @@ use rand::RngExt;
 use crate::common::{scaled, shown};
 use crate::objects::{After, Object, State, int, list};
 use crate::oracle::oracle;
-use crate::proofs::verdict;
+use crate::proofs::{recorded, verdict};
 use crate::random::history;
 use crate::verdicts::Verdicts;
 
@@ -107,7 +107,9 @@ fn etcd_agrees_with_the_oracle() {
             };
             Event { f: "request".into(), value, ..event.clone() }
         });
-        let is_valid = verdict(&Etcd, &written.collect::<Vec<_>>(), seed) == Verdict::Valid;
+        let written: Vec<Event> = written.collect();
+        let (_, calls) = recorded(&Etcd::default(), &written).keys.pop().unwrap_or_default();
+        let is_valid = verdict(&Etcd::for_history(&calls), &written, seed) == Verdict::Valid;
         assert_eq!(is_valid, oracle(SHORT, &short), "seed {seed}\n{}", shown(&short));
         verdicts.add("etcd", is_valid);
     }

@@ -16,12 +16,12 @@ pub(super) fn request(input: &Datum) -> Option<Request> {
             return Some(Request {
                 conditions: list(txn, "Conditions", condition)?,
                 branches,
-                response: None,
+                ..Request::default()
             });
         }
         _ => return None,
     };
-    Some(Request { conditions: Vec::new(), branches: [vec![step], Vec::new()], response: None })
+    Some(Request { branches: [vec![step], Vec::new()], ..Request::default() })
 }
 
 pub(super) fn response(request: &Request, output: &Datum) -> Option<Response> {
