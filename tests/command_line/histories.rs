@@ -227,7 +227,7 @@ fn invalid_histories_are_rejected_with_a_reason() {
     refused(
         &VALID.replacen("\"write\"", "\"wriet\"", 1),
         &expect![[r#"
-            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, txn, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, send, assign, subscribe, crash, generate, echo
+            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, txn, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request
         "#]],
     );
     refused(
@@ -448,4 +448,18 @@ fn convert_writes_trace_events() {
     assert_eq!(start["id"], end["id"]);
     let names: Vec<&Value> = of("M").iter().map(|event| &event["args"]["name"]).collect();
     assert_eq!(names, ["clients", "nemesis", "process 0", "process 1", "process 2"]);
+}
+
+#[test]
+fn the_clients_in_a_report_of_etcd_form_one_history() {
+    let shell = Shell::new();
+    let put = r#"{"ClientId":1,"Call":1,"Return":2,"Output":{"Txn":{"Results":[{}]},"Revision":2},
+        "Input":{"Type":"txn","Txn":{"OperationsOnSuccess":[{"Type":"put-operation","Put":{"Key":"k"}}]}}}"#;
+    let stale = r#"{"ClientId":2,"Call":3,"Return":4,"Output":{"Range":{},"Revision":1},
+        "Input":{"Type":"range","Range":{"Start":"k"}}}"#;
+    for (client, operation, code) in [("report/client-1", put, 2), ("report/client-2", stale, 1)] {
+        std::fs::create_dir_all(shell.path(client)).expect("it is writable");
+        shell.write(&format!("{client}/operations.json"), operation);
+        shell.quorate("check report").ends(code);
+    }
 }

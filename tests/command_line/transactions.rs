@@ -98,3 +98,17 @@ fn allow_internal_anomalies_accepts_hidden_own_writes() {
     shell.quorate("check hidden.jsonl --allow-internal-anomalies --certificate proof.json").ends(0);
     shell.quorate("verify hidden.jsonl proof.json").ends(0);
 }
+
+#[test]
+fn a_certificate_names_the_field_with_the_version_order() {
+    let shell = Shell::new();
+    let reversed = r#"{"process":0,"type":"ok","value":[["w",1,5]],"ts":2}
+{"process":1,"type":"ok","value":[["r",1,5],["w",1,6]],"ts":1}
+"#;
+    shell.write("reversed.jsonl", reversed);
+    let check = "check reversed.jsonl --condition strong-session-read-committed";
+    shell.quorate(check).ends(0);
+    shell.quorate(&format!("{check} --version-order ts --certificate proof.json")).ends(1);
+    assert_eq!(shell.json("proof.json")["reading"]["version_order"], "ts");
+    shell.quorate(&format!("{check} --version-order commit")).ends(254);
+}
