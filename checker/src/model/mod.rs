@@ -88,8 +88,8 @@ objects! {
     Kv: "kv", "Strings by key", ["get", "put", "append"]
         if |event| event.f != "append" || matches!(event.value, Datum::Text(_))
         => Kind::Model(|reading, batches| read_empty(Kv, reading, batches));
-    Set: "set" | "set-full" | "causal-reverse", "A set", ["add", "broadcast", "write", "remove", "contains", "read"]
-        if |event| event.f != "write" && reads(event, |value| matches!(value, Datum::List(_)))
+    Set: "set" | "set-full" | "causal-reverse", "A set", ["add", "broadcast", "remove", "contains", "read"]
+        if |event| reads(event, |value| matches!(value, Datum::List(_)))
         => Kind::Model(set::read);
     Counter: "counter", "A counter", ["add", "increment", "decrement", "add-and-get", "get-and-add", "read"]
         if |event| reads(event, |value| matches!(value, Datum::Int(_)))

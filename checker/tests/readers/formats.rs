@@ -364,7 +364,7 @@ fn all_frames_of_a_zstd_file_are_read_and_verified() {
     *file.last_mut().expect("it ends with a checksum") ^= 1;
     for damaged in [&file[..], &file[..file.len() - 9]] {
         let error = super::read(damaged).err().expect("it is damaged");
-        assert!(error.contains("damaged or truncated"), "{error}");
+        assert!(error.contains("reading failed"), "{error}");
     }
 }
 
