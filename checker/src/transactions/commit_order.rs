@@ -3,7 +3,7 @@
 
 use super::accesses::{Accesses, Found, INITIAL};
 use super::isolation::{Isolation, Visible};
-use super::missed::{Missed, VisibilityCheck};
+use super::missed::{Missed, VisibilityCheck, misses_nothing};
 use super::solver::{Search, Solver};
 use crate::anomaly::Scope;
 use crate::call::OPEN;
@@ -27,7 +27,22 @@ const EFFORT_PER_STEP: u64 = 5;
 /// exponential in the worst case for levels from [`Visible::Dependencies`] on, up to the budget.
 pub(super) fn search(accesses: &Accesses, level: Isolation, budget: Budget) -> Searched {
     let effort_max = budget.steps.saturating_mul(EFFORT_PER_STEP);
-    let mut solver = solver(accesses, level);
+    let sorted = |position: &dyn Fn(u32) -> u32| {
+        let mut order: Vec<u32> = accesses.places().collect();
+        order.sort_unstable_by_key(|place| position(*place));
+        Searched::Order(order)
+    };
+    let (arcs, node_count) = precedences(accesses, level);
+    let places = places(accesses, node_count, &arcs);
+    let is_forward = |(from, to): &(u32, u32)| places[*from as usize] < places[*to as usize];
+    // A topological order is all that the weakest levels need, which saves the memory of a solver.
+    if misses_nothing(accesses, level.visible()) && arcs.iter().all(is_forward) {
+        return sorted(&|place| places[place as usize]);
+    }
+    let mut solver = Solver::new(places, accesses.transactions.len() as u32);
+    for (from, to) in arcs {
+        solver.require(from, to);
+    }
     let mut check = VisibilityCheck::new(accesses, level);
     loop {
         match solver.solve(effort_max, budget.cancel) {
@@ -39,9 +54,7 @@ pub(super) fn search(accesses: &Accesses, level: Isolation, budget: Budget) -> S
         let is_over = |more| cancel.is_requested() || effort + more > effort_max;
         let Ok(missed) = check.missed(&mut solver, is_over) else { return Searched::GaveUp };
         if missed.is_empty() {
-            let mut order: Vec<u32> = accesses.places().collect();
-            order.sort_unstable_by_key(|place| solver.place(*place));
-            return Searched::Order(order);
+            return sorted(&|place| solver.place(place));
         }
         if is_over(check.effort) || solver.bytes() > budget.bytes {
             return Searched::GaveUp;
@@ -52,8 +65,8 @@ pub(super) fn search(accesses: &Accesses, level: Isolation, budget: Budget) -> S
     }
 }
 
-/// Creates a solver with all precedences that hold in every order that the level allows.
-fn solver(accesses: &Accesses, level: Isolation) -> Solver {
+/// The precedences that hold in every order that the level allows, and the number of nodes.
+fn precedences(accesses: &Accesses, level: Isolation) -> (Vec<(u32, u32)>, u32) {
     let count = accesses.transactions.len() as u32;
     let mut arcs = Vec::new();
     if level.scope() >= Scope::Process {
@@ -82,11 +95,7 @@ fn solver(accesses: &Accesses, level: Isolation) -> Solver {
         }
     }
     arcs.retain(|(from, to)| from != to);
-    let mut solver = Solver::new(places(accesses, node_count, &arcs), count);
-    for (from, to) in arcs {
-        solver.require(from, to);
-    }
-    solver
+    (arcs, node_count)
 }
 
 /// Pairs of successive transactions of each process. A transaction of unknown outcome may take effect after later

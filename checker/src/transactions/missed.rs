@@ -97,8 +97,7 @@ impl<'a> VisibilityCheck<'a> {
         is_over: impl Fn(u64) -> bool,
     ) -> Result<Vec<Missed>, Exhausted> {
         let mut missed = Vec::new();
-        let is_settled = self.visible == Visible::Read && !self.accesses.is_ambiguous();
-        if self.visible == Visible::Nothing || is_settled {
+        if misses_nothing(self.accesses, self.visible) {
             return Ok(missed);
         }
         self.sort(solver);
@@ -415,4 +414,9 @@ fn completed(accesses: &Accesses) -> Vec<Vec<(u32, u32)>> {
         }
     }
     completed
+}
+
+/// Whether no read can miss a visible write, as long as it follows the writes that it is known to have observed.
+pub(super) fn misses_nothing(accesses: &Accesses, visible: Visible) -> bool {
+    visible == Visible::Nothing || (visible == Visible::Read && !accesses.is_ambiguous())
 }
