@@ -20,6 +20,7 @@ const STEPS_SHOWN: usize = 20;
 pub(crate) fn explain_evidence(history: &TransactionHistory, evidence: &Evidence) -> Explanation {
     let mut named = evidence.transactions.clone();
     named.sort_unstable();
+    named.dedup();
     let mut keys = Vec::new();
     match &evidence.reason {
         Reason::Local(local) => keys.push(local.key()),
@@ -91,7 +92,9 @@ impl Explainer<'_> {
                 Outcome::Fail => ", which failed",
                 Outcome::Info => ", whose outcome is unknown",
             };
-            let call = transaction.with(self.describe_steps(*number));
+            let timestamp = self.history.timestamps.get(number);
+            let version = timestamp.map(|at| format!(", as version {at}")).unwrap_or_default();
+            let call = transaction.with(self.describe_steps(*number) + &version);
             Named { name: self.name(*number), call, note }
         };
         introduce(&self.named.iter().map(named).collect::<Vec<_>>())
