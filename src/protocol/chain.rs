@@ -100,8 +100,9 @@ impl Machine for Chain {
             Message::Down { before, entries } => self.copy(before, entries, cx),
             Message::Synced(index) => self.synced(index, cx),
             Message::Up { synced, committed } => {
+                // A node that has lost entries rejects all further ones. Answering it at once would never end.
+                self.is_busy &= synced < self.passed;
                 self.passed = self.passed.max(synced);
-                self.is_busy = false;
                 self.commit_to(committed, cx);
                 self.send_down(cx);
             }
