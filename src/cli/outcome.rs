@@ -120,8 +120,8 @@ fn saved(outcome: &Outcome, group: &Group, interrupt: Interrupt, quiet: bool) ->
     }
     let workload = &workloads[group.workload_index];
     let (drawn, seed) = torture::reproduction(workload, *seed, store.manifest().ops);
-    let whole = format!("# Run this with --seed {seed}.\n{}", drawn.to_toml());
-    let whole = store.save(&format!("{name}.toml"), &whole)?;
+    let whole = format!("{}-{finding}-{seed}.toml", group.workload);
+    let whole = store.save(&whole, &drawn.to_toml())?;
     let story = shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, quiet);
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
         return Ok(again(&super::script::save(&story, path)?.path));

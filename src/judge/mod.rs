@@ -256,7 +256,7 @@ impl Findings<'_> {
             let (within, nodes) = (show_duration(recovery.within), recovery.stuck.join(", "));
             format!(
                 "{within} after the last fault some clients cannot read or write through {nodes}"
-            )
+            ) + &recovery.caveat()
         });
         let within = self.in_data_centres;
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);

@@ -63,7 +63,7 @@ pub fn judged(
     }
     if let Some(recovery) = result.recovery.as_ref().filter(|_| !result.evidence.faults.is_empty())
     {
-        entry(&mut out, "recovery", &recovered(recovery));
+        entry(&mut out, "recovery", &(recovered(recovery) + &recovery.caveat()));
     }
     if result.verdict != Verdict::Valid {
         for (name, verdict) in [

@@ -5,7 +5,7 @@ use super::findings::Inconclusive;
 use super::{Group, Tally, UNDECIDED};
 use crate::campaign::listed;
 use crate::judge::{Headline, NO_RESPONSE};
-use crate::promise::Condition;
+use crate::promise::{Condition, data_centre_guarantees};
 use crate::workload::{Expectation, Workload};
 
 impl Tally {
@@ -45,6 +45,9 @@ impl Tally {
         let workload = &workloads[place];
         if workload.expect == Expectation::Promise
             && workload.promise().condition <= Condition::WrittenValues
+            && data_centre_guarantees(&workload.config, workload.hazards())
+                .iter()
+                .all(|within| within.condition <= Condition::WrittenValues)
         {
             return Headline::inconclusive(format!("nothing is guaranteed by {name}"));
         }

@@ -10,7 +10,7 @@ use rand::seq::SliceRandom as _;
 use crate::generator::{Mix, Pace, Values};
 use crate::latency::Latency;
 use crate::nemesis::{FaultKind, FaultSchedule, SettingUnit, Targets};
-use crate::promise::{promise, survived_for_good};
+use crate::promise::{data_centre_guarantees, promise, survived_for_good};
 use crate::protocol::NodeId;
 use crate::rng::{Rng, Seed};
 use crate::time::{MILLISECOND, Nanos};
@@ -182,7 +182,11 @@ fn draw_permanent_faults(workload: &mut Workload, rng: &mut Rng) {
 /// The faults of the workload, and all others that do not weaken its guarantee.
 pub(super) fn possible(workload: &Workload) -> Vec<FaultSchedule> {
     let mut possible = workload.nemesis.clone();
-    let promised = |hazards| promise(&workload.config, hazards).condition;
+    let promised = |hazards| {
+        let within = data_centre_guarantees(&workload.config, hazards);
+        let within: Vec<_> = within.iter().map(|one| one.condition).collect();
+        (promise(&workload.config, hazards).condition, within)
+    };
     let hazards = workload.hazards();
     for kind in FaultKind::ALL.iter().copied().filter(|kind| kind.in_torture) {
         let more = FaultSchedule {

@@ -28,6 +28,19 @@ pub struct Recovery {
     pub took: Option<Nanos>,
     /// Nodes on which a client did not complete a read or a write.
     pub stuck: Vec<String>,
+    /// Nodes that were isolated meanwhile, and whose clients were exempt.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub isolated: Vec<String>,
+}
+
+impl Recovery {
+    /// The isolated nodes as the end of a sentence; empty if there were none.
+    pub fn caveat(&self) -> String {
+        if self.isolated.is_empty() {
+            return String::new();
+        }
+        format!(" (still isolated, and not checked: {})", self.isolated.join(", "))
+    }
 }
 
 /// Every client repeats a read and a write until both succeed.
@@ -81,8 +94,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         stuck.sort_unstable();
         stuck.dedup();
         let took = stuck.is_empty().then(|| waited + self.world.now() - begun);
-        let stuck = stuck.into_iter().map(|node| names[usize::from(node)].clone()).collect();
-        Ok(Recovery { within, took, stuck })
+        let named =
+            |nodes: &[NodeId]| nodes.iter().map(|node| names[usize::from(*node)].clone()).collect();
+        let isolated = named(&self.workload.clients.recovery_without);
+        Ok(Recovery { within, took, stuck: named(&stuck), isolated })
     }
 
     /// Runs the recovery check while some nodes are isolated, if the workload asks for that. Healing every fault hides

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use quorate::campaign::shrink::shrink_in_model;
+use quorate::campaign::torture::{Search, draw};
 use quorate::record::Recorder;
 use quorate::rng::Seed;
 use quorate::run::{Run, SimulatedRun, simulate};
@@ -93,4 +94,20 @@ fn models_show_the_known_anomalies_of_real_systems() {
         let shrunk = shrunk.unwrap_or_else(|| panic!("no {anomaly} in the model of {name}"));
         assert!(shrunk.after.ops <= 8, "{}", shrunk.workload.to_toml());
     }
+}
+
+#[test]
+fn campaigns_add_no_fault_that_voids_the_guarantee_within_a_data_centre() {
+    let base =
+        resolve("w.toml", include_str!("../../../workloads/protocols/lww-local-quorum.toml"));
+    assert!((0..50).all(|seed| !draw(&base, Seed(seed), 10, Search::Guided).hazards().clock_skew));
+}
+
+#[test]
+fn a_chain_does_not_flood_a_wiped_node() {
+    let text = "[cluster]\nprotocol = \"chain\"\n[clients]\nops = 300\ntime_limit = \"3s\"\nfinal_reads = false\n\
+                [[nemesis]]\nfault = \"wipe\"\ninterval = \"20ms\"\nduration = \"1ms\"\n\
+                [network]\nlatency = \"constant 100us\"";
+    let messages = run(&resolve("w.toml", text)).traffic.messages;
+    assert!(messages < 20_000, "{messages}");
 }
