@@ -146,10 +146,13 @@ pub struct Simulation {
 impl Simulation {
     /// A cluster that has just started. `seed` determines all randomness.
     pub fn new(config: Configuration, settings: &SimSettings, seed: Seed) -> Self {
-        Self::detailed(config, settings, seed, Detail::History, 0)
+        let mut simulation = Self::detailed(config, settings, seed, Detail::History, 0);
+        simulation.notice_messages();
+        simulation
     }
 
-    /// Like `new`, but records more `detail` of a run with `client_count` clients.
+    /// Like `new`, but records more `detail` of a run with `client_count` clients. Faults can only wait for messages
+    /// after [`Self::notice_messages`].
     pub fn detailed(
         config: Configuration,
         settings: &SimSettings,
