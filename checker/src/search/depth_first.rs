@@ -77,6 +77,8 @@ pub(super) fn search<S: Slots, T: System<S>>(
         let held = stack.len() * Frame::<S>::BYTES + walk.path.len() * size_of::<Step>();
         let bytes = walk.system.bytes() + learned.bytes() + held as u64;
         if !meter.step(walk.system.looks(), bytes) {
+            // The next search continues with the same system.
+            walk.rewind(0);
             return Ended::GaveUp { event: learned.furthest };
         }
     }

@@ -180,8 +180,9 @@ pub(crate) fn run_in_turn<S: Slots, T: System<S>>(
     budget: Budget,
 ) -> Searched {
     let first = Budget { steps: steps_first.min(budget.steps), ..budget };
-    let mut learned = Learned::nothing();
-    let searched = run_engine(&mut start(), first, Engine::DepthFirst, &mut learned);
+    // Dead ends refer to states by number, so they only hold in the system that numbered the states.
+    let (mut system, mut learned) = (start(), Learned::nothing());
+    let searched = run_engine(&mut system, first, Engine::DepthFirst, &mut learned);
     let is_over = match &searched.search {
         Search::Linearization(_) | Search::Counterexample(_) => true,
         Search::GaveUp(gave_up) => gave_up.out_of == OutOf::Time || budget.steps <= steps_first,
@@ -190,11 +191,11 @@ pub(crate) fn run_in_turn<S: Slots, T: System<S>>(
         return searched;
     }
     // Known dead ends must not use up the memory of the second search.
-    if learned.bytes() > budget.bytes / LEARNED_SHARE {
-        learned = Learned::nothing();
+    if system.bytes() + learned.bytes() > budget.bytes / LEARNED_SHARE {
+        (system, learned) = (start(), Learned::nothing());
     }
     let rest = Budget { steps: budget.steps - steps_first, ..budget };
-    let mut second = run_engine(&mut start(), rest, Engine::BreadthFirst, &mut learned);
+    let mut second = run_engine(&mut system, rest, Engine::BreadthFirst, &mut learned);
     second.steps += searched.steps;
     if let Search::GaveUp(gave_up) = &mut second.search {
         gave_up.steps = second.steps;
@@ -223,7 +224,7 @@ fn run_engine<S: Slots, T: System<S>>(
         let gave_up = GaveUp { open_max, out_of: OutOf::Memory, ..GaveUp::NOTHING };
         return Searched { search: Search::GaveUp(gave_up), engine, steps: 0 };
     }
-    let mut meter = Meter::new(budget);
+    let mut meter = Meter { looks: system.looks(), ..Meter::new(budget) };
     let ended = match engine {
         Engine::BreadthFirst => frontier::search(system, &mut meter, learned),
         _ => depth_first::search(system, &mut meter, learned),

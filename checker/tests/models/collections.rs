@@ -191,7 +191,8 @@ fn priority_queues_of_distinct_values_agree_with_the_oracle() {
 fn compare_with_search<M: Model>(model: fn() -> M, object: quorate_checker::Object) {
     let count = scaled(500);
     let (mut invalid, mut searched) = (0, 0);
-    for seed in 0..count {
+    // With seed 1321, the breadth-first search needs the dead ends of the depth-first one to be right.
+    for seed in 1000..1000 + count {
         let finds_empty = seed % 2 == 0;
         let shape = Queues {
             object,
