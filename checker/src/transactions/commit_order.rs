@@ -164,7 +164,15 @@ fn places(accesses: &Accesses, node_count: u32, arcs: &[(u32, u32)]) -> Vec<u32>
         before[*to as usize].push(*from);
     }
     let mut by_completion: Vec<u32> = accesses.places().collect();
-    by_completion.sort_by_key(|place| accesses.of(*place).ret);
+    by_completion.sort_by_key(|place| {
+        if !accesses.untimed.contains(place) || !accesses.writes_of(*place).is_empty() {
+            return (accesses.of(*place).ret, false);
+        }
+        // It may have read an old snapshot, so it starts right after its sources.
+        let sources = before[*place as usize].iter().map(|source| accesses.of(*source));
+        let ends = sources.map(|source| if source.ret == OPEN { source.call } else { source.ret });
+        (ends.max().unwrap_or(0), true)
+    });
     by_completion.extend(accesses.transactions.len() as u32..node_count);
     let mut places = vec![None; node_count as usize];
     let mut next = 0;

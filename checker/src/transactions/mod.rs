@@ -238,7 +238,13 @@ fn guided(
             return Some(Searched::Impossible(places));
         }
         let before = timed.untimed.len();
-        timed.untimed.extend(places);
+        // A replica that lags answers thousands of transactions that only read, too many to find one by one.
+        let only_reads = |place: &u32| accesses.writes_of(*place).is_empty();
+        if places.iter().any(|place| only_reads(place) && !timed.untimed.contains(place)) {
+            timed.untimed.extend(accesses.places().filter(only_reads));
+        } else {
+            timed.untimed.extend(places);
+        }
         if timed.untimed.len() == before || level.scope() == Scope::Process {
             return None;
         }

@@ -1,6 +1,8 @@
 //! Large histories are decided within the default budget, and every proof is verified.
 
-use quorate_checker::{Budget, Datum, Event, EventKind, Isolation, LoadedHistory, Verdict};
+use quorate_checker::{
+    Budget, Datum, Event, EventKind, Isolation, LoadedHistory, Process, Verdict,
+};
 
 use crate::common::rng;
 use crate::made::Kind;
@@ -108,4 +110,34 @@ fn one_stale_read_among_thousands_violates_the_strong_levels() {
         (Isolation::StrictSerializable, Verdict::Invalid),
     ];
     decide_events(&events, store.kind, "one stale read", &expected);
+}
+
+#[test]
+fn thousands_of_reads_from_a_replica_that_has_stopped_are_serializable() {
+    let store = Store { serializable: true, info_per_mille: 0, ..Store::REGISTERS };
+    let events = history(&mut rng(5), store);
+    let is_read = |step: &Datum| matches!(step, Datum::List(parts) if parts[0] == Datum::text("r"));
+    let mut old = events
+        .iter()
+        .filter(|event| {
+            event.kind == EventKind::Ok
+                && matches!(&event.value, Datum::List(steps) if steps.iter().all(is_read))
+        })
+        .take(50)
+        .cycle();
+    let mut all = Vec::new();
+    for chunk in events.chunks(4) {
+        all.extend_from_slice(chunk);
+        if all.len() > events.len() / 2 {
+            let read = old.next().expect("some transaction only reads");
+            let read =
+                Event { process: Process::Client(99_999), time: None, index: None, ..read.clone() };
+            all.extend([Event { kind: EventKind::Invoke, ..read.clone() }, read]);
+        }
+    }
+    let expected = [
+        (Isolation::StrictSerializable, Verdict::Invalid),
+        (Isolation::Serializable, Verdict::Valid),
+    ];
+    decide_events(&all, store.kind, "a stopped replica", &expected);
 }
