@@ -65,7 +65,7 @@ pub enum Anomaly {
     LostUpdate,
     /// Two transactions saw two writes in opposite orders.
     LongFork,
-    /// Two transactions each missed the other's insert in a read by predicate (Adya's G2).
+    /// Transactions missed each other's writes in a cycle that involves a predicate read (Adya's G2).
     G2,
     /// A cycle of transactions, each of which must precede the next.
     Cycle(CycleKind, Scope),

@@ -1,9 +1,10 @@
 //! Reasons to distrust a verdict.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::event::{NO_TIME, Process};
+use crate::event::{EventKind, NO_TIME, Process};
 use crate::plain::Entry;
 use crate::verdict::Verdict;
 
@@ -23,7 +24,8 @@ pub enum Caveat {
 }
 
 impl Caveat {
-    pub(crate) const NOTHING_READ: Self =
+    /// No operation could have missed a write.
+    pub const NOTHING_READ: Self =
         Self::Untested(Cow::Borrowed("nothing was read after it was written"));
     /// The file ends in the middle of an event.
     pub const TRUNCATED: Self = Self::Untested(Cow::Borrowed(
@@ -56,6 +58,9 @@ pub(crate) struct Clock {
     late: Late,
     /// Where time first went backwards, or where a second log begins.
     back: Option<Back>,
+    /// By process, an open invocation that was recorded too late. That does not matter if a read, write or
+    /// transaction then fails, as when Jepsen cannot connect a client. Other failures may be results.
+    pending: BTreeMap<u32, Back>,
 }
 
 /// The events since the latest time.
@@ -77,6 +82,13 @@ struct Back {
     is_joined: bool,
 }
 
+impl Back {
+    /// The lowest is reported.
+    fn rank(&self) -> (bool, u64) {
+        (!self.is_joined, self.line)
+    }
+}
+
 impl Clock {
     /// Processes the next event.
     #[inline]
@@ -90,36 +102,51 @@ impl Clock {
                 Process::Nemesis => return,
             },
         };
+        if !self.pending.is_empty()
+            && let Some(back) = self.pending.remove(&process)
+            && (entry.kind() != EventKind::Fail
+                || !matches!(&*entry.whole().f, "txn" | "read" | "write"))
+        {
+            self.went(back);
+        }
         if time >= self.latest && self.first.is_some() {
             self.latest = time;
         } else if time != NO_TIME {
-            self.look(entry.line(), process, time);
+            self.look(entry, process, time);
         }
     }
 
     /// Handles the first time, or one earlier than its predecessor. Where a second log begins, time goes back by most of
     /// the elapsed time, or by more than a clock would.
-    fn look(&mut self, line: u64, process: u32, time: i64) {
+    fn look(&mut self, entry: &Entry, process: u32, time: i64) {
         let Some(first) = self.first else {
             (self.first, self.latest) = (Some(time), time);
             return;
         };
-        let is_late_again = self.late.add(self.latest, line, process, time);
+        let is_late_again = self.late.add(self.latest, entry.line(), process, time);
         let back = self.latest.saturating_sub(time);
         if back < JITTER_NS && !is_late_again {
             return;
         }
         let elapsed = self.latest.saturating_sub(first);
         let is_joined = back >= ADJUSTMENT_NS.min(elapsed / 2);
-        if self.back.as_ref().is_none_or(|back| is_joined && !back.is_joined) {
-            let (line, to) = self.late.first;
-            self.back = Some(Back { line, from: self.latest, to, is_joined });
+        let (line, to) = self.late.first;
+        let back = Back { line, from: self.latest, to, is_joined };
+        if entry.kind() == EventKind::Invoke {
+            self.pending.insert(process, back);
+        } else {
+            self.went(back);
         }
+    }
+
+    fn went(&mut self, back: Back) {
+        self.back = self.back.take().into_iter().chain([back]).min_by_key(Back::rank);
     }
 
     /// The resulting caveat about a verdict.
     pub(crate) fn caveat(&self) -> Option<Caveat> {
-        let Back { line, from, to, is_joined } = self.back.as_ref()?;
+        let Back { line, from, to, is_joined } =
+            self.back.iter().chain(self.pending.values()).min_by_key(|back| back.rank())?;
         let why = format!(
             "time goes back from {from} to {to} in line {line}, and events must be in chronological \
              order: if several logs were concatenated, sort their events by time first"

@@ -8,7 +8,7 @@ use crate::anomaly::Anomaly;
 use crate::datum::Datum;
 use crate::linear::{FailedCas, NilRead};
 use crate::model::{HistoryOptions, Object};
-use crate::transactions::Isolation;
+use crate::transactions::{Isolation, KeyOrder};
 use crate::verdict::Verdict;
 
 const VERSION: u32 = 1;
@@ -50,6 +50,9 @@ pub struct CertifiedReading {
     /// The field by which the writes to each key are ordered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version_order: Option<String>,
+    /// What is guaranteed for each register.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_order: Option<KeyOrder>,
 }
 
 impl CertifiedReading {
@@ -60,10 +63,19 @@ impl CertifiedReading {
             nil_read,
             allow_internal_anomalies,
             version_order,
+            key_order,
             ..
         } = reading.clone();
         let initial = initial.unwrap_or(Datum::Nil);
-        Self { model, initial, failed_cas, nil_read, allow_internal_anomalies, version_order }
+        Self {
+            model,
+            initial,
+            failed_cas,
+            nil_read,
+            allow_internal_anomalies,
+            version_order,
+            key_order,
+        }
     }
 
     /// The [`HistoryOptions`] with which to read the history.
@@ -75,6 +87,7 @@ impl CertifiedReading {
             nil_read: self.nil_read,
             allow_internal_anomalies: self.allow_internal_anomalies,
             version_order: self.version_order.clone(),
+            key_order: self.key_order,
         }
     }
 }

@@ -89,12 +89,14 @@ pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};
 pub use model::{HistoryOptions, Object};
 pub use plain::{Batches, Entry, PlainEvent};
 pub use read::{Decoded, Format, IndexOrder, Reader};
-pub use recorded::{CertificateError, Decision, Finding, KeyResult, LoadedHistory};
+pub use recorded::{
+    CertificateError, Decision, Examined, Finding, KeyResult, LoadedHistory, Until, WeakerModels,
+};
 pub use staleness::{Atomicity, Staleness, Times, Visibility, Visible, staleness};
 pub use stream::{
     KeyFilter, RegisterEvent, Stream, StreamKey, StreamRegisters, StreamResult, StreamRouter,
 };
-pub use transactions::Isolation;
+pub use transactions::{Isolation, KeyOrder};
 pub use value::{Value, ValueId, Values};
 pub use verdict::{
     Cited, Counterexample, Engine, GaveUp, KeyReport, OutOf, Proof, Report, Verdict,

@@ -8,7 +8,7 @@ use std::thread;
 
 use quorate_checker::{Entry, Format, IndexOrder, MAGIC, ReadError, Reader, next_block};
 
-const BLOCK_BYTES: usize = 1 << 18;
+const BLOCK_BYTES: usize = 1 << 17;
 /// Binary blocks are combined until they contain this many events.
 const BINARY_EVENTS: u64 = 1 << 14;
 /// The maximum length of a line. A longer one ends its block, and the reader rejects it.

@@ -70,6 +70,10 @@ const ALL: &[ConditionArg] = &[
     ),
     arg("consistent-view", "Transactions: each sees either all or nothing of another (PL-2+)"),
     arg(
+        "update-atomic",
+        "Transactions: read atomic, and of two that write the same key, one sees the other",
+    ),
+    arg(
         "read-atomic",
         "Transactions: each sees all writes of those it reads from, and of its process's earlier ones",
     ),

@@ -30,7 +30,8 @@ const SUBJECTS: [(&str, &str); 15] = [
     ("Database settings", "like rf read write pr pw min_insync with set"),
     (
         "History",
-        "model format initial failed_cas nil_read allow_internal_anomalies version_order stream",
+        "model format initial failed_cas nil_read allow_internal_anomalies version_order key_order \
+         stream",
     ),
     ("Clients", "clients keys ops rate writers readers ops_per_client"),
     ("Faults", "nemesis conditions crashes duplicates skews timers"),

@@ -2,7 +2,9 @@
 
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
-use quorate_checker::{Datum, FailedCas, Format, HistoryOptions, NilRead, Object};
+use quorate_checker::{Datum, FailedCas, Format, HistoryOptions, KeyOrder, NilRead, Object};
+
+use super::find_named;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct ReadingArgs {
@@ -31,6 +33,10 @@ pub(super) struct ReadingArgs {
     /// in this order.
     #[arg(long, value_name = "FIELD")]
     version_order: Option<String>,
+    /// Also require that each register is `sequential` or `linearizable` by itself: no transaction reads or writes an
+    /// older version than an earlier one did, of its process or in real time.
+    #[arg(long, value_name = "ORDER", value_parser = |name: &str| find_named(&KeyOrder::ALL, KeyOrder::name, name))]
+    key_order: Option<KeyOrder>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -109,6 +115,7 @@ impl ReadingArgs {
             || !matches!(self.nil_read, NilReadArg::Value)
             || self.allow_internal_anomalies
             || self.version_order.is_some()
+            || self.key_order.is_some()
     }
 
     /// How to interpret the events.
@@ -126,6 +133,7 @@ impl ReadingArgs {
             },
             allow_internal_anomalies: self.allow_internal_anomalies,
             version_order: self.version_order.clone(),
+            key_order: self.key_order,
         }
     }
 

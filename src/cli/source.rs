@@ -47,7 +47,7 @@ impl Source {
         let size = metadata.as_ref().map_or(0, fs::Metadata::len);
         let read = Arc::new(AtomicU64::new(0));
         let counting =
-            |file| BufReader::with_capacity(1 << 18, Counted { file, read: Arc::clone(&read) });
+            |file| BufReader::with_capacity(1 << 16, Counted { file, read: Arc::clone(&read) });
         let mut reader = Reader::new(counting(file), format).with_context(in_file)?;
         let format = reader.format();
         let is_large = size >= LARGE_BYTES && metadata.is_ok_and(|metadata| metadata.is_file());

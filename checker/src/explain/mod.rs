@@ -125,7 +125,7 @@ fn meaning(anomaly: Anomaly) -> &'static str {
             "a process sent two records, and the later one got the lower offset"
         }
         Anomaly::LostUpdate => "two transactions overwrote the same version",
-        Anomaly::G2 => "two transactions missed each other's inserts in reads by predicate",
+        Anomaly::G2 => "transactions missed each other's writes in predicate reads",
         Anomaly::LongFork => "two transactions saw two writes in opposite orders",
         Anomaly::Cycle(kind, _) => match kind {
             CycleKind::G0 => "transactions overwrote each other's writes in a cycle",

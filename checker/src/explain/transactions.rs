@@ -5,7 +5,8 @@ use super::{Bar, Explanation, SHOWN_MAX, TOLD_MAX, hints, involved, timeline, ti
 use crate::anomaly::Anomaly;
 use crate::call::{OPEN, Outcome};
 use crate::transactions::{
-    Act, Argument, Evidence, Lemma, Link, LocalAnomaly, Reason, Step, TransactionHistory, Why,
+    Act, Argument, Evidence, Lemma, Link, LocalAnomaly, Premise, Reason, Step, TransactionHistory,
+    Why,
 };
 use crate::value::{Value, ValueId};
 
@@ -55,6 +56,7 @@ pub(crate) fn explain_evidence(history: &TransactionHistory, evidence: &Evidence
 
 /// Collects the keys that an argument refers to.
 fn keys_of(argument: &Argument, keys: &mut Vec<u32>) {
+    keys.extend(argument.premises.iter().map(|premise| premise.key));
     for lemma in &argument.lemmas {
         keys.push(lemma.key);
         keys_of(&lemma.otherwise, keys);
@@ -131,6 +133,13 @@ impl Explainer<'_> {
             Act::List { from, len } => {
                 format!("read of {} in {key}", self.list(self.history.list(from, len)))
             }
+            Act::Unmatched { value, predicate } => {
+                format!(
+                    "predicate read {} without {key} (so it was {})",
+                    self.value(predicate),
+                    self.value(value)
+                )
+            }
             Act::Unknown => format!("read of {key}"),
         }
     }
@@ -148,7 +157,8 @@ impl Explainer<'_> {
 
     /// Explains the lemmas and the cycle; the last line begins with `turn`.
     fn argument(&self, argument: &Argument, turn: &str) -> Vec<String> {
-        let mut lines: Vec<String> = argument.lemmas.iter().flat_map(|l| self.lemma(l)).collect();
+        let mut lines: Vec<String> = argument.premises.iter().map(|p| self.premise(p)).collect();
+        lines.extend(argument.lemmas.iter().flat_map(|lemma| self.lemma(lemma)));
         let last = argument.cycle.len() - 1;
         for (place, link) in argument.cycle.iter().enumerate() {
             let (lead, end) =
@@ -157,6 +167,23 @@ impl Explainer<'_> {
             lines.push(format!("{lead} {from} came before {to}: {}.{end}", self.why(link)));
         }
         lines
+    }
+
+    /// Explains what follows from the key order.
+    fn premise(&self, Premise { key, first, then, accessed }: &Premise) -> String {
+        let access = |by: u32, writer: u32| {
+            let did = if by == writer { "wrote" } else { "read" };
+            format!("{} {did} {}", self.name(by), self.left(writer, *key))
+        };
+        format!(
+            "By --key-order, {} wrote {} before {}: {}, {}, and {}.",
+            self.name(*first),
+            self.key(*key),
+            self.name(*then),
+            access(accessed.from, *first),
+            access(accessed.to, *then),
+            self.reason(accessed),
+        )
     }
 
     /// Explains why one of two transactions wrote a key first.
@@ -290,8 +317,11 @@ impl Explainer<'_> {
             transaction.op.outcome == Outcome::Ok && transaction.ret < call && writes(*number)
         };
         let is_first = !self.history.numbers().any(|number| had_written(&number));
-        let is_register =
-            self.history.steps(reader).iter().any(|step| matches!(step.act, Act::Read(_)));
+        let is_register = self
+            .history
+            .steps(reader)
+            .iter()
+            .any(|step| step.key == key && matches!(step.act, Act::Read(_)));
         let key = self.history.keys.get(ValueId(key));
         is_register.then(|| hints::unwritten(Some(key), value, is_first)).flatten()
     }

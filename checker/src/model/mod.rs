@@ -77,7 +77,7 @@ objects! {
     Register: "register" | "cas-register", "Registers", ["read", "write", "cas"] => Kind::Registers;
     ListAppend: "list-append", "Transactions that append to lists and read them", ["txn"]
         if |event| accesses(event, Object::ListAppend) => Kind::Lists;
-    MultiRegister: "multi-register" | "rw-register" | "long-fork", "Transactions that write and read several registers", ["txn"]
+    MultiRegister: "multi-register" | "rw-register" | "long-fork", "Transactions that write and read several registers", ["txn", "init"]
         if |event| accesses(event, Object::MultiRegister) => Kind::MultiRegister;
     Mutex: "mutex", "A lock", ["acquire", "release"]
         => Kind::Model(|reading, batches| read_empty(Mutex, reading, batches));

@@ -4,6 +4,7 @@ use super::Object;
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::linear::{FailedCas, NilRead, RegisterOptions};
+use crate::transactions::KeyOrder;
 use crate::value::{EXPECTED_VALUE, Value};
 
 /// How to interpret a history.
@@ -23,6 +24,8 @@ pub struct HistoryOptions {
     /// The field of committed transactions by which the store orders the writes to each key, such as a commit
     /// timestamp. Without it, any order that explains the reads is accepted.
     pub version_order: Option<String>,
+    /// What is guaranteed for each register of a multi-register, in addition to the isolation level.
+    pub key_order: Option<KeyOrder>,
 }
 
 impl HistoryOptions {
@@ -103,6 +106,9 @@ impl HistoryOptions {
         if self.version_order.is_some() && !is_transactional {
             let expected = "a history of transactions, or only --model revisioned-register";
             return problem("a field has the version order", expected);
+        }
+        if self.key_order.is_some() && object != Object::MultiRegister {
+            return problem("a key order is given", "a history of transactions on registers");
         }
         if self.nil_read == NilRead::Any
             && !matches!(object, Object::Register | Object::MultiRegister)

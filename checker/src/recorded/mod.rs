@@ -1,5 +1,6 @@
 //! Reads, checks and verifies histories of any object, detecting the object from the functions.
 
+mod examine;
 mod keys;
 mod log;
 mod objects;
@@ -24,6 +25,7 @@ use crate::transactions::Isolation;
 use crate::verdict::{Budget, Engine, GaveUp, OutOf, Verdict};
 use crate::verify::Rejection;
 
+pub use examine::{Examined, Until, WeakerModels};
 use keys::{Keys, NO_REGISTER};
 
 /// A history in memory, ready to be checked.
@@ -224,7 +226,18 @@ impl LoadedHistory {
 
     /// Checks transactions against every isolation level; empty for other objects.
     pub fn isolation(&self, budget: Budget) -> Vec<(Isolation, Decision)> {
-        let decided = |level| Some((level, self.at_level(level, budget)?.decision()));
+        let decided = |level| {
+            let result = self.at_level(level, budget)?;
+            let stands = self.verdict(result.verdict()) == result.verdict();
+            Some((
+                level,
+                if stands {
+                    result.decision()
+                } else {
+                    Decision::Undecided("the history cannot show it")
+                },
+            ))
+        };
         // If the strongest level holds, it implies the weaker ones; if a weaker one is violated, so are the
         // stronger ones.
         self.at_level(Isolation::StrictSerializable, budget);

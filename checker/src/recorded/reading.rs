@@ -250,14 +250,14 @@ impl LoadedHistory {
             Workload::Lists => (Object::ListAppend, transactions::Kind::Lists),
             Workload::Registers(_) => (Object::MultiRegister, transactions::Kind::Registers),
         };
-        let mut builder =
-            TransactionBuilder::new(kind, has_invocations, reading.version_order.clone());
+        let mut builder = TransactionBuilder::new(kind, has_invocations, reading);
         for_each(batches, &mut |entry| builder.push(entry))?;
         let notes = builder.successors().into_iter().collect();
-        let history = builder.finish();
-        if let Workload::Registers(registers) = &mut workload {
-            history.name_keys(&mut registers.initial)?;
-        }
+        let mut history = match &mut workload {
+            Workload::Lists => builder.finish(&mut Vec::new()),
+            Workload::Registers(registers) => builder.finish(&mut registers.initial),
+        }?;
+        let incomplete = history.incomplete.take().map(|why| Caveat::Untested(why.into()));
         let read = Read {
             event_count: history.event_count,
             op_count: history.transactions.len(),
@@ -266,6 +266,7 @@ impl LoadedHistory {
             notes,
         };
         let transactions = Transactions::new(history, workload, reading.allow_internal_anomalies);
-        Ok(Self::new(object, read, Box::new(transactions)))
+        let loaded = Self::new(object, read, Box::new(transactions));
+        Ok(Self { caveat: incomplete.or(loaded.caveat), ..loaded })
     }
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::history::TransactionHistory;
+use super::key_order::KeyOrder;
 use crate::call::Outcome;
 
 /// Stands for a write: the initial value of a key.
@@ -23,6 +24,8 @@ pub(super) struct Write {
 pub(super) struct Read {
     pub(super) key: u32,
     pub(super) found: Found,
+    /// Whether it is a predicate read that did not return the key.
+    pub(super) by_predicate: bool,
 }
 
 /// The write that a read observed.
@@ -61,6 +64,7 @@ pub(super) struct Accesses {
     pub(super) versions: Vec<Vec<u32>>,
     /// The timestamps by which the store claims to order the writes to each key, by index of the transaction.
     pub(super) timestamps: FxHashMap<u32, i64>,
+    pub(super) key_order: Option<KeyOrder>,
     /// Whether a read shows all earlier writes to the key, as for lists, but not for registers.
     pub(super) shows_all: bool,
     /// Transactions for which neither real time nor the order of their process counts.
@@ -107,7 +111,7 @@ impl Accesses {
     pub(super) fn is_last_read(&self, reader: u32, read: u32) -> bool {
         let key = self.reads[read as usize].key;
         let later = read as usize + 1..self.of(reader).reads.end as usize;
-        self.reads[later].iter().all(|later| later.key != key)
+        self.reads[later].iter().all(|later| later.key != key || later.by_predicate)
     }
 
     /// The rank of each write among the known versions of its key; `None` if unknown.
@@ -151,7 +155,8 @@ impl Accesses {
     /// commit order, neither has the whole history. With `in_real_time`, real time restricts which writes a read
     /// may have observed.
     pub(super) fn restricted_to(&self, chosen: &[u32], in_real_time: bool) -> Self {
-        let mut part = Self { shows_all: self.shows_all, ..Self::default() };
+        let mut part =
+            Self { shows_all: self.shows_all, key_order: self.key_order, ..Self::default() };
         let mut kept: FxHashMap<u32, u32> = FxHashMap::default();
         for (by, place) in (0..).zip(chosen) {
             let writes = self.of(*place).writes.clone();
@@ -210,7 +215,7 @@ impl Accesses {
                 if let [only] = *counted { Found::Write(only) } else { Found::OneOf(counted) }
             }
         };
-        Some(Read { key, found })
+        Some(Read { found, ..*read })
     }
 }
 
@@ -230,8 +235,10 @@ impl<'h> Collector<'h> {
         shows_all: bool,
         seen: impl Fn(u32) -> bool,
     ) -> Self {
-        let mut accesses = Accesses { shows_all, ..Accesses::default() };
+        let mut accesses =
+            Accesses { shows_all, key_order: history.key_order, ..Accesses::default() };
         accesses.versions.resize_with(history.keys.len(), Vec::new);
+        accesses.transactions.reserve_exact(history.transactions.len());
         let mut places = vec![None; history.transactions.len()];
         let mut keys = Vec::new();
         for number in history.numbers() {

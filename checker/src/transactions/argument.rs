@@ -6,10 +6,12 @@ use std::collections::VecDeque;
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::DiGraph;
+use rustc_hash::FxHashSet;
 
-use super::accesses::{Accesses, Found, INITIAL};
+use super::accesses::{Accesses, Found, INITIAL, Read};
 use super::commit_order::sessions;
 use super::isolation::{Isolation, Visible};
+use super::key_order::KeyOrder;
 use crate::anomaly::{Anomaly, CycleKind, Scope};
 use crate::effort::{Effort, Exhausted};
 
@@ -21,7 +23,7 @@ pub(crate) enum Why {
     /// The second transaction read a write of the first. `read` is the index of the read.
     Read { key: u32, read: u32 },
     /// The first transaction read the key and missed the write of the second.
-    Missed { key: u32, read: u32 },
+    Missed { key: u32, read: u32, by_predicate: bool },
     /// The same process executed both in this order.
     Process,
     /// The first transaction completed before the second was invoked.
@@ -37,12 +39,23 @@ pub(crate) struct Link {
 }
 
 /// A proof that there is no commit order.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Argument {
+    /// What follows from the key order.
+    pub(crate) premises: Vec<Premise>,
     /// The lemmas on which the cycle relies.
     pub(crate) lemmas: Vec<Lemma>,
     /// A cycle of transactions, each of which precedes the next.
     pub(crate) cycle: Vec<Link>,
+}
+
+/// `first` wrote a key before `then`, since two successive transactions accessed their versions in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Premise {
+    pub(crate) key: u32,
+    pub(crate) first: u32,
+    pub(crate) then: u32,
+    pub(crate) accessed: Link,
 }
 
 /// Of two transactions that wrote a key, `first` came first: the opposite leads to a contradiction.
@@ -71,6 +84,10 @@ impl Argument {
             2 if self.cycle.len() == 4 && self.has_only_reads() => return Anomaly::LongFork,
             _ => CycleKind::GNonadjacent,
         };
+        let is_phantom = |link: &Link| matches!(link.why, Why::Missed { by_predicate: true, .. });
+        if kind == CycleKind::G2Item && self.cycle.iter().any(is_phantom) {
+            return Anomaly::G2;
+        }
         Anomaly::Cycle(kind, self.scope())
     }
 
@@ -106,10 +123,45 @@ pub(super) fn argue(accesses: &Accesses, level: Isolation, effort: &Effort) -> O
     let ranks = accesses.ranks();
     let links = Vec::new();
     let mut part = Part { accesses, ranks, level, links, steps_left: STEPS_MAX, effort };
-    let open = part.known().ok()?;
-    let links = std::mem::take(&mut part.links);
-    let argument = part.prove(links, open)?;
-    Some(argument.by_number(accesses))
+    let mut open = part.known().ok()?;
+    let mut links = std::mem::take(&mut part.links);
+    let mut premises = Vec::new();
+    if let Some(order) = accesses.key_order {
+        effort.look_at((accesses.reads.len() + accesses.writes.len()).pow(2)).ok()?;
+        let why = if order == KeyOrder::Sequential { Why::Process } else { Why::RealTime };
+        let mut known = FxHashSet::default();
+        for (earlier, later) in order.pairs(accesses) {
+            let (key, first) = (earlier.key, accesses.by(earlier.version));
+            let accessed = Link { from: earlier.by, to: later.by, why };
+            if later.version == INITIAL {
+                return Some(back_to_initial(key, first, accessed).by_number(accesses));
+            }
+            let then = accesses.by(later.version);
+            if known.insert((key, first, then)) {
+                links.extend(part.suppose((key, first, then)));
+                premises.push(Premise { key, first, then, accessed });
+            }
+        }
+        open.retain(|(key, a, b)| {
+            !known.contains(&(*key, *a, *b)) && !known.contains(&(*key, *b, *a))
+        });
+    }
+    Some(Argument { premises, ..part.prove(links, open)? }.by_number(accesses))
+}
+
+/// The argument if a transaction accessed the version of `writer`, and a later one read the initial value.
+fn back_to_initial(key: u32, writer: u32, accessed: Link) -> Argument {
+    let mut cycle = vec![
+        Link { from: writer, to: accessed.from, why: Why::Read { key, read: 0 } },
+        accessed,
+        Link {
+            from: accessed.to,
+            to: writer,
+            why: Why::Missed { key, read: 0, by_predicate: false },
+        },
+    ];
+    cycle.retain(|link| link.from != link.to);
+    Argument { cycle, ..Argument::default() }
 }
 
 impl Argument {
@@ -123,7 +175,14 @@ impl Argument {
             otherwise: lemma.otherwise.by_number(accesses),
             ..lemma
         };
+        let premise = |Premise { key, first, then, accessed }| Premise {
+            key,
+            first: number(first),
+            then: number(then),
+            accessed: link(accessed),
+        };
         Self {
+            premises: self.premises.into_iter().map(premise).collect(),
             lemmas: self.lemmas.into_iter().map(lemma).collect(),
             cycle: self.cycle.into_iter().map(link).collect(),
         }
@@ -226,22 +285,29 @@ impl Part<'_> {
             if is_seen {
                 self.link(by.by, reader, Why::Read { key, read });
             } else if found == INITIAL || accesses.shows_all {
-                self.link(reader, by.by, Why::Missed { key, read });
+                self.links.extend(self.missed((reader, read), by.by));
             }
         }
+    }
+
+    /// The precedence that follows if a read missed the write of a transaction, if the level counts it.
+    fn missed(&self, (from, read): (u32, u32), to: u32) -> Option<Link> {
+        let Read { key, by_predicate, .. } = self.accesses.reads[read as usize];
+        let counts = from != to && !(by_predicate && self.level.allows_phantoms());
+        counts.then_some(Link { from, to, why: Why::Missed { key, read, by_predicate } })
     }
 
     /// The precedences that follow if one transaction wrote a key before another.
     fn suppose(&self, (key, first, then): Pair) -> Vec<Link> {
         let mut links = vec![Link { from: first, to: then, why: Why::Overwrote { key } }];
         let first = self.accesses.write_to(first, key);
-        for reader in self.accesses.places().filter(|reader| *reader != then) {
+        for reader in self.accesses.places() {
             for read in self.accesses.of(reader).reads.clone() {
                 let Found::Write(found) = self.accesses.reads[read as usize].found else {
                     continue;
                 };
                 if Some(found) == first {
-                    links.push(Link { from: reader, to: then, why: Why::Missed { key, read } });
+                    links.extend(self.missed((reader, read), then));
                 }
             }
         }
@@ -252,7 +318,7 @@ impl Part<'_> {
         let mut lemmas = Vec::new();
         loop {
             if let Some(cycle) = self.cycle(&links) {
-                return Some(Argument { lemmas, cycle });
+                return Some(Argument { premises: Vec::new(), lemmas, cycle });
             }
             self.steps_left = self.steps_left.checked_sub(1)?;
             let count = self.accesses.transactions.len();
@@ -273,7 +339,7 @@ impl Part<'_> {
                         return None;
                     }
                     let cycle = self.cycle(&with(opposite))?;
-                    let otherwise = Argument { lemmas: Vec::new(), cycle };
+                    let otherwise = Argument { cycle, ..Argument::default() };
                     Some((place, Lemma { key: *key, first, then, otherwise }))
                 })
             });
@@ -341,7 +407,7 @@ impl Part<'_> {
     /// Whether a link may be part of the path that makes the missed write visible to the transaction that missed
     /// it.
     fn makes_visible(&self, missed: &Link, link: &Link) -> bool {
-        let Why::Missed { key, read } = missed.why else { return false };
+        let Why::Missed { key, read, .. } = missed.why else { return false };
         let is_direct = link.from == missed.to && link.to == missed.from;
         match (self.level.visible(), link.why) {
             (Visible::Nothing | Visible::Read, _) => false,
@@ -352,6 +418,7 @@ impl Part<'_> {
             (Visible::Earlier, Why::Read { read: earlier, .. }) => is_direct && earlier < read,
             (Visible::Earlier, _) => false,
             (Visible::Sources, why) => is_direct && !matches!(why, Why::Overwrote { .. }),
+            (Visible::Conflicts, _) => is_direct,
             (Visible::Causes, why) => !matches!(why, Why::Overwrote { .. }),
             _ => true,
         }

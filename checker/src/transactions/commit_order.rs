@@ -24,7 +24,7 @@ pub(super) enum Searched {
 const EFFORT_PER_STEP: u64 = 5;
 
 /// Searches for a commit order. Near-linear if transactions mostly committed in the order of their completions;
-/// exponential in the worst case for levels from [`Visible::Dependencies`] on, up to the budget.
+/// exponential in the worst case for levels from [`Visible::Conflicts`] on, up to the budget.
 pub(super) fn search(accesses: &Accesses, level: Isolation, budget: Budget) -> Searched {
     let effort_max = budget.steps.saturating_mul(EFFORT_PER_STEP);
     let sorted = |position: &dyn Fn(u32) -> u32| {
@@ -159,17 +159,23 @@ fn real_time(accesses: &Accesses, arcs: &mut Vec<(u32, u32)>) -> u32 {
 
 /// The initial order: by completion, but after all predecessors.
 fn places(accesses: &Accesses, node_count: u32, arcs: &[(u32, u32)]) -> Vec<u32> {
-    let mut before: Vec<Vec<u32>> = vec![Vec::new(); node_count as usize];
-    for (from, to) in arcs {
-        before[*to as usize].push(*from);
-    }
+    // The arcs to each node as a linked list: a vector per node would take more memory than the history.
+    let mut last = vec![u32::MAX; node_count as usize];
+    let link = |(arc, (_, to)): (u32, &(u32, u32))| std::mem::replace(&mut last[*to as usize], arc);
+    let previous: Vec<u32> = (0..).zip(arcs).map(link).collect();
+    let pop = |arc: &mut u32| {
+        let (from, _) = arcs.get(*arc as usize)?;
+        *arc = previous[*arc as usize];
+        Some(*from)
+    };
     let mut by_completion: Vec<u32> = accesses.places().collect();
     by_completion.sort_by_key(|place| {
         if !accesses.untimed.contains(place) || !accesses.writes_of(*place).is_empty() {
             return (accesses.of(*place).ret, false);
         }
         // It may have read an old snapshot, so it starts right after its sources.
-        let sources = before[*place as usize].iter().map(|source| accesses.of(*source));
+        let mut arc = last[*place as usize];
+        let sources = std::iter::from_fn(|| pop(&mut arc)).map(|source| accesses.of(source));
         let ends = sources.map(|source| if source.ret == OPEN { source.call } else { source.ret });
         (ends.max().unwrap_or(0), true)
     });
@@ -177,11 +183,12 @@ fn places(accesses: &Accesses, node_count: u32, arcs: &[(u32, u32)]) -> Vec<u32>
     let mut places = vec![None; node_count as usize];
     let mut next = 0;
     let mut is_begun = vec![false; node_count as usize];
+    let mut work = Vec::new();
     for node in by_completion {
-        let mut work = vec![node];
+        work.push(node);
         while let Some(node) = work.last().copied() {
             is_begun[node as usize] = true;
-            match before[node as usize].pop() {
+            match pop(&mut last[node as usize]) {
                 // A cycle has no valid order.
                 Some(earlier) if is_begun[earlier as usize] => {}
                 Some(earlier) => work.push(earlier),

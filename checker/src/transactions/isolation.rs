@@ -21,10 +21,9 @@ named! {
         StrictSerializable = "strict serializable",
         /// One order of all transactions that respects the order of each process.
         StrongSessionSerializable = "strong session serializable",
-        /// One order of all transactions (Adya's PL-3, for reads by key).
+        /// One order of all transactions (Adya's PL-3).
         Serializable = "serializable",
-        /// No anti-dependency on a key lies on a cycle (PL-2.99). It differs from serializable only for predicate
-        /// reads, which these histories do not contain.
+        /// No anti-dependency on a key lies on a cycle (PL-2.99). Unlike serializable, it allows phantoms.
         RepeatableRead = "repeatable read",
         /// Each transaction reads the latest snapshot in real time, and overwrites only versions that it contains.
         StrongSnapshotIsolation = "strong snapshot isolation",
@@ -37,6 +36,9 @@ named! {
         ConsistentView = "consistent view",
         /// A transaction sees everything that its process and the transactions it reads from had seen.
         Causal = "causal",
+        /// As read atomic, and of two transactions that write the same key, one sees the other (Cerone, Bernardi and
+        /// Gotsman, CONCUR 2015).
+        UpdateAtomic = "update atomic",
         /// A transaction sees all writes of its process's earlier transactions and of those it reads from.
         ReadAtomic = "read atomic",
         /// Once a transaction has read one write of another, it sees all of its writes.
@@ -53,7 +55,8 @@ named! {
 }
 
 /// The writes that are visible to a transaction by definition, in ascending order. Each variant includes the
-/// earlier ones, except that [`Visible::Replaced`] is included only in [`Visible::Dependencies`] and above.
+/// earlier ones, except that [`Visible::Replaced`] is included only in [`Visible::Conflicts`] and above, and
+/// [`Visible::Causes`] only in [`Visible::Dependencies`] and above.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Visible {
     /// Nothing, not even what it reads: only the order of overwrites counts.
@@ -68,7 +71,9 @@ pub(crate) enum Visible {
     Sources,
     /// Also everything visible to these transactions.
     Causes,
-    /// Also everything that these transactions overwrote.
+    /// All writes of the transactions from which it reads, and of the earlier ones that wrote a key that it writes.
+    Conflicts,
+    /// Also everything visible to these transactions.
     Dependencies,
     /// Everything committed before some moment, which follows everything that it depends on.
     Snapshot,
@@ -79,8 +84,9 @@ pub(crate) enum Visible {
 impl Visible {
     fn contains(self, other: Self) -> bool {
         match other {
-            Self::Replaced => self == other || self >= Self::Dependencies,
-            _ => self >= other && (self != Self::Replaced || other <= Self::Read),
+            Self::Replaced => self == other || self >= Self::Conflicts,
+            Self::Causes => self == other || self >= Self::Dependencies,
+            _ => self >= other,
         }
     }
 }
@@ -88,7 +94,14 @@ impl Visible {
 impl Isolation {
     /// Whether every history that satisfies this level also satisfies the other.
     pub fn implies(self, other: Self) -> bool {
-        self.scope() >= other.scope() && self.visible().contains(other.visible())
+        self.scope() >= other.scope()
+            && self.visible().contains(other.visible())
+            && (other.allows_phantoms() || !self.allows_phantoms())
+    }
+
+    /// Whether a predicate read may omit a key although a write that makes it match is visible.
+    pub(crate) fn allows_phantoms(self) -> bool {
+        self == Self::RepeatableRead || self.visible() < Visible::Sources
     }
 
     /// The scope of the precedences that the commit order respects and that make transactions visible.
@@ -99,6 +112,7 @@ impl Isolation {
             | Self::StrongSessionSnapshotIsolation
             | Self::StrongSessionReadCommitted
             | Self::Causal
+            | Self::UpdateAtomic
             | Self::ReadAtomic => Scope::Process,
             _ => Scope::Data,
         }
@@ -134,6 +148,7 @@ impl Isolation {
             | Self::SnapshotIsolation => Visible::Snapshot,
             Self::ConsistentView => Visible::Dependencies,
             Self::Causal => Visible::Causes,
+            Self::UpdateAtomic => Visible::Conflicts,
             Self::ReadAtomic => Visible::Sources,
             Self::MonotonicAtomicView => Visible::Earlier,
             Self::CursorStability => Visible::Replaced,
@@ -177,6 +192,8 @@ mod tests {
             (Isolation::Serializable, Isolation::Causal),
             (Isolation::CursorStability, Isolation::MonotonicAtomicView),
             (Isolation::CursorStability, Isolation::Causal),
+            (Isolation::UpdateAtomic, Isolation::Causal),
+            (Isolation::RepeatableRead, Isolation::SnapshotIsolation),
         ];
         for (one, other) in apart {
             assert!(!one.implies(other) && !other.implies(one), "{one}, {other}");

@@ -237,12 +237,12 @@ impl<'h> Lists<'h> {
         (key, len): (u32, u32),
     ) -> Option<Read> {
         let Some(value) = self.longest(key)[..len as usize].last().copied() else {
-            return Some(Read { key, found: Found::Write(INITIAL) });
+            return Some(Read { key, found: Found::Write(INITIAL), by_predicate: false });
         };
         let Appended { by: writer, next, .. } = *self.appended.get(&(key, value))?;
         if next.is_some() {
             self.local_anomalies.push(LocalAnomaly::Intermediate { reader, writer, key, value });
         }
-        Some(Read { key, found: Found::Write(collector.write(writer, key)?) })
+        Some(Read { key, found: Found::Write(collector.write(writer, key)?), by_predicate: false })
     }
 }

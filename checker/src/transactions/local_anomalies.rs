@@ -82,7 +82,7 @@ pub(super) fn lost_update(accesses: &Accesses) -> Option<LocalAnomaly> {
         let writes = accesses.writes_of(place);
         // What the last read of each written key found.
         let mut last = vec![None; writes.len()];
-        for read in accesses.reads_of(place) {
+        for read in accesses.reads_of(place).iter().filter(|read| !read.by_predicate) {
             if let Ok(write) = writes.binary_search_by_key(&read.key, |write| write.key) {
                 last[write] = Some(&read.found);
             }

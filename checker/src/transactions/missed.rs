@@ -47,6 +47,7 @@ struct Newer {
 pub(super) struct VisibilityCheck<'a> {
     accesses: &'a Accesses,
     visible: Visible,
+    allows_phantoms: bool,
     /// The previous transaction in the session of each transaction.
     session: Vec<Option<u32>>,
     /// Whether real time makes transactions visible.
@@ -79,6 +80,7 @@ impl<'a> VisibilityCheck<'a> {
         Self {
             accesses,
             visible: level.visible(),
+            allows_phantoms: level.allows_phantoms(),
             session,
             in_real_time,
             completed: if in_real_time { completed(accesses) } else { Vec::new() },
@@ -101,6 +103,12 @@ impl<'a> VisibilityCheck<'a> {
             return Ok(missed);
         }
         self.sort(solver);
+        let inversions =
+            self.accesses.key_order.map(|order| order.inversions(self.accesses, &self.ranks));
+        for (earlier, later) in inversions.unwrap_or_default() {
+            let (by, shown) = (self.accesses.by(earlier.version), vec![earlier.by, later.by]);
+            self.tell(solver, later.version, Newer { by, given: Vec::new(), shown }, &mut missed);
+        }
         let completed = self.latest_completed(solver);
         for reader in self.accesses.places() {
             for read in self.accesses.of(reader).reads.clone() {
@@ -111,6 +119,9 @@ impl<'a> VisibilityCheck<'a> {
                     self.choose(solver, (reader, read), &mut missed);
                     continue;
                 };
+                if self.allows_phantoms && self.accesses.reads[read as usize].by_predicate {
+                    continue;
+                }
                 let Some(newer) = self.newer(solver, (reader, read), found) else { continue };
                 let completed = completed.get(reader as usize).copied().flatten();
                 if let Some(mut newer) = self.seen(solver, (reader, read), (newer, completed)) {
@@ -260,8 +271,30 @@ impl<'a> VisibilityCheck<'a> {
                 };
                 Some(Newer { by: newer, given: vec![given, follows], shown: vec![last] })
             }
+            Visible::Conflicts => self
+                .path(solver, (reader, read), newer)
+                .or_else(|| self.conflicting(solver, (reader, read), newer)),
             _ => self.path(solver, (reader, read), newer),
         }
+    }
+
+    /// A writer of the key, from `newer` on, that precedes the reader and also wrote one of the keys that it writes.
+    fn conflicting(
+        &mut self,
+        solver: &Solver,
+        (reader, read): (u32, u32),
+        newer: u32,
+    ) -> Option<Newer> {
+        let accesses = self.accesses;
+        let (key, own) = (accesses.reads[read as usize].key, accesses.writes_of(reader));
+        own.first()?;
+        let rank = self.ranks[accesses.write_to(newer, key)? as usize] as usize;
+        let writers = self.versions[key as usize][rank..].iter().map(|write| accesses.by(*write));
+        let by = writers.take_while(|by| solver.place(*by) < solver.place(reader)).find(|by| {
+            self.effort += own.len() as u64;
+            own.iter().any(|write| accesses.write_to(*by, write.key).is_some())
+        })?;
+        Some(Newer { by, given: vec![Given::Order(by, reader)], shown: Vec::new() })
     }
 
     /// Whether the reader also wrote the key, and this is its last read of it.
@@ -339,7 +372,7 @@ impl<'a> VisibilityCheck<'a> {
         let mut reads = self.accesses.of(at).reads.clone();
         match self.visible {
             Visible::Earlier if at == reader => reads.end = read,
-            Visible::Earlier | Visible::Sources if at != reader => {
+            Visible::Earlier | Visible::Sources | Visible::Conflicts if at != reader => {
                 // Transactions visible to a source are not visible here, only those of the reader's own process.
                 let is_own = self.accesses.of(at).process == self.accesses.of(reader).process;
                 return if is_own { visible } else { Vec::new() };
@@ -418,5 +451,6 @@ fn completed(accesses: &Accesses) -> Vec<Vec<(u32, u32)>> {
 
 /// Whether no read can miss a visible write, as long as it follows the writes that it is known to have observed.
 pub(super) fn misses_nothing(accesses: &Accesses, visible: Visible) -> bool {
-    visible == Visible::Nothing || (visible == Visible::Read && !accesses.is_ambiguous())
+    accesses.key_order.is_none()
+        && (visible == Visible::Nothing || (visible == Visible::Read && !accesses.is_ambiguous()))
 }

@@ -8,20 +8,25 @@
 
 mod accesses;
 mod argument;
+mod builder;
 mod commit_order;
 mod history;
 mod isolation;
+mod key_order;
 mod lists;
 mod local_anomalies;
 mod missed;
 mod order;
+mod predicate;
 mod registers;
 mod solver;
 
-pub(crate) use argument::{Argument, Lemma, Link, Why};
-pub(crate) use history::{Act, Kind, Step, TransactionBuilder, TransactionHistory};
+pub(crate) use argument::{Argument, Lemma, Link, Premise, Why};
+pub(crate) use builder::TransactionBuilder;
+pub(crate) use history::{Act, Kind, Step, TransactionHistory};
 pub use isolation::Isolation;
 pub(crate) use isolation::Visible;
+pub use key_order::KeyOrder;
 pub(crate) use local_anomalies::LocalAnomaly;
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -88,6 +93,9 @@ impl Levels {
             Workload::Registers(model) => registers::accesses(history, model, allows_internal),
         };
         let (accesses, mut local_anomalies) = match read {
+            Ok((accesses, _)) if accesses.key_order.is_some() && accesses.is_ambiguous() => {
+                (Err("a value is written twice, so the key order cannot be checked"), Vec::new())
+            }
             Ok((accesses, local_anomalies)) => (Ok(accesses), local_anomalies),
             Err(why) => (Err(why), Vec::new()),
         };
@@ -115,7 +123,14 @@ impl Levels {
 
     /// Checks the history against a level.
     pub(crate) fn at(&self, level: Isolation, budget: Budget) -> Arc<LevelProof> {
-        let level = level.checkable(self.has_real_time);
+        let has_predicates =
+            |accesses: &Accesses| accesses.reads.iter().any(|read| read.by_predicate);
+        let level = match level {
+            Isolation::RepeatableRead if !self.accesses.as_ref().is_ok_and(has_predicates) => {
+                Isolation::Serializable
+            }
+            level => level.checkable(self.has_real_time),
+        };
         let known = self.known.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some((_, proof)) = known.iter().find(|(other, _)| *other == level) {
             return Arc::clone(proof);
@@ -222,7 +237,7 @@ fn guided(
     budget: Budget,
     effort: &Effort,
 ) -> Option<Searched> {
-    let is_polynomial = level.visible() < Visible::Dependencies;
+    let is_polynomial = level.visible() < Visible::Conflicts;
     if is_polynomial || level.scope() == Scope::RealTime {
         return None;
     }

@@ -4,14 +4,10 @@
 
 use std::collections::VecDeque;
 
+use petgraph::Direction::{self, Incoming, Outgoing};
+use petgraph::graph::DiGraph;
+use petgraph::visit::EdgeRef as _;
 use rustc_hash::FxHashMap;
-
-/// One end of an arc.
-#[derive(Debug, Clone, Copy)]
-struct Arc<L> {
-    node: u32,
-    label: L,
-}
 
 /// A step of a cycle: source, target, and the label of the arc.
 pub(super) type Step<L> = (u32, u32, L);
@@ -20,8 +16,7 @@ pub(super) type Step<L> = (u32, u32, L);
 pub(super) struct Order<L> {
     /// The position of each node in the order.
     places: Vec<u32>,
-    arcs_from: Vec<Vec<Arc<L>>>,
-    arcs_to: Vec<Vec<Arc<L>>>,
+    graph: DiGraph<(), L>,
     /// Nodes from this one on are auxiliary and do not count towards the length of a cycle.
     helpers_from: u32,
     /// For each node, the number of the last search that reached it.
@@ -35,15 +30,11 @@ impl<L: Copy> Order<L> {
     /// Creates a graph without arcs. `places` assigns a distinct position to each node.
     pub(super) fn new(places: Vec<u32>, helpers_from: u32) -> Self {
         let count = places.len();
-        Self {
-            places,
-            arcs_from: (0..count).map(|_| Vec::new()).collect(),
-            arcs_to: (0..count).map(|_| Vec::new()).collect(),
-            helpers_from,
-            reached: vec![0; count],
-            searches: 0,
-            visited: 0,
+        let mut graph = DiGraph::with_capacity(count, 0);
+        for _ in 0..count {
+            graph.add_node(());
         }
+        Self { places, graph, helpers_from, reached: vec![0; count], searches: 0, visited: 0 }
     }
 
     /// The position of a node in the order.
@@ -56,38 +47,38 @@ impl<L: Copy> Order<L> {
     pub(super) fn add(&mut self, from: u32, to: u32, label: L) -> Result<(), Vec<Step<L>>> {
         let (first, last) = (self.place(to), self.place(from));
         if first <= last {
-            let Some(after) = self.reach(to, from, true) else {
+            let Some(after) = self.reach(to, from, Outgoing) else {
                 let mut cycle = self.way(to, from);
                 cycle.push((from, to, label));
                 return Err(cycle);
             };
-            let before = self.reach(from, to, false).unwrap_or_default();
+            let before = self.reach(from, to, Incoming).unwrap_or_default();
             self.reorder(before, after);
         }
-        self.arcs_from[from as usize].push(Arc { node: to, label });
-        self.arcs_to[to as usize].push(Arc { node: from, label });
+        self.graph.add_edge(from.into(), to.into(), label);
         Ok(())
     }
 
-    /// Removes the last arc added between two nodes, which must be the latest of either.
-    pub(super) fn take_back(&mut self, from: u32, to: u32) {
-        self.arcs_from[from as usize].pop();
-        self.arcs_to[to as usize].pop();
+    /// Removes the last arc that was added.
+    pub(super) fn take_back(&mut self) {
+        if let Some(last) = self.graph.edge_indices().next_back() {
+            self.graph.remove_edge(last);
+        }
     }
 
-    /// All nodes reachable from `start`, following arcs `forward` or backwards, that lie between `start` and `end`
+    /// All nodes reachable from `start` in a direction that lie between `start` and `end`
     /// in the order. `None` if `end` is reachable.
-    fn reach(&mut self, start: u32, end: u32, forward: bool) -> Option<Vec<u32>> {
+    fn reach(&mut self, start: u32, end: u32, direction: Direction) -> Option<Vec<u32>> {
         let ends = [self.place(start), self.place(end)];
         let (first, last) = (ends[0].min(ends[1]), ends[0].max(ends[1]));
-        let arcs = if forward { &self.arcs_from } else { &self.arcs_to };
         self.searches += 1;
         self.reached[start as usize] = self.searches;
         let (mut found, mut looked_at) = (vec![start], 0);
         while let Some(node) = found.get(looked_at).copied() {
             looked_at += 1;
             self.visited += 1;
-            for next in arcs[node as usize].iter().map(|arc| arc.node) {
+            for next in self.graph.neighbors_directed(node.into(), direction) {
+                let next = next.index() as u32;
                 if next == end {
                     return None;
                 }
@@ -128,8 +119,13 @@ impl<L: Copy> Order<L> {
             }
             let is_free = node >= self.helpers_from;
             let next = if is_free { cost } else { cost + 1 };
-            let arcs = self.arcs_from[node as usize].iter();
-            for Arc { node: target, label } in arcs.filter(|arc| self.place(arc.node) <= last) {
+            let arcs = self
+                .graph
+                .edges(node.into())
+                .map(|arc| (arc.target().index() as u32, *arc.weight()));
+            let arcs: Vec<_> = arcs.filter(|(target, _)| self.place(*target) <= last).collect();
+            // The oldest arcs first: they depend on the fewest decisions.
+            for (target, label) in arcs.iter().rev() {
                 if reached.get(target).is_some_and(|(best, _)| *best <= next) {
                     continue;
                 }
@@ -169,7 +165,7 @@ mod tests {
         assert!(order.add(0, 2, 5).is_ok());
         let cycle = order.add(2, 4, 6).expect_err("4 comes before 2");
         assert_eq!(cycle, [(4, 5, 1), (5, 0, 0), (0, 2, 5), (2, 4, 6)]);
-        order.take_back(0, 2);
+        order.take_back();
         let cycle = order.add(2, 4, 6).expect_err("4 still comes before 2");
         assert_eq!(cycle.len(), 6);
     }

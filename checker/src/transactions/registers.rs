@@ -28,6 +28,7 @@ struct Observed {
     reader: u32,
     key: u32,
     value: ValueId,
+    by_predicate: bool,
 }
 
 /// The last value that a transaction read from a key, and the last one that it wrote there.
@@ -92,13 +93,19 @@ impl Registers<'_> {
     }
 
     fn find_writes(&mut self) {
+        let count = self.history.steps.iter().filter(|step| step.act.leaves().is_some()).count();
+        self.written.reserve_exact(count);
+        self.first.reserve(count);
+        self.observed.reserve_exact(self.history.steps.len() - count);
+        // The last write to each key.
+        let mut last: Vec<Option<usize>> = vec![None; self.history.keys.len()];
         for by in self.history.numbers() {
-            // The transaction's last write to each key.
-            let mut last: FxHashMap<u32, usize> = FxHashMap::default();
             for step in self.history.steps(by) {
                 let Act::Write(value) = step.act else { continue };
                 let place = self.written.len();
-                if let Some(earlier) = last.insert(step.key, place) {
+                if let Some(earlier) = last[step.key as usize].replace(place)
+                    && self.written[earlier].by == by
+                {
                     self.written[earlier].is_last = false;
                 }
                 let next = self.first.insert((step.key, value), place as u32);
@@ -129,6 +136,7 @@ impl Registers<'_> {
                     continue;
                 }
                 Act::Read(value) if value != self.nil || self.nil_read == NilRead::Value => value,
+                Act::Unmatched { value, .. } => value,
                 _ => continue,
             };
             if *own == Some(value) {
@@ -144,11 +152,17 @@ impl Registers<'_> {
                 });
                 continue;
             }
+            if let Act::Unmatched { .. } = step.act {
+                self.observed.push(Observed { reader, key, value, by_predicate: true });
+                continue;
+            }
             match *found {
                 // Another read in between may have made a newer value visible.
                 Some(found) if found == value => {
                     let last = self.observed.last();
-                    if last.is_some_and(|last| (last.reader, last.key) == (reader, key)) {
+                    if last.is_some_and(|last| {
+                        (last.reader, last.key, last.by_predicate) == (reader, key, false)
+                    }) {
                         continue;
                     }
                 }
@@ -156,13 +170,13 @@ impl Registers<'_> {
                 None => {}
             }
             *found = Some(value);
-            self.observed.push(Observed { reader, key, value });
+            self.observed.push(Observed { reader, key, value, by_predicate: false });
         }
     }
 
     /// The transactions whose write a read may have observed, or [`INITIAL`].
     fn sources(&self, observed: Observed) -> impl Iterator<Item = u32> + '_ {
-        let Observed { reader, key, value } = observed;
+        let Observed { reader, key, value, .. } = observed;
         let is_source = move |written: &Written| {
             written.is_last
                 && written.by != reader
@@ -174,7 +188,7 @@ impl Registers<'_> {
     }
 
     /// The anomaly of a read without a possible source.
-    fn explain(&self, Observed { reader, key, value }: Observed) -> LocalAnomaly {
+    fn explain(&self, Observed { reader, key, value, .. }: Observed) -> LocalAnomaly {
         let other = |failed: bool| {
             let mut writes = self.writes(key, value).filter(|written| written.by != reader);
             let is_failed = |by: u32| self.history.of(by).op.outcome == Outcome::Fail;
@@ -225,7 +239,7 @@ impl Registers<'_> {
                         Found::OneOf([first].into_iter().chain(second).chain(writes).collect())
                     }
                 };
-                reads.push(Read { key: read.key, found });
+                reads.push(Read { key: read.key, found, by_predicate: read.by_predicate });
             }
         });
         Ok((collector.finish(), self.local_anomalies))

@@ -268,10 +268,8 @@ impl Solver {
         self.next_given = next_given;
         while self.trail.len() > trail {
             let Some(literal) = self.trail.pop() else { break };
-            if self.trail.len() < self.propagated
-                && let Some((first, then)) = self.pair(literal)
-            {
-                self.order.take_back(first, then);
+            if self.trail.len() < self.propagated && self.pair(literal).is_some() {
+                self.order.take_back();
             }
             let variable = &mut self.variables[literal.variable()];
             variable.value = None;

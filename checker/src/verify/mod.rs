@@ -5,6 +5,7 @@
 //! register, and trying every order must show that none explains it.
 
 mod calls;
+mod key_order;
 mod log;
 mod rejection;
 mod replay;

@@ -26,6 +26,8 @@ pub(super) struct Found {
     pub(super) values: Vec<ValueId>,
     /// Whether this is the initial value of the key.
     pub(super) is_initial: bool,
+    /// Whether it is a predicate read that did not return the key.
+    pub(super) by_predicate: bool,
     /// The whole result, if it contradicts the transaction's own writes.
     pub(super) contradicting: Option<Vec<ValueId>>,
 }
@@ -72,7 +74,7 @@ pub(super) struct Replay<'a> {
     /// The remaining transactions, if only some are considered.
     left: BTreeMap<u32, &'a Effect>,
     placed: Vec<Placed>,
-    is_placed: BTreeSet<u32>,
+    places: BTreeMap<u32, usize>,
     keys: HashMap<u32, Key>,
     latest_call: u32,
     /// For each process, the latest invocation and the last completed transaction.
@@ -87,7 +89,7 @@ impl<'a> Replay<'a> {
             known,
             left: BTreeMap::new(),
             placed: Vec::new(),
-            is_placed: BTreeSet::new(),
+            places: BTreeMap::new(),
             keys: HashMap::new(),
             latest_call: 0,
             processes: HashMap::new(),
@@ -100,8 +102,9 @@ impl<'a> Replay<'a> {
         Self { left, ..self }
     }
 
-    pub(super) fn contains(&self, number: u32) -> bool {
-        self.is_placed.contains(&number)
+    /// The position of a transaction in the order.
+    pub(super) fn position(&self, number: u32) -> Option<usize> {
+        self.places.get(&number).copied()
     }
 
     /// The remaining transactions.
@@ -133,7 +136,7 @@ impl<'a> Replay<'a> {
         if transaction.op.outcome == Outcome::Fail {
             return Err(Rejection::UnknownOperation(number));
         }
-        if !self.is_placed.insert(number) {
+        if self.places.insert(number, self.placed.len()).is_some() {
             return Err(Rejection::Twice(number));
         }
         let placed = self.fit(number, effect, false)?;
@@ -271,10 +274,11 @@ impl<'a> Replay<'a> {
         let Some((first, _)) = later.first().copied() else { return false };
         let is_later = |place: &usize| later.iter().any(|(later, _)| later == place);
         match self.level.visible() {
+            _ if effect.found[read].by_predicate && self.level.allows_phantoms() => false,
             Visible::Nothing | Visible::Read => false,
             Visible::Everything => true,
             Visible::Replaced => {
-                effect.found[read + 1..].iter().all(|later| later.key != key)
+                effect.found[read + 1..].iter().all(|later| later.key != key || later.by_predicate)
                     && effect.written.iter().any(|(written, _)| *written == key)
             }
             Visible::Earlier => placed.read[..read].iter().flatten().any(is_later),
@@ -284,6 +288,17 @@ impl<'a> Replay<'a> {
                 let in_time = is_real_time.then(completed).flatten();
                 let contained = placed.read.iter().flatten().chain(&placed.replaced).copied();
                 contained.chain(in_time).chain(placed.before).any(|place| place >= first)
+            }
+            Visible::Conflicts => {
+                let written = effect.written.iter().filter_map(|(key, _)| self.keys.get(key));
+                let mut writers = written.flat_map(|key| {
+                    key.versions
+                        .iter()
+                        .rev()
+                        .map(|(place, _)| place)
+                        .take_while(|place| **place >= first)
+                });
+                writers.any(is_later) || self.visible(placed, first).iter().any(is_later)
             }
             Visible::Sources | Visible::Causes | Visible::Dependencies => {
                 self.visible(placed, first).iter().any(is_later)
@@ -296,7 +311,7 @@ impl<'a> Replay<'a> {
         let level = self.level.visible();
         let (mut visible, mut work) = (BTreeSet::new(), vec![(reader, true)]);
         while let Some((at, is_reader)) = work.pop() {
-            let is_followed = is_reader || level > Visible::Sources;
+            let is_followed = is_reader || matches!(level, Visible::Causes | Visible::Dependencies);
             let read = at.read.iter().flatten().filter(|_| is_followed);
             let replaced = at.replaced.iter().filter(|_| level == Visible::Dependencies);
             let is_own = is_followed || at.process == reader.process;

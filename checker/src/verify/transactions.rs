@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::Rejection;
+use super::key_order::Accessed;
 use super::replay::{Effect, Found, Known, Replay};
 use crate::anomaly::{Anomaly, Scope};
 use crate::call::Outcome;
@@ -49,8 +50,14 @@ impl<'a> TransactionVerifier<'a> {
         for number in order {
             replay.place(*number, &self.effect(*number))?;
         }
-        let happened = |number: &u32| self.history.of(*number).op.outcome == Outcome::Ok;
-        let missing = self.history.numbers().filter(happened).find(|n| !replay.contains(*n));
+        let outcome = |number: &u32| self.history.of(*number).op.outcome;
+        let is_ordered =
+            |number: &u32| self.history.key_order.is_some() && outcome(number) != Outcome::Fail;
+        let effects = self.history.numbers().filter(is_ordered).map(|n| (n, self.effect(n)));
+        let accessed = Accessed::new(self.history, &effects.collect())?;
+        accessed.check(|number| replay.position(number))?;
+        let committed = self.history.numbers().filter(|number| outcome(number) == Outcome::Ok);
+        let missing = committed.chain(accessed.sources()).find(|n| replay.position(*n).is_none());
         missing.map_or(Ok(()), |number| Err(Rejection::Missing(number)))
     }
 
@@ -107,9 +114,10 @@ impl<'a> TransactionVerifier<'a> {
         let effects = self.among_themselves(level, ops);
         let known = self.known_versions(|number| effects.contains_key(&number));
         let replay = Replay::new(self.history, level, known).of(&effects);
+        let accessed = Accessed::new(self.history, &effects)?;
         let attempt = |is_short| {
             let mut tries = 0;
-            match extend(&replay, &mut tries, is_short) {
+            match extend(&replay, &accessed, &mut tries, is_short) {
                 Some(order) => Err(Rejection::Explicable(order)),
                 None if tries > TRIES_MAX => Err(Rejection::TooHard),
                 None => Ok(()),
@@ -148,7 +156,14 @@ impl<'a> TransactionVerifier<'a> {
             // `NONE` is never written, so it never matches.
             let values = others.unwrap_or(&[ValueId::NONE]).to_vec();
             let is_initial = values == self.initial(step.key);
-            effect.found.push(Found { key: step.key, values, is_initial, contradicting });
+            let by_predicate = matches!(step.act, Act::Unmatched { .. });
+            effect.found.push(Found {
+                key: step.key,
+                values,
+                is_initial,
+                by_predicate,
+                contradicting,
+            });
         }
         effect
     }
@@ -290,7 +305,8 @@ impl<'a> TransactionVerifier<'a> {
             (Anomaly::IntermediateRead, [writer, reader]) => self.is_intermediate(*writer, *reader),
             (Anomaly::InternalRead, [reader]) => self.contradicts_itself(*reader),
             (Anomaly::UnrepeatableRead, [reader]) => {
-                let found = self.effect(*reader).found;
+                let mut found = self.effect(*reader).found;
+                found.retain(|found| !found.by_predicate);
                 let differ = |(one, other): (&Found, &Found)| {
                     one.key == other.key && one.values != other.values
                 };
@@ -326,6 +342,7 @@ impl<'a> TransactionVerifier<'a> {
     fn found(&self, act: Act) -> Option<&[ValueId]> {
         match act {
             Act::List { from, len } => Some(self.history.list(from, len)),
+            Act::Unmatched { value, .. } => Some(&self.numbers[value.index()..=value.index()]),
             Act::Read(value) => {
                 let any = self.registers.is_some_and(|model| model.nil_read == NilRead::Any);
                 let silent = any && *self.history.values.get(value) == Value::Nil;
@@ -418,7 +435,8 @@ impl<'a> TransactionVerifier<'a> {
     fn update(&self, first: u32, second: u32) -> bool {
         let [one, other] = [first, second].map(|number| self.effect(number));
         let replaced = |effect: &Effect, key: u32| {
-            let found = effect.found.iter().rev().find(|found| found.key == key);
+            let found =
+                effect.found.iter().rev().find(|found| found.key == key && !found.by_predicate);
             found.map(|found| found.values.clone())
         };
         one.written.iter().any(|(key, _)| {
@@ -451,7 +469,13 @@ fn repeats(effects: &BTreeMap<u32, Effect>) -> bool {
 
 /// Completes a partial order of the transactions considered, if possible. `is_short` skips choices that cannot matter if
 /// each value is written once.
-fn extend(replay: &Replay<'_>, tries: &mut u32, is_short: bool) -> Option<Vec<u32>> {
+fn extend(
+    replay: &Replay<'_>,
+    accessed: &Accessed,
+    tries: &mut u32,
+    is_short: bool,
+) -> Option<Vec<u32>> {
+    accessed.check(|number| replay.position(number)).ok()?;
     let left = replay.left();
     if left.is_empty() {
         return Some(Vec::new());
@@ -465,7 +489,8 @@ fn extend(replay: &Replay<'_>, tries: &mut u32, is_short: bool) -> Option<Vec<u3
         if is_short && !longer.is_possible() {
             continue;
         }
-        let rest = extend(&longer, tries, is_short).map(|rest| [&[next], &rest[..]].concat());
+        let rest =
+            extend(&longer, accessed, tries, is_short).map(|rest| [&[next], &rest[..]].concat());
         // If this choice cannot obstruct others, there is no need to try another one.
         if rest.is_some() || is_short && replay.is_free(next, effect) {
             return rest;

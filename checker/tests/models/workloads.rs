@@ -264,7 +264,7 @@ fn two_inserts_that_miss_each_other() {
         Object::AdyaG2,
         &both("[3,[null,9]]"),
         &expect![[r#"
-        G2 on key 3: two transactions missed each other's inserts in reads by predicate
+        G2 on key 3: transactions missed each other's writes in predicate reads
           Let A be process 0's insert, from event 1 to event 2,
           and B be process 0's insert, from event 3 to event 4.
           Every attempt to order them fails:

@@ -1,7 +1,7 @@
 //! Random small histories of transactions from a faulty store, which sometimes reads old snapshots or a different one
 //! for each key, overwrites unseen values, or reports wrong outcomes.
 
-use quorate_checker::{Datum, Event, EventKind, Process};
+use quorate_checker::{Datum, Event, EventKind, KeyOrder, Process};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -22,11 +22,20 @@ pub(crate) struct Shape {
     pub(crate) hides_own: bool,
     /// Whether committed transactions have a timestamp in the field `commit`.
     pub(crate) has_timestamps: bool,
+    /// What is required of each register.
+    pub(crate) key_order: Option<KeyOrder>,
 }
 
 impl Shape {
     pub(crate) fn new(kind: Kind, count_max: usize) -> Self {
-        Self { kind, count_max, repeats: false, hides_own: false, has_timestamps: false }
+        Self {
+            kind,
+            count_max,
+            repeats: false,
+            hides_own: false,
+            has_timestamps: false,
+            key_order: None,
+        }
     }
 }
 

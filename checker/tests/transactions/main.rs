@@ -10,6 +10,7 @@ mod hints;
 mod large;
 mod made;
 mod oracle;
+mod predicates;
 mod store;
 mod stories;
 #[path = "../common/verdicts.rs"]
@@ -22,7 +23,7 @@ use common::{rng, scaled};
 use forged::forged;
 use made::{Kind, Shape};
 use quorate_checker::{
-    Anomaly, Budget, CycleKind, Event, Finding, HistoryOptions, Isolation, KeyResult,
+    Anomaly, Budget, CycleKind, Event, Finding, HistoryOptions, Isolation, KeyOrder, KeyResult,
     LoadedHistory, Object, Scope, Verdict,
 };
 use verdicts::Verdicts;
@@ -62,10 +63,11 @@ const BY_ORDERS: [Isolation; 7] = [
 ];
 
 /// Levels defined by dependencies.
-const BY_VERSIONS: [Isolation; 8] = [
+const BY_VERSIONS: [Isolation; 9] = [
     Isolation::StrongSessionReadCommitted,
     Isolation::ConsistentView,
     Isolation::Causal,
+    Isolation::UpdateAtomic,
     Isolation::ReadAtomic,
     Isolation::MonotonicAtomicView,
     Isolation::CursorStability,
@@ -85,6 +87,22 @@ const BY_DATA: [Isolation; 8] = [
     Isolation::ReadUncommitted,
 ];
 
+/// Asserts that the proof of a result is accepted, and that a forged one of the opposite is rejected.
+fn is_proved(
+    recorded: &LoadedHistory,
+    (level, result): (Isolation, &KeyResult),
+    seed: u64,
+    context: &dyn Fn() -> String,
+) {
+    let mut certificate = recorded.certificate();
+    certificate.isolation = Some(level);
+    certificate.keys.push(result.certificate());
+    let verified = recorded.verify(&certificate);
+    assert_eq!(verified.as_ref().ok(), Some(&result.verdict()), "{verified:?}: {}", context());
+    certificate.keys[0].proof = forged(&certificate.keys[0].proof, seed);
+    assert!(recorded.verify(&certificate).is_err(), "{certificate:?}\n{}", context());
+}
+
 /// Asserts that every level agrees with its definition on many random histories, that each proof is accepted, and that a
 /// forged one is rejected.
 fn agrees(shape: Shape, count: u64, first_seed: u64) -> Verdicts {
@@ -98,13 +116,14 @@ fn agrees(shape: Shape, count: u64, first_seed: u64) -> Verdicts {
         let reading = HistoryOptions {
             allow_internal_anomalies: shape.hides_own,
             version_order: shape.has_timestamps.then(|| "commit".to_owned()),
+            key_order: shape.key_order,
             ..object(shape.kind)
         };
         let recorded = LoadedHistory::read(events.iter().cloned().map(Ok), &reading)
             .expect("made histories are well-formed");
         let mut all = BY_ORDERS.map(|level| (level, oracle::holds(level, shape, &txns))).to_vec();
         if !shape.repeats && !shape.hides_own {
-            all.extend(versions::hold(&BY_VERSIONS, shape.kind, &txns).into_iter().flatten());
+            all.extend(versions::hold(&BY_VERSIONS, shape, &txns).into_iter().flatten());
         }
         // Results must not depend on the order of the queries.
         let (early, late) = all.split_at(seed as usize % all.len());
@@ -115,22 +134,10 @@ fn agrees(shape: Shape, count: u64, first_seed: u64) -> Verdicts {
             let expected = if *holds { Verdict::Valid } else { Verdict::Invalid };
             assert_eq!(result.verdict(), expected, "{}", context());
             if let Finding::Invalid { anomaly: Anomaly::Cycle(_, scope), .. } = result.finding {
-                assert!(scope == Scope::Data || !BY_DATA.contains(level), "{}", context());
+                let is_by_data = BY_DATA.contains(level) && shape.key_order.is_none();
+                assert!(scope == Scope::Data || !is_by_data, "{}", context());
             }
-            let mut certificate = recorded.certificate();
-            certificate.isolation = Some(*level);
-            certificate.keys.push(result.certificate());
-            let verified = recorded.verify(&certificate);
-            assert_eq!(
-                verified.ok(),
-                Some(expected),
-                "{:?}: {}",
-                recorded.verify(&certificate),
-                context()
-            );
-            certificate.keys[0].proof = forged(&certificate.keys[0].proof, seed);
-            let verified = recorded.verify(&certificate);
-            assert!(verified.is_err(), "{certificate:?}\n{}", context());
+            is_proved(&recorded, (*level, &result), seed, &context);
             verdicts.add(level, *holds);
         }
         // Where dirty reads leave the weakest level without a definition, its proof must still be accepted.
@@ -166,6 +173,14 @@ fn exposed_version_orders_agree_with_every_definition() {
     for kind in [Kind::Lists, Kind::Registers] {
         let shape = Shape { has_timestamps: true, ..Shape::new(kind, 6) };
         agrees(shape, 5_000, 4 << 32).are_mixed(Isolation::ALL.len());
+    }
+}
+
+#[test]
+fn key_orders_agree_with_every_definition() {
+    for order in KeyOrder::ALL {
+        let shape = Shape { key_order: Some(order), ..Shape::new(Kind::Registers, 6) };
+        agrees(shape, 10_000, 5 << 32).are_mixed(Isolation::ALL.len());
     }
 }
 

@@ -1,13 +1,35 @@
 //! Isolation levels by definition: tries every order of the transactions and every snapshot of each.
 
-use super::made::{Kind, Shape, State, Txn, execute};
-use quorate_checker::Isolation;
+use super::made::{KEYS, Kind, Shape, State, Txn, execute};
+use quorate_checker::{Isolation, KeyOrder};
 
 /// Whether the transactions have an order and snapshots that the level allows.
 pub(crate) fn holds(level: Isolation, shape: Shape, txns: &[Txn]) -> bool {
     let may_have_happened: Vec<&Txn> = txns.iter().filter(|txn| !txn.failed).collect();
     let trial = Trial { level, shape, txns: &may_have_happened };
     trial.extend(&mut Vec::new(), &mut vec![Default::default()])
+}
+
+/// Whether no transaction accesses an older version of a key than an earlier one did, if its writers are in this order.
+pub(crate) fn keeps_key_order(shape: Shape, txns: &[&Txn], key: usize, order: &[usize]) -> bool {
+    let Some(key_order) = shape.key_order else { return true };
+    let rank =
+        |value: i64| order.iter().position(|by| txns[*by].steps.contains(&(key, Some(value))));
+    let ranks = |txn: &Txn| -> Vec<Option<usize>> {
+        let reads = txn.steps.iter().filter(|step| step.1.is_none()).zip(&txn.found);
+        let read = reads.filter(|(step, _)| step.0 == key).map(|(_, found)| rank(*found.last()?));
+        let written =
+            txn.steps.iter().filter(|step| step.0 == key).filter_map(|step| rank(step.1?));
+        read.chain(written.map(Some)).collect()
+    };
+    txns.iter().all(|earlier| {
+        let later = txns.iter().filter(|later| {
+            earlier.ret.is_some_and(|ret| ret < later.call)
+                && (key_order == KeyOrder::Linearizable || earlier.process == later.process)
+        });
+        let newest = ranks(earlier).into_iter().max().flatten();
+        later.flat_map(|later| ranks(later)).all(|rank| rank >= newest)
+    })
 }
 
 struct Trial<'a> {
@@ -22,7 +44,7 @@ impl Trial<'_> {
     fn extend(&self, order: &mut Vec<usize>, states: &mut Vec<State>) -> bool {
         let done = (0..self.txns.len()).all(|i| order.contains(&i) || self.txns[i].ret.is_none());
         if done {
-            return true;
+            return (0..KEYS).all(|key| keeps_key_order(self.shape, self.txns, key, order));
         }
         for next in (0..self.txns.len()).filter(|i| !order.contains(i)).collect::<Vec<_>>() {
             for snapshot in self.snapshots(order, next) {

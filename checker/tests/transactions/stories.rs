@@ -3,7 +3,7 @@
 
 use expect_test::{Expect, expect};
 use quorate_checker::{
-    Budget, Decision, Finding, HistoryOptions, Isolation, LoadedHistory, Reader,
+    Budget, Decision, Finding, HistoryOptions, Isolation, KeyOrder, LoadedHistory, Reader,
 };
 
 use crate::{check, verified};
@@ -87,6 +87,7 @@ fn write_skew() {
             snapshot isolation: holds
             consistent view: holds
             causal: holds
+            update atomic: holds
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: holds
@@ -135,6 +136,7 @@ fn long_fork() {
             snapshot isolation: violated
             consistent view: holds
             causal: holds
+            update atomic: holds
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: holds
@@ -172,6 +174,7 @@ fn lost_update() {
             snapshot isolation: violated
             consistent view: violated
             causal: holds
+            update atomic: violated
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: violated
@@ -210,6 +213,7 @@ fn stale_read() {
             snapshot isolation: holds
             consistent view: holds
             causal: holds
+            update atomic: holds
             read atomic: holds
             monotonic atomic view: holds
             cursor stability: holds
@@ -248,6 +252,7 @@ fn fractured_read() {
             snapshot isolation: violated
             consistent view: violated
             causal: violated
+            update atomic: violated
             read atomic: violated
             monotonic atomic view: violated
             cursor stability: holds
@@ -361,4 +366,117 @@ fn a_transaction_with_incompatible_reads_does_not_overwrite_itself() {
     let recorded = LoadedHistory::read(reader, &reading).expect("it is well-formed");
     let weakest = recorded.isolation(Budget::GENEROUS).pop();
     assert!(matches!(weakest, Some((_, Decision::Holds))), "{weakest:?}");
+}
+
+/// The result at a level, or the error, for events in EDN without braces.
+fn told(events: &[&str], level: Isolation, key_order: Option<KeyOrder>) -> String {
+    let text = format!("{{{}}}", events.join("}\n{"));
+    let reader = Reader::new(text.as_bytes(), None).expect("it is EDN");
+    let recorded = match LoadedHistory::read(
+        reader,
+        &HistoryOptions { key_order, ..HistoryOptions::default() },
+    ) {
+        Ok(recorded) => recorded,
+        Err(error) => return error.to_string(),
+    };
+    let levels = recorded.isolation(Budget::GENEROUS);
+    match &levels.iter().find(|(other, _)| *other == level).expect("all are checked").1 {
+        Decision::Violated(explanation) => {
+            format!("{}\n{}", explanation.title, explanation.story.join("\n"))
+        }
+        Decision::Undecided(why) => {
+            recorded.caveat.map_or((*why).to_owned(), |caveat| caveat.to_string())
+        }
+        Decision::Holds => "holds".to_owned(),
+    }
+}
+
+#[test]
+fn a_phantom_violates_serializability_but_not_repeatable_read() {
+    let events = [
+        ":type :ok, :value [[:rp [:mod 3 0] {}] [:insert :a 30]]",
+        ":type :ok, :value [[:rp [:mod 3 0] {}] [:insert :b 42]]",
+    ];
+    assert_eq!(told(&events, Isolation::RepeatableRead, None), "holds");
+    expect![[r#"
+        G2: transactions missed each other's writes in predicate reads
+        Let T1 be process 0's predicate read [:mod, 3, 0] without key :b (so it was null), write of 30 to key :a, from event 1 to event 3,
+        and T2 be process 1's predicate read [:mod, 3, 0] without key :a (so it was null), write of 42 to key :b, from event 2 to event 4.
+        Then T2 came before T1: T2 did not find 30 in key :a.
+        However, T1 came before T2: T1 did not find 42 in key :b. A contradiction."#]].assert_eq(&told(&events, Isolation::Serializable, None));
+}
+
+#[test]
+fn predicate_reads_that_cannot_be_judged_say_why() {
+    let last = [
+        ":value [[:rp :true {}]]",
+        ":value [[:rp [:mod 0 0] {}]]",
+        ":value [[:rp [:= 2] {:a 1}]]",
+        ":value [[:rp :true nil]]",
+        ":value [[:rp [:= 1] {}]]",
+        ":f :init, :value {:a 0}",
+    ];
+    let told = last.map(|last| {
+        let last = format!(":type :ok, {last}");
+        told(
+            &[":type :ok, :value [[:w :a 1]]", ":type :ok, :value [[:w :a 2]]", &last],
+            Isolation::Serializable,
+            None,
+        )
+    });
+    expect![[r#"
+        holds
+        line 3: field `value`: found [:mod, 0, 0]; expected a predicate: true, ["=", value] or ["mod", positive divisor, remainder]
+        line 3: field `value`: a read of [:=, 2] returned 1 for key :a; expected only values that match the predicate
+        line 3: field `value`: found null; expected a map from key to value
+        predicate reads do not show which version of key :a they observed: change each key only once
+        line 3: field `f`: `init` is not the first operation; expected one `init` that succeeds before all transactions"#]].assert_eq(&told.join("\n"));
+}
+
+#[test]
+fn a_key_order_applies_at_every_level() {
+    let events = [
+        ":process 0, :type :ok, :value [[:w :a 5]]",
+        ":process 1, :type :ok, :value [[:r :a 5] [:w :a 6]]",
+        ":process 2, :type :ok, :value [[:r :a 6]]",
+        ":process 2, :type :ok, :value [[:r :a 5]]",
+    ];
+    assert_eq!(told(&events, Isolation::Serializable, None), "holds");
+    expect![[r#"
+        G1c: transactions read or overwrote each other's writes in a cycle
+        Let T1 be process 0's write of 5 to key :a, from event 1 to event 4,
+        and T2 be process 1's read of 5 in key :a, write of 6 to key :a, from event 2 to event 5,
+        and T3 be process 2's read of 6 in key :a, from event 3 to event 6,
+        and T4 be process 2's read of 5 in key :a, from event 7 to event 8.
+        By --key-order, T2 wrote key :a before T1: T3 read 6, T4 read 5, and T3 came before T4 in the same process.
+        Then T1 came before T2: T2 found 5 in key :a, which T1 wrote.
+        However, T2 came before T1: its 6 in key :a was replaced by 5. A contradiction."#]].assert_eq(&told(&events, Isolation::ReadCommitted, Some(KeyOrder::Sequential)));
+}
+
+#[test]
+fn overlapping_transactions_of_a_process_can_only_show_violations() {
+    let mut events = [
+        ":process 7, :type :invoke, :value [[:r :a nil] [:w :b 1]]",
+        ":process 7, :type :invoke, :value [[:r :b nil] [:w :a 1]]",
+        ":process 7, :type :ok, :value [[:r :a nil] [:w :b 1]]",
+        ":process 7, :type :ok, :value [[:r :b nil] [:w :a 1]]",
+    ];
+    assert!(told(&events, Isolation::Serializable, None).starts_with("G2-item"));
+    expect!["process 7 has several open transactions in line 2, so its order is unknown"].assert_eq(&told(&events, Isolation::SnapshotIsolation, None));
+    events[1] = events[0];
+    expect!["line 3: field `process`: cannot tell which of the open transactions of process 7 this completes; expected one open operation per process"].assert_eq(&told(&events, Isolation::SnapshotIsolation, None));
+}
+
+#[test]
+fn an_invocation_that_was_recorded_late_matters_unless_it_fails() {
+    for outcome in ["fail", "ok", "info"] {
+        let events = [
+            ":process 0, :type :invoke, :time 10000000, :value [[:w :a 1]]",
+            ":process 0, :type :ok, :time 50000000, :value [[:w :a 1]]",
+            ":process 1, :type :invoke, :time 20000000, :value [[:r :a nil]]",
+            &format!(":process 1, :type :{outcome}, :time 60000000, :value [[:r :a nil]]"),
+        ];
+        let told = told(&events, Isolation::StrictSerializable, None);
+        assert_eq!(told.starts_with("time goes back"), outcome != "fail", "{told}");
+    }
 }

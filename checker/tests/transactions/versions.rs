@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use quorate_checker::Isolation;
 
-use super::made::{KEYS, Kind, Txn, UNWRITTEN};
+use super::made::{KEYS, Kind, Shape, Txn, UNWRITTEN};
+use super::oracle::keeps_key_order;
 
 /// A read of a key, with the transactions whose writes it shows, the last one last.
 struct Read {
@@ -27,9 +28,10 @@ struct Graph {
 /// Whether each level holds. `None` if a read does not show a version, so that they are not defined by dependencies.
 pub(crate) fn hold(
     levels: &[Isolation],
-    kind: Kind,
+    shape: Shape,
     txns: &[Txn],
 ) -> Option<Vec<(Isolation, bool)>> {
+    let kind = shape.kind;
     let mut results: Vec<_> = levels.iter().map(|level| (*level, false)).collect();
     // Every level forbids values from nowhere.
     let is_alone = |txn: &Txn| txn.found.iter().any(|list| list[..] == [UNWRITTEN]);
@@ -66,7 +68,8 @@ pub(crate) fn hold(
             is_ordered |= agrees;
             let by_timestamp =
                 |order: &Vec<usize>| order.iter().filter_map(|by| txns[*by].timestamp).is_sorted();
-            if agrees && graph.versions.iter().all(by_timestamp) {
+            let by_key = |key| keeps_key_order(shape, &txns, key, &graph.versions[key]);
+            if agrees && graph.versions.iter().all(by_timestamp) && (0..KEYS).all(by_key) {
                 for (level, holds) in &mut results {
                     *holds = *holds || graph.allows(*level);
                 }
@@ -176,7 +179,11 @@ impl Graph {
         match level {
             Isolation::ReadUncommitted => return acyclic(&self.closure(overwrites)),
             Isolation::StrongSessionReadCommitted => return acyclic(&with_sessions),
-            Isolation::ReadAtomic | Isolation::Causal if !acyclic(&with_sessions) => return false,
+            Isolation::ReadAtomic | Isolation::UpdateAtomic | Isolation::Causal
+                if !acyclic(&with_sessions) =>
+            {
+                return false;
+            }
             _ if !acyclic(&depends) => return false,
             _ => {}
         }
@@ -197,8 +204,18 @@ impl Graph {
                         && self.rank(read.key, Some(*by)) < rank
                 }
                 Isolation::MonotonicAtomicView => is_source(&self.reads[..number], *by),
-                Isolation::ReadAtomic => {
-                    is_source(&self.reads, *by) || self.sessions.contains(&(*by, read.by))
+                Isolation::ReadAtomic | Isolation::UpdateAtomic => {
+                    let is_overwritten = |order: &Vec<usize>| {
+                        order
+                            .iter()
+                            .skip_while(|other| *other != by)
+                            .skip(1)
+                            .any(|later| *later == read.by)
+                    };
+                    is_source(&self.reads, *by)
+                        || self.sessions.contains(&(*by, read.by))
+                        || level == Isolation::UpdateAtomic
+                            && self.versions.iter().any(is_overwritten)
                 }
                 Isolation::Causal => caused[*by][read.by],
                 Isolation::ConsistentView => depends[*by][read.by],

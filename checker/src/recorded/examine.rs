@@ -1,0 +1,151 @@
+//! Checks the keys of a history independently of each other, on all cores or on one.
+//!
+//! Some keys need a long search. All keys are therefore checked in rounds: first with a small budget, then the
+//! undecided ones with larger budgets. Easy violations are found even if earlier keys are hard. Each round is completed
+//! before it is evaluated, so the result depends neither on the number of cores nor on their speed.
+
+use std::sync::Mutex;
+use std::sync::mpsc::channel;
+use std::thread;
+
+use super::{Decision, Finding, KeyResult, LoadedHistory};
+use crate::hierarchy::Consistency;
+use crate::staleness::Staleness;
+use crate::verdict::{Budget, Engine, Verdict};
+
+/// Work items per core, so that a hard key does not delay the others.
+const PIECES: usize = 16;
+/// Search steps per operation in the first round: enough for most linearizable histories.
+const STEPS_PER_OP: u64 = 10;
+/// Minimum number of steps per key.
+const STEPS_LEAST: u64 = 2_000;
+
+/// The result for one key.
+#[derive(Debug, Clone)]
+pub struct Examined {
+    /// Whether it is linearizable.
+    pub result: KeyResult,
+    /// Further results, if requested.
+    pub more: Option<WeakerModels>,
+}
+
+/// Results for a key besides linearizability.
+#[derive(Debug, Clone)]
+pub struct WeakerModels {
+    /// The result for each consistency model.
+    pub consistencies: Vec<(Consistency, Decision)>,
+    /// How stale its reads are, or why this cannot be determined.
+    pub staleness: Result<Staleness, &'static str>,
+}
+
+/// When to stop checking.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Until {
+    /// When all keys are decided, as far as the budget allows.
+    AllDecided,
+    /// After the first round that finds a violation.
+    FirstViolation,
+}
+
+impl LoadedHistory {
+    /// Checks every key for linearizability, on up to `threads` threads; with `more`, also for weaker consistency models
+    /// and staleness. Results are in the order of the keys. `on_key` is called once for each finished key.
+    pub fn examine(
+        &self,
+        budget: Budget,
+        until: Until,
+        more: bool,
+        threads: usize,
+        on_key: &mut dyn FnMut(),
+    ) -> Vec<Examined> {
+        let mut keys: Vec<Option<Examined>> = vec![None; self.key_count];
+        let mut open: Vec<usize> = (0..self.key_count).collect();
+        let ops_per_key = (self.op_count / self.key_count.max(1)) as u64;
+        for round in budget.rounds((STEPS_PER_OP * ops_per_key).max(STEPS_LEAST)) {
+            // A single key does not delay others, so it gets the full budget.
+            let round = if open.len() == 1 { budget } else { round };
+            let is_final =
+                |result: &KeyResult| round.steps == budget.steps || !needs_more_steps(result);
+            let work = |piece: &[usize], done: Done| {
+                for (number, result) in
+                    piece.iter().zip(self.check_keys(piece.iter().copied(), round))
+                {
+                    let more = (more && is_final(&result))
+                        .then(|| WeakerModels::of(self, *number, &result, round));
+                    done(*number, Examined { result, more });
+                }
+            };
+            let mut is_violated = false;
+            in_pieces(&std::mem::take(&mut open), threads, &work, &mut |number, key| {
+                is_violated |= key.result.verdict() == Verdict::Invalid;
+                if is_final(&key.result) {
+                    on_key();
+                } else {
+                    open.push(number);
+                }
+                keys[number] = Some(key);
+            });
+            if open.is_empty() || is_violated && until == Until::FirstViolation {
+                break;
+            }
+            open.sort_unstable();
+        }
+        let mut keys: Vec<Examined> = keys.into_iter().flatten().collect();
+        for (number, key) in
+            keys.iter_mut().enumerate().filter(|(_, key)| more && key.more.is_none())
+        {
+            key.more = Some(WeakerModels::of(self, number, &key.result, budget));
+        }
+        keys
+    }
+}
+
+fn needs_more_steps(result: &KeyResult) -> bool {
+    matches!(&result.finding, Finding::Unknown { gave_up, .. } if gave_up.needs_more_steps())
+}
+
+/// Receives the index of a key and its result.
+type Done<'a> = &'a mut dyn FnMut(usize, Examined);
+
+/// Distributes keys to threads, and calls `done` on the current one. There is no pool, which would not survive a fork
+/// of a Python process.
+fn in_pieces(keys: &[usize], threads: usize, work: &(dyn Fn(&[usize], Done) + Sync), done: Done) {
+    let threads = threads.min(keys.len());
+    if threads <= 1 {
+        return work(keys, done);
+    }
+    let pieces = Mutex::new(keys.chunks(keys.len().div_ceil(PIECES * threads)));
+    let next = || pieces.lock().ok()?.next();
+    let (sender, receiver) = channel();
+    thread::scope(|scope| {
+        for sender in vec![sender; threads] {
+            scope.spawn(move || {
+                while let Some(piece) = next() {
+                    let mut results = Vec::with_capacity(piece.len());
+                    work(piece, &mut |number, key| results.push((number, key)));
+                    // The receiver outlives this thread.
+                    let _ = sender.send(results);
+                }
+            });
+        }
+        for (number, key) in receiver.into_iter().flatten() {
+            done(number, key);
+        }
+    });
+}
+
+impl WeakerModels {
+    fn of(recorded: &LoadedHistory, number: usize, result: &KeyResult, budget: Budget) -> Self {
+        if result.engine == Engine::None || budget.cancel.is_requested() {
+            const WHY: &str = "the check was ended early";
+            let consistencies = Consistency::ALL
+                .map(|consistency| (consistency, Decision::Undecided(WHY)))
+                .to_vec();
+            return Self { consistencies, staleness: Err(WHY) };
+        }
+        Self {
+            consistencies: recorded.hierarchy(number, result, budget),
+            staleness: recorded.staleness(number, budget),
+        }
+    }
+}
