@@ -99,7 +99,11 @@ class Result:
 
     @property
     def verdict(self) -> _Verdict:
-        """The worst verdict of all keys."""
+        """The worst verdict of all keys. A caveat may make it unknown."""
+
+    @property
+    def caveat(self) -> str | None:
+        """Why the history could not have shown every violation, if so."""
 
     @property
     def valid(self) -> bool | None:
@@ -133,10 +137,13 @@ class Result:
 def check(
     source: _Source,
     *,
-    model: Literal["register", "multi-register", "mutex", "kv"] | None = None,
+    model: str | None = None,
     initial: Any = None,
     failed_cas: Literal["ignore", "mismatch"] = "ignore",
     nil_read: Literal["value", "any"] = "value",
+    allow_internal_anomalies: bool = False,
+    version_order: str | None = None,
+    key_order: Literal["sequential", "linearizable"] | None = None,
     budget: str | None = None,
     condition: Literal["linearizable", "all"] = "linearizable",
 ) -> Result:

@@ -1,11 +1,10 @@
 //! Checks a history key by key.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use pyo3::prelude::*;
-use quorate_checker::{Certificate, Decision, Staleness, Verdict};
+use quorate_checker::{Budget, Cancel, Certificate, Decision, Examined, Staleness, Until, Verdict};
 use serde_json::{Map, Value, json};
 
+use crate::caveats::Caveats;
 use crate::key::KeyResult;
 use crate::options::{Condition, Options};
 use crate::refused;
@@ -19,29 +18,29 @@ pub(crate) struct Checked {
     pub(crate) certificate: Certificate,
 }
 
-/// Checks every key until `stop` is set.
-pub(crate) fn examine(loaded: &Loaded, options: &Options, stop: &AtomicBool) -> PyResult<Checked> {
+/// Checks every key on all cores.
+pub(crate) fn examine(loaded: &Loaded, options: &Options, cancel: Cancel) -> PyResult<Checked> {
     let recorded = &loaded.recorded;
     let mut certificate = recorded.certificate();
     let mut keys = Vec::with_capacity(recorded.key_count);
-    for (number, result) in recorded.check(options.budget).enumerate() {
-        if stop.load(Ordering::Relaxed) {
-            break;
-        }
+    let (budget, all) = (Budget { cancel, ..options.budget }, options.condition == Condition::All);
+    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    for Examined { result, more } in
+        recorded.examine(budget, Until::AllDecided, all, threads, &mut || ())
+    {
         let mut document = serde_json::to_value(&result).map_err(refused)?;
-        if options.condition == Condition::All {
-            let levels = recorded.isolation(options.budget);
+        if let Some(more) = more {
+            let levels = recorded.isolation(budget);
             document["conditions"] = if levels.is_empty() {
-                let consistencies = recorded.hierarchy(number, &result, options.budget);
                 conditions(
-                    consistencies
+                    more.consistencies
                         .into_iter()
                         .map(|(consistency, decision)| (consistency.name(), decision)),
                 )
             } else {
                 conditions(levels.into_iter().map(|(level, decision)| (level.name(), decision)))
             };
-            document["staleness"] = match recorded.staleness(number, options.budget) {
+            document["staleness"] = match more.staleness {
                 Ok(measured) => staleness(&measured),
                 Err(why) => json!({ "why": why }),
             };
@@ -54,6 +53,7 @@ pub(crate) fn examine(loaded: &Loaded, options: &Options, stop: &AtomicBool) -> 
         events: u64::from(recorded.event_count),
         operations: recorded.op_count as u64,
         truncated_at_line: loaded.truncated,
+        caveats: Caveats::of(loaded),
     };
     Ok(Checked { summary, keys, certificate })
 }

@@ -1,5 +1,6 @@
 //! Python bindings for the checker. The interface is documented in `quorate.pyi`.
 
+mod caveats;
 mod examine;
 mod interruptible;
 mod key;
@@ -13,10 +14,11 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate_checker::Certificate;
 
+use caveats::Caveats;
 use examine::examine;
 use interruptible::interruptible;
 use key::KeyResult;
-use options::Options;
+use options::{Options, word};
 use result::CheckResult;
 use source::Source;
 
@@ -45,6 +47,9 @@ fn refused(problem: impl ToString) -> PyErr {
     initial = None,
     failed_cas = "ignore",
     nil_read = "value",
+    allow_internal_anomalies = false,
+    version_order = None,
+    key_order = None,
     budget = None,
     condition = "linearizable",
 ))]
@@ -55,14 +60,20 @@ fn check(
     initial: Option<&Bound<'_, PyAny>>,
     failed_cas: &str,
     nil_read: &str,
+    allow_internal_anomalies: bool,
+    version_order: Option<String>,
+    key_order: Option<&str>,
     budget: Option<&str>,
     condition: &str,
 ) -> PyResult<CheckResult> {
-    let options = Options::new(model, initial, failed_cas, nil_read, budget, condition)?;
+    let mut options = Options::new(model, initial, failed_cas, nil_read, budget, condition)?;
+    options.reading.allow_internal_anomalies = allow_internal_anomalies;
+    options.reading.version_order = version_order;
+    options.reading.key_order = key_order.map(|order| word("key_order", order)).transpose()?;
     let source = Source::of(source, &options.reading)?;
-    let checked = interruptible(py, move |stop| {
+    let checked = interruptible(py, move |cancel| {
         let loaded = source.load(&options.reading)?;
-        examine(&loaded, &options, stop)
+        examine(&loaded, &options, cancel)
     })??;
     CheckResult::new(py, checked)
 }
@@ -78,9 +89,10 @@ fn verify(py: Python<'_>, source: &Bound<'_, PyAny>, certificate: &str) -> PyRes
     let reading = certificate.reading.to_reading();
     let source = Source::of(source, &reading)?;
     interruptible(py, move |_| {
-        let verified = source.load(&reading)?.recorded.verify(&certificate);
+        let loaded = source.load(&reading)?;
+        let verified = loaded.recorded.verify(&certificate);
         verified
-            .map(quorate_checker::Verdict::name)
+            .map(|verdict| Caveats::of(&loaded).leave(verdict).name())
             .map_err(|rejection| refused(format_args!("the certificate is rejected: {rejection}")))
     })?
 }

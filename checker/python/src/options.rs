@@ -51,7 +51,7 @@ impl Options {
 }
 
 /// Parses the value of an option.
-fn word<'de, T: Deserialize<'de>>(option: &str, text: &'de str) -> PyResult<T> {
+pub(crate) fn word<'de, T: Deserialize<'de>>(option: &str, text: &'de str) -> PyResult<T> {
     T::deserialize(text.into_deserializer())
         .map_err(|error: Error| refused(format_args!("{option}: {error}")))
 }

@@ -9,6 +9,7 @@ use quorate_checker::{Certificate, Object, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+use crate::caveats::Caveats;
 use crate::examine::Checked;
 use crate::key::{KeyResult, is_valid, plain};
 use crate::refused;
@@ -29,6 +30,7 @@ pub(crate) struct Summary {
     pub(crate) events: u64,
     pub(crate) operations: u64,
     pub(crate) truncated_at_line: Option<u64>,
+    pub(crate) caveats: Caveats,
 }
 
 /// The pickled form of a result.
@@ -55,8 +57,10 @@ impl CheckResult {
         let (mut names, mut keys) = (HashSet::new(), Vec::new());
         let mut model: Option<Object> = None;
         let (mut events, mut operations, mut truncated_at_line) = (0, 0, None);
+        let mut caveats = Caveats::default();
         for part in parts {
             let summary = &part.summary;
+            caveats = caveats.merge(summary.caveats.clone());
             events += summary.events;
             operations += summary.operations;
             truncated_at_line = truncated_at_line.or(summary.truncated_at_line);
@@ -75,7 +79,7 @@ impl CheckResult {
             keys.extend(part.keys.iter().map(|key| key.clone_ref(py)));
         }
         let model = model.unwrap_or(Object::Register);
-        let summary = Summary { model, events, operations, truncated_at_line };
+        let summary = Summary { model, events, operations, truncated_at_line, caveats };
         Ok(Self { summary, keys, certificate: None })
     }
 
@@ -84,7 +88,8 @@ impl CheckResult {
     }
 
     fn worst(&self) -> Verdict {
-        self.results().map(|key| key.verdict).max().unwrap_or(Verdict::Valid)
+        let worst = self.results().map(|key| key.verdict).max();
+        self.summary.caveats.leave(worst.unwrap_or(Verdict::Valid))
     }
 
     /// The worst verdict of all keys for each consistency model; None unless all models were checked.
@@ -126,7 +131,7 @@ impl CheckResult {
         Ok((serde_json::to_string(&state).map_err(refused)?,))
     }
 
-    /// The worst verdict of all keys: "valid", "invalid" or "unknown".
+    /// The worst verdict of all keys: "valid", "invalid" or "unknown". A caveat may make it unknown.
     #[getter]
     fn verdict(&self) -> &'static str {
         self.worst().name()
@@ -136,6 +141,12 @@ impl CheckResult {
     #[getter]
     fn valid(&self) -> Option<bool> {
         is_valid(self.worst())
+    }
+
+    /// Why the history could not have shown every violation, if so.
+    #[getter]
+    fn caveat(&self) -> Option<String> {
+        self.summary.caveats.worst().as_ref().map(ToString::to_string)
     }
 
     /// One result per key, in the order of the history.
@@ -179,6 +190,7 @@ impl CheckResult {
             "operations": self.summary.operations,
             "truncated_at_line": self.summary.truncated_at_line,
             "verdict": self.worst(),
+            "notes": self.caveat().as_slice(),
             "conditions": self.worst_by_condition()?,
             "keys": keys,
         });
@@ -187,6 +199,9 @@ impl CheckResult {
 
     fn __repr__(&self) -> String {
         let verdict = self.worst();
+        if let (Verdict::Unknown, Some(caveat)) = (verdict, self.caveat()) {
+            return format!("<quorate.Result unknown: {caveat}>");
+        }
         let alike = self.results().filter(|key| key.verdict == verdict).count();
         let summary = &self.summary;
         let truncated = summary

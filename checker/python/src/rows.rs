@@ -71,13 +71,17 @@ impl<'py> Rows<'py> {
         let mut add = |name: &Bound<'py, PyAny>, value: &Bound<'py, PyAny>| {
             let Ok(name) = name.cast::<PyString>() else { return Ok(()) };
             let name = name.to_cow()?;
-            let Some(field) = Event::FIELDS.into_iter().find(|field| *field == name) else {
-                return Ok(());
+            let (field, value) = match Event::FIELDS.into_iter().find(|field| *field == name) {
+                Some(field) => (Cow::Borrowed(field), datum(value, field, line)?),
+                // Some models read other fields, such as `version`. What is not plain data cannot matter to them.
+                None => match datum(value, "", line) {
+                    Err(Failure::Refused(_)) => return Ok(()),
+                    value => (Cow::Owned(name.into_owned()), value?),
+                },
             };
-            let value = datum(value, field, line)?;
             let left_out = self.columns && value == Datum::Nil && field != "value";
             if !left_out {
-                fields.push((Cow::Borrowed(field), value));
+                fields.push((field, value));
             }
             Ok::<_, Failure>(())
         };

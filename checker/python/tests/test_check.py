@@ -8,6 +8,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 import quorate
@@ -41,13 +42,13 @@ def test_a_violation_is_told() -> None:
 
 def test_options_are_those_of_the_command_line() -> None:
     assert quorate.check(operation(0, "read", 0)).verdict == "invalid"
-    assert quorate.check(operation(0, "read", 0), initial=0).verdict == "valid"
-    assert quorate.check(written_and_read(None), nil_read="any").verdict == "valid"
+    assert quorate.check(operation(0, "read", 0), initial=0).keys[0].valid
+    assert quorate.check(written_and_read(None), nil_read="any").keys[0].valid
     failed = operation(0, "write", 1) + [
         event(1, "invoke", "cas", [1, 2]),
         event(1, "fail", "cas", [1, 2]),
     ]
-    assert quorate.check(failed).verdict == "valid"
+    assert quorate.check(failed).keys[0].valid
     assert quorate.check(failed, failed_cas="mismatch").verdict == "invalid"
     locked = [
         event(process, kind, "acquire", None) for kind in ("invoke", "ok") for process in (0, 1)
@@ -142,8 +143,38 @@ def test_a_truncated_file_is_checked_up_to_there(tmp_path: Path) -> None:
     path = tmp_path / "history.jsonl"
     path.write_bytes(VALID.read_bytes()[:-10])
     result = quorate.check(path)
-    assert result.verdict == "valid" and result.truncated_at_line == 666
-    assert repr(result).endswith("truncated at line 666>")
+    assert result.verdict == "unknown" and result.truncated_at_line == 666
+    assert all(key.valid for key in result.keys) and "the file is truncated" in repr(result)
+    assert quorate.merge([result, quorate.check(written_and_read(1))]).valid is None
+
+
+def test_a_history_that_tests_nothing_is_not_valid() -> None:
+    rows = operation(0, "write", 1, "y")
+    written = quorate.check(rows)
+    assert written.valid is None and written.caveat == "nothing was read after it was written"
+    assert quorate.verify(rows, written.certificate()) == "unknown"
+    assert quorate.check([]).valid is None and quorate.merge([]).valid is None
+    assert quorate.merge([written, quorate.check([]), quorate.check(written_and_read(1))]).valid
+
+
+def test_options_for_transactions() -> None:
+    def committed(steps: list[list[list[object]]], **options: Any) -> str:
+        rows = [
+            {**event(0, kind, "txn", value, None), "at": -number}
+            for number, value in enumerate(steps)
+            for kind in ("invoke", "ok")
+        ]
+        conditions = quorate.check(rows, condition="all", **options).conditions
+        assert conditions
+        return conditions["read committed"]
+
+    stale: list[list[list[object]]] = [[["w", 0, 1]], [["r", 0, 1], ["w", 0, 2]], [["r", 0, 1]]]
+    assert committed(stale) == "valid"
+    assert committed(stale, key_order="sequential") == "invalid"
+    assert committed(stale, version_order="at") == "invalid"
+    stale[1].reverse()
+    assert committed(stale) == "invalid"
+    assert committed(stale, allow_internal_anomalies=True) == "valid"
 
 
 def test_formats_are_found_by_themselves(tmp_path: Path) -> None:

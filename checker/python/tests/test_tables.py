@@ -63,7 +63,7 @@ def test_what_a_column_lacks_was_left_out(make: Make) -> None:
     rows = operation(0, "cas", [0, 1]) + failed
     # In a separate mapping, null is the value that the cas observed, which was never written.
     assert quorate.check(rows, initial=0).verdict == "invalid"
-    assert quorate.check(make(rows), initial=0).verdict == "valid"
+    assert quorate.check(make(rows), initial=0).keys[0].valid
     no_key = make([{**row, "key": None} for row in written_and_read(1)])
     assert quorate.check(no_key).keys[0].key is None
 
