@@ -138,10 +138,10 @@ fn row(dir: &Path, name: &str, histories: &[Vec<Event>], condition: &str, peer: 
     };
     let cost = |run: &Run| {
         format!(
-            "{:.2} s | {} MB ({} of data)",
+            "{:.2} s | {:.1} MB ({:.1} of data)",
             run.cpu_seconds,
-            run.kilobytes >> 10,
-            run.data_kilobytes >> 10
+            run.kilobytes as f64 / 1024.0,
+            run.data_kilobytes as f64 / 1024.0
         )
     };
     let mut line = format!("| {name} | {verdict} | {} |", cost(&ours));

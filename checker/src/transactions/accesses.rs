@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::history::TransactionHistory;
+use super::history::{Step, TransactionHistory};
 use super::key_order::KeyOrder;
 use crate::call::Outcome;
 
@@ -280,7 +280,8 @@ impl<'h> Collector<'h> {
 
     /// Sets the reads of each transaction: `add` appends them.
     pub(super) fn read(&mut self, mut add: impl FnMut(&Self, u32, &mut Vec<Read>)) {
-        let mut reads = Vec::new();
+        let is_read = |step: &&Step| step.act.leaves().is_none();
+        let mut reads = Vec::with_capacity(self.history.steps.iter().filter(is_read).count());
         for number in self.history.numbers() {
             let Some(place) = self.places[number as usize] else { continue };
             let from = reads.len() as u32;

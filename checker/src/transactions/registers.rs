@@ -11,6 +11,9 @@ use crate::linear::NilRead;
 use crate::model::MultiRegister;
 use crate::value::{Value, ValueId};
 
+/// The index of no write.
+const NONE: u32 = u32::MAX;
+
 /// A write of a value to a key.
 #[derive(Debug, Clone, Copy)]
 struct Written {
@@ -18,8 +21,8 @@ struct Written {
     by: u32,
     /// Whether it is the transaction's last write to the key.
     is_last: bool,
-    /// The previously recorded write of the same value to the same key, by index.
-    next: Option<u32>,
+    /// The previously recorded write of the same value to the same key, by index, or [`NONE`].
+    next: u32,
 }
 
 /// The value that a transaction read from a key before writing it.
@@ -28,6 +31,8 @@ struct Observed {
     reader: u32,
     key: u32,
     value: ValueId,
+    /// The last recorded write of this value, by index, or [`NONE`].
+    written: u32,
     by_predicate: bool,
 }
 
@@ -83,6 +88,8 @@ pub(super) fn accesses(
     for number in history.numbers().filter(|n| history.of(*n).op.outcome == Outcome::Ok) {
         registers.observe(number, &mut seen);
     }
+    // The largest table is freed before the accesses are built.
+    registers.first = FxHashMap::default();
     registers.resolve()
 }
 
@@ -108,16 +115,16 @@ impl Registers<'_> {
                 {
                     self.written[earlier].is_last = false;
                 }
-                let next = self.first.insert((step.key, value), place as u32);
+                let next = self.first.insert((step.key, value), place as u32).unwrap_or(NONE);
                 self.written.push(Written { by, is_last: true, next });
             }
         }
     }
 
-    /// All writes of a value to a key.
-    fn writes(&self, key: u32, value: ValueId) -> impl Iterator<Item = Written> + '_ {
-        let first = self.first.get(&(key, value)).map(|place| self.written[*place as usize]);
-        std::iter::successors(first, |written| Some(self.written[written.next? as usize]))
+    /// A write and all earlier ones of the same value to the same key.
+    fn writes(&self, written: u32) -> impl Iterator<Item = Written> + '_ {
+        let get = |written: u32| self.written.get(written as usize).copied();
+        std::iter::successors(get(written), move |written| get(written.next))
     }
 
     /// Records what a completed transaction read, and checks its reads against each other and its own writes. `seen`
@@ -142,9 +149,9 @@ impl Registers<'_> {
             if *own == Some(value) {
                 continue;
             }
+            let written = self.first.get(&(key, value)).copied().unwrap_or(NONE);
             if own.is_some() && !self.allows_internal {
-                let is_known =
-                    value == self.initial(key) || self.writes(key, value).next().is_some();
+                let is_known = value == self.initial(key) || written != NONE;
                 self.local_anomalies.push(if is_known {
                     LocalAnomaly::Internal { reader, key }
                 } else {
@@ -153,7 +160,7 @@ impl Registers<'_> {
                 continue;
             }
             if let Act::Unmatched { .. } = step.act {
-                self.observed.push(Observed { reader, key, value, by_predicate: true });
+                self.observed.push(Observed { reader, key, value, written, by_predicate: true });
                 continue;
             }
             match *found {
@@ -170,27 +177,27 @@ impl Registers<'_> {
                 None => {}
             }
             *found = Some(value);
-            self.observed.push(Observed { reader, key, value, by_predicate: false });
+            self.observed.push(Observed { reader, key, value, written, by_predicate: false });
         }
     }
 
     /// The transactions whose write a read may have observed, or [`INITIAL`].
     fn sources(&self, observed: Observed) -> impl Iterator<Item = u32> + '_ {
-        let Observed { reader, key, value, .. } = observed;
+        let Observed { reader, key, value, written, .. } = observed;
         let is_source = move |written: &Written| {
             written.is_last
                 && written.by != reader
                 && self.history.of(written.by).op.outcome != Outcome::Fail
         };
         let initial = (value == self.initial(key)).then_some(INITIAL);
-        let writes = self.writes(key, value).filter(is_source).map(|written| written.by);
+        let writes = self.writes(written).filter(is_source).map(|written| written.by);
         initial.into_iter().chain(writes)
     }
 
     /// The anomaly of a read without a possible source.
-    fn explain(&self, Observed { reader, key, value, .. }: Observed) -> LocalAnomaly {
+    fn explain(&self, Observed { reader, key, value, written, .. }: Observed) -> LocalAnomaly {
         let other = |failed: bool| {
-            let mut writes = self.writes(key, value).filter(|written| written.by != reader);
+            let mut writes = self.writes(written).filter(|written| written.by != reader);
             let is_failed = |by: u32| self.history.of(by).op.outcome == Outcome::Fail;
             writes.find(|written| is_failed(written.by) == failed).map(|written| written.by)
         };
@@ -198,7 +205,7 @@ impl Registers<'_> {
             LocalAnomaly::Intermediate { reader, writer, key, value }
         } else if let Some(writer) = other(true) {
             LocalAnomaly::Dirty { reader, writer, key, value }
-        } else if self.writes(key, value).next().is_some() {
+        } else if written != NONE {
             LocalAnomaly::Internal { reader, key }
         } else {
             LocalAnomaly::Phantom { reader, key, value }
@@ -210,7 +217,7 @@ impl Registers<'_> {
         let mut seen = vec![false; self.history.transactions.len()];
         let mut left = SOURCES_MAX;
         for read in &observed {
-            let count = self.writes(read.key, read.value).count();
+            let count = self.writes(read.written).count();
             left = left.checked_sub(count).ok_or("the same values are written too often")?;
             let mut has_source = false;
             for source in self.sources(*read) {

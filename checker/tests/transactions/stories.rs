@@ -462,7 +462,8 @@ fn overlapping_transactions_of_a_process_can_only_show_violations() {
         ":process 7, :type :ok, :value [[:r :b nil] [:w :a 1]]",
     ];
     assert!(told(&events, Isolation::Serializable, None).starts_with("G2-item"));
-    expect!["process 7 has several open transactions in line 2, so its order is unknown"].assert_eq(&told(&events, Isolation::SnapshotIsolation, None));
+    expect!["process 7 has several open transactions in line 2, so its order is unknown"]
+        .assert_eq(&told(&events, Isolation::SnapshotIsolation, None));
     events[1] = events[0];
     expect!["line 3: field `process`: cannot tell which of the open transactions of process 7 this completes; expected one open operation per process"].assert_eq(&told(&events, Isolation::SnapshotIsolation, None));
 }
