@@ -1,7 +1,9 @@
 //! Client operations, responses, and the only code that decides whether a response means ok, fail or info.
 
+mod lock;
 mod transaction;
 
+pub use lock::LockAction;
 pub use transaction::{ACCESSES_MAX, Transaction};
 
 use quorate_checker::{Datum, EventKind};
@@ -75,6 +77,8 @@ pub enum Action {
     Generate,
     /// Send a number that the node must return.
     Echo(Value),
+    /// Acquire, use or release a lock.
+    Lock(LockAction),
 }
 
 impl Action {
@@ -92,10 +96,12 @@ impl Action {
             Self::Transact(_) => "txn",
             Self::Generate => "generate",
             Self::Echo(_) => "echo",
+            Self::Lock(action) => action.name(),
         }
     }
 
     /// The action that reads an object: for a queue it also removes an element, for a log it reads the first record.
+    /// Only an attempt to acquire a lock shows whether it is held.
     pub fn read_of(object: Object) -> Self {
         match object {
             Object::Register | Object::Counter | Object::Set => Self::Read,
@@ -104,6 +110,7 @@ impl Action {
             Object::List | Object::RwRegister => Self::Transact(Transaction::READ),
             Object::IdGenerator => Self::Generate,
             Object::Echo => Self::Echo(0),
+            Object::Mutex | Object::FencedMutex | Object::Lease => Self::Lock(LockAction::Acquire),
         }
     }
 
@@ -118,6 +125,7 @@ impl Action {
             Object::List | Object::RwRegister => Self::Transact(Transaction::write(value)),
             Object::IdGenerator => Self::Generate,
             Object::Echo => Self::Echo(value),
+            Object::Mutex | Object::FencedMutex | Object::Lease => Self::Lock(LockAction::Acquire),
         }
     }
 }
@@ -172,6 +180,10 @@ impl KnownError {
     /// An error that no table lists; its outcome is unknown.
     pub const UNKNOWN: Self = Self::info("", "unknown-error", "the error is not in the table");
 
+    /// The regular answer to an operation that the state of its object does not allow, such as an acquire of a lock
+    /// that is held.
+    pub const REJECTED: Self = Self::fail("", "rejected", "its precondition did not hold");
+
     /// The name of the error of a node that failed while it handled a request.
     pub const INTERNAL: &str = "internal-server-error";
 
@@ -192,6 +204,9 @@ impl KnownError {
 }
 
 impl Response {
+    /// See [`KnownError::REJECTED`].
+    pub const REJECTED: Self = Self::Error(&KnownError::REJECTED);
+
     /// Whether the response came from a node.
     pub fn is_of_node(&self) -> bool {
         match self {
@@ -226,6 +241,7 @@ impl From<Action> for protocol::Request {
             Action::Dequeue => Self::Dequeue,
             Action::Send(value) => Self::Send(value),
             Action::Poll(offset) => Self::Poll(offset),
+            Action::Lock(_) => unreachable!("clients build locks from reads and compare-and-sets"),
             Action::Transact(_) | Action::Generate | Action::Echo(_) => {
                 unreachable!("no protocol has these objects, so workloads with both are rejected")
             }
@@ -284,6 +300,7 @@ pub fn classify(operation: &Operation, response: &Response) -> Classified {
         | Action::Dequeue
         | Action::Send(_)
         | Action::Transact(_)
+        | Action::Lock(_)
         | Action::Generate => not_ok(EventKind::Info, error),
     };
     match *response {

@@ -8,7 +8,7 @@ use quorate_checker::{
     RegisterOptions, Stream, Verdict, write_jsonl,
 };
 
-use crate::client::{Action, Classified, Operation};
+use crate::client::{Action, Classified, LockAction, Operation};
 use crate::nemesis::Fault;
 use crate::protocol::{Object, Value};
 use crate::time::Nanos;
@@ -190,6 +190,7 @@ impl<'f> Recorder<'f> {
             (Action::Read, Object::Counter) => Datum::Int(read.unwrap_or(0)),
             (Action::Read, Object::Set) => elements(read.unwrap_or(0)),
             (Action::Read | Action::Dequeue | Action::Poll(_), _) => datum(read),
+            (Action::Lock(LockAction::Acquire), _) => datum(read),
             _ => return,
         };
     }
@@ -232,6 +233,7 @@ impl<'f> Recorder<'f> {
             | Action::Send(value)
             | Action::Poll(value)
             | Action::Echo(value) => Datum::Int(value),
+            Action::Lock(action) => action.argument(),
             Action::Transact(transaction) => transaction.datum(self.object, operation.key),
             Action::Cas { expected, new } => Datum::List(vec![datum(expected), Datum::Int(new)]),
         };

@@ -89,7 +89,7 @@ pub(super) struct RunArgs {
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "system", "connect"])]
     maelstrom: Option<String>,
     /// The workload of Maelstrom that the program implements: lin-kv, broadcast, g-set, kafka, g-counter, pn-counter,
-    /// unique-ids, txn-list-append, txn-rw-register or echo (default: lin-kv).
+    /// unique-ids, txn-list-append, txn-rw-register, lin-mutex or echo (default: lin-kv).
     #[arg(long, value_name = "NAME", requires = "maelstrom")]
     maelstrom_workload: Option<String>,
     /// Consistency model or isolation level that the Maelstrom program must satisfy, such as serializable (default: the

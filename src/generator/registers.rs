@@ -172,7 +172,7 @@ impl Register {
             (Object::Queue | Object::Log | Object::List | Object::RwRegister | Object::Echo, _) => {
                 self.new_value(Values::Unique, rng)
             }
-            (Object::IdGenerator, _) => 0,
+            (Object::IdGenerator | Object::Mutex | Object::FencedMutex | Object::Lease, _) => 0,
         };
         Action::write_of(object, value)
     }

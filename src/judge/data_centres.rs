@@ -34,7 +34,8 @@ pub struct InDataCentre {
 /// than that across data centres, which is checked on the whole history.
 pub(super) fn in_data_centres(workload: &Workload, run: &Run, budget: Budget) -> Vec<InDataCentre> {
     let (config, hazards) = (&workload.config, workload.hazards());
-    if config.levels.is_none() {
+    // A lock that only excludes the clients of one data centre is no lock.
+    if config.levels.is_none() || hazards.object.is_lock() {
         return Vec::new();
     }
     let across = promise(config, hazards).condition;

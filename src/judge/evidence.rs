@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use quorate_checker::{Function, History, NO_TIME, Op, Outcome, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::objects;
+use super::{invariants, objects};
 use crate::client::Action;
 use crate::generator::Mix;
 use crate::nemesis::{FaultKind, Part};
@@ -247,7 +247,7 @@ pub(super) fn untested(
     if let Some(reads) = run.final_reads.as_ref().filter(|reads| reads.read < reads.keys && !blocks)
     {
         let (left, all) = (reads.keys - reads.read, reads.keys);
-        return format!("{left} of {all} {}s could not be read at the end", object.name());
+        return format!("{left} of {all} {}s could not be read at the end", object.noun());
     }
     let interface = workload.program.as_ref().map(|program| program.interface);
     let is_maelstrom = matches!(interface, Some(Interface::Maelstrom(_)));
@@ -263,6 +263,9 @@ pub(super) fn untested(
         if !untested.is_empty() {
             return untested;
         }
+    }
+    if let Some(why) = invariants::untested(object, run) {
+        return why.to_owned();
     }
     let is_local = matches!(interface, Some(Interface::Maelstrom(workload)) if workload.is_local());
     if interface.is_some()

@@ -9,6 +9,7 @@ mod guarantee;
 mod headline;
 mod hierarchy;
 mod history;
+mod invariants;
 mod objects;
 mod staleness;
 mod summary;
@@ -310,7 +311,8 @@ impl Prechecked {
             Object::Register => (evidence::of_registers(&run.history, &run.faults), symptoms(&run)),
             _ => (objects::evidence(object, &run), objects::symptoms(object, &run)),
         };
-        let has_nodes = workload.program.is_some() || object == Object::RwRegister;
+        let has_nodes =
+            workload.program.is_some() || object == Object::RwRegister || object.has_invariant();
         if (object == Object::Register || has_nodes) && workload.script.is_none() {
             evidence.failing_nodes = evidence::failing_nodes(workload, &run);
             evidence.unexplained = run.seen.unexplained;

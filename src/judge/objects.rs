@@ -23,6 +23,9 @@ pub fn checked_as(object: Object) -> Checked {
         Object::RwRegister => Checked::MultiRegister,
         Object::IdGenerator => Checked::UniqueIds,
         Object::Echo => Checked::Echo,
+        Object::Mutex => Checked::Mutex,
+        Object::FencedMutex => Checked::FencedMutex,
+        Object::Lease => Checked::Lease,
     }
 }
 
@@ -38,9 +41,10 @@ pub(super) fn evidence(object: Object, run: &Run) -> (Evidence, Option<i64>) {
     let done = run.done();
     let mut evidence = Evidence { keys: run.key_count() as u64, ..Evidence::default() };
     let (look, change) = (Action::read_of(object).name(), Action::write_of(object, 0).name());
-    for name in BTreeSet::from([look, change]) {
+    for name in done.iter().map(|done| done.function).chain([look, change]).collect::<BTreeSet<_>>()
+    {
         let of_it = done.iter().filter(|done| done.function == name);
-        let outcomes = evidence.outcomes.entry(name.into()).or_default();
+        let outcomes = evidence.outcomes.entry(name.to_owned().into()).or_default();
         for done in of_it {
             outcomes.count(done.outcome);
         }
@@ -50,7 +54,9 @@ pub(super) fn evidence(object: Object, run: &Run) -> (Evidence, Option<i64>) {
     }
     let spans: Vec<Span> = done.iter().map(span).collect();
     evidence.faults = faults(&run.faults, &spans);
-    let looks = done.iter().filter(|one| one.function == look && one.outcome == Outcome::Ok);
+    let looks = done
+        .iter()
+        .filter(|one| one.function == look && (one.outcome == Outcome::Ok || one.is_rejected()));
     (evidence, looks.map(|one| one.from).max())
 }
 

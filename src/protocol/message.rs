@@ -74,6 +74,33 @@ names! {
         IdGenerator = "id-generator",
         /// Services that return what they receive.
         Echo = "echo",
+        /// Locks: acquire and release.
+        Mutex = "mutex",
+        /// Locks with fencing tokens, which clients build from registers with compare-and-set.
+        FencedMutex = "fenced-mutex",
+        /// Locks with fencing tokens that expire, each with a resource that its holders write to.
+        Lease = "lease",
+    }
+}
+
+impl Object {
+    /// What one of them is called in a sentence.
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Mutex | Self::FencedMutex => "lock",
+            _ => self.name(),
+        }
+    }
+
+    /// Whether clients acquire and release it.
+    pub fn is_lock(self) -> bool {
+        matches!(self, Self::Mutex | Self::FencedMutex | Self::Lease)
+    }
+
+    /// Whether it stands for an application with an invariant, which a store either preserves or not: there are no
+    /// weaker conditions to check.
+    pub fn has_invariant(self) -> bool {
+        self.is_lock()
     }
 }
 

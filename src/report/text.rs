@@ -298,7 +298,7 @@ fn verdict(result: &Judged) -> String {
         }
     }
     let broken = result.violations.len();
-    let all = counted(result.evidence.keys, result.object.name());
+    let all = counted(result.evidence.keys, result.object.noun());
     match (result.verdict, result.object) {
         (Verdict::Valid, Object::Queue) => {
             "valid: every acknowledged element was dequeued, and nothing else was".to_owned()
@@ -306,7 +306,7 @@ fn verdict(result: &Judged) -> String {
         (Verdict::Valid, Object::Log) => {
             "valid: every acknowledged record is in its log, and in order".to_owned()
         }
-        (Verdict::Valid, object) => format!("valid: every {} is linearizable", object.name()),
+        (Verdict::Valid, object) => format!("valid: every {} is linearizable", object.noun()),
         (Verdict::Invalid, Object::Queue) => {
             format!(
                 "invalid: {broken} of {all} lost an element, or returned one that was never enqueued"
@@ -342,7 +342,7 @@ fn evidence(out: &mut String, result: &Judged, duration: Nanos, traffic: Traffic
     let first = format!(
         "{} on {} in {}: {ok} ok, {fail} fail, {info} info{messages}",
         counted(ops, "operation"),
-        counted(evidence.keys, object.name()),
+        counted(evidence.keys, object.noun()),
         show_duration(duration),
     );
     entry(out, "evidence", &first);
@@ -357,7 +357,7 @@ fn evidence(out: &mut String, result: &Judged, duration: Nanos, traffic: Traffic
     }
     if let Some(reads) = result.final_reads.as_ref().filter(|_| !evidence.faults.is_empty()) {
         let FinalReads { keys, read, .. } = *reads;
-        let all = counted(keys, object.name());
+        let all = counted(keys, object.noun());
         entry(out, "", &format!("{read} of {all} read after the last fault"));
     }
 }
@@ -373,6 +373,7 @@ fn contended(object: Object, evidence: &Evidence) -> Option<String> {
         Object::Queue => "an enqueue to the same queue",
         Object::Log => "a send to the same log",
         Object::List | Object::RwRegister | Object::IdGenerator | Object::Echo => return None,
+        Object::Mutex | Object::FencedMutex | Object::Lease => return None,
     };
     Some(format!("{} of {looks} ok {look}s overlapped {met}", evidence.concurrent_reads))
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::{Datum, Event, EventKind, Outcome, Process};
 
 use super::Run;
+use crate::client::KnownError;
 
 /// An operation on an object other than a register.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -25,6 +26,15 @@ pub struct ObjectOp<'r> {
     pub asked: &'r Datum,
     /// Its return value, if any.
     pub answer: &'r Datum,
+    /// The name of its error, if any.
+    pub error: Option<&'r str>,
+}
+
+impl ObjectOp<'_> {
+    /// Whether it failed because the state of its object did not allow it.
+    pub fn is_rejected(&self) -> bool {
+        self.error == Some(KnownError::REJECTED.name)
+    }
 }
 
 impl Run {
@@ -45,7 +55,11 @@ impl Run {
             };
             let Some(begun) = open.remove(&process) else { continue };
             let to = event.time.unwrap_or(i64::MAX);
-            done.push(of(process, begun, outcome, (to, &event.value)));
+            let error = match event.extra("error") {
+                Some(Datum::Text(name)) => Some(&**name),
+                _ => None,
+            };
+            done.push(ObjectOp { error, ..of(process, begun, outcome, (to, &event.value)) });
         }
         let never = (i64::MAX, &Datum::Nil);
         let left = open.into_iter();
@@ -98,5 +112,6 @@ fn of<'r>(
         to,
         asked: &begun.value,
         answer,
+        error: None,
     }
 }

@@ -2,6 +2,7 @@
 
 mod ending;
 mod finish;
+mod locks;
 mod phase;
 mod reading;
 mod recovery;
@@ -13,13 +14,14 @@ pub use recovery::Recovery;
 pub use simulated::SimulatedRun;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::DerefMut;
+use std::ops::{ControlFlow, DerefMut};
 
 use quorate_checker::{EventKind, Verdict};
 
+use self::locks::Locks;
 use super::faults::Faults;
 use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
-use crate::client::{Action, Operation, Response, Version, classify};
+use crate::client::{Action, LockAction, Operation, Response, Version, classify};
 use crate::generator::{Context, Generator, Next, Registers};
 use crate::nemesis::{Fault, Nemesis};
 use crate::protocol::{Key, NodeId, NodeSet};
@@ -32,6 +34,9 @@ use crate::world::{Completion, World};
 
 /// How long a client pauses after its node refused a connection or was unavailable.
 const RECONNECT: Nanos = 20 * MILLISECOND;
+/// Fraction (1/n) of the timeout for which a client holds a lock. If it released it at once, no history could show two
+/// holders.
+const HOLD_SHARE: Nanos = 10;
 /// In real time, the longest delay before events are flushed to the history file.
 const FLUSH: Nanos = 50 * MILLISECOND;
 
@@ -75,6 +80,8 @@ pub(super) struct Runner<'w, 'f, W> {
     keys: BTreeSet<Key>,
     /// The offset at which each worker continues to read a log.
     offsets: BTreeMap<(u32, Key), Version>,
+    /// `None` unless clients use locks.
+    locks: Option<Locks>,
     /// Processes that do not use the default node of their client.
     elsewhere: BTreeMap<u32, NodeId>,
     /// In real time, when to call `watch` and flush the history file next.
@@ -123,6 +130,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             served: NodeSet::EMPTY,
             keys: BTreeSet::new(),
             offsets: BTreeMap::new(),
+            locks: Locks::new(clients),
             elsewhere: BTreeMap::new(),
             flush_at: 0,
             steps: 0,
@@ -197,6 +205,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                     if let Action::Poll(offset) = &mut operation.action {
                         *offset = self.offsets.get(&(worker, operation.key)).copied().unwrap_or(0);
                     }
+                    if let Some(locks) = &mut self.locks {
+                        operation = locks.take_due(worker).unwrap_or(operation);
+                    }
                     let due = self.generator.was_due().map_or(now, |due| due.min(now));
                     let node = self.workers[worker as usize].node;
                     self.begin(worker, node, operation, due)?;
@@ -263,11 +274,27 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             None => until,
             Some(poll_interval) => until.min(self.world.now() + poll_interval),
         };
-        if let Some((at, completion)) = self.world.next(until) {
+        while let Some((at, completion)) = self.world.next(until) {
+            let Some(completion) = self.continue_operation(completion) else { continue };
             let kind = self.complete(at, &completion)?;
             return Ok(Some((completion, kind)));
         }
         self.world.failure().map_or(Ok(None), |failure| Err(failure.into()))
+    }
+
+    /// Sends the next request of an operation that takes several. Returns its completion if there is none.
+    fn continue_operation(&mut self, completion: Completion) -> Option<Completion> {
+        let Some(locks) = &mut self.locks else { return Some(completion) };
+        let Completion { process, response } = completion;
+        let worker = process % self.workers.len() as u32;
+        let Worker { node, operation, .. } = self.workers[worker as usize];
+        match locks.step(worker, operation, response) {
+            ControlFlow::Break(response) => Some(Completion { process, response }),
+            ControlFlow::Continue(request) => {
+                self.world.invoke(process, node, request);
+                None
+            }
+        }
     }
 
     /// In real time, flushes the history file now and then. Returns whether it did.
@@ -321,7 +348,8 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         }
         self.faults.meet(self.world.now());
         self.recorder.invoke(self.world.now(), process, &operation)?;
-        self.world.invoke(process, node, operation);
+        let request = self.locks.as_ref().map_or(operation, |locks| locks.request(operation));
+        self.world.invoke(process, node, request);
         self.ops += 1;
         Ok(())
     }
@@ -355,13 +383,18 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             EventKind::Info => self.replace_process(worker),
             EventKind::Invoke | EventKind::Fail => {}
         }
+        let is_contending = self.stage == Stage::Faults
+            && matches!(operation.action, Action::Lock(LockAction::Acquire));
         let is_refused = match response {
+            Response::Error(_) if *response == Response::REJECTED => is_contending,
             Response::Refused | Response::Unavailable => true,
             Response::Error(error) => error.is_definite,
             _ => false,
         };
         if is_refused {
             self.resting.insert((now + RECONNECT, worker));
+        } else if is_contending && classified.kind == EventKind::Ok {
+            self.resting.insert((now + self.workload.sim.timeout / HOLD_SHARE, worker));
         } else {
             self.release(worker);
         }

@@ -259,6 +259,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
             "keys",
             "ops_per_key",
             "mix",
+            "fencing",
             "values",
             "writers",
             "ops",

@@ -93,6 +93,8 @@ pub struct Clients {
     /// Whether every object is read after the last fault has ended, before any further write. Queues and logs always
     /// are, up to their end.
     pub final_reads: bool,
+    /// Whether the resource that a lease protects rejects writes with old tokens.
+    pub fencing: bool,
     /// The time for nodes to respond again after the last fault, before the final reads start anyway.
     pub restart_timeout: Nanos,
     /// The quiet period before the final reads.
@@ -188,6 +190,10 @@ pub struct NeedsRegisters {
 impl Workload {
     /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
     pub fn promise(&self) -> Promise {
+        objects::promise(&self.clients, self.promise_of_store())
+    }
+
+    fn promise_of_store(&self) -> Promise {
         match (&self.system, &self.program) {
             (Some(system), _) => system.promise(self.hazards()),
             (None, Some(program)) => program.promise(),

@@ -2,25 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use super::WorkloadError;
 use super::file::{Field, File};
-use super::resolve::{NodeTraits, one_of};
+use super::resolve::{Kind, NodeTraits, one_of};
+use super::{Clients, WorkloadError};
 use crate::generator::Mix;
+use crate::program::Interface;
+use crate::promise::{Condition, Promise};
 use crate::protocol::{Object, list};
 
 /// The type of object: as the workload specifies, or the default of the nodes. Rejects fields that do not apply to it.
 pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, WorkloadError> {
     let source = &file.source;
-    let Some(field) = file.get("clients.object")? else { return Ok(traits.objects[0]) };
-    // Errors list these only where they are supported.
-    let is_implied = |object: &Object| {
-        matches!(object, Object::List | Object::RwRegister | Object::IdGenerator | Object::Echo)
-    };
+    let Some(field) = file.get::<String>("clients.object")? else { return Ok(traits.objects[0]) };
+    let supported = supported(traits);
+    // Errors list the others only where they are supported.
+    let common = [Object::Register, Object::Counter, Object::Set, Object::Queue, Object::Log];
     let all = Object::ALL.into_iter();
-    let all = all.filter(|object| traits.objects.contains(object) || !is_implied(object));
+    let all = all.filter(|object| {
+        supported.contains(object) || common.contains(object) || object.name() == field.value
+    });
     let object = one_of(source, &field, "clients.object", all, Object::name)?;
-    if !traits.objects.contains(&object) {
-        let names: Vec<&str> = traits.objects.iter().map(|object| object.name()).collect();
+    if !supported.contains(&object) {
+        let names: Vec<&str> = supported.iter().map(|object| object.name()).collect();
         let problem =
             format!("{} has no {}; expected {}", traits.name, object.name(), list(&names));
         return Err(source.error(&field.place, "clients.object", problem));
@@ -40,6 +43,53 @@ pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, Workloa
     }
 }
 
+/// The objects of the nodes, and those that clients can build from them.
+fn supported(traits: &NodeTraits) -> Vec<Object> {
+    // In Maelstrom, a compare-and-set does not create its register.
+    let has_locks =
+        traits.has_cas && !matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
+    traits.objects.iter().copied().chain(has_locks.then_some(Object::FencedMutex)).collect()
+}
+
+/// Whether the resource of a lease checks tokens.
+pub(super) fn fencing(file: &File, object: Object) -> Result<bool, WorkloadError> {
+    const NAME: &str = "clients.fencing";
+    match file.place(NAME) {
+        Some(place) if object != Object::Lease => {
+            let problem = "has no effect without leases; expected object = \"lease\" as well";
+            Err(file.source.error(place, NAME, problem))
+        }
+        _ => file.get_or(NAME, true),
+    }
+}
+
+/// The guarantee for the objects of these clients, given that of the store.
+pub(super) fn promise(clients: &Clients, store: Promise) -> Promise {
+    let object = clients.registers.object;
+    let needed = match object {
+        Object::Lease if !clients.fencing => {
+            return Promise {
+                condition: Condition::WrittenValues,
+                because: "fencing = false: the resource ignores tokens".into(),
+                rule: None,
+                reason: "A client that stalls while its lease expires overwrites what the next holder wrote.".into(),
+                remedy: "fencing = true".into(),
+                source: "Burrows, \"The Chubby lock service for loosely-coupled distributed systems\", 2006",
+            };
+        }
+        // A stale read only makes the compare-and-set fail.
+        Object::FencedMutex => Condition::Sequential,
+        Object::Lease => Condition::Linearizable,
+        _ => return store,
+    };
+    if store.condition.implies(needed) {
+        return Promise { condition: Condition::strongest(object), remedy: String::new(), ..store };
+    }
+    let reason =
+        format!("{} The {} workload relies on {}.", store.reason, object.name(), needed.name());
+    Promise { condition: store.condition.min(Condition::WrittenValues), reason, ..store }
+}
+
 /// The functions of an object and their weights, reads before writes.
 pub(super) fn weights(object: Object, mix: Mix) -> impl Iterator<Item = (&'static str, u32)> {
     let Mix { read, write, cas } = mix;
@@ -52,6 +102,7 @@ pub(super) fn weights(object: Object, mix: Mix) -> impl Iterator<Item = (&'stati
         Object::RwRegister => vec![("read", read), ("write", write)],
         Object::IdGenerator => vec![("generate", write)],
         Object::Echo => vec![("echo", write)],
+        Object::Mutex | Object::FencedMutex | Object::Lease => vec![("acquire", write)],
     };
     weights.into_iter()
 }

@@ -35,6 +35,8 @@ mod default {
     pub(super) const OPS_PER_COUNTER: u32 = 200;
     /// Nodes return whole lists.
     pub(super) const OPS_PER_LIST: u32 = 100;
+    /// After an operation of unknown outcome, a lock may stay held forever.
+    pub(super) const OPS_PER_LOCK: u32 = 100;
     /// The largest amount that a program must add to its only counter.
     pub(super) const AMOUNT: u32 = 5;
     /// Operations per second on the only counter of a program: every read is compared with every add.
@@ -162,7 +164,9 @@ impl File {
         };
         let object = objects::object(self, &traits)?;
         let expect = match self.get("expect")? {
-            None if object == Object::Register => Expectation::Linearizable,
+            None if object == Object::Register || object.has_invariant() => {
+                Expectation::Linearizable
+            }
             None => Expectation::Promise,
             Some(field) => one_of(source, &field, "expect", Expectation::all(), Expectation::name)?,
         };
@@ -355,6 +359,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         // Checking the linearizability of a counter takes a search, so its histories must be short.
         (None, Object::Counter) => Some(default::OPS_PER_COUNTER),
         (None, Object::List) => Some(default::OPS_PER_LIST),
+        (None, Object::Mutex | Object::FencedMutex) => Some(default::OPS_PER_LOCK),
         (None, _) => None,
         _ => Some(number("clients.ops_per_key", 0, i64::from(u32::MAX))? as u32),
     };
@@ -409,6 +414,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         ops,
         time_limit: time(file, "clients.time_limit", time_limit)?,
         final_reads: file.get_or("clients.final_reads", true)?,
+        fencing: objects::fencing(file, object)?,
         restart_timeout: time(file, "clients.restart_timeout", default::RESTART_TIMEOUT)?,
         settle: file.get_or("clients.settle", Duration(2 * timeout))?.0,
         recovery: match file.place("clients.recovery") {

@@ -185,6 +185,9 @@ impl Workload {
         if registers.object == Object::Register {
             writeln!(out, "writers = \"{}\"", registers.writers.name())?;
         }
+        if registers.object == Object::Lease {
+            writeln!(out, "fencing = {}", clients.fencing)?;
+        }
         match (registers.values, registers.object) {
             (Values::Unique, Object::Register | Object::Counter) => {
                 writeln!(out, "values = \"unique\"")?;

@@ -131,7 +131,7 @@ impl Store {
             Action::Add(amount) => *number += amount,
             Action::Insert(element) => *number |= 1 << element,
             Action::Enqueue(value) => queue.push_back(value),
-            Action::Write(_) | Action::Cas { .. } | Action::Transact(_) => {
+            Action::Write(_) | Action::Cas { .. } | Action::Transact(_) | Action::Lock(_) => {
                 return Response::Unavailable;
             }
         }

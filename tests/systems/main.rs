@@ -5,6 +5,7 @@
 mod at_length;
 mod bad;
 mod existing;
+mod invariants;
 mod known;
 #[path = "../live/left.rs"]
 mod left;

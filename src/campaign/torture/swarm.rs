@@ -71,7 +71,7 @@ fn draw_clients(workload: &mut Workload, ops: u64, rng: &mut Rng) {
     registers.mix = Mix { read: weight(read), write: weight(write), cas: weight(cas) };
     if let Values::Domain(size) = registers.values {
         registers.values = Values::Domain(rng.random_range(1..=2 * size).max(2));
-    } else if has_cas && rng.random_ratio(1, 4) {
+    } else if has_cas && !registers.object.is_lock() && rng.random_ratio(1, 4) {
         registers.values = Values::Domain(rng.random_range(2..=5));
     }
     if rng.random_ratio(1, 4) {

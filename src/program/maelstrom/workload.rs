@@ -5,7 +5,7 @@ use quorate_checker::{Datum, Isolation};
 use serde_json::{Value as Json, json};
 
 use super::{Body, ErrorCode, HARNESS, Message, fields};
-use crate::client::{Action, Operation, Response};
+use crate::client::{Action, LockAction, Operation, Response};
 use crate::promise::Condition;
 use crate::protocol::{Key, Object};
 
@@ -30,6 +30,8 @@ pub enum MaelstromWorkload {
     TxnListAppend,
     /// Transactions that write and read registers: `txn`.
     TxnRwRegister,
+    /// Locks: `acquire` and `release`. Maelstrom itself does not define these messages.
+    LinMutex,
     /// Requests that are sent back: `echo`.
     Echo,
 }
@@ -50,7 +52,7 @@ const ELEMENTS: i64 = 64;
 
 impl MaelstromWorkload {
     /// All workloads, the default first.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::LinKv,
         Self::Broadcast,
         Self::GSet,
@@ -60,6 +62,7 @@ impl MaelstromWorkload {
         Self::UniqueIds,
         Self::TxnListAppend,
         Self::TxnRwRegister,
+        Self::LinMutex,
         Self::Echo,
     ];
 
@@ -75,6 +78,7 @@ impl MaelstromWorkload {
             Self::UniqueIds => "unique-ids",
             Self::TxnListAppend => "txn-list-append",
             Self::TxnRwRegister => "txn-rw-register",
+            Self::LinMutex => "lin-mutex",
             Self::Echo => "echo",
         }
     }
@@ -89,6 +93,7 @@ impl MaelstromWorkload {
             Self::UniqueIds => &[Object::IdGenerator],
             Self::TxnListAppend => &[Object::List],
             Self::TxnRwRegister => &[Object::RwRegister],
+            Self::LinMutex => &[Object::Mutex],
             Self::Echo => &[Object::Echo],
         }
     }
@@ -117,6 +122,7 @@ impl MaelstromWorkload {
             Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter => {
                 &[Condition::Eventual, Condition::Linearizable, Condition::WrittenValues]
             }
+            Self::LinMutex => &[Condition::Linearizable],
             Self::Kafka => &[Condition::Durable, Condition::WrittenValues],
             Self::UniqueIds | Self::Echo => &[Condition::Correct],
             Self::TxnListAppend | Self::TxnRwRegister => LEVELS,
@@ -174,6 +180,7 @@ impl MaelstromWorkload {
             }
             (_, Action::Generate) => json!({ "type": "generate" }),
             (_, Action::Echo(value)) => json!({ "type": "echo", "echo": value }),
+            (_, Action::Lock(action)) => json!({ "type": action.name(), "key": key }),
             // Not part of the workload; the node responds with an error.
             (_, other) => json!({ "type": other.name(), "key": key }),
         });
@@ -190,6 +197,7 @@ impl MaelstromWorkload {
         answer: &Body,
     ) -> Result<Response, &'static str> {
         const KEY_DOES_NOT_EXIST: u64 = 20;
+        const PRECONDITION_FAILED: u64 = 22;
         let Operation { key, action } = *operation;
         let kind = answer.get("type").and_then(Json::as_str).unwrap_or_default();
         let field = |name: &str| answer.get(name).unwrap_or(&Json::Null);
@@ -199,6 +207,7 @@ impl MaelstromWorkload {
                 (Action::Cas { expected: Some(_), .. }, Some(KEY_DOES_NOT_EXIST)) => {
                     Response::Differs(None)
                 }
+                (Action::Lock(_), Some(PRECONDITION_FAILED)) => Response::REJECTED,
                 (_, code) => Response::Error(ErrorCode::find(code)),
             }),
             (Self::LinKv, Action::Read, "read_ok") => match field("value") {
@@ -232,6 +241,8 @@ impl MaelstromWorkload {
             }
             (_, Action::Generate, "generate_ok") if !is_rounded(field("id")) => any(field("id")),
             (_, Action::Echo(_), "echo_ok") => any(field("echo")),
+            (_, Action::Lock(LockAction::Acquire), "acquire_ok") => Some(Response::Value(None)),
+            (_, Action::Lock(LockAction::Release(_)), "release_ok") => Some(Response::Written),
             _ => None,
         };
         found.ok_or(match (self, action) {
@@ -259,6 +270,8 @@ impl MaelstromWorkload {
             (Self::TxnRwRegister, _) => {
                 "txn_ok with `txn` as requested, and an integer or null for each read"
             }
+            (Self::LinMutex, Action::Lock(LockAction::Acquire)) => "acquire_ok",
+            (Self::LinMutex, _) => "release_ok",
             (Self::Echo, _) => "echo_ok with `echo`",
         })
     }

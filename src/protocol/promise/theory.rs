@@ -52,6 +52,7 @@ impl Condition {
     pub fn strongest(object: Object) -> Self {
         match object {
             Object::Register | Object::Counter | Object::Set => Self::Linearizable,
+            Object::Mutex | Object::FencedMutex | Object::Lease => Self::Linearizable,
             Object::Queue => Self::AtLeastOnce,
             Object::Log => Self::Durable,
             Object::List | Object::RwRegister => Self::Isolated(Isolation::StrictSerializable),

@@ -50,6 +50,10 @@ pub fn behind(
     certificate: &Certificate,
     trace: &Trace,
 ) -> Vec<SpaceTimePicture> {
+    if workload.clients.registers.object.is_lock() {
+        // Nodes see reads and compare-and-sets, not the operations that a counterexample cites.
+        return Vec::new();
+    }
     let violations = result.violations.iter();
     let proofs = violations.filter_map(|violation| place_of_key(certificate, &violation.key));
     let cited: Vec<Cited> = proofs

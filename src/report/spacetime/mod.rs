@@ -55,7 +55,7 @@ fn told(asked: &OperationSpan) -> String {
         Action::Dequeue => "dequeue".to_owned(),
         Action::Send(new) => format!("send {new}"),
         Action::Poll(offset) => format!("poll at {offset}"),
-        Action::Transact(_) | Action::Generate | Action::Echo(_) => {
+        Action::Transact(_) | Action::Generate | Action::Echo(_) | Action::Lock(_) => {
             asked.operation.action.name().to_owned()
         }
     };

@@ -55,6 +55,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             if let Some((completion, kind)) = self.wait(until)? {
                 let worker = completion.process % self.workers.len() as u32;
                 let now = self.world.now();
+                // A rejection shows the state of an object, like a read.
+                let kind =
+                    if completion.response == Response::REJECTED { EventKind::Ok } else { kind };
                 if kind != EventKind::Ok {
                     self.rest(worker, now + RECONNECT.max((now - begun) / 8));
                 }

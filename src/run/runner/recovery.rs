@@ -137,6 +137,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 Object::Register | Object::Queue | Object::Log => VALUE_LEAST,
                 Object::List | Object::RwRegister | Object::Echo => VALUE_LEAST,
                 Object::Counter | Object::IdGenerator => 1,
+                Object::Mutex | Object::FencedMutex | Object::Lease => 0,
                 // A new element; adding it twice has no further effect.
                 Object::Set => SET_SIZE,
             },
@@ -147,6 +148,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 return Vec::new();
             }
             let key = match registers.writers {
+                // On a used object, the change might be rejected without any write.
+                _ if registers.object.has_invariant() => {
+                    keys.first().map_or(0, |last| last + 1) + worker
+                }
                 Writers::All => keys.get(worker as usize % keys.len().max(1)).copied().unwrap_or(0),
                 // Each register has a single writer.
                 Writers::One => worker,

@@ -267,3 +267,20 @@ fn transactions_are_checked_for_the_isolation_level_that_they_promise() {
         assert!(apart.starts_with("BUG: serializability is guaranteed"), "{workload}: {apart}");
     }
 }
+
+#[test]
+fn locks_are_exclusive_if_one_node_grants_them() {
+    if !has_python() {
+        return;
+    }
+    for (flag, code, judgement) in [("", 0, "kept"), ("--local", 1, "broken")] {
+        let (shell, program) = (Shell::new(), project("workloads/maelstrom/mutex.py"));
+        let text = format!(
+            "[maelstrom]\nstart = \"python3 {program} {flag}\"\nworkload = \"lin-mutex\"\n\
+             [clients]\nops = 400\ntimeout = \"2s\"\nsettle = \"10ms\"\n"
+        );
+        shell.write("w.toml", text);
+        let verdict = shell.quorate("run w.toml --seed 1 --json").ends(code).json();
+        assert_eq!(verdict["judgement"], judgement, "{verdict:#}");
+    }
+}

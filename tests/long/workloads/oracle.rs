@@ -6,10 +6,10 @@ use std::path::Path;
 
 use super::workloads;
 
-/// The rows: a to z, aa to ah.
+/// The rows: a to z, aa to ai.
 fn rows() -> Vec<String> {
     let single = ('a'..='z').map(String::from);
-    let double = ('a'..='h').map(|letter| format!("a{letter}"));
+    let double = ('a'..='i').map(|letter| format!("a{letter}"));
     single.chain(double).collect()
 }
 

@@ -1,5 +1,7 @@
 //! etcd: a key-value store on Raft, accessed through its JSON gateway.
 
+mod lease;
+
 use std::io;
 use std::process::Command;
 use std::sync::Arc;
@@ -43,7 +45,7 @@ const FACTS: SystemInfo = SystemInfo {
     oldest: (3, 4),
     tried: "3.4.23",
     has_cas: true,
-    objects: &[Object::Register],
+    objects: &[Object::Register, Object::Lease],
     reads: &[
         Mode {
             name: "linearizable",
@@ -54,6 +56,11 @@ const FACTS: SystemInfo = SystemInfo {
     writes: &[Mode { name: "put", about: "acknowledged once a majority has it on disk" }],
     errors: &[
         NO_LOGIN,
+        KnownError::fail(
+            "requested lease not found",
+            "lease-expired",
+            "the lease expired before the lock was taken",
+        ),
         KnownError::fail(
             "raft proposal dropped",
             "proposal-dropped",
@@ -278,31 +285,44 @@ impl Client for EtcdClient {
             Action::Read => ("/v3/kv/range", range(key, is_serializable)),
             Action::Write(value) => ("/v3/kv/put", put(key, value)),
             Action::Cas { expected, new } => ("/v3/kv/txn", compare_and_set(key, expected, new)),
+            Action::Lock(action) => {
+                return self.lock(request.node, key, action).await.unwrap_or_else(|error| error);
+            }
             _ => return Response::Unavailable,
         };
-        let server = self.cluster.node(request.node).endpoint(CLIENTS);
-        let http = match &mut self.http {
-            Some(http) => http,
-            none => match log_in(&server).await {
-                Ok(http) => none.insert(http),
-                Err(_) => return Response::Refused,
-            },
-        };
-        match http.post(server, path, &document).await {
-            Ok(answer) => {
-                let response = parse_response(request.operation.action, &answer);
-                if response == Response::Error(&NO_LOGIN) {
-                    self.http = None;
-                }
-                response
-            }
-            Err(NoAnswer::Refused) => Response::Refused,
-            Err(NoAnswer::Broken) => Response::ConnectionLost,
+        match self.post(request.node, path, &document).await {
+            Ok(json) => parse_response(request.operation.action, &json),
+            Err(error) => error,
         }
     }
 
     fn disconnect(&mut self) {
         self.http.iter_mut().for_each(Http::close);
+    }
+}
+
+impl EtcdClient {
+    /// Sends a request. Returns the document of a successful response.
+    async fn post(&mut self, node: NodeId, path: &str, document: &Json) -> Result<Json, Response> {
+        let server = self.cluster.node(node).endpoint(CLIENTS);
+        let http = match &mut self.http {
+            Some(http) => http,
+            none => match log_in(&server).await {
+                Ok(http) => none.insert(http),
+                Err(_) => return Err(Response::Refused),
+            },
+        };
+        match http.post(server, path, document).await {
+            Ok(answer) => {
+                let response = successful(&answer);
+                if response == Err(Response::Error(&NO_LOGIN)) {
+                    self.http = None;
+                }
+                response
+            }
+            Err(NoAnswer::Refused) => Err(Response::Refused),
+            Err(NoAnswer::Broken) => Err(Response::ConnectionLost),
+        }
     }
 }
 
@@ -342,19 +362,22 @@ fn compare_and_set(key: Key, expected: Option<Value>, new: Value) -> Json {
     })
 }
 
-/// Interprets a response.
-fn parse_response(action: Action, answer: &Answer) -> Response {
+/// The document of a response, or its error.
+fn successful(answer: &Answer) -> Result<Json, Response> {
     let json = answer.json().unwrap_or_default();
     if answer.status != 200 || !json["header"].is_object() {
-        return Response::Error(KnownError::find(
-            FACTS.errors,
-            &String::from_utf8_lossy(&answer.body),
-        ));
+        let said = String::from_utf8_lossy(&answer.body);
+        return Err(Response::Error(KnownError::find(FACTS.errors, &said)));
     }
+    Ok(json)
+}
+
+/// Interprets a successful response.
+fn parse_response(action: Action, json: &Json) -> Response {
     let found = match action {
-        Action::Read => value(&json),
-        Action::Write(_) => return written(&json),
-        Action::Cas { .. } if json["succeeded"] == true => return written(&json),
+        Action::Read => value(json),
+        Action::Write(_) => return written(json),
+        Action::Cas { .. } if json["succeeded"] == true => return written(json),
         _ => value(&json["responses"][0]["response_range"]),
     };
     match (found, action) {
@@ -394,7 +417,8 @@ mod tests {
 
     /// Interprets a response of etcd 3.4.23.
     fn parse_response(action: Action, status: u16, body: &'static str) -> Response {
-        super::parse_response(action, &Answer::of(status, body))
+        successful(&Answer::of(status, body))
+            .map_or_else(|error| error, |json| super::parse_response(action, &json))
     }
 
     const CAS: Action = Action::Cas { expected: Some(1), new: 2 };

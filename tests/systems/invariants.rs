@@ -1,0 +1,35 @@
+//! Real systems preserve the invariants of applications with safe settings, and violate them with others. Most of this
+//! shows at a single node without faults; `at_length` runs the same objects in clusters with faults.
+
+use super::is_there;
+use super::shell::Shell;
+
+/// Runs a workload, given the rest of the tables `system` and `clients`, and verifies the proof of its verdict.
+#[track_caller]
+fn assert_headline(system: &str, settings: &str, clients: &str, headline: &str) {
+    if !is_there(system) {
+        return;
+    }
+    let shell = Shell::new();
+    let text = format!(
+        "[system]\nname = \"{system}\"\n{settings}\n[cluster]\nnodes = 1\n[clients]\nsettle = \"10ms\"\n{clients}"
+    );
+    shell.write("w.toml", &text);
+    let called = shell.quorate("run w.toml --seed 1");
+    assert!(called.out.starts_with(headline), "{text}\n{}{}", called.out, called.err);
+    let run = shell.only_run();
+    shell.quorate(&format!("verify {run}/history.jsonl {run}/certificate.json")).ends(0);
+}
+
+#[test]
+fn leases_of_etcd_protect_a_resource_only_with_fencing() {
+    // A number of operations, not a time, so that a busy machine tests no less.
+    let leases = "object = \"lease\"\ncount = 40\nkeys = 40\nrate = 300\ntimeout = \"2s\"";
+    assert_headline("etcd", "", &format!("{leases}\nops = 1800"), "✓ Linearizable");
+    assert_headline(
+        "etcd",
+        "",
+        &format!("{leases}\nops = 1800\nfencing = false"),
+        "✗ Not linearizable",
+    );
+}
