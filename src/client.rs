@@ -1,9 +1,11 @@
 //! Client operations, responses, and the only code that decides whether a response means ok, fail or info.
 
 mod lock;
+mod procedure;
 mod transaction;
 
 pub use lock::LockAction;
+pub use procedure::{GROUP_SIZE, OPENING_BALANCE, Procedure};
 pub use transaction::{ACCESSES_MAX, Transaction};
 
 use quorate_checker::{Datum, EventKind};
@@ -79,6 +81,8 @@ pub enum Action {
     Echo(Value),
     /// Acquire, use or release a lock.
     Lock(LockAction),
+    /// Read or change a group of rows, such as the accounts of a bank.
+    Call(Procedure),
 }
 
 impl Action {
@@ -97,17 +101,24 @@ impl Action {
             Self::Generate => "generate",
             Self::Echo(_) => "echo",
             Self::Lock(action) => action.name(),
+            Self::Call(procedure) => procedure.name(),
         }
     }
 
     /// The action that reads an object: for a queue it also removes an element, for a log it reads the first record.
-    /// Only an attempt to acquire a lock shows whether it is held.
+    /// Only an attempt to acquire a lock shows whether it is held, and likewise for predicates.
     pub fn read_of(object: Object) -> Self {
         match object {
             Object::Register | Object::Counter | Object::Set => Self::Read,
             Object::Queue => Self::Dequeue,
             Object::Log => Self::Poll(0),
-            Object::List | Object::RwRegister => Self::Transact(Transaction::READ),
+            Object::List | Object::RwRegister | Object::LongFork => {
+                Self::Transact(Transaction::READ)
+            }
+            Object::Bank => Self::Call(Procedure::ReadBalances),
+            Object::AdyaG2 => Self::Call(Procedure::InsertIfNone(0)),
+            Object::Monotonic => Self::Call(Procedure::ReadCounters),
+            Object::CausalReverse => Self::Call(Procedure::ReadRows),
             Object::IdGenerator => Self::Generate,
             Object::Echo => Self::Echo(0),
             Object::Mutex | Object::FencedMutex | Object::Lease => Self::Lock(LockAction::Acquire),
@@ -122,7 +133,13 @@ impl Action {
             Object::Set => Self::Insert(value),
             Object::Queue => Self::Enqueue(value),
             Object::Log => Self::Send(value),
-            Object::List | Object::RwRegister => Self::Transact(Transaction::write(value)),
+            Object::List | Object::RwRegister | Object::LongFork => {
+                Self::Transact(Transaction::write(value))
+            }
+            Object::Bank => Self::Call(Procedure::Transfer { from: 0, to: 1, amount: value }),
+            Object::AdyaG2 => Self::Call(Procedure::InsertIfNone(value as u8)),
+            Object::Monotonic => Self::Call(Procedure::Increment(value as u8)),
+            Object::CausalReverse => Self::Call(Procedure::Insert(value as u8)),
             Object::IdGenerator => Self::Generate,
             Object::Echo => Self::Echo(value),
             Object::Mutex | Object::FencedMutex | Object::Lease => Self::Lock(LockAction::Acquire),
@@ -242,7 +259,7 @@ impl From<Action> for protocol::Request {
             Action::Send(value) => Self::Send(value),
             Action::Poll(offset) => Self::Poll(offset),
             Action::Lock(_) => unreachable!("clients build locks from reads and compare-and-sets"),
-            Action::Transact(_) | Action::Generate | Action::Echo(_) => {
+            Action::Transact(_) | Action::Generate | Action::Echo(_) | Action::Call(_) => {
                 unreachable!("no protocol has these objects, so workloads with both are rejected")
             }
         }
@@ -292,6 +309,7 @@ pub fn classify(operation: &Operation, response: &Response) -> Classified {
     let not_ok = |kind, error| Classified { kind, error: Some(error), ..done.clone() };
     let unanswered = |error| match operation.action {
         Action::Read | Action::Poll(_) | Action::Echo(_) => not_ok(EventKind::Fail, error),
+        Action::Call(procedure) if procedure.is_read() => not_ok(EventKind::Fail, error),
         Action::Write(_)
         | Action::Cas { .. }
         | Action::Add(_)
@@ -301,6 +319,7 @@ pub fn classify(operation: &Operation, response: &Response) -> Classified {
         | Action::Send(_)
         | Action::Transact(_)
         | Action::Lock(_)
+        | Action::Call(_)
         | Action::Generate => not_ok(EventKind::Info, error),
     };
     match *response {

@@ -8,7 +8,7 @@ use quorate_checker::{
     RegisterOptions, Stream, Verdict, write_jsonl,
 };
 
-use crate::client::{Action, Classified, LockAction, Operation};
+use crate::client::{Action, Classified, LockAction, Operation, Procedure};
 use crate::nemesis::Fault;
 use crate::protocol::{Object, Value};
 use crate::time::Nanos;
@@ -188,7 +188,9 @@ impl<'f> Recorder<'f> {
     fn answer(&self, event: &mut Event, action: Action, read: Option<Value>) {
         event.value = match (action, self.object) {
             (Action::Read, Object::Counter) => Datum::Int(read.unwrap_or(0)),
-            (Action::Read, Object::Set) => elements(read.unwrap_or(0)),
+            (Action::Read, Object::Set) | (Action::Call(Procedure::ReadRows), _) => {
+                elements(read.unwrap_or(0))
+            }
             (Action::Read | Action::Dequeue | Action::Poll(_), _) => datum(read),
             (Action::Lock(LockAction::Acquire), _) => datum(read),
             _ => return,
@@ -234,6 +236,7 @@ impl<'f> Recorder<'f> {
             | Action::Poll(value)
             | Action::Echo(value) => Datum::Int(value),
             Action::Lock(action) => action.argument(),
+            Action::Call(procedure) => procedure.argument(),
             Action::Transact(transaction) => transaction.datum(self.object, operation.key),
             Action::Cas { expected, new } => Datum::List(vec![datum(expected), Datum::Int(new)]),
         };

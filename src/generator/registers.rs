@@ -4,7 +4,9 @@ use std::num::NonZeroU32;
 
 use rand::RngExt as _;
 
-use crate::client::{ACCESSES_MAX, Action, Operation, Transaction};
+use crate::client::{
+    ACCESSES_MAX, Action, GROUP_SIZE, OPENING_BALANCE, Operation, Procedure, Transaction,
+};
 use crate::protocol::{Key, Object, Value};
 use crate::rng::Rng;
 
@@ -108,8 +110,10 @@ impl Registers {
 
     /// Draws the next operation for a worker.
     pub(super) fn draw(&mut self, worker: u32, workers: u32, rng: &mut Rng) -> Operation {
-        if matches!(self.settings.object, Object::List | Object::RwRegister) {
-            return self.transact(rng);
+        match self.settings.object {
+            Object::List | Object::RwRegister => return self.transact(rng),
+            Object::LongFork => return self.long_fork(rng),
+            _ => {}
         }
         let settings = self.settings;
         let register = self.choose(rng);
@@ -131,13 +135,33 @@ impl Registers {
     /// Chooses an object, which is replaced first if it has had all its operations.
     fn choose(&mut self, rng: &mut Rng) -> &mut Register {
         let register = &mut self.active[rng.random_range(0..self.settings.keys as usize)];
-        let is_full = self.settings.object == Object::Set && register.last_value >= SET_SIZE;
+        let is_full = match self.settings.object {
+            Object::Set | Object::CausalReverse | Object::AdyaG2 => register.last_value >= SET_SIZE,
+            Object::LongFork => register.last_value >= ACCESSES_MAX as Value,
+            _ => false,
+        };
         if is_full || self.settings.ops_per_key.is_some_and(|most| register.op_count >= most) {
             *register = Register::new(self.next_key);
             self.next_key += 1;
         }
         register.op_count += 1;
         register
+    }
+
+    /// Draws the only write of a register, or a read of its whole group. Reads start at different registers, so that
+    /// those without a snapshot can disagree on the order of two writes.
+    fn long_fork(&mut self, rng: &mut Rng) -> Operation {
+        let Mix { read, write, .. } = self.settings.mix;
+        let group = self.choose(rng);
+        let first_key = group.key * ACCESSES_MAX as Key;
+        let key = |place: usize| first_key + (place % ACCESSES_MAX) as Key;
+        if rng.random_range(0..read + write) >= read {
+            let place = group.new_value(Values::Unique, rng) as usize - 1;
+            return Operation { key: key(place), action: Action::Transact(Transaction::write(1)) };
+        }
+        let start = rng.random_range(0..ACCESSES_MAX);
+        let others = std::array::from_fn(|place| Some((key(start + place + 1), None)));
+        Operation { key: key(start), action: Action::Transact(Transaction { first: None, others }) }
     }
 
     /// Draws a transaction.
@@ -168,7 +192,16 @@ impl Register {
                 if rng.random() { amount } else { -amount }
             }
             (Object::Counter, Values::Increments(most)) => rng.random_range(1..=Value::from(most)),
-            (Object::Set, _) => self.new_value(Values::Unique, rng) - 1,
+            (Object::Bank, _) => {
+                let from = rng.random_range(0..GROUP_SIZE);
+                let to = (from + rng.random_range(1..GROUP_SIZE)) % GROUP_SIZE;
+                // Large enough that two concurrent transfers often overdraw an account.
+                let amount = rng.random_range(1..=OPENING_BALANCE);
+                return Action::Call(Procedure::Transfer { from, to, amount });
+            }
+            (Object::Monotonic, _) => rng.random_range(0..GROUP_SIZE).into(),
+            (Object::AdyaG2 | Object::LongFork, _) => self.new_value(Values::Unique, rng),
+            (Object::Set | Object::CausalReverse, _) => self.new_value(Values::Unique, rng) - 1,
             (Object::Queue | Object::Log | Object::List | Object::RwRegister | Object::Echo, _) => {
                 self.new_value(Values::Unique, rng)
             }

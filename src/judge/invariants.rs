@@ -3,8 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::Outcome;
+use quorate_checker::{Datum, Outcome};
 
+use super::evidence::Spans;
+use super::objects::span;
+use crate::client::{ACCESSES_MAX, OPENING_BALANCE};
 use crate::protocol::Object;
 use crate::run::{ObjectOp, Run};
 
@@ -23,11 +26,22 @@ pub(super) fn untested(object: Object, run: &Run) -> Option<&'static str> {
             (is_contended, "no client tried to acquire a lock while another one held it"),
         ],
         Object::Lease => &[HANDED_OVER, (has_late_write, "no client wrote with an expired lease")],
+        Object::Bank => &[
+            (|ops| is_read_during(ops, "transfer"), "no read overlapped a transfer"),
+            (shows_transfer, "no read showed the effect of a transfer"),
+        ],
+        Object::Monotonic => {
+            &[(|ops| is_read_during(ops, "inc"), "no read overlapped an increment")]
+        }
+        Object::CausalReverse => &[(|ops| is_read_during(ops, "add"), "no read overlapped an add")],
+        Object::AdyaG2 => &[(has_race, "no two inserts for the same predicate overlapped")],
+        Object::LongFork => &[(could_fork, "no two reads saw only some writes of their group")],
         _ => return None,
     };
     let mut by_key: BTreeMap<i64, Vec<ObjectOp<'_>>> = BTreeMap::new();
+    let group_size = if object == Object::LongFork { ACCESSES_MAX as i64 } else { 1 };
     for op in run.done() {
-        by_key.entry(op.key).or_default().push(op);
+        by_key.entry(op.key / group_size).or_default().push(op);
     }
     let missed = requirements.iter().find(|(is_met, _)| !by_key.values().any(|ops| is_met(ops)));
     missed.map(|(_, why)| *why)
@@ -58,4 +72,114 @@ fn is_contended(ops: &[ObjectOp<'_>]) -> bool {
 fn has_late_write(ops: &[ObjectOp<'_>]) -> bool {
     let mut rejected = ops.iter().filter(|op| op.function == "write" && op.is_rejected());
     rejected.any(|late| ok(ops, "write").any(|op| op.to <= late.from && op.asked > late.asked))
+}
+
+/// Whether a read overlapped an operation with this function, and both succeeded.
+fn is_read_during(ops: &[ObjectOp<'_>], function: &str) -> bool {
+    let changes = Spans::new(ok(ops, function).map(span).collect());
+    ok(ops, "read").any(|read| changes.meet(span(read)))
+}
+
+/// Whether a balance has changed. A bank that loses all transfers keeps its total, too.
+fn shows_transfer(ops: &[ObjectOp<'_>]) -> bool {
+    ok(ops, "read")
+        .flat_map(|read| items(read.answer))
+        .any(|balance| *balance != Datum::Int(OPENING_BALANCE))
+}
+
+/// Whether an insert lost against a concurrent one. Other failures, as at a standby, show nothing.
+fn has_race(ops: &[ObjectOp<'_>]) -> bool {
+    let winners = Spans::new(ok(ops, "insert").map(span).collect());
+    let has_lost = |op: &&ObjectOp<'_>| {
+        op.is_rejected() || matches!(op.error, Some("serialization" | "deadlock" | "conflict"))
+    };
+    ops.iter().filter(has_lost).any(|op| winners.meet(span(op)))
+}
+
+/// Whether two reads each saw a write and missed another one, so that they had to agree on an order.
+fn could_fork(ops: &[ObjectOp<'_>]) -> bool {
+    let is_write = |op: &&ObjectOp<'_>| values(op.asked) > 0;
+    let (writes, reads): (Vec<_>, Vec<_>) = ok(ops, "txn").partition(is_write);
+    let is_partial = |read: &&ObjectOp<'_>| {
+        items(read.answer).len() > 1 && (1..writes.len()).contains(&values(read.answer))
+    };
+    reads.into_iter().filter(is_partial).count() > 1
+}
+
+/// The number of accesses of a transaction that have a value.
+fn values(transaction: &Datum) -> usize {
+    items(transaction).iter().filter(|access| items(access).last() != Some(&Datum::Nil)).count()
+}
+
+fn items(list: &Datum) -> &[Datum] {
+    if let Datum::List(items) = list { items } else { &[] }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn op(function: &str, (from, to): (i64, i64)) -> ObjectOp<'_> {
+        let (asked, answer) = (&Datum::Nil, &Datum::Nil);
+        ObjectOp {
+            process: 0,
+            key: 0,
+            function,
+            outcome: Outcome::Ok,
+            from,
+            to,
+            asked,
+            answer,
+            error: None,
+        }
+    }
+
+    fn failed<'a>(error: &'a str, op: ObjectOp<'a>) -> ObjectOp<'a> {
+        ObjectOp { outcome: Outcome::Fail, error: Some(error), ..op }
+    }
+
+    fn json(text: &str) -> Datum {
+        serde_json::from_str(text).expect("it is JSON")
+    }
+
+    #[test]
+    fn only_a_concurrent_insert_that_lost_is_a_race() {
+        let races = |error, at| has_race(&[op("insert", (1, 4)), failed(error, op("insert", at))]);
+        assert!(races("serialization", (2, 5)));
+        assert!(!races("standby", (2, 5)));
+        assert!(!races("rejected", (5, 6)));
+    }
+
+    #[test]
+    fn only_a_write_after_one_with_a_higher_token_is_late() {
+        let write = |asked, at| ObjectOp { asked, ..op("write", at) };
+        let is_late = |token, at| {
+            has_late_write(&[write(&Datum::Int(7), (1, 4)), failed("rejected", write(token, at))])
+        };
+        assert!(is_late(&Datum::Int(3), (5, 6)));
+        assert!(!is_late(&Datum::Int(3), (2, 6)));
+        assert!(!is_late(&Datum::Int(9), (5, 6)));
+    }
+
+    #[test]
+    fn a_bank_must_be_read_while_it_changes() {
+        let shows = |balances| {
+            shows_transfer(&[ObjectOp { answer: &json(balances), ..op("read", (1, 2)) }])
+        };
+        assert!(shows("[20, 30]") && !shows("[25, 25]"));
+        let overlaps = |at| is_read_during(&[op("transfer", (1, 4)), op("read", at)], "transfer");
+        assert!(overlaps((2, 5)) && !overlaps((5, 6)));
+    }
+
+    #[test]
+    fn reads_of_all_or_no_writes_cannot_fork() {
+        let forks = |answer| {
+            let write = ObjectOp { asked: &json(r#"[["w", 0, 1]]"#), ..op("txn", (1, 2)) };
+            let read = ObjectOp { answer: &json(answer), ..op("txn", (1, 2)) };
+            could_fork(&[write, write, read, read])
+        };
+        assert!(forks(r#"[["r", 0, 1], ["r", 1, null]]"#));
+        assert!(!forks(r#"[["r", 0, 1], ["r", 1, 1]]"#));
+        assert!(!forks(r#"[["r", 0, null], ["r", 1, null]]"#));
+    }
 }

@@ -312,7 +312,7 @@ impl Prechecked {
             _ => (objects::evidence(object, &run), objects::symptoms(object, &run)),
         };
         let has_nodes =
-            workload.program.is_some() || object == Object::RwRegister || object.has_invariant();
+            workload.program.is_some() || object.has_transactions() || object.has_invariant();
         if (object == Object::Register || has_nodes) && workload.script.is_none() {
             evidence.failing_nodes = evidence::failing_nodes(workload, &run);
             evidence.unexplained = run.seen.unexplained;

@@ -6,7 +6,7 @@ use quorate_checker::{Datum, HistoryOptions, LoadedHistory, Object as Checked, O
 
 use super::evidence::{Evidence, Span, Spans, faults};
 use super::final_values::last_of_others;
-use crate::client::Action;
+use crate::client::{Action, GROUP_SIZE, OPENING_BALANCE};
 use crate::protocol::{NodeId, Object};
 use crate::run::{ObjectOp, Run};
 use crate::workload::{Symptom, Symptoms, Workload};
@@ -16,23 +16,29 @@ pub fn checked_as(object: Object) -> Checked {
     match object {
         Object::Register => Checked::Register,
         Object::Counter => Checked::Counter,
-        Object::Set => Checked::Set,
+        Object::Set | Object::CausalReverse => Checked::Set,
         Object::Queue => Checked::TotalQueue,
         Object::Log => Checked::Log,
         Object::List => Checked::ListAppend,
-        Object::RwRegister => Checked::MultiRegister,
+        Object::RwRegister | Object::LongFork => Checked::MultiRegister,
         Object::IdGenerator => Checked::UniqueIds,
         Object::Echo => Checked::Echo,
         Object::Mutex => Checked::Mutex,
         Object::FencedMutex => Checked::FencedMutex,
         Object::Lease => Checked::Lease,
+        Object::Bank => Checked::Bank,
+        Object::AdyaG2 => Checked::AdyaG2,
+        Object::Monotonic => Checked::Monotonic,
     }
 }
 
 /// The history to check.
 pub(super) fn recorded(object: Object, run: &mut Run) -> LoadedHistory {
     let events = std::mem::take(&mut run.events).into_iter().map(Ok);
-    let reading = HistoryOptions { object: Some(checked_as(object)), ..HistoryOptions::default() };
+    let initial =
+        (object == Object::Bank).then(|| Datum::Int(OPENING_BALANCE * i64::from(GROUP_SIZE)));
+    let reading =
+        HistoryOptions { object: Some(checked_as(object)), initial, ..HistoryOptions::default() };
     LoadedHistory::read(events, &reading).expect("recorded histories are valid")
 }
 
@@ -60,7 +66,7 @@ pub(super) fn evidence(object: Object, run: &Run) -> (Evidence, Option<i64>) {
     (evidence, looks.map(|one| one.from).max())
 }
 
-fn span(done: &ObjectOp<'_>) -> Span {
+pub(super) fn span(done: &ObjectOp<'_>) -> Span {
     Span { from: done.from, to: done.to }
 }
 

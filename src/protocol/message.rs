@@ -80,6 +80,16 @@ names! {
         FencedMutex = "fenced-mutex",
         /// Locks with fencing tokens that expire, each with a resource that its holders write to.
         Lease = "lease",
+        /// Banks: transfer money between accounts, and read all balances.
+        Bank = "bank",
+        /// Predicates: insert a row unless one matches (Adya's G2).
+        AdyaG2 = "adya-g2",
+        /// Groups of counters: increment one, and read all.
+        Monotonic = "monotonic",
+        /// Sets with a row for each element: insert one, and read all.
+        CausalReverse = "causal-reverse",
+        /// Groups of registers: write each once, and read all in a transaction.
+        LongFork = "long-fork",
     }
 }
 
@@ -88,6 +98,10 @@ impl Object {
     pub fn noun(self) -> &'static str {
         match self {
             Self::Mutex | Self::FencedMutex => "lock",
+            Self::AdyaG2 => "predicate",
+            Self::Monotonic => "counter group",
+            Self::CausalReverse => "set",
+            Self::LongFork => "register",
             _ => self.name(),
         }
     }
@@ -101,6 +115,20 @@ impl Object {
     /// weaker conditions to check.
     pub fn has_invariant(self) -> bool {
         self.is_lock()
+            || matches!(self, Self::Bank | Self::AdyaG2 | Self::Monotonic | Self::CausalReverse)
+    }
+
+    /// Whether its operations are transactions of several statements, to which an isolation level applies.
+    pub fn has_transactions(self) -> bool {
+        matches!(
+            self,
+            Self::List
+                | Self::RwRegister
+                | Self::LongFork
+                | Self::Bank
+                | Self::AdyaG2
+                | Self::Monotonic
+        )
     }
 }
 

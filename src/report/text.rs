@@ -306,6 +306,7 @@ fn verdict(result: &Judged) -> String {
         (Verdict::Valid, Object::Log) => {
             "valid: every acknowledged record is in its log, and in order".to_owned()
         }
+        (Verdict::Valid, Object::Bank | Object::AdyaG2) => "valid: correctness holds".to_owned(),
         (Verdict::Valid, object) => format!("valid: every {} is linearizable", object.noun()),
         (Verdict::Invalid, Object::Queue) => {
             format!(
@@ -314,6 +315,12 @@ fn verdict(result: &Judged) -> String {
         }
         (Verdict::Invalid, Object::Log) => {
             format!("invalid: {broken} of {all} lost, changed or reordered a record")
+        }
+        (Verdict::Invalid, Object::Bank) => {
+            format!("invalid: {broken} of {all} showed a wrong total or a negative balance")
+        }
+        (Verdict::Invalid, Object::AdyaG2) => {
+            format!("invalid: several inserts committed for {broken} of {all}")
         }
         (Verdict::Invalid, _) => format!(
             "invalid: {broken} of {all} {} not linearizable",
@@ -369,11 +376,14 @@ fn contended(object: Object, evidence: &Evidence) -> Option<String> {
     let met = match object {
         Object::Register => "a write to the same register",
         Object::Counter => "an add to the same counter",
-        Object::Set => "an add to the same set",
+        Object::Set | Object::CausalReverse => "an add to the same set",
+        Object::Bank => "a transfer in the same bank",
+        Object::Monotonic => "an increment in the same group",
         Object::Queue => "an enqueue to the same queue",
         Object::Log => "a send to the same log",
         Object::List | Object::RwRegister | Object::IdGenerator | Object::Echo => return None,
         Object::Mutex | Object::FencedMutex | Object::Lease => return None,
+        Object::AdyaG2 | Object::LongFork => return None,
     };
     Some(format!("{} of {looks} ok {look}s overlapped {met}", evidence.concurrent_reads))
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use quorate_checker::Isolation;
+
 use super::file::{Field, File};
 use super::resolve::{Kind, NodeTraits, one_of};
 use super::{Clients, WorkloadError};
@@ -27,6 +29,15 @@ pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, Workloa
         let problem =
             format!("{} has no {}; expected {}", traits.name, object.name(), list(&names));
         return Err(source.error(&field.place, "clients.object", problem));
+    }
+    if matches!(object, Object::AdyaG2 | Object::CausalReverse)
+        && let Some((name, place)) = file.first(["sql.read", "sql.write"])
+    {
+        let problem = format!(
+            "does not apply to {}, which reads Quorate's own table by predicate",
+            object.name()
+        );
+        return Err(source.error(place, name, problem));
     }
     let strange: &[&str] = match object {
         Object::Register => &[],
@@ -79,7 +90,10 @@ pub(super) fn promise(clients: &Clients, store: Promise) -> Promise {
         }
         // A stale read only makes the compare-and-set fail.
         Object::FencedMutex => Condition::Sequential,
-        Object::Lease => Condition::Linearizable,
+        Object::Lease | Object::CausalReverse => Condition::Linearizable,
+        // Systems only promise this level if their reads are linearizable, so snapshots are also recent.
+        Object::Bank | Object::Monotonic => Condition::Isolated(Isolation::SnapshotIsolation),
+        Object::AdyaG2 => Condition::Isolated(Isolation::Serializable),
         _ => return store,
     };
     if store.condition.implies(needed) {
@@ -95,11 +109,16 @@ pub(super) fn weights(object: Object, mix: Mix) -> impl Iterator<Item = (&'stati
     let Mix { read, write, cas } = mix;
     let weights = match object {
         Object::Register => vec![("read", read), ("write", write), ("cas", cas)],
-        Object::Counter | Object::Set => vec![("read", read), ("add", write)],
+        Object::Counter | Object::Set | Object::CausalReverse => {
+            vec![("read", read), ("add", write)]
+        }
         Object::Queue => vec![("dequeue", read), ("enqueue", write)],
         Object::Log => vec![("poll", read), ("send", write)],
         Object::List => vec![("read", read), ("append", write)],
-        Object::RwRegister => vec![("read", read), ("write", write)],
+        Object::Bank => vec![("read", read), ("transfer", write)],
+        Object::Monotonic => vec![("read", read), ("inc", write)],
+        Object::AdyaG2 => vec![("insert", write)],
+        Object::RwRegister | Object::LongFork => vec![("read", read), ("write", write)],
         Object::IdGenerator => vec![("generate", write)],
         Object::Echo => vec![("echo", write)],
         Object::Mutex | Object::FencedMutex | Object::Lease => vec![("acquire", write)],

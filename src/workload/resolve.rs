@@ -37,6 +37,8 @@ mod default {
     pub(super) const OPS_PER_LIST: u32 = 100;
     /// After an operation of unknown outcome, a lock may stay held forever.
     pub(super) const OPS_PER_LOCK: u32 = 100;
+    /// Only the first few inserts can race.
+    pub(super) const OPS_PER_PREDICATE: u32 = 8;
     /// The largest amount that a program must add to its only counter.
     pub(super) const AMOUNT: u32 = 5;
     /// Operations per second on the only counter of a program: every read is compared with every add.
@@ -360,6 +362,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         (None, Object::Counter) => Some(default::OPS_PER_COUNTER),
         (None, Object::List) => Some(default::OPS_PER_LIST),
         (None, Object::Mutex | Object::FencedMutex) => Some(default::OPS_PER_LOCK),
+        (None, Object::AdyaG2) => Some(default::OPS_PER_PREDICATE),
         (None, _) => None,
         _ => Some(number("clients.ops_per_key", 0, i64::from(u32::MAX))? as u32),
     };
@@ -397,6 +400,8 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         }
         _ => traits.time_limit,
     };
+    // These objects are soon replaced, and until then all clients should compete for them.
+    let keys = if matches!(object, Object::AdyaG2 | Object::LongFork) { 1 } else { default::KEYS };
     Ok(Clients {
         count: number("clients.count", default::CLIENTS, 100_000)? as u32,
         registers: RegisterSettings {
@@ -404,7 +409,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
             mix: objects::mix(file, traits, object)?,
             keys: match traits.only_object {
                 Some(_) => 1,
-                None => number("clients.keys", default::KEYS, 10_000_000)? as u32,
+                None => number("clients.keys", keys, 10_000_000)? as u32,
             },
             ops_per_key,
             values,

@@ -49,7 +49,9 @@ fn isolation(
 ) -> Result<Option<&'static IsolationMode>, WorkloadError> {
     const FIELD: &str = "system.isolation";
     let object = file.get::<String>("clients.object")?.map(|field| field.value);
-    let are_transactions = object.as_deref() == Some(Object::RwRegister.name());
+    let are_transactions = Object::ALL
+        .iter()
+        .any(|one| one.has_transactions() && object.as_deref() == Some(one.name()));
     let (levels, said) = (system.isolations(), file.get::<String>(FIELD)?);
     let Some(Field { value, place }) = said else {
         return Ok(levels.first().filter(|_| are_transactions));

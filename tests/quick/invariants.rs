@@ -64,8 +64,33 @@ fn objects_and_fields_that_do_not_apply_are_rejected() {
             "protocol raft has no lease; expected register or fenced-mutex",
         ),
         ("clients.fencing = false", "has no effect without leases"),
+        ("system.name = \"etcd\"\nclients.object = \"bank\"", "etcd has no bank"),
+        (
+            "system.url = \"postgresql://10.0.0.1\"\nsql.write = \"CALL put\"\nclients.object = \"adya-g2\"",
+            "does not apply to adya-g2",
+        ),
     ] {
         let error = resolve(text).expect_err("it is rejected");
         assert!(error.contains(problem), "{error}");
+    }
+}
+
+#[test]
+fn an_invariant_is_guaranteed_only_by_the_settings_that_it_relies_on() {
+    for (object, settings, guarantee) in [
+        ("bank", "", "nothing"),
+        ("bank", "isolation = \"repeatable-read\"", "correctness"),
+        ("adya-g2", "isolation = \"repeatable-read\"", "nothing"),
+        ("adya-g2", "isolation = \"serializable\"", "correctness"),
+        ("monotonic", "isolation = \"repeatable-read\"", "linearizability"),
+        ("monotonic", "isolation = \"repeatable-read\"\nread = \"any\"", "nothing"),
+        ("causal-reverse", "", "linearizability"),
+        ("causal-reverse", "write = \"off\"", "nothing"),
+        ("long-fork", "isolation = \"repeatable-read\"", "snapshot isolation"),
+    ] {
+        let text =
+            format!("clients.object = \"{object}\"\n[system]\nname = \"postgresql\"\n{settings}");
+        let workload = resolve(&text).expect("a valid workload");
+        assert_eq!(workload.promise().condition.name(), guarantee, "{text}");
     }
 }

@@ -131,7 +131,11 @@ impl Store {
             Action::Add(amount) => *number += amount,
             Action::Insert(element) => *number |= 1 << element,
             Action::Enqueue(value) => queue.push_back(value),
-            Action::Write(_) | Action::Cas { .. } | Action::Transact(_) | Action::Lock(_) => {
+            Action::Write(_)
+            | Action::Cas { .. }
+            | Action::Transact(_)
+            | Action::Lock(_)
+            | Action::Call(_) => {
                 return Response::Unavailable;
             }
         }
@@ -296,12 +300,14 @@ fn of_program(name: &str, clients: &str, bug: Bug) -> (String, u8) {
 fn workloads_of_maelstrom_are_checked_for_what_they_promise() {
     // Checking the linearizability of a counter takes a search. With few keys, lost writes are soon overwritten.
     let (few, many) = ("ops = 600", "ops = 1000\nkeys = 50");
+    let forks = "ops = 600\nobject = \"long-fork\"";
     for (name, clients, holds, broken) in [
         ("g-counter", few, "Eventually consistent", "eventual consistency"),
         ("pn-counter", few, "Eventually consistent", "eventual consistency"),
         ("unique-ids", few, "Correct", "correctness"),
         ("echo", few, "Correct", "correctness"),
         ("txn-list-append", many, "Strict serializable", "strict serializability"),
+        ("txn-rw-register", forks, "Strict serializable", "strict serializability"),
         ("txn-rw-register", many, "Strict serializable", "strict serializability"),
     ] {
         for bug in [Bug::None, Bug::Silent] {

@@ -33,3 +33,24 @@ fn leases_of_etcd_protect_a_resource_only_with_fencing() {
         "✗ Not linearizable",
     );
 }
+
+#[test]
+fn each_invariant_needs_its_isolation_level_of_postgresql() {
+    for (object, isolation, headline) in [
+        ("bank", "read-committed", "✗ Not correct"),
+        ("bank", "repeatable-read", "✓ Correct"),
+        ("adya-g2", "repeatable-read", "✗ Not correct: G2"),
+        ("adya-g2", "serializable", "✓ Correct"),
+        ("monotonic", "read-committed", "✗ Not linearizable"),
+        ("monotonic", "repeatable-read", "✓ Linearizable"),
+    ] {
+        let clients = format!("object = \"{object}\"\nkeys = 1\nops = 600\ntimeout = \"10s\"");
+        assert_headline("postgresql", &format!("isolation = \"{isolation}\""), &clients, headline);
+    }
+}
+
+#[test]
+fn inserts_into_postgresql_become_visible_in_order() {
+    let clients = "object = \"causal-reverse\"\nops = 600\ntimeout = \"10s\"";
+    assert_headline("postgresql", "", clients, "✓ Linearizable");
+}

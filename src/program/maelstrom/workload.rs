@@ -83,7 +83,7 @@ impl MaelstromWorkload {
         }
     }
 
-    /// The type of object.
+    /// The types of objects, the default first.
     pub fn objects(self) -> &'static [Object] {
         match self {
             Self::LinKv => &[Object::Register],
@@ -92,7 +92,7 @@ impl MaelstromWorkload {
             Self::GCounter | Self::PnCounter => &[Object::Counter],
             Self::UniqueIds => &[Object::IdGenerator],
             Self::TxnListAppend => &[Object::List],
-            Self::TxnRwRegister => &[Object::RwRegister],
+            Self::TxnRwRegister => &[Object::RwRegister, Object::LongFork],
             Self::LinMutex => &[Object::Mutex],
             Self::Echo => &[Object::Echo],
         }

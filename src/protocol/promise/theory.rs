@@ -28,6 +28,7 @@ pub enum Condition {
     /// Logs: every acknowledged record stays in the log at one offset, after those acknowledged before it was sent.
     Durable,
     /// Generators and echoes: no identifier is returned twice, and every number that a client sends comes back.
+    /// Banks and predicates: their invariant holds.
     Correct,
     /// All operations have one total order that preserves the order of each client (Lamport, "How to make a
     /// multiprocessor computer that correctly executes multiprocess programs", 1979). Reads may be stale. Neither
@@ -53,10 +54,13 @@ impl Condition {
         match object {
             Object::Register | Object::Counter | Object::Set => Self::Linearizable,
             Object::Mutex | Object::FencedMutex | Object::Lease => Self::Linearizable,
+            Object::Monotonic | Object::CausalReverse => Self::Linearizable,
             Object::Queue => Self::AtLeastOnce,
             Object::Log => Self::Durable,
-            Object::List | Object::RwRegister => Self::Isolated(Isolation::StrictSerializable),
-            Object::IdGenerator | Object::Echo => Self::Correct,
+            Object::List | Object::RwRegister | Object::LongFork => {
+                Self::Isolated(Isolation::StrictSerializable)
+            }
+            Object::IdGenerator | Object::Echo | Object::Bank | Object::AdyaG2 => Self::Correct,
         }
     }
 

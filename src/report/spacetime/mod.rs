@@ -55,9 +55,11 @@ fn told(asked: &OperationSpan) -> String {
         Action::Dequeue => "dequeue".to_owned(),
         Action::Send(new) => format!("send {new}"),
         Action::Poll(offset) => format!("poll at {offset}"),
-        Action::Transact(_) | Action::Generate | Action::Echo(_) | Action::Lock(_) => {
-            asked.operation.action.name().to_owned()
-        }
+        Action::Transact(_)
+        | Action::Generate
+        | Action::Echo(_)
+        | Action::Lock(_)
+        | Action::Call(_) => asked.operation.action.name().to_owned(),
     };
     let came = match asked.ended.as_ref().map(|(_, response)| response) {
         Some(Response::Value(read) | Response::ValueAt(read, _)) => value(*read),

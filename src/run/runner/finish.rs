@@ -156,6 +156,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             self.workload.promise().condition.consistencies().contains(&Consistency::Convergence);
         let limit = clients.time_limit.max(clients.restart_timeout);
         let counts = (clients.count as usize, usize::from(self.workload.config.n));
+        // These have few operations each, but must be read through all nodes, of which only one may serve clients.
+        let is_short_lived = object.has_invariant() || object == Object::LongFork;
+        let reads_least = if is_short_lived { (self.keys.len() * counts.1) as u64 } else { 0 };
         reads.quiet = 0;
         loop {
             let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
@@ -166,7 +169,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             reads.quiet += quiet;
             self.recorder.settled(self.world.now())?;
             let keys: Vec<Key> = self.keys.iter().copied().collect();
-            let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, self.ops);
+            let ops = self.ops.max(reads_least);
+            let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, ops);
             let until = self.world.now().saturating_add(limit);
             self.carry_out(&mut reading, until, watch)?;
             reads.read = reads.read.max(reading.count());

@@ -135,9 +135,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             registers.object,
             match registers.object {
                 Object::Register | Object::Queue | Object::Log => VALUE_LEAST,
-                Object::List | Object::RwRegister | Object::Echo => VALUE_LEAST,
+                Object::List | Object::RwRegister | Object::LongFork | Object::Echo => VALUE_LEAST,
                 Object::Counter | Object::IdGenerator => 1,
                 Object::Mutex | Object::FencedMutex | Object::Lease => 0,
+                Object::Bank | Object::AdyaG2 | Object::Monotonic | Object::CausalReverse => 1,
                 // A new element; adding it twice has no further effect.
                 Object::Set => SET_SIZE,
             },

@@ -3,6 +3,7 @@
 mod session;
 
 use std::io;
+use std::ops::Range;
 use std::process::Command;
 use std::sync::Arc;
 
@@ -11,12 +12,12 @@ use quorate_checker::Isolation;
 use self::session::{Answer, Session};
 use super::client::{self, AnyClient, Broken, SessionClient};
 use super::facts::{IsolationMode, Mode, Program, SystemInfo};
-use super::sql::{Transactional, transact};
+use super::sql::{OBJECTS, Transactional, call, transact};
 use super::{Cluster, Modes, Pending, Role, Service, Start, System, TestData};
 use crate::client::{Action, KnownError, Operation, Request, Response};
 use crate::endpoint::Endpoint;
 use crate::promise::{Condition, Promise};
-use crate::protocol::{NodeId, Object, Value};
+use crate::protocol::{Key, NodeId, Value};
 
 const PORT: u16 = 3306;
 
@@ -55,7 +56,7 @@ const FACTS: SystemInfo = SystemInfo {
     oldest: (10, 5),
     tried: "10.11.19",
     has_cas: true,
-    objects: &[Object::Register, Object::RwRegister],
+    objects: OBJECTS,
     reads: &[
         Mode {
             name: "local",
@@ -295,6 +296,7 @@ impl client::Session for Session {
         let Operation { key, action } = request.operation;
         match action {
             Action::Transact(transaction) => transact(self, cluster, key, transaction).await,
+            Action::Call(procedure) => call(self, cluster, key, procedure).await,
             _ => self.execute(cluster, request.operation).await,
         }
     }
@@ -315,6 +317,14 @@ impl Transactional for Session {
             return Ok(Response::Unavailable);
         };
         Ok(parse_response(operation.action, &self.query(&statement).await?))
+    }
+
+    async fn sum(&mut self, _: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {
+        let Range { start, end } = rows;
+        let statement = format!(
+            "SELECT sum(v) FROM quorate.registers WHERE k >= {start} AND k < {end} AND v > 0"
+        );
+        Ok(parse_response(Action::Read, &self.query(&statement).await?))
     }
 
     async fn control(&mut self, statement: &str) -> Result<Option<Response>, Broken> {

@@ -5,6 +5,7 @@ mod scram;
 mod session;
 
 use std::io;
+use std::ops::Range;
 use std::process::Command;
 use std::sync::Arc;
 
@@ -13,12 +14,12 @@ use quorate_checker::Isolation;
 use self::session::{Answer, Session};
 use super::client::{self, AnyClient, Broken, SessionClient};
 use super::facts::{IsolationMode, Mode, Program, SystemInfo};
-use super::sql::{Transactional, transact};
+use super::sql::{OBJECTS, Transactional, call, transact};
 use super::{Cluster, Modes, Pending, Role, Service, Start, System, TestData};
 use crate::client::{Action, KnownError, Operation, Request, Response};
 use crate::endpoint::Endpoint;
 use crate::promise::{Condition, Promise};
-use crate::protocol::{NodeId, Object, Value};
+use crate::protocol::{Key, NodeId, Value};
 
 const PORT: u16 = 5432;
 const PRIMARY_NODE: NodeId = 0;
@@ -70,7 +71,7 @@ const FACTS: SystemInfo = SystemInfo {
     oldest: (15, 0),
     tried: "15.18",
     has_cas: true,
-    objects: &[Object::Register, Object::RwRegister],
+    objects: OBJECTS,
     reads: &[
         Mode { name: PRIMARY, about: "only the primary answers" },
         Mode { name: ANY, about: "any node answers" },
@@ -327,6 +328,7 @@ impl client::Session for Session {
         let Operation { key, action } = request.operation;
         match action {
             Action::Transact(transaction) => transact(self, cluster, key, transaction).await,
+            Action::Call(procedure) => call(self, cluster, key, procedure).await,
             _ => self.execute(cluster, request.operation).await,
         }
     }
@@ -358,6 +360,18 @@ impl Transactional for Session {
             Err(said) if is_own => Err(Broken(error(&said))),
             Err(said) => Ok(error(&said)),
         }
+    }
+
+    async fn sum(&mut self, cluster: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {
+        let Range { start, end } = rows;
+        let statement = format!(
+            "SELECT pg_is_in_recovery(), sum(value) FROM quorate_registers \
+             WHERE key >= {start} AND key < {end} AND value > 0"
+        );
+        Ok(match self.ask(&statement).await? {
+            Ok(answer) => parse_response(Action::Read, &answer, cluster.modes.read),
+            Err(said) => error(&said),
+        })
     }
 
     async fn control(&mut self, statement: &str) -> Result<Option<Response>, Broken> {

@@ -80,9 +80,11 @@ fn show_operation(operation: &Operation) -> String {
         Action::Send(value) => format!("send {value}{}", key(" to")),
         Action::Poll(offset) => format!("poll {offset}{}", key(" from")),
         // No protocol has these, so no script does.
-        Action::Transact(_) | Action::Generate | Action::Echo(_) | Action::Lock(_) => {
-            operation.action.name().to_owned()
-        }
+        Action::Transact(_)
+        | Action::Generate
+        | Action::Echo(_)
+        | Action::Lock(_)
+        | Action::Call(_) => operation.action.name().to_owned(),
     }
 }
 

@@ -1,14 +1,30 @@
 //! What databases with the protocol of PostgreSQL or MySQL share: transactions, and SQL statements of the user that
 //! replace Quorate's own.
 
+mod procedure;
+
+pub(super) use procedure::call;
+
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use quorate_checker::Datum;
 
 use super::Cluster;
 use super::client::Broken;
 use crate::client::{Action, KnownError, Operation, Response, Transaction};
-use crate::protocol::Key;
+use crate::protocol::{Key, Object};
+
+/// The objects of a database with SQL. All are rows of the same table.
+pub(super) const OBJECTS: &[Object] = &[
+    Object::Register,
+    Object::RwRegister,
+    Object::LongFork,
+    Object::Bank,
+    Object::AdyaG2,
+    Object::Monotonic,
+    Object::CausalReverse,
+];
 
 /// The statements that can be replaced, and what each does.
 pub const STATEMENTS: [(&str, &str); 5] = [
@@ -59,6 +75,13 @@ pub(super) trait Transactional {
         operation: Operation,
     ) -> impl Future<Output = Result<Response, Broken>> + Send;
 
+    /// Reads by predicate: the sum of the positive values in these rows, which is null if there are none.
+    fn sum(
+        &mut self,
+        cluster: &Cluster,
+        rows: Range<Key>,
+    ) -> impl Future<Output = Result<Response, Broken>> + Send;
+
     /// Executes `BEGIN`, `COMMIT` or `ROLLBACK`. Returns the response to an error.
     fn control(
         &mut self,
@@ -83,18 +106,26 @@ pub(super) async fn transact(
         let (function, value) = match session.execute(cluster, Operation { key, action }).await? {
             Response::Value(found) => ("r", found),
             Response::Written => ("w", written.map(|value| value.get().into())),
-            Response::Error(error) if !error.is_definite => {
-                return roll_back(session, Response::Error(&ROLLED_BACK)).await;
-            }
-            response => return roll_back(session, response).await,
+            response => return abort(session, response).await,
         };
         let value = value.map_or(Datum::Nil, Datum::Int);
         done.push(Datum::List(vec![Datum::text(function), Datum::Int(key.into()), value]));
     }
+    commit(session, Response::Answer(Box::new(Datum::List(done)))).await
+}
+
+/// Commits a transaction that has this result.
+async fn commit(session: &mut impl Transactional, result: Response) -> Result<Response, Broken> {
     match session.control("COMMIT").await? {
-        None => Ok(Response::Answer(Box::new(Datum::List(done)))),
+        None => Ok(result),
         Some(error) => roll_back(session, error).await,
     }
+}
+
+/// Ends a transaction before its commit, so that it has failed whatever the error was.
+async fn abort(session: &mut impl Transactional, response: Response) -> Result<Response, Broken> {
+    let is_in_doubt = matches!(response, Response::Error(error) if !error.is_definite);
+    roll_back(session, if is_in_doubt { Response::Error(&ROLLED_BACK) } else { response }).await
 }
 
 /// Ends a transaction after an error, or the session if that fails: an isolated node of Galera refuses even `ROLLBACK`, and
