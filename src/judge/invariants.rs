@@ -43,6 +43,14 @@ pub(super) fn untested(object: Object, run: &Run) -> Option<&'static str> {
     for op in run.done() {
         by_key.entry(op.key / group_size).or_default().push(op);
     }
+    // The models ignore failed operations, but a lock that rejects what it should grant excludes everybody.
+    if object == Object::Mutex && by_key.values().any(|ops| rejects_while_free(ops)) {
+        return Some("an acquire was rejected although no client held the lock");
+    }
+    let is_kept = |op: &ObjectOp<'_>| op.function == "release" && op.is_rejected();
+    if object != Object::Lease && by_key.values().flatten().any(is_kept) {
+        return Some("the release of a lock by its holder was rejected");
+    }
     let missed = requirements.iter().find(|(is_met, _)| !by_key.values().any(|ops| is_met(ops)));
     missed.map(|(_, why)| *why)
 }
@@ -66,6 +74,18 @@ fn is_contended(ops: &[ObjectOp<'_>]) -> bool {
         }
     }
     false
+}
+
+/// Whether an acquire was rejected after all that may have succeeded were released.
+fn rejects_while_free(ops: &[ObjectOp<'_>]) -> bool {
+    let acquires = || ops.iter().filter(|op| op.function == "acquire");
+    let mut taken: Vec<i64> =
+        acquires().filter(|op| op.outcome != Outcome::Fail).map(|op| op.from).collect();
+    taken.sort_unstable();
+    let freed: Vec<i64> = ok(ops, "release").map(|op| op.to).collect();
+    acquires().filter(|op| op.is_rejected()).any(|op| {
+        taken.partition_point(|from| *from <= op.to) <= freed.partition_point(|to| *to < op.from)
+    })
 }
 
 /// Whether the resource had to reject a write: it began after one with a higher token had succeeded.
@@ -96,12 +116,13 @@ fn has_race(ops: &[ObjectOp<'_>]) -> bool {
     ops.iter().filter(has_lost).any(|op| winners.meet(span(op)))
 }
 
-/// Whether two reads each saw a write and missed another one, so that they had to agree on an order.
+/// Whether two reads each saw a write and missed another one that had begun, so that they had to agree on an order.
 fn could_fork(ops: &[ObjectOp<'_>]) -> bool {
     let is_write = |op: &&ObjectOp<'_>| values(op.asked) > 0;
-    let (writes, reads): (Vec<_>, Vec<_>) = ok(ops, "txn").partition(is_write);
+    let (writes, reads): (Vec<&ObjectOp<'_>>, Vec<_>) = ok(ops, "txn").partition(is_write);
     let is_partial = |read: &&ObjectOp<'_>| {
-        items(read.answer).len() > 1 && (1..writes.len()).contains(&values(read.answer))
+        let begun = writes.iter().filter(|write| write.from < read.to).count();
+        items(read.answer).len() > 1 && (1..begun).contains(&values(read.answer))
     };
     reads.into_iter().filter(is_partial).count() > 1
 }
@@ -159,6 +180,18 @@ mod tests {
         assert!(is_late(&Datum::Int(3), (5, 6)));
         assert!(!is_late(&Datum::Int(3), (2, 6)));
         assert!(!is_late(&Datum::Int(9), (5, 6)));
+    }
+
+    #[test]
+    fn a_lock_that_was_released_must_be_granted() {
+        let is_stuck = |at| {
+            rejects_while_free(&[
+                op("acquire", (1, 2)),
+                op("release", (4, 6)),
+                failed("rejected", op("acquire", at)),
+            ])
+        };
+        assert!(is_stuck((7, 8)) && !is_stuck((5, 8)));
     }
 
     #[test]

@@ -92,12 +92,24 @@ pub(super) fn promise(clients: &Clients, store: Promise) -> Promise {
         Object::FencedMutex => Condition::Sequential,
         Object::Lease | Object::CausalReverse => Condition::Linearizable,
         // Systems only promise this level if their reads are linearizable, so snapshots are also recent.
-        Object::Bank | Object::Monotonic => Condition::Isolated(Isolation::SnapshotIsolation),
+        Object::Bank | Object::Monotonic | Object::LongFork => {
+            Condition::Isolated(Isolation::SnapshotIsolation)
+        }
         Object::AdyaG2 => Condition::Isolated(Isolation::Serializable),
         _ => return store,
     };
     if store.condition.implies(needed) {
-        return Promise { condition: Condition::strongest(object), remedy: String::new(), ..store };
+        let because = match object {
+            Object::LongFork => return store,
+            Object::FencedMutex => "compare-and-set is atomic".into(),
+            _ => store.because,
+        };
+        return Promise {
+            condition: Condition::strongest(object),
+            because,
+            remedy: String::new(),
+            ..store
+        };
     }
     let reason =
         format!("{} The {} workload relies on {}.", store.reason, object.name(), needed.name());

@@ -86,6 +86,7 @@ fn an_invariant_is_guaranteed_only_by_the_settings_that_it_relies_on() {
         ("monotonic", "isolation = \"repeatable-read\"\nread = \"any\"", "nothing"),
         ("causal-reverse", "", "linearizability"),
         ("causal-reverse", "write = \"off\"", "nothing"),
+        ("long-fork", "", "nothing"),
         ("long-fork", "isolation = \"repeatable-read\"", "snapshot isolation"),
     ] {
         let text =

@@ -24,7 +24,7 @@ fn assert_headline(system: &str, settings: &str, clients: &str, headline: &str) 
 #[test]
 fn leases_of_etcd_protect_a_resource_only_with_fencing() {
     // A number of operations, not a time, so that a busy machine tests no less.
-    let leases = "object = \"lease\"\ncount = 40\nkeys = 40\nrate = 300\ntimeout = \"2s\"";
+    let leases = "object = \"lease\"\ncount = 40\nkeys = 40\nrate = 300\ntimeout = \"2s\"\nfinal_reads = false";
     assert_headline("etcd", "", &format!("{leases}\nops = 1800"), "✓ Linearizable");
     assert_headline(
         "etcd",

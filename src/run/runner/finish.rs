@@ -83,6 +83,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         if has_end {
             self.read_to_the_end(&mut reads, watch)?;
         } else if is_read && is_read_again {
+            // The recovery check may have used new objects.
+            reads.keys = self.keys.len() as u64;
             self.read_everything(&mut reads, silent, true, watch)?;
         }
         Ok((is_read.then_some(reads), recovery))

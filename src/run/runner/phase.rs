@@ -21,6 +21,11 @@ pub(super) trait Phase {
     /// Handles the completion of the client's operation.
     fn learn(&mut self, worker: u32, now: Nanos, kind: EventKind, response: Response);
 
+    /// Whether a rejection counts as success, since it shows the state of an object like a read.
+    fn accepts_rejections(&self) -> bool {
+        true
+    }
+
     /// Whether the phase ends early, though some clients are not done.
     fn is_over(&self, _now: Nanos) -> bool {
         false
@@ -55,9 +60,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             if let Some((completion, kind)) = self.wait(until)? {
                 let worker = completion.process % self.workers.len() as u32;
                 let now = self.world.now();
-                // A rejection shows the state of an object, like a read.
-                let kind =
-                    if completion.response == Response::REJECTED { EventKind::Ok } else { kind };
+                let is_answered =
+                    completion.response == Response::REJECTED && phase.accepts_rejections();
+                let kind = if is_answered { EventKind::Ok } else { kind };
                 if kind != EventKind::Ok {
                     self.rest(worker, now + RECONNECT.max((now - begun) / 8));
                 }

@@ -6,7 +6,7 @@ use quorate_checker::EventKind;
 
 use super::phase::Phase;
 use super::{RunError, Runner, Watch};
-use crate::client::{Action, Operation, Response, Transaction};
+use crate::client::{Action, Operation, Procedure, Response, Transaction};
 use crate::generator::{SET_SIZE, Writers};
 use crate::nemesis::{Fault, FaultAction, FaultKind, Targets};
 use crate::protocol::{Key, NodeId, Object, Value};
@@ -51,6 +51,11 @@ struct Recovering {
     attempts: Value,
 }
 
+/// Whether an action both reads and writes, and succeeds only once on an object.
+fn is_claim(action: Action) -> bool {
+    matches!(action, Action::Lock(_) | Action::Call(Procedure::InsertIfNone(_)))
+}
+
 impl Phase for Recovering {
     fn next(&mut self, worker: u32) -> Option<(NodeId, Operation)> {
         let mut operation = *self.left[worker as usize].last()?;
@@ -68,9 +73,18 @@ impl Phase for Recovering {
     }
 
     fn learn(&mut self, worker: u32, _now: Nanos, kind: EventKind, _response: Response) {
+        let workers = self.left.len() as Key;
+        let left = &mut self.left[worker as usize];
         if kind == EventKind::Ok {
-            self.left[worker as usize].pop();
+            left.pop();
+        } else if let Some(claim) = left.last_mut().filter(|last| is_claim(last.action)) {
+            // The attempt may have taken the object.
+            claim.key += workers;
         }
+    }
+
+    fn accepts_rejections(&self) -> bool {
+        false
     }
 }
 
@@ -157,7 +171,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 // Each register has a single writer.
                 Writers::One => worker,
             };
-            vec![Operation { key, action: change }, Operation { key, action: look }]
+            let actions = [change].into_iter().chain((!is_claim(look)).then_some(look));
+            actions.map(|action| Operation { key, action }).collect()
         };
         (0..self.workload.clients.count).map(task).collect()
     }
