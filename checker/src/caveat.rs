@@ -1,7 +1,7 @@
 //! Reasons to distrust a verdict.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::event::{EventKind, NO_TIME, Process};
@@ -31,6 +31,9 @@ impl Caveat {
     pub const TRUNCATED: Self = Self::Untested(Cow::Borrowed(
         "the file is truncated, and the missing part may contain a violation",
     ));
+    /// The check was ended while the history was being read.
+    pub const PARTLY_READ: Self =
+        Self::Untested(Cow::Borrowed("the check was ended before the whole history was read"));
 
     /// The verdict that remains justified.
     pub fn leaves(&self, verdict: Verdict) -> Verdict {
@@ -69,7 +72,7 @@ struct Late {
     latest: i64,
     /// The line and the time of the first.
     first: (u64, i64),
-    processes: Vec<u32>,
+    processes: BTreeSet<u32>,
 }
 
 /// A place where time goes backwards.
@@ -159,12 +162,8 @@ impl Late {
     /// Adds an event. Returns whether its process was late before, and time has not advanced since.
     fn add(&mut self, latest: i64, line: u64, process: u32, time: i64) -> bool {
         if self.latest != latest || self.processes.is_empty() {
-            *self = Self { latest, first: (line, time), processes: Vec::new() };
+            *self = Self { latest, first: (line, time), processes: BTreeSet::new() };
         }
-        let is_again = self.processes.contains(&process);
-        if !is_again {
-            self.processes.push(process);
-        }
-        is_again
+        !self.processes.insert(process)
     }
 }

@@ -104,6 +104,11 @@ impl Event {
     pub const FIELDS: [&str; 8] =
         ["process", "type", "f", "value", "key", "observed", "index", "time"];
 
+    /// Whether this is Knossos' `info` for a process that crashed, whatever its operation was.
+    pub(crate) fn is_crash(&self) -> bool {
+        self.kind == EventKind::Info && self.f == "crash"
+    }
+
     /// Builds an event from the fields of a JSON object or EDN map. `line` is the line on which it begins, or the
     /// row number for tables that are not files.
     pub fn from_fields<'a>(

@@ -77,6 +77,9 @@ impl<H> Pairing<H> {
             }
             return Ok(None);
         };
+        if event.is_crash() && self.find(process).is_none() {
+            return Ok(None);
+        }
         if let Some(outcome) = Outcome::of(event.kind) {
             return self.complete(process, event).map(|handle| Some((handle, outcome)));
         }
@@ -198,7 +201,7 @@ impl<H> Pairing<H> {
         let line = event.line;
         match self.processes.remove(process) {
             Some(State::Open { handle, f, line: invoked }) => {
-                if f != event.f {
+                if f != event.f && !event.is_crash() {
                     return Err(ReadError::field(
                         line,
                         "f",

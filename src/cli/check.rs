@@ -25,7 +25,7 @@ use super::reading::ReadingArgs;
 use super::source::{Loaded, load};
 use super::stream;
 use crate::judge::{
-    CheckedProperty, Examined, Headline, HistoryResult, Mark, Until, combined, examine,
+    CheckedProperty, Examined, Headline, HistoryResult, Mark, Until, combined, examine, read_as,
 };
 use crate::report::{
     self, StalenessResult, VerdictFile, conditions, counted, explanation, isolation_levels,
@@ -231,7 +231,13 @@ fn together(headlines: &[Headline], file_count: usize) -> Option<Headline> {
 }
 
 fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
-    let (format, reading) = (args.reading.format(), args.reading.to_reading());
+    // The functions do not tell a lease from a mutex, or the total of a bank.
+    let of_workload = run_of(path).filter(|_| !args.reading.is_any()).and_then(|run| {
+        let workload = super::run::load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
+        Some(workload.clients.registers.object).filter(|object| object.has_invariant())
+    });
+    let reading = of_workload.map_or_else(|| args.reading.to_reading(), read_as);
+    let format = args.reading.format();
     let read = || load(path, format, &reading, args.output.hides_progress());
     let loaded = while_reading(|over| rest.give_up(over), read);
     if let (Some(over), Err(_)) = (limits.over(), &loaded) {
@@ -276,7 +282,7 @@ fn checked(path: &Path, loaded: &Loaded, found: Found) -> Checked {
     let Found { headline, verdict: found, shown, details, mut json } = found;
     let headline = of_run(path, headline);
     let verdict = match loaded.recorded.verdict(found) {
-        Verdict::Valid if headline.mark == Mark::Inconclusive => Verdict::Unknown,
+        _ if headline.mark == Mark::Inconclusive => Verdict::Unknown,
         verdict => verdict,
     };
     let shown = if verdict == found { &shown } else { verdict.name() };
@@ -285,11 +291,16 @@ fn checked(path: &Path, loaded: &Loaded, found: Found) -> Checked {
     Checked { headline, text: facts.heading(shown) + &details, json: facts.document(json) }
 }
 
-/// The headline for the history of a run, which may not have been able to show a violation.
-pub(super) fn of_run(path: &Path, headline: Headline) -> Headline {
+/// The run that recorded a history.
+fn run_of(path: &Path) -> Option<RunDir> {
     let is_recorded = path.ends_with("history.jsonl");
     let dir = if path.is_dir() { Some(path) } else { path.parent().filter(|_| is_recorded) };
-    let Some(run) = dir.and_then(|dir| RunDir::open(dir).ok()) else { return headline };
+    RunDir::open(dir?).ok()
+}
+
+/// The headline for the history of a run, which may not have been able to show a violation.
+pub(super) fn of_run(path: &Path, headline: Headline) -> Headline {
+    let Some(run) = run_of(path) else { return headline };
     let is_running = run.info().is_ok_and(|info| info.status == Status::Running);
     let verdict = fs::read_to_string(run.file("verdict.json")).unwrap_or_default();
     let why = match serde_json::from_str::<VerdictFile>(&verdict) {

@@ -29,6 +29,8 @@ pub(super) struct Source {
     /// The rest of the current batch.
     now: std::vec::IntoIter<Entry>,
     error: Option<ReadError>,
+    /// Whether a requested stop has ended the file early.
+    is_stopped: bool,
     progress: Progress,
     read: Arc<AtomicU64>,
 }
@@ -59,7 +61,7 @@ impl Source {
         };
         let progress = Progress::begin("reading", size, quiet);
         let now = Vec::new().into_iter();
-        Ok(Self { format, events, now, error: None, progress, read })
+        Ok(Self { format, events, now, error: None, is_stopped: false, progress, read })
     }
 
     /// The line of a truncated event at the end of the file, once that has been reached.
@@ -73,8 +75,11 @@ impl Source {
     /// Replaces `events` with the next ones; leaves it empty at the end of the file.
     pub(super) fn next_batch(&mut self, events: &mut Vec<Entry>) -> Result<(), ReadError> {
         let mut spent = mem::take(events);
-        // A requested stop ends the file early.
-        while events.is_empty() && !is_over() {
+        while events.is_empty() {
+            if is_over() {
+                self.is_stopped = true;
+                break;
+            }
             if let Some(error) = self.error.take() {
                 return Err(error);
             }
@@ -131,8 +136,9 @@ pub(super) fn load(
     let recorded = LoadedHistory::read_batches(&mut |batch| source.next_batch(batch), reading);
     let mut recorded = recorded.with_context(|| path.display().to_string())?;
     let truncated = source.truncated();
-    if truncated.is_some() && recorded.caveat.is_none() {
-        recorded.caveat = Some(Caveat::TRUNCATED);
+    if !matches!(recorded.caveat, Some(Caveat::OutOfOrder(_))) {
+        let cut = source.is_stopped.then_some(Caveat::PARTLY_READ);
+        recorded.caveat = cut.or(truncated.map(|_| Caveat::TRUNCATED)).or(recorded.caveat);
     }
     Ok(Loaded { recorded, format: source.format, truncated })
 }

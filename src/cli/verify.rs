@@ -6,14 +6,17 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_checker::{Certificate, CertificateError, Isolation, Verdict};
+use quorate_checker::{
+    Certificate, CertificateError, CertifiedReading, Datum, FailedCas, Isolation, NilRead, Object,
+    Verdict,
+};
 use serde_json::json;
 
 use super::Exit;
 use super::check::of_run;
 use super::output::OutputArgs;
 use super::source::load;
-use crate::judge::{Headline, Mark};
+use crate::judge::{CheckedProperty, Headline, Mark, untested};
 use crate::report::wrap;
 
 const EXAMPLES: &str = "Examples:
@@ -113,6 +116,30 @@ fn headline(
     }
 }
 
+/// The options that the proof relies on. Its author chose them, and they may decide the verdict.
+fn options(reading: &CertifiedReading) -> String {
+    let CertifiedReading {
+        model,
+        initial,
+        failed_cas,
+        nil_read,
+        allow_internal_anomalies,
+        version_order,
+        key_order,
+    } = reading;
+    let options = [
+        (*model != Object::Register).then(|| format!("--model {model}")),
+        (*initial != Datum::Nil).then(|| format!("--initial '{}'", json!(initial))),
+        (*failed_cas == FailedCas::Mismatch).then(|| "--failed-cas mismatch".to_owned()),
+        (*nil_read == NilRead::Any).then(|| "--nil-read any".to_owned()),
+        allow_internal_anomalies.then(|| "--allow-internal-anomalies".to_owned()),
+        version_order.as_ref().map(|field| format!("--version-order {field}")),
+        key_order.map(|order| format!("--key-order {order}")),
+    ];
+    let options = options.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    if options.is_empty() { options } else { wrap(&format!("read with {options}"), 2, 4) }
+}
+
 pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let path = args.certificate()?;
     let file = File::open(&path).with_context(|| format!("cannot open {}", path.display()))?;
@@ -127,13 +154,19 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
         (Ok(verdict), Some(caveat)) if caveat.leaves(*verdict) == Verdict::Unknown => {
             Headline::inconclusive(caveat)
         }
-        (Ok(Verdict::Valid), None) => of_run(&args.history(), headline),
+        (Ok(Verdict::Valid), None) => {
+            let of_object = || CheckedProperty::of(certificate.reading.model);
+            let asked = certificate.isolation.map_or_else(of_object, CheckedProperty::isolation);
+            untested(&loaded.recorded, &asked)
+                .map_or_else(|| of_run(&args.history(), headline), Headline::inconclusive)
+        }
         _ => headline,
     };
     let json = || {
         json!({
             "headline": headline,
             "condition": certificate.isolation,
+            "reading": certificate.reading,
             "accepted": headline.mark != Mark::Violated,
             "verdict": verified.as_ref().ok().map(|verdict| verdict.name()),
             "rejection": verified.as_ref().err().map(ToString::to_string),
@@ -142,6 +175,7 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
             "unknown": counts.unknown,
         })
     };
-    args.output.print(json, || wrap(&headline.to_string(), 0, 2))?;
+    args.output
+        .print(json, || wrap(&headline.to_string(), 0, 2) + &options(&certificate.reading))?;
     Ok(Exit::of_headline(&headline))
 }

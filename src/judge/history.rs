@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use quorate_checker::{
-    Caveat, Consistency, Decision, Engine, Finding, Isolation, KeyResult, LoadedHistory, Object,
-    OutOf, Verdict,
+    Anomaly, Caveat, Consistency, Decision, Engine, Finding, Isolation, KeyResult, LoadedHistory,
+    Object, OutOf, Verdict,
 };
 
 use super::Headline;
@@ -155,7 +155,15 @@ impl HistoryResult {
         asked: &CheckedProperty,
         over: Option<&str>,
     ) -> Headline {
+        // Only real time rules out that the write is in the missing part.
+        let may_lack_write = !(asked.is_real_time && recorded.has_invocations)
+            && self.anomalies.iter().any(|name| *name == Anomaly::UnwrittenValue.name());
         match &recorded.caveat {
+            Some(caveat)
+                if may_lack_write && [Caveat::TRUNCATED, Caveat::PARTLY_READ].contains(caveat) =>
+            {
+                Headline::inconclusive(caveat)
+            }
             Some(caveat @ Caveat::OutOfOrder(_)) => Headline::inconclusive(caveat),
             Some(caveat) => self.headline(asked, Some(&caveat.to_string()), over),
             None => self.headline(asked, untested(recorded, asked).as_deref(), over),
@@ -204,7 +212,7 @@ impl HistoryResult {
 }
 
 /// Why a violation could have been missed, if so.
-fn untested(recorded: &LoadedHistory, asked: &CheckedProperty) -> Option<Cow<'static, str>> {
+pub fn untested(recorded: &LoadedHistory, asked: &CheckedProperty) -> Option<Cow<'static, str>> {
     if recorded.op_count == 0 {
         return Some("the history contains no operations".into());
     }
@@ -215,6 +223,9 @@ fn untested(recorded: &LoadedHistory, asked: &CheckedProperty) -> Option<Cow<'st
         return Some("without invocations, the real-time order of operations is unknown".into());
     }
     let consistency = asked.consistency?;
+    if !asked.is_real_time && !recorded.has_sessions {
+        return Some("operations of a client overlap or touch, so their order is unknown".into());
+    }
     if !recorded.could_violate(consistency) {
         return Some(format!("no operation could have violated `{consistency}`").into());
     }

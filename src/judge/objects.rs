@@ -32,14 +32,17 @@ pub fn checked_as(object: Object) -> Checked {
     }
 }
 
+/// How to read the history of an object.
+pub fn read_as(object: Object) -> HistoryOptions {
+    let initial =
+        (object == Object::Bank).then(|| Datum::Int(OPENING_BALANCE * i64::from(GROUP_SIZE)));
+    HistoryOptions { object: Some(checked_as(object)), initial, ..HistoryOptions::default() }
+}
+
 /// The history to check.
 pub(super) fn recorded(object: Object, run: &mut Run) -> LoadedHistory {
     let events = std::mem::take(&mut run.events).into_iter().map(Ok);
-    let initial =
-        (object == Object::Bank).then(|| Datum::Int(OPENING_BALANCE * i64::from(GROUP_SIZE)));
-    let reading =
-        HistoryOptions { object: Some(checked_as(object)), initial, ..HistoryOptions::default() };
-    LoadedHistory::read(events, &reading).expect("recorded histories are valid")
+    LoadedHistory::read(events, &read_as(object)).expect("recorded histories are valid")
 }
 
 /// What a run tested, without `vacuous`, and when the last successful read, dequeue or poll began.

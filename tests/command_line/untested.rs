@@ -249,3 +249,57 @@ fn systems_guarantee_no_more_than_they_do_with_few_replicas_or_without_sessions(
     let error = shell.quorate("explain rabbitmq").ends(254).err;
     assert!(error.contains("quorate run --system"), "{error}");
 }
+
+#[test]
+fn part_of_a_history_neither_holds_nor_lacks_a_write() {
+    let shell = Shell::new();
+    let pair = |n| {
+        format!("{{\"process\":0,\"type\":\"ok\",\"value\":[[\"r\",0,{n}],[\"w\",0,{}]]}}\n", n + 1)
+    };
+    shell.write("cut", pair(1) + "{\"process\":1,\"ty");
+    shell.quorate("check cut --condition serializable").ends(2);
+    shell.write("long", (0..100_000).map(pair).collect::<String>());
+    let check = "check long --condition read-committed --initial {\"0\":0}";
+    shell.quorate(check).ends(0);
+    let called = shell.quorate(&format!("{check} --time-limit 50ms"));
+    assert!(
+        called.out.starts_with("? ") || called.out.contains("(100000 transactions"),
+        "{}",
+        called.out
+    );
+}
+
+#[test]
+fn a_certificate_proves_no_more_than_its_check_and_shows_its_options() {
+    let shell = Shell::new();
+    shell.write("history", history(&["0 ok write - 1", "1 ok read - 1"]));
+    shell.quorate("check history --nil-read any --certificate proof").ends(2);
+    let out = shell.quorate("verify history proof").ends(2).out;
+    assert!(out.ends_with("read with --nil-read any\n"), "{out}");
+}
+
+#[test]
+fn tokens_are_not_ignored_silently() {
+    let events = ["0 invoke acquire - null", "0 ok acquire - 5"];
+    checks(&events, "", 2, "? Inconclusive: acquires have numbers");
+    checks(&events, "--model mutex", 0, "✓");
+}
+
+#[test]
+fn clients_of_porcupine_whose_operations_touch_have_no_order() {
+    let shell = Shell::new();
+    for (last, code) in [(25, 2), (26, 1)] {
+        let operations = [("write", 1, 0), ("write", 2, 10), ("read", 2, 20), ("read", 1, last)];
+        let lines = operations.map(|(f, value, call)| {
+            format!(r#"{{"Input":{{"Op":"{f}","Value":{value}}},"Call":{call},"Output":{value},"Return":{}}}"#, call + 5)
+        });
+        shell.write("history", lines.join("\n"));
+        shell.quorate("check history --condition sequential").ends(code);
+    }
+}
+
+#[test]
+fn a_crash_leaves_the_outcome_of_an_operation_unknown() {
+    let crashes = ["2 info crash - null", "0 invoke write - 1", "0 info crash - null"];
+    checks(&[&crashes[..], &["1 invoke read - null", "1 ok read - 1"]].concat(), "", 0, "✓");
+}

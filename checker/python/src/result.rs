@@ -100,7 +100,8 @@ impl CheckResult {
             let Some(conditions) = key.document["conditions"].as_object() else { return Ok(None) };
             for (name, standing) in conditions {
                 let entry = worst.get_or_insert_default().entry(name).or_insert(json!("valid"));
-                *entry = json!(read(entry)?.max(read(&standing["verdict"])?));
+                let verdict = self.summary.caveats.leave(read(&standing["verdict"])?);
+                *entry = json!(read(entry)?.max(verdict));
             }
         }
         Ok(worst)

@@ -35,6 +35,9 @@ impl Keyed {
 }
 
 fn told_by(event: &Event) -> Keyed {
+    if event.f == "txn" && is_transaction(&event.value) {
+        return Keyed::ByField;
+    }
     if event.process == Process::Nemesis || event.kind != EventKind::Invoke {
         return Keyed::Unknown;
     }

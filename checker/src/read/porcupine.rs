@@ -59,10 +59,13 @@ fn in_order(mut operations: Vec<Operation>) -> Vec<Event> {
     // The process of each client, and until when it is busy.
     let mut clients: FxHashMap<u32, (u32, Option<i64>)> = FxHashMap::default();
     let mut events = Vec::with_capacity(2 * operations.len());
-    for Operation { client, invocation, completion } in operations {
+    for Operation { client, mut invocation, completion } in operations {
         let (process, until) = clients.entry(client).or_insert((client, None));
         // Porcupine only uses clients for its pictures, so their operations may overlap.
         if *until >= invocation.time {
+            if *until != Some(i64::MAX) {
+                invocation.extra.push(("overlaps".into(), Datum::Int((*process).into())));
+            }
             last += 1;
             *process = last;
         }
@@ -89,7 +92,11 @@ fn parse(line: u64, operation: &Datum) -> Result<Operation, ReadError> {
         _ => return Err(wrong("ClientId", "a number from 0 to 1000000")),
     };
     let (input, output) = (operation.field("Input"), operation.field("Output"));
-    let is_set = |field| output.field(field).as_name().is_some_and(|text| !text.is_empty());
+    // Go marshals most errors as `{}`.
+    let is_set = |field| match output.field(field) {
+        Datum::Nil | Datum::Bool(false) | Datum::Int(0) => false,
+        error => error.as_name() != Some(""),
+    };
     let kind = if is_set("Error") || *output.field("Unknown") == Datum::Bool(true) {
         EventKind::Info
     } else if is_set("ClientError") {

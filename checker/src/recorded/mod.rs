@@ -44,6 +44,8 @@ pub struct LoadedHistory {
     pub notes: Vec<String>,
     /// Whether invocations were recorded. Otherwise the real-time order of operations is unknown.
     pub has_invocations: bool,
+    /// Whether the order of each client's operations is known. It is not if one `overlaps` its predecessor.
+    pub has_sessions: bool,
     /// A reason to distrust a verdict, if there is one.
     pub caveat: Option<Caveat>,
     keys: Box<dyn Keys>,

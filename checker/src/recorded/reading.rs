@@ -94,6 +94,8 @@ impl LoadedHistory {
         let has_weaker = matches!(object, Object::Set | Object::Counter);
         let mut before = before.into_iter();
         let (mut clock, mut in_the_end) = (Clock::default(), false);
+        let may_be_fenced = reading.object.is_none() && object == Object::Mutex;
+        let (mut overlaps, mut has_tokens) = (false, false);
         let batches: Batches = &mut |batch| {
             match before.next() {
                 Some(seen) => *batch = seen,
@@ -101,6 +103,12 @@ impl LoadedHistory {
             }
             for entry in batch.iter() {
                 clock.see(entry);
+                if let Entry::Whole(event) = entry {
+                    overlaps |= event.extra("overlaps").is_some();
+                    has_tokens |= may_be_fenced
+                        && event.f == "acquire"
+                        && matches!(event.value, Datum::Int(_));
+                }
             }
             in_the_end |= has_weaker && batch.iter().any(is_eventual);
             Ok(())
@@ -115,7 +123,10 @@ impl LoadedHistory {
         }
         recorded.notes.append(&mut notes);
         recorded.has_invocations = !only_completions;
-        recorded.caveat = clock.caveat().or(recorded.caveat);
+        recorded.has_sessions = !overlaps;
+        let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";
+        let tokens = has_tokens.then(|| Caveat::Untested(tokens.into()));
+        recorded.caveat = clock.caveat().or(recorded.caveat).or(tokens);
         Ok(recorded)
     }
 
@@ -235,6 +246,7 @@ impl LoadedHistory {
             key_count,
             notes,
             has_invocations: true,
+            has_sessions: true,
             caveat,
             keys,
         }

@@ -32,7 +32,7 @@ impl Sniffer {
 
     /// The object, if this event determines it.
     fn see(&mut self, event: &Event) -> Result<Option<Object>, ReadError> {
-        if event.process == Process::Nemesis {
+        if event.process == Process::Nemesis || event.is_crash() {
             return Ok(None);
         }
         self.seen += 1;

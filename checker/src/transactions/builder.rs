@@ -32,8 +32,8 @@ pub(crate) struct TransactionBuilder {
     open: Pairing<Option<usize>>,
     /// For each process with several open transactions, the numbers that stand in for it.
     aliases: FxHashMap<u32, Vec<u32>>,
-    /// The values that an `init` sets, and whether it has succeeded.
-    init: Option<(Vec<(Value, Value)>, bool)>,
+    /// The values in the events of an `init`, and whether it has succeeded.
+    init: Option<(BTreeMap<Value, Value>, bool)>,
     allows_internal: bool,
     /// The field that has the timestamp of a transaction, if there is one.
     version_order: Option<String>,
@@ -89,7 +89,7 @@ impl TransactionBuilder {
                 |problem: &str, expected| Err(ReadError::field(event.line, "f", problem, expected));
             let expected = "one `init` that succeeds before all transactions";
             match &*event.f {
-                "txn" if matches!(init, Some((_, false))) => {
+                "txn" if history.has_real_time && matches!(init, Some((_, false))) => {
                     return wrong("`txn`, but `init` has not succeeded", expected);
                 }
                 "txn" => {}
@@ -97,7 +97,7 @@ impl TransactionBuilder {
                     if init.is_some() || !history.transactions.is_empty() {
                         return wrong("`init` is not the first operation", expected);
                     }
-                    *init = Some((rows(&event, &event.value)?, false));
+                    *init = Some((initial_values(&event)?, false));
                     return Ok(None);
                 }
                 other => return wrong(&format!("unknown function `{}`", brief(other)), "txn"),
@@ -110,7 +110,12 @@ impl TransactionBuilder {
         };
         let Some((number, outcome)) = open.push(&event, begin)? else { return Ok(()) };
         let Some(number) = number else {
-            *init = init.take().map(|(values, _)| (values, outcome == Outcome::Ok));
+            if outcome != Outcome::Ok {
+                return Err(ReadError::field(event.line, "type", "`init` has not succeeded", "ok"));
+            }
+            let (values, is_done) = init.get_or_insert_default();
+            values.extend(initial_values(&event)?);
+            *is_done = true;
             return Ok(());
         };
         if outcome == Outcome::Ok {
@@ -218,7 +223,7 @@ impl TransactionBuilder {
                     "only one of them",
                 ));
             }
-            *initial = values;
+            initial.extend(values);
         } else if !initial.is_empty()
             && history.predicate_reads.is_empty()
             && !history.keys.is_empty()
@@ -262,6 +267,15 @@ impl KeyNames {
 
     fn key<'a>(&'a self, name: &'a Value) -> &'a Value {
         self.0.get(name).unwrap_or(name)
+    }
+}
+
+/// The values in an event of an `init`, which may leave them to its other event.
+fn initial_values(event: &Event) -> Result<BTreeMap<Value, Value>, ReadError> {
+    if event.value == Datum::Nil {
+        Ok(BTreeMap::new())
+    } else {
+        rows(event, &event.value).map(BTreeMap::from_iter)
     }
 }
 
@@ -335,7 +349,8 @@ impl TransactionHistory {
             let read = PredicateRead { predicate, text: self.intern(event, text)?, rows };
             self.predicate_reads.entry(number).or_default().push(read);
         }
-        Ok(Step { key: ALL_KEYS, act: Act::Unknown })
+        let act = Act::Unmatched { value: ValueId::NONE, predicate: self.intern(event, text)? };
+        Ok(Step { key: ALL_KEYS, act })
     }
 
     /// Adds the steps of an event. Results of reads count only if it completes a `committed` transaction.
@@ -460,7 +475,9 @@ impl TransactionHistory {
         let (start, end) = self.transactions[number].op.steps;
         let (start, end) = (start as usize, end as usize);
         let same = |(asked, done): (&Step, &Step)| {
-            asked.key == done.key && asked.act.leaves() == done.act.leaves()
+            asked.key == done.key
+                && asked.act.leaves() == done.act.leaves()
+                && (asked.key != ALL_KEYS || asked == done)
         };
         let (asked, done) = (&self.steps[start..end], &self.steps[from..]);
         if asked.len() != done.len() || !asked.iter().zip(done).all(same) {

@@ -93,8 +93,13 @@ impl Levels {
             Workload::Registers(model) => registers::accesses(history, model, allows_internal),
         };
         let (accesses, mut local_anomalies) = match read {
-            Ok((accesses, _)) if accesses.key_order.is_some() && accesses.is_ambiguous() => {
-                (Err("a value is written twice, so the key order cannot be checked"), Vec::new())
+            Ok((accesses, local_anomalies))
+                if accesses.key_order.is_some() && accesses.is_ambiguous() =>
+            {
+                (
+                    Err("a key has the same value twice, so its order cannot be checked"),
+                    local_anomalies,
+                )
             }
             Ok((accesses, local_anomalies)) => (Ok(accesses), local_anomalies),
             Err(why) => (Err(why), Vec::new()),
@@ -168,9 +173,6 @@ impl Levels {
         known: &[(Isolation, Arc<LevelProof>)],
         budget: Budget,
     ) -> Arc<LevelProof> {
-        let Ok(accesses) = &self.accesses else {
-            return Arc::new(LevelProof::GaveUp(GaveUp::NOTHING));
-        };
         if let Some(local) =
             self.local_anomalies.iter().find(|local| level.forbids(local.anomaly()))
         {
@@ -183,6 +185,9 @@ impl Levels {
                 is_minimal: true,
             }));
         }
+        let Ok(accesses) = &self.accesses else {
+            return Arc::new(LevelProof::GaveUp(GaveUp::NOTHING));
+        };
         let settled = known.iter().find(|(other, proof)| match **proof {
             LevelProof::Linearization(_) => other.implies(level),
             LevelProof::Counterexample(_) => level.implies(*other),

@@ -14,7 +14,7 @@ use crate::datum::Datum;
 use crate::value::{Value, ValueId};
 
 /// Maximum number of values to compare with predicates, to limit time and memory.
-const COMPARISONS_MAX: usize = 30_000_000;
+const COMPARISONS_MAX: usize = 20_000_000;
 
 /// A condition on the value of a key. A key without a value never matches.
 #[derive(Debug, Clone)]
