@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::anomaly::Anomaly;
 use crate::datum::Datum;
 use crate::linear::{FailedCas, NilRead};
-use crate::model::{HistoryOptions, Object};
-use crate::transactions::{Isolation, KeyOrder};
+use crate::model::{HistoryOptions, KeyOrder, Object};
+use crate::transactions::Isolation;
 use crate::verdict::Verdict;
 
 const VERSION: u32 = 1;

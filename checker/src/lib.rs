@@ -86,7 +86,7 @@ pub use function::Function;
 pub use hierarchy::{Consistency, Hierarchy, Link, ModelResult, Violation, hierarchy};
 pub use history::{Builder, History, KeyHistory, Op};
 pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};
-pub use model::{HistoryOptions, Object};
+pub use model::{HistoryOptions, KeyOrder, Object};
 pub use plain::{Batches, Entry, PlainEvent};
 pub use read::{Decoded, Format, IndexOrder, Reader};
 pub use recorded::{
@@ -96,7 +96,7 @@ pub use staleness::{Atomicity, Staleness, Times, Visibility, Visible, staleness}
 pub use stream::{
     KeyFilter, RegisterEvent, Stream, StreamKey, StreamRegisters, StreamResult, StreamRouter,
 };
-pub use transactions::{Isolation, KeyOrder};
+pub use transactions::Isolation;
 pub use value::{Value, ValueId, Values};
 pub use verdict::{
     Cited, Counterexample, Engine, GaveUp, KeyReport, OutOf, Proof, Report, Verdict,

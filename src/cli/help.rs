@@ -45,7 +45,7 @@ const SUBJECTS: [(&str, &str); 15] = [
     (
         "Result",
         "condition expect until_violation record_only store save certificate csv html svg junit \
-         markdown json quiet",
+         markdown output json quiet",
     ),
 ];
 

@@ -195,11 +195,11 @@ fn a_truncated_history_is_checked_up_to_its_end() {
     let called = shell.quorate("check truncated.jsonl").ends(2);
     // The read, the only operation that could be wrong, is cut off.
     expect![[r#"
-        ? Inconclusive: nothing was read after it was written
+        ? Inconclusive: the file is truncated, and the missing part may contain a
+          violation
 
         truncated.jsonl: unknown (2 operations on 1 key in 3 events, jsonl)
           the file ends in the middle of line 4: checked up to there
-          nothing was read after it was written
           1 key checked by zones, since no value is written twice
     "#]]
     .assert_eq(&called.out);
@@ -227,7 +227,7 @@ fn invalid_histories_are_rejected_with_a_reason() {
     refused(
         &VALID.replacen("\"write\"", "\"wriet\"", 1),
         &expect![[r#"
-            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, txn, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request
+            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request
         "#]],
     );
     refused(

@@ -98,6 +98,7 @@ fn queues_are_ordered_or_unordered_by_model() {
     let rejected = shell.quorate("verify queue.jsonl proof.json").ends(1);
     expect![[r#"
         ✗ Rejected: key null: operation 0 has no effect and no result
+          read with --model queue
     "#]]
     .assert_eq(&rejected.out);
 }

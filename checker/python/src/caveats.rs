@@ -24,7 +24,7 @@ impl Caveats {
             Some(Caveat::OutOfOrder(why)) => caveats.out_of_order = Some(why),
             _ if truncated.is_some() => caveats.incomplete = Some(Caveat::TRUNCATED.to_string()),
             Some(caveat) if recorded.op_count == 0 || caveat == Caveat::NOTHING_READ => {
-                caveats.is_tested = false
+                caveats.is_tested = false;
             }
             Some(caveat) => caveats.incomplete = Some(caveat.to_string()),
             None => {}

@@ -55,7 +55,7 @@ pub use mutex::Mutex;
 pub(crate) use object::Kind;
 pub use predicate::AdyaG2;
 pub use queue::{Next, PriorityQueue, Queue, QueueOf, QueueOp, Stack, Storage, UnorderedQueue};
-pub use reading::HistoryOptions;
+pub use reading::{HistoryOptions, KeyOrder};
 pub use sequence::{Bag, List};
 pub use set::Set;
 pub use specification::{Hints, Model, Operation, VersionOrder};

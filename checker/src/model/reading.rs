@@ -1,10 +1,12 @@
 //! How to interpret a history.
 
+use serde::{Deserialize, Serialize};
+
 use super::Object;
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::linear::{FailedCas, NilRead, RegisterOptions};
-use crate::transactions::KeyOrder;
+use crate::named::{converted_by_name, named};
 use crate::value::{EXPECTED_VALUE, Value};
 
 /// How to interpret a history.
@@ -27,6 +29,21 @@ pub struct HistoryOptions {
     /// What is guaranteed for each register of a multi-register, in addition to the isolation level.
     pub key_order: Option<KeyOrder>,
 }
+
+named! {
+    /// What a store guarantees for each register on its own: once a transaction has read or written a version, later
+    /// transactions neither read nor write an older one.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(into = "&'static str", try_from = "String")]
+    pub enum KeyOrder {
+        /// This holds within each process.
+        Sequential = "sequential",
+        /// This holds in real time.
+        Linearizable = "linearizable",
+    }
+}
+
+converted_by_name!(KeyOrder, "key order");
 
 impl HistoryOptions {
     /// The rules for registers.

@@ -5,8 +5,8 @@ use std::ops::Range;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::history::{Step, TransactionHistory};
-use super::key_order::KeyOrder;
 use crate::call::Outcome;
+use crate::model::KeyOrder;
 
 /// Stands for a write: the initial value of a key.
 pub(super) const INITIAL: u32 = u32::MAX;

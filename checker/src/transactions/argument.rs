@@ -11,9 +11,9 @@ use rustc_hash::FxHashSet;
 use super::accesses::{Accesses, Found, INITIAL, Read};
 use super::commit_order::sessions;
 use super::isolation::{Isolation, Visible};
-use super::key_order::KeyOrder;
 use crate::anomaly::{Anomaly, CycleKind, Scope};
 use crate::effort::{Effort, Exhausted};
+use crate::model::KeyOrder;
 
 /// The reason why one transaction precedes another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,13 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustc_hash::FxHashMap;
 
 use super::history::{Act, Kind, Step, Transaction, TransactionHistory};
-use super::key_order::KeyOrder;
 use super::predicate::{Predicate, PredicateRead, VersionSets};
 use crate::call::{Call, Outcome};
 use crate::datum::{Datum, brief};
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, PROCESS_MAX, Process};
-use crate::model::HistoryOptions;
+use crate::model::{HistoryOptions, KeyOrder};
 use crate::pair::Pairing;
 use crate::plain::{Entry, PlainStep};
 use crate::value::{EXPECTED_VALUE, Scalar, Value, ValueId};

@@ -2,9 +2,9 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::key_order::KeyOrder;
 use super::predicate::PredicateRead;
 use crate::call::{Call, OPEN, Outcome};
+use crate::model::KeyOrder;
 use crate::value::{Value, ValueId, Values};
 
 /// One step of a transaction.

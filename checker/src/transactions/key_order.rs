@@ -2,26 +2,10 @@
 //! `:sequential-keys?` and `:linearizable-keys?`.
 
 use rustc_hash::FxHashMap;
-use serde::{Deserialize, Serialize};
 
 use super::accesses::{Accesses, Found, INITIAL};
 use crate::call::OPEN;
-use crate::named::{converted_by_name, named};
-
-named! {
-    /// What a store guarantees for each register on its own: once a transaction has read or written a version, later
-    /// transactions neither read nor write an older one.
-    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-    #[serde(into = "&'static str", try_from = "String")]
-    pub enum KeyOrder {
-        /// This holds within each process.
-        Sequential = "sequential",
-        /// This holds in real time.
-        Linearizable = "linearizable",
-    }
-}
-
-converted_by_name!(KeyOrder, "key order");
+use crate::model::KeyOrder;
 
 /// A version that a transaction read or wrote.
 #[derive(Debug, Clone, Copy)]

@@ -26,7 +26,6 @@ pub(crate) use builder::TransactionBuilder;
 pub(crate) use history::{Act, Kind, Step, TransactionHistory};
 pub use isolation::Isolation;
 pub(crate) use isolation::Visible;
-pub use key_order::KeyOrder;
 pub(crate) use local_anomalies::LocalAnomaly;
 
 use std::sync::{Arc, Mutex, PoisonError};

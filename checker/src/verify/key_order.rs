@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::Rejection;
 use super::replay::Effect;
-use crate::transactions::{KeyOrder, TransactionHistory};
+use crate::model::KeyOrder;
+use crate::transactions::TransactionHistory;
 
 /// The invocation or completion of a transaction that read or wrote a version.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
