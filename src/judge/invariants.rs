@@ -43,7 +43,7 @@ pub(super) fn untested(object: Object, run: &Run) -> Option<&'static str> {
     for op in run.done() {
         by_key.entry(op.key / group_size).or_default().push(op);
     }
-    // The models ignore failed operations, but a lock that rejects what it should grant excludes everybody.
+    // The models ignore failed operations, so a lock that is never granted again would pass.
     if object == Object::Mutex && by_key.values().any(|ops| rejects_while_free(ops)) {
         return Some("an acquire was rejected although no client held the lock");
     }
