@@ -7,6 +7,7 @@
 //!
 //! | module | contents | does not |
 //! |---|---|---|
+//! | [`version`] | the version of this program, and the commit that it was built from | |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
 //! | [`latency`] | distributions of latencies | |
@@ -40,6 +41,7 @@
 pub mod campaign;
 pub mod cli;
 pub mod client;
+mod compat;
 pub mod endpoint;
 pub mod export;
 pub mod generator;
@@ -62,6 +64,7 @@ pub mod store;
 pub mod systems;
 pub mod time;
 pub mod timing;
+pub mod version;
 pub mod workload;
 pub mod world;
 

@@ -15,12 +15,16 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use crate::compat::format::Format;
 use crate::rng::Seed;
 use crate::workload::slug;
-use crate::world::{TrafficTimeline, WorldKind};
+use crate::world::{TrafficTimeline, WorldKind, sim};
+use crate::{compat, version};
 
 /// The current format version of run directories.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
+const FORMAT: Format =
+    Format { name: "the description of a run", version: VERSION, earlier: compat::run::EARLIER };
 /// Maximum number of bytes of history that are buffered in this process.
 const UNFLUSHED_BYTES_MAX: usize = 64 << 10;
 
@@ -30,9 +34,8 @@ pub struct RunDir {
     path: PathBuf,
 }
 
-/// The contents of `run.json`.
+/// The contents of `run.json`, besides the [`Build`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct RunInfo {
     /// Format version of the run directory.
     pub version: u32,
@@ -61,6 +64,24 @@ pub struct RunInfo {
     pub digest: String,
 }
 
+/// The build of Quorate that made a run, as `run.json` has it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Build {
+    /// The commit; `None` for runs of version 0.1.0.
+    pub commit: Option<String>,
+    /// The [revision](sim::REVISION) of its simulator; 0 if it was not recorded.
+    #[serde(default)]
+    pub simulator: u32,
+}
+
+impl Build {
+    /// Whether this program's simulator repeats the runs of that build exactly.
+    pub fn has_this_simulator(&self) -> bool {
+        self.simulator == sim::REVISION
+    }
+}
+
 /// Whether and how a run has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -79,7 +100,7 @@ impl RunInfo {
     pub fn begin(world: WorldKind, seed: Seed) -> Self {
         Self {
             version: VERSION,
-            quorate: env!("CARGO_PKG_VERSION").to_owned(),
+            quorate: version::VERSION.to_owned(),
             started: humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string(),
             world,
             hosts: Vec::new(),
@@ -169,17 +190,44 @@ impl RunDir {
         })
     }
 
-    /// Reads `run.json`. Fails if its format version is not the current one.
-    pub fn info(&self) -> Result<RunInfo> {
-        let path = self.file("run.json");
-        let text =
-            fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let info: RunInfo = serde_json::from_str(&text)
-            .with_context(|| format!("cannot parse {}", path.display()))?;
-        if info.version != VERSION {
-            bail!("{}: found format version {}; expected {VERSION}", path.display(), info.version);
+    /// Writes `run.json` for a run of this build.
+    pub fn save_info(&self, info: &RunInfo) -> Result<()> {
+        #[derive(Serialize)]
+        struct Whole<'a> {
+            #[serde(flatten)]
+            info: &'a RunInfo,
+            #[serde(flatten)]
+            build: Build,
         }
-        Ok(info)
+        let build = Build { commit: Some(version::COMMIT.to_owned()), simulator: sim::REVISION };
+        self.replace_json("run.json", &Whole { info, build })
+    }
+
+    /// Reads `run.json`. Fails if a newer version wrote it.
+    pub fn info(&self) -> Result<RunInfo> {
+        FORMAT.read(&self.file("run.json"))
+    }
+
+    /// Reads which build made the run.
+    pub fn build(&self) -> Result<Build> {
+        FORMAT.read(&self.file("run.json"))
+    }
+
+    /// The SHA-256 of `history.jsonl` as it is now.
+    pub fn history_digest(&self) -> Result<String> {
+        let path = self.file("history.jsonl");
+        let unread = || format!("cannot read {}", path.display());
+        let mut file = BufReader::new(File::open(&path).with_context(unread)?);
+        let mut digest = Sha256::new();
+        loop {
+            let part = file.fill_buf().with_context(unread)?;
+            let length = part.len();
+            if length == 0 {
+                return Ok(hex(digest));
+            }
+            digest.update(part);
+            file.consume(length);
+        }
     }
 
     /// Reads `traffic.json`; `None` if it does not exist.

@@ -162,13 +162,22 @@ impl Certificate {
     }
 
     /// Reads a certificate in the format of [`write`](Self::write).
-    pub fn read(input: impl Read) -> Result<Self, UnreadableCertificate> {
-        let certificate: Self = serde_json::from_reader(input)?;
-        if certificate.version == VERSION {
-            Ok(certificate)
-        } else {
-            Err(UnreadableCertificate::Version(certificate.version))
+    pub fn read(mut input: impl Read) -> Result<Self, UnreadableCertificate> {
+        #[derive(Deserialize)]
+        struct Versioned {
+            version: u32,
         }
+        let mut text = Vec::new();
+        input.read_to_end(&mut text).map_err(serde_json::Error::io)?;
+        let read = serde_json::from_slice::<Self>(&text);
+        // Another version may have other fields, which are then not the reason.
+        let version = match &read {
+            Ok(certificate) => certificate.version,
+            Err(_) => {
+                serde_json::from_slice(&text).map_or(VERSION, |Versioned { version }| version)
+            }
+        };
+        if version == VERSION { Ok(read?) } else { Err(UnreadableCertificate::Version(version)) }
     }
 }
 
@@ -179,6 +188,10 @@ pub enum UnreadableCertificate {
     #[error("not a certificate: {0}")]
     Json(#[from] serde_json::Error),
     /// The certificate has another format version.
-    #[error("certificate version {0}; expected version {VERSION}")]
+    #[error(
+        "{}certificate version {version}; expected version {VERSION}",
+        if *.0 > VERSION { "written by a newer version of quorate: " } else { "" },
+        version = .0
+    )]
     Version(u32),
 }

@@ -44,6 +44,7 @@ mod call;
 mod caveat;
 mod certificate;
 mod clusters;
+mod compat;
 mod datum;
 mod effort;
 mod error;

@@ -10,7 +10,7 @@ use super::live;
 use super::number::{number, number_in};
 use super::output::{OutputArgs, write_file};
 use super::progress::Progress;
-use super::run::load;
+use super::workloads::load;
 use super::{Exit, find_named};
 use crate::campaign::calibrate::{self, CalibrationPlan, DetectionRate, Power};
 use crate::campaign::torture::live::LiveCampaign;
@@ -65,7 +65,7 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX))]
     runs: Option<u64>,
     /// Maximum number of simulated runs for a bug that is not caught (default: 1000).
-    #[arg(long, value_name = "COUNT", value_parser = number::<u64>)]
+    #[arg(long, alias = crate::compat::names::MAX_RUNS, value_name = "COUNT", value_parser = number::<u64>)]
     max_runs: Option<u64>,
     /// Number of operations per simulated run (default: 1000).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]

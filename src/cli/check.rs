@@ -1,14 +1,14 @@
 //! `quorate check`.
 
 use std::fmt::Write as _;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use clap::Args;
+use clap::{Args, FromArgMatches as _};
 use quorate_checker::{
     Budget, Caveat, Decision, Engine, Finding, Format, Isolation, KeyResult, LoadedHistory, Object,
     Verdict,
@@ -156,6 +156,17 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
     Arc::unwrap_or_clone(results).print(args)
 }
 
+/// Checks the history of a run, as `quorate check RUN` does.
+pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
+    let command = CheckArgs::augment_args(clap::Command::new("check"));
+    let line = ["check", "--quiet", "--"].map(Path::new).into_iter().chain([run.path()]);
+    let args = Arc::new(CheckArgs::from_arg_matches(&command.try_get_matches_from(line)?)?);
+    let interrupt = Interrupt::listen()?;
+    let limits = Limits { budget: args.budget.within(interrupt.cancel()), interrupt };
+    let rest = Rest { args: Arc::clone(&args), place: 0, results: Arc::default() };
+    check_file(&args, run.path(), limits, rest)
+}
+
 /// The results of the files so far.
 #[derive(Clone, Default)]
 struct Results {
@@ -233,7 +244,8 @@ fn together(headlines: &[Headline], file_count: usize) -> Option<Headline> {
 fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
     // The functions do not tell a lease from a mutex, or the total of a bank.
     let of_workload = run_of(path).filter(|_| !args.reading.is_any()).and_then(|run| {
-        let workload = super::run::load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
+        let workload =
+            super::workloads::load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
         Some(workload.clients.registers.object).filter(|object| object.has_invariant())
     });
     let reading = of_workload.map_or_else(|| args.reading.to_reading(), read_as);
@@ -301,13 +313,16 @@ fn run_of(path: &Path) -> Option<RunDir> {
 /// The headline for the history of a run, which may not have been able to show a violation.
 pub(super) fn of_run(path: &Path, headline: Headline) -> Headline {
     let Some(run) = run_of(path) else { return headline };
-    let is_running = run.info().is_ok_and(|info| info.status == Status::Running);
-    let verdict = fs::read_to_string(run.file("verdict.json")).unwrap_or_default();
-    let why = match serde_json::from_str::<VerdictFile>(&verdict) {
-        Ok(run) => run.evidence.vacuous,
-        Err(_) if is_running => "the run was killed, or has not ended".to_owned(),
+    let verdict = run.file("verdict.json");
+    let why = match (run.info(), verdict.exists().then(|| VerdictFile::read(&verdict))) {
+        // What the run noted about its evidence is unknown.
+        (Err(error), _) | (_, Some(Err(error))) => format!("{error:#}"),
+        (_, Some(Ok(run))) => run.evidence.vacuous,
+        (Ok(info), None) if info.status == Status::Running => {
+            "the run was killed, or has not ended".to_owned()
+        }
         // The run was only recorded.
-        Err(_) => String::new(),
+        (Ok(_), None) => String::new(),
     };
     if headline.mark == Mark::Holds && !why.is_empty() {
         Headline::inconclusive(why)

@@ -9,7 +9,7 @@ use clap::{Args, ValueEnum};
 use super::Exit;
 use super::database::{DatabaseArgs, all_settings};
 use super::output::{OutputArgs, write_file};
-use super::run::load;
+use super::workloads::load;
 use crate::promise::weaknesses;
 use crate::protocol::Configuration;
 use crate::quorum::{
@@ -21,7 +21,7 @@ use crate::report::{
     survival,
 };
 use crate::time::{Nanos, parse_duration};
-use crate::workload::{File, Overrides, System, Workload};
+use crate::workload::{BuiltIn, File, Overrides, System, Workload};
 
 const EXAMPLES: &str = "Examples:
   quorate explain cassandra --rf 3 --read ONE --write QUORUM \\
@@ -107,8 +107,8 @@ struct SystemArgs {
     /// lists all.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["n", "reads"])]
     quorums: Option<String>,
-    /// Rejected with a hint, since other commands use it for a database.
-    #[arg(long, hide = true)]
+    /// The same as --quorums. A database is rejected with a hint, since other commands take one here.
+    #[arg(long, hide = true, conflicts_with = "quorums")]
     system: Option<String>,
     /// Names of the nodes in expressions (default: those that occur), or the number of nodes, like --n.
     #[arg(long, value_delimiter = ',')]
@@ -164,7 +164,7 @@ struct SearchArgs {
     resilience: u32,
     /// Maximum number of quorum systems to try.
     #[arg(long, value_name = "COUNT", value_parser = super::number::number::<u64>, default_value_t = 20_000,
-          requires = "search")]
+          requires = "search", alias = crate::compat::names::MAX_TRIED)]
     max_tried: u64,
     /// Time limit of the search, such as 10s; the result then depends on the machine.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "search")]
@@ -190,7 +190,7 @@ impl SystemArgs {
     }
 
     fn resolve(&self) -> Result<ReadWriteSystem> {
-        if let Some(name) = &self.quorums {
+        if let Some(name) = self.quorums.as_ref().or(self.system.as_ref()) {
             return Ok(ReadWriteSystem::named(name)?);
         }
         let Some(reads) = &self.reads else {
@@ -234,6 +234,7 @@ impl SystemArgs {
             ("reads", &self.reads, " --read LEVEL"),
             ("writes", &self.writes, " --write LEVEL"),
             ("quorums", &self.quorums, ""),
+            ("system", &self.system, ""),
         ];
         match given.into_iter().find(|(_, value, _)| value.is_some()) {
             None => Ok(()),
@@ -414,7 +415,12 @@ struct Configured {
 impl ExplainArgs {
     /// The configuration, if one is named.
     fn configured(&self) -> Result<Option<Configured>> {
-        if let Some(system) = &self.system.system {
+        if let Some(system) = &self.system.system
+            && (ReadWriteSystem::named(system).is_err()
+                || self.system.n.is_some()
+                || self.system.reads.is_some()
+                || !self.search.search.is_empty())
+        {
             bail!(
                 "--system {system}: expected `quorate explain {system}` for a database, or --quorums {system} for a \
                  quorum system"
@@ -430,7 +436,8 @@ impl ExplainArgs {
         };
         self.system.refuse_quorums(name)?;
         let (count, path) = (self.system.count()?, Path::new(name));
-        let is_file = path.exists() || name.contains(['/', '.']);
+        let is_file =
+            path.exists() || name.contains(['/', '.']) || !BuiltIn::named(name).is_empty();
         let (mut file, remarks, n) = if System::named(name).is_some() || !is_file {
             let replicas = |(option, n): (_, u32)| Ok((option, n.to_string().parse()?));
             let replicas =

@@ -43,6 +43,7 @@ mod systems;
 mod terminal;
 mod torture;
 mod verify;
+mod workloads;
 mod worlds;
 mod writable;
 
@@ -58,13 +59,14 @@ use tracing_subscriber::prelude::*;
 
 use crate::judge::Headline;
 use crate::report::set_columns;
+use crate::{compat, version};
 
 /// Does this quorum configuration really give the consistency it promises?
 ///
 /// Runs concurrent clients against a quorum-replicated register store while a nemesis injects faults,
 /// records every operation, and checks whether the history is linearizable.
 #[derive(Debug, Parser)]
-#[command(name = "quorate", version, after_help = EXIT_CODES)]
+#[command(name = "quorate", version = version::FULL, after_help = EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -122,6 +124,8 @@ enum Command {
     Doctor(doctor::DoctorArgs),
     /// List the real databases that can be tested.
     Systems(systems::SystemsArgs),
+    /// List the built-in workloads, or print one.
+    Workloads(workloads::WorkloadsArgs),
     /// Run one replica as a process; started by `run --world processes`.
     #[command(hide = true)]
     Node(node::NodeArgs),
@@ -194,6 +198,7 @@ pub fn main() -> ExitCode {
 }
 
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
+    compat::output::chosen().map_err(anyhow::Error::msg)?;
     writable::refuse_unwritable(matches)?;
     match command {
         Command::Run(args) => run::run(&args),
@@ -214,6 +219,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Replay(args) => replay::replay(&args),
         Command::Doctor(args) => doctor::doctor(&args),
         Command::Systems(args) => systems::systems(&args),
+        Command::Workloads(args) => workloads::workloads(&args),
         Command::Node(args) => node::node(&args),
         Command::Supervise(args) => supervise::supervise(&args),
         Command::Completions { shell } => completions(shell),
@@ -233,8 +239,8 @@ fn find_named<T: Copy>(
     name_of: fn(T) -> &'static str,
     wanted: &str,
 ) -> Result<T, String> {
-    let found = all.iter().copied().find(|one| name_of(*one) == wanted);
-    found.ok_or_else(|| {
+    let find = |name| all.iter().copied().find(|one| name_of(*one) == name);
+    find(wanted).or_else(|| find(compat::names::value(wanted))).ok_or_else(|| {
         let names: Vec<&str> = all.iter().map(|one| name_of(*one)).collect();
         format!("expected {}", names.join(", "))
     })
@@ -273,5 +279,5 @@ fn print(text: &str) -> io::Result<()> {
 }
 
 fn print_json(value: &impl Serialize) -> io::Result<()> {
-    print(&(serde_json::to_string_pretty(value)? + "\n"))
+    print(&compat::output::to_json(value)?)
 }

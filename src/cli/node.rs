@@ -71,7 +71,7 @@ fn named_address(text: &str) -> Result<(String, SocketAddr), String> {
 
 impl NodeArgs {
     fn settings(&self) -> Result<NodeSettings> {
-        let workload = super::run::load(&self.workload)?.resolve()?;
+        let workload = super::workloads::load(&self.workload)?.resolve()?;
         let names = &workload.node_names;
         let number = |option: &str, name: &str| match names.iter().position(|n| n == name) {
             Some(place) => Ok(place as NodeId),

@@ -12,7 +12,10 @@ use super::interrupt::Interrupt;
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use crate::campaign::shrink::{self, Size, Unshrinkable};
-use crate::campaign::torture::{self, CampaignStore, Group, Tally, UNAVAILABLE, live, read_rows};
+use crate::campaign::torture::{
+    self, CampaignStore, Group, Search, Tally, UNAVAILABLE, live, read_rows,
+};
+use crate::compat;
 use crate::judge::Mark;
 use crate::report::{
     campaign_json, campaign_junit, campaign_markdown, campaign_text, counted, entry,
@@ -56,7 +59,7 @@ impl OutcomeArgs {
     pub(super) fn report(&self, mut outcome: Outcome, interrupt: Interrupt) -> Result<Exit> {
         let mut groups = std::mem::take(&mut outcome.tally.groups);
         for group in &mut groups {
-            group.file = Some(saved(&outcome, group, interrupt, self.hides_progress())?);
+            group.file = saved(&outcome, group, interrupt, self.hides_progress())?;
         }
         outcome.tally.groups = groups;
         let Outcome { workloads, store, tally, mut missing, power, time } = outcome;
@@ -74,7 +77,7 @@ impl OutcomeArgs {
             misses = live::nearest_misses(&store, &read_rows(&store.file(""))?.0);
             json["near_misses"] = serde_json::to_value(misses)?;
         }
-        store.save("result.json", &(serde_json::to_string_pretty(&json)? + "\n"))?;
+        store.save("result.json", &compat::output::to_json(&json)?)?;
         let junit = campaign_junit(&workloads, &tally, missing);
         self.ci.write(&junit, &campaign_markdown(&workloads, &tally, &headline))?;
         let text = || {
@@ -83,6 +86,13 @@ impl OutcomeArgs {
                 entry(&mut text, if place == 0 { "power" } else { "" }, line);
             }
             text.push('\n');
+            if tally.groups.iter().any(|group| group.file.is_none()) {
+                let version = &store.manifest().quorate;
+                let why = format!(
+                    "only quorate {version}, which found them, can reproduce some findings"
+                );
+                entry(&mut text, "note", &why);
+            }
             if let Some(time) = time {
                 let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
                 entry(
@@ -100,11 +110,16 @@ impl OutcomeArgs {
 }
 
 /// Saves the workload of a finding and, if it can be shrunk, its smallest reproduction. Returns the
-/// arguments with which `quorate run` reproduces it.
-fn saved(outcome: &Outcome, group: &Group, interrupt: Interrupt, quiet: bool) -> Result<String> {
+/// arguments with which `quorate run` reproduces it; `None` if another version found it, and this one does not.
+fn saved(
+    outcome: &Outcome,
+    group: &Group,
+    interrupt: Interrupt,
+    quiet: bool,
+) -> Result<Option<String>> {
     let Outcome { workloads, store, .. } = outcome;
     if workloads[group.workload_index].is_real() {
-        return Ok(live::reproduction(store, group));
+        return Ok(Some(live::reproduction(store, group)));
     }
     let Group { finding, seed, .. } = group;
     let name = format!("{}-{finding}-{seed}", group.workload);
@@ -115,18 +130,27 @@ fn saved(outcome: &Outcome, group: &Group, interrupt: Interrupt, quiet: bool) ->
         format!("{}{seed}", path.display())
     };
     // It may exist from an earlier session of the campaign.
-    if path.exists() {
-        return Ok(again(&path));
+    let earlier = compat::campaign::finding_names(finding)
+        .map(|finding| store.file(&format!("{}-{finding}-{seed}-shrunk.toml", group.workload)));
+    if let Some(path) = earlier.iter().find(|path| path.exists()) {
+        return Ok(Some(again(path)));
     }
     let workload = &workloads[group.workload_index];
+    if store.manifest().is_of_another_version() {
+        let (index, ops) = (group.workload_index, store.manifest().ops);
+        let row = torture::trial(workload, index, group.trial, *seed, ops, Search::Guided);
+        if !row.found.contains(finding) && !(row.found.is_empty() && row.is_failure()) {
+            return Ok(None);
+        }
+    }
     let (drawn, seed) = torture::reproduction(workload, *seed, store.manifest().ops);
     let whole = format!("{}-{finding}-{seed}.toml", group.workload);
     let whole = store.save(&whole, &drawn.to_toml())?;
     let story = shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, quiet);
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
-        return Ok(again(&super::script::save(&story, path)?.path));
+        return Ok(Some(again(&super::script::save(&story, path)?.path)));
     }
-    Ok(format!("{} --seed {seed}", whole.display()))
+    Ok(Some(format!("{} --seed {seed}", whole.display())))
 }
 
 /// The smallest reproduction of a finding; `None` if it cannot be shrunk.

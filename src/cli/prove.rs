@@ -11,8 +11,9 @@ use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::OutputArgs;
 use super::progress::Progress;
-use super::run::{ClusterArgs, load};
+use super::run::ClusterArgs;
 use super::script::{Saved, save, script_text};
+use super::workloads::load;
 use crate::campaign::prove::{
     self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
 };

@@ -7,18 +7,25 @@ use clap::Args;
 use serde_json::json;
 
 use super::Exit;
+use super::check::{Checked, check_run};
 use super::output::OutputArgs;
 use super::progress::Progress;
 use crate::judge::{Headline, Mark};
 use crate::report::{counted, wrap};
 use crate::run::simulate;
-use crate::store::{Compared, Comparison, RunDir, RunInfo, Status};
-use crate::world::WorldKind;
+use crate::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
+use crate::world::{WorldKind, sim};
 
 const EXAMPLES: &str = "Examples:
   quorate replay store/20261123T201500-majority-abd-42
 
-Exit codes: 0 identical history, 1 different history, 2 nothing to compare.";
+If another revision of the simulator made the run and this one cannot repeat it,
+the stored history is checked instead.
+
+Exit codes: 0 identical history, 1 different history, 2 nothing to compare, or
+made by another revision.";
+
+const CHANGED: &str = "Different history: its SHA-256 is not the recorded one";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -40,22 +47,29 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
             "only simulated runs are deterministic; expected `{again}`, which repeats the operations and faults"
         );
     }
-    let workload = super::run::load(&dir.file("workload.toml"))?.resolve()?;
-    let mut comparison = Comparison::new(&dir)?;
-    let decided = comparison.decided();
-    let mut progress = Progress::begin("replaying", 1000, args.output.hides_progress());
-    simulate(&workload, info.seed, Some(&mut comparison), &mut |now| {
-        progress.set(now.permille(&workload.clients));
-        !decided.get()
-    })?;
-    drop(progress);
-    let compared = comparison.finish().context("cannot read the history")?;
-    let headline = headline(&compared, &info);
+    let compared = repeat(&dir, &info, args.output.hides_progress())?;
+    let mut headline = headline(&compared, &info);
+    let build = dir.build()?;
+    let mut checked = None;
+    if headline.mark == Mark::Violated && !build.has_this_simulator() {
+        if info.status != Status::Running && dir.history_digest()? != info.digest {
+            headline = Headline::violated(CHANGED, false);
+        } else {
+            headline = Headline::inconclusive(other_simulator(&build));
+            checked = Some(check_run(&dir)?);
+        }
+    }
     let json = || {
         json!({
             "headline": headline,
             "same": headline.mark == Mark::Holds,
             "seed": info.seed,
+            "simulator": { "recorded": build.simulator, "replayed": sim::REVISION },
+            "check": checked.as_ref().map(|Checked { headline, json, .. }| {
+                let mut json = json.clone();
+                json["headline"] = json!(headline);
+                json
+            }),
             "same_lines": compared.same,
             "digest": compared.digest,
             "difference": compared.difference.as_ref().map(|(recorded, made)| json!({
@@ -66,6 +80,10 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
         })
     };
     let text = || {
+        if let Some(Checked { headline: found, text, .. }) = &checked {
+            let [headline, found] = [&headline, found].map(|line| wrap(&line.to_string(), 0, 2));
+            return format!("{headline}\nThe stored history was checked instead:\n{found}\n{text}");
+        }
         let recorded = (info.digest.clone(), compared.digest.clone());
         let (recorded, replayed) = compared.difference.as_ref().unwrap_or(&recorded);
         let details = match headline.mark {
@@ -76,6 +94,35 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
     };
     args.output.print(json, text)?;
     Ok(Exit::of_headline(&headline))
+}
+
+/// Simulates the run again, up to the first difference.
+fn repeat(dir: &RunDir, info: &RunInfo, quiet: bool) -> Result<Compared> {
+    let workload = super::workloads::load(&dir.file("workload.toml"))?.resolve()?;
+    let mut comparison = Comparison::new(dir)?;
+    let decided = comparison.decided();
+    let mut progress = Progress::begin("replaying", 1000, quiet);
+    simulate(&workload, info.seed, Some(&mut comparison), &mut |now| {
+        progress.set(now.permille(&workload.clients));
+        !decided.get()
+    })?;
+    comparison.finish().context("cannot read the history")
+}
+
+/// Why simulating a run again does not give its history, as a clause; `None` if it does.
+pub(super) fn why_not_repeatable(dir: &RunDir) -> Result<Option<String>> {
+    let (info, build) = (dir.info()?, dir.build()?);
+    let repeats = build.has_this_simulator()
+        || repeat(dir, &info, true).is_ok_and(|again| headline(&again, &info).mark == Mark::Holds);
+    Ok((!repeats).then(|| other_simulator(&build)))
+}
+
+fn other_simulator(build: &Build) -> String {
+    format!(
+        "revision {} of the simulator made this run, and revision {} cannot repeat it",
+        build.simulator,
+        sim::REVISION
+    )
 }
 
 /// Whether the replayed history is identical, as far as it was recorded.
@@ -99,7 +146,7 @@ fn headline(compared: &Compared, info: &RunInfo) -> Headline {
         None if compared.digest == info.digest => {
             Headline::holds(format!("Identical history: seed {seed} reproduces {lines}"))
         }
-        None => Headline::violated("Different history: its SHA-256 is not the recorded one", false),
+        None => Headline::violated(CHANGED, false),
         Some(_) => {
             let text = format!("Different history: only the first {lines} match");
             Headline::violated(text, false)

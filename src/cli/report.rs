@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::{Certificate, Event, Format, KeyResult, Verdict};
 
@@ -13,13 +13,14 @@ use super::input::ensure_readable_twice;
 use super::output::{CiArgs, write_file};
 use super::progress::Progress;
 use super::reading::ReadingArgs;
+use super::replay::why_not_repeatable;
 use super::source::{Source, load};
 use super::writable::try_file;
 use super::{Exit, print};
 use crate::judge::{CheckedProperty, HistoryResult, Until, combined, examine};
 use crate::report::{
-    SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions, isolation_levels, junit,
-    markdown, one_line, page, plots,
+    SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions, diagram_count,
+    isolation_levels, junit, markdown, one_line, page, plots,
 };
 use crate::store::{RunDir, RunInfo};
 use crate::world::WorldKind;
@@ -65,17 +66,35 @@ pub(super) fn report(args: &ReportArgs) -> Result<Exit> {
     let path = args.output.as_ref().unwrap_or(&beside);
     try_file(path).with_context(|| path.display().to_string())?;
     let subject = if is_run { of_run(&RunDir::open(&args.path)?)? } else { of_history(args)? };
-    write_file(path, &page(&subject))?;
+    let stored = fs::read_to_string(&beside).ok().filter(|_| is_run && is_same_file(path, &beside));
+    match stored {
+        // Only the simulator that made the run can draw them.
+        Some(stored) if diagram_count(&stored) > subject.spacetimes.len() => eprintln!(
+            "quorate: {} is kept, since this version cannot draw its space-time diagrams again; -o FILE writes a \
+             new page without them",
+            path.display()
+        ),
+        Some(_) => save_page(&RunDir::open(&args.path)?, &subject)?,
+        None => write_file(path, &page(&subject))?,
+    }
     let Subject { title, result, .. } = &subject;
     args.ci.write(&junit(title, result), &markdown(title, result))?;
     print(&format!("{}: {}\n", path.display(), one_line(result)))?;
     Ok(Exit::AsExpected)
 }
 
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
+}
+
+fn save_page(dir: &RunDir, subject: &Subject) -> Result<()> {
+    dir.replace("report.html", |out| out.write_all(page(subject).as_bytes()))
+}
+
 /// Writes `report.html` and the plots into the directory of a run that has been checked.
 pub(super) fn write_into(dir: &RunDir) -> Result<()> {
     let subject = of_run(dir)?;
-    dir.replace("report.html", |out| out.write_all(page(&subject).as_bytes()))?;
+    save_page(dir, &subject)?;
     fs::create_dir_all(dir.file("plots"))
         .with_context(|| format!("cannot create plots in {}", dir.path().display()))?;
     for plot in plots(&subject.trace, subject.traffic_timeline.as_ref()) {
@@ -90,17 +109,18 @@ fn of_run(dir: &RunDir) -> Result<Subject> {
     let info = dir.info()?;
     let path = dir.path().display();
     let verdict = dir.file("verdict.json");
-    let text = fs::read_to_string(&verdict).with_context(|| {
-        format!("{path} has no verdict; expected `quorate report {path}/history.jsonl`, which checks its history")
-    })?;
-    let result: VerdictFile = serde_json::from_str(&text)
-        .with_context(|| format!("cannot parse {}", verdict.display()))?;
+    ensure!(
+        verdict.exists(),
+        "{path} has no verdict; expected `quorate report {path}/history.jsonl`, which checks its history"
+    );
+    let result = VerdictFile::read(&verdict)?;
     let certificate = dir.file("certificate.json");
     let in_certificate = || certificate.display().to_string();
     let file = File::open(&certificate).with_context(in_certificate)?;
     let certificate = Certificate::read(BufReader::new(file)).with_context(in_certificate)?;
     let trace = trace(&dir.file("history.jsonl"), Some(Format::Jsonl))?;
     let spacetimes = spacetimes(dir, &info, &result, &certificate, &trace)?;
+    let commit = dir.build()?.commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
     let origin = vec![
         ("run", path.to_string()),
         ("reproduce", super::run::again(dir, &info)),
@@ -108,13 +128,13 @@ fn of_run(dir: &RunDir) -> Result<Subject> {
         ("started", info.started),
         ("seed", info.seed.to_string()),
         ("proof", format!("quorate verify {path}/history.jsonl {path}/certificate.json")),
-        ("version", format!("quorate {}", info.quorate)),
+        ("version", format!("quorate {}{commit}", info.quorate)),
     ];
     let (title, traffic_timeline) = (result.workload.clone(), dir.traffic_timeline()?);
     Ok(Subject { title, origin, result, certificate, trace, traffic_timeline, spacetimes })
 }
 
-/// Space-time diagrams of the counterexamples; none unless the run was simulated.
+/// Space-time diagrams of the counterexamples; none unless the simulator can repeat the run.
 fn spacetimes(
     dir: &RunDir,
     info: &RunInfo,
@@ -122,10 +142,13 @@ fn spacetimes(
     certificate: &Certificate,
     trace: &Trace,
 ) -> Result<Vec<SpaceTimePicture>> {
-    if info.world != WorldKind::Sim || result.verdict != Some(Verdict::Invalid) {
+    if info.world != WorldKind::Sim
+        || result.verdict != Some(Verdict::Invalid)
+        || why_not_repeatable(dir)?.is_some()
+    {
         return Ok(Vec::new());
     }
-    let workload = super::run::load(&dir.file("workload.toml"))?.resolve()?;
+    let workload = super::workloads::load(&dir.file("workload.toml"))?.resolve()?;
     Ok(behind(&workload, info.seed, result, certificate, trace))
 }
 
@@ -165,7 +188,7 @@ fn of_history(args: &ReportArgs) -> Result<Subject> {
         ("object", recorded.object.name().to_owned()),
         ("initial", reading.initial.as_ref().map(ToString::to_string).unwrap_or_default()),
         ("reproduce", format!("quorate check {}", path.display())),
-        ("version", format!("quorate {}", env!("CARGO_PKG_VERSION"))),
+        ("version", format!("quorate {}", crate::version::FULL)),
     ];
     if let Some(line) = loaded.truncated {
         origin.push(("truncated", format!("the file ends in the middle of line {line}")));

@@ -1,6 +1,6 @@
 //! `quorate run`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -15,6 +15,7 @@ use super::interrupt::Interrupt;
 use super::number::{number, rate};
 use super::output::OutputArgs;
 use super::progress::Progress;
+use super::workloads::load;
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
 use crate::generator::Pace;
@@ -36,6 +37,8 @@ use crate::world::sim::Detail;
 const EXAMPLES: &str = "Examples:
   quorate run
       the default: majority quorums under partitions and crashes
+  quorate run stale-read
+      a built-in workload; `quorate workloads` lists them
   quorate run workloads/first-steps/stale-read.toml --seed 7
       a workload file, with a fixed seed
   quorate run --protocol lww --n 3 --r 2 --w 2 --nemesis clock-skew \\
@@ -64,7 +67,7 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RunArgs {
-    /// Workload file (default: majority quorums under partitions and crashes).
+    /// Workload file, or the name of a built-in workload (default: majority quorums under partitions and crashes).
     workload: Option<PathBuf>,
 
     #[command(flatten)]
@@ -244,8 +247,8 @@ impl RunArgs {
             None => self.database.refuse()?,
         }
         if self.keep.record_only && !self.keep.until_violation && self.expect.is_some() {
-            bail!(
-                "--expect conflicts with --record-only, which checks nothing; expected --until-violation as well"
+            tracing::warn!(
+                "--expect is only stored, since --record-only checks nothing without --until-violation"
             );
         }
         let of_system = |mode: &Option<String>| mode.clone().filter(|_| self.like.is_none());
@@ -286,13 +289,6 @@ fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
     }
 }
 
-/// Reads a workload file.
-pub(super) fn load(path: &Path) -> Result<File> {
-    let text = std::fs::read_to_string(path)
-        .with_context(|| format!("cannot read the workload {}", path.display()))?;
-    Ok(File::parse(path, &text)?)
-}
-
 /// Runs a workload and checks its history.
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let workload = args.resolve()?;
@@ -324,7 +320,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let mut info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
     let dir = RunDir::create(&args.store, &workload.name, &info)?;
     dir.replace("workload.toml", |out| out.write_all(workload.to_toml().as_bytes()))?;
-    dir.replace_json("run.json", &info)?;
+    dir.save_info(&info)?;
     tracing::info!(dir = %dir.path().display(), "run started");
 
     let quiet = args.output.hides_progress();
@@ -345,7 +341,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
 
     let verdict =
         VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result);
-    dir.replace_json("verdict.json", &verdict)?;
+    verdict.save(&dir)?;
     dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
     super::report::write_into(&dir)?;
     let text = || {
@@ -509,7 +505,7 @@ fn record(
     if let Some(traffic_timeline) = &run.traffic_timeline {
         dir.replace("traffic.json", |out| Ok(serde_json::to_writer(out, traffic_timeline)?))?;
     }
-    dir.replace_json("run.json", info)?;
+    dir.save_info(info)?;
     Ok(run)
 }
 

@@ -11,8 +11,8 @@ use serde_json::json;
 use super::interrupt::Interrupt;
 use super::output::OutputArgs;
 use super::progress::Progress;
-use super::run::load;
 use super::script::{Saved, save, script_text};
+use super::workloads::load;
 use super::{Exit, find_named, print};
 use crate::campaign::shrink::{self, Shrunk, Size, Unshrinkable};
 use crate::campaign::torture::UNAVAILABLE;
@@ -72,6 +72,7 @@ impl ShrinkArgs {
     fn subject(&self) -> Result<(Workload, Seed)> {
         if self.path.is_dir() {
             let dir = RunDir::open(&self.path)?;
+            let seed = dir.info()?.seed;
             let mut workload = load(&dir.file("workload.toml"))?.resolve_to_run()?;
             let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
             workload.name = name.unwrap_or(workload.name);
@@ -80,7 +81,7 @@ impl ShrinkArgs {
                     "--seed conflicts with a run directory, which has its own seed; expected one of the two"
                 );
             }
-            return Ok((workload, dir.info()?.seed));
+            return Ok((workload, seed));
         }
         let workload = load(&self.path)?.resolve()?;
         match (self.seed, &workload.script) {
@@ -201,9 +202,7 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
 /// Reproduces the anomaly of a real system's run in the model of that system.
 fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Result<Exit> {
     let path = args.path.join("verdict.json");
-    let unread = || format!("cannot read {}; expected a run that has ended", path.display());
-    let text = std::fs::read_to_string(&path).with_context(unread)?;
-    let verdict: VerdictFile = serde_json::from_str(&text).with_context(unread)?;
+    let verdict = VerdictFile::read(&path).context("expected a run that has ended")?;
     let without_script = |why: String, exit| {
         let json = || json!({ "workload": real.name, "script": null, "why": why });
         args.output.print(json, || wrap(&format!("{}: {why}", real.name), 0, 2))?;

@@ -14,7 +14,7 @@ use super::live;
 use super::number::number_in;
 use super::outcome::{Outcome, OutcomeArgs};
 use super::progress::Progress;
-use super::run::load;
+use super::workloads::load;
 use crate::campaign::calibrate::Power;
 use crate::campaign::torture::live::LiveCampaign;
 use crate::campaign::torture::{
@@ -135,6 +135,8 @@ impl TortureArgs {
 pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     let mut plan = args.plan()?;
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
+    let calibration =
+        args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;
     let interrupt = Interrupt::listen()?;
     let (mut store, mut rows) =
         CampaignStore::open(&args.store, &CampaignManifest::of(&plan), &plan.workloads)?;
@@ -157,7 +159,7 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
         live::shrink(&real, &store, &tally, args.shrink_runs.unwrap_or(12), quiet)?;
     }
     let missing = store.manifest().missing_runs(&tally, stop);
-    let power = power(args, &plan, &tally)?;
+    let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));
     let Plan { workloads, .. } = plan;
     args.outcome.report(Outcome { workloads, store, tally, missing, power, time }, interrupt)
 }
@@ -198,14 +200,9 @@ fn far(plan: &Plan, tally: &Tally, before: u64, elapsed: Duration) -> String {
     )
 }
 
-/// How likely these runs were to catch bugs, if a calibration is given.
-fn power(args: &TortureArgs, plan: &Plan, tally: &Tally) -> Result<Vec<String>> {
-    let Some(path) = &args.calibration else { return Ok(Vec::new()) };
-    let in_file = || format!("{} is not a file of `quorate calibrate --save`", path.display());
-    let text = std::fs::read_to_string(path)
-        .with_context(|| format!("cannot read the calibration {}", path.display()))?;
-    let power: Power = serde_json::from_str(&text).with_context(in_file)?;
+/// How likely these runs were to catch bugs.
+fn power(calibration: &Power, plan: &Plan, tally: &Tally) -> Vec<String> {
     let runs = tally.trials / plan.workloads.len() as u64;
-    let quote = |workload: &Workload| detection_power(&power, &workload.name, plan.ops, runs);
-    Ok(plan.workloads.iter().flat_map(quote).collect())
+    let quote = |workload: &Workload| detection_power(calibration, &workload.name, plan.ops, runs);
+    plan.workloads.iter().flat_map(quote).collect()
 }

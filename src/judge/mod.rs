@@ -32,6 +32,7 @@ use final_values::FinalValues;
 use guarantee::Guarantee;
 
 pub use data_centres::InDataCentre;
+pub(crate) use decision::capitalised;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
 pub use examine::{Examined, Until, WeakerModels, combined, examine};
 pub use guarantee::{OUT_OF_BUDGET, in_words};

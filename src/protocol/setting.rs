@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 
 use super::set::NodeSet;
 use super::{Configuration, Mutant, NodeId, Protocol};
+use crate::compat;
 use crate::time::{Nanos, SECOND, exact_duration, parse_duration};
 
 /// A setting of clusters.
@@ -260,7 +261,8 @@ pub fn named<T: Copy>(
     all: &[T],
     name_of: impl Fn(T) -> &'static str,
 ) -> Result<T, String> {
-    all.iter().copied().find(|one| name_of(*one) == word).ok_or_else(|| {
+    let find = |word| all.iter().copied().find(|one| name_of(*one) == word);
+    find(word).or_else(|| find(compat::names::value(word))).ok_or_else(|| {
         let names: Vec<&str> = all.iter().map(|one| name_of(*one)).collect();
         format!("found \"{word}\"; expected {}", list(&names))
     })

@@ -32,6 +32,7 @@ pub use compare::{
 pub use data_centres::explained_by_data_centre;
 pub use faults::{FaultSpan, Faults};
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
+pub(crate) use html::{diagram_count, policy_of};
 pub use plots::{AxisUnit, Plot, Series, plots};
 pub use promise::{guarantee_json, guarantee_text, survival};
 pub use quorum::{explained, explained_json};

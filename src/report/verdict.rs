@@ -1,25 +1,33 @@
 //! The result of a run: `verdict.json`, from which all reports are made. `docs/verdict.md` describes it.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
+use anyhow::{Result, ensure};
 use quorate_checker::{Anomaly, Decision, Explanation, Finding, Isolation, KeyResult, Verdict};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::trace::Trace;
+use crate::compat;
+use crate::compat::format::Format;
+use crate::compat::output::in_verdict;
 use crate::judge::{
     Evidence, Headline, Hierarchy, Judged, Judgement, OverallStaleness, Row, quantile,
 };
 use crate::protocol::{Object, Setting};
 use crate::rng::Seed;
+use crate::store::RunDir;
 use crate::time::Nanos;
 use crate::timing::{Quantiles, Timing};
 use crate::workload::Workload;
 use crate::world::Traffic;
 
 /// The version of `verdict.json`.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
+const FORMAT: Format =
+    Format { name: "the verdict of a run", version: VERSION, earlier: compat::verdict::EARLIER };
 
 /// The contents of `verdict.json`. Of a history that no run made, fields that only runs have are empty. Fields of type
 /// `Json` are for other programs.
@@ -30,7 +38,7 @@ pub struct VerdictFile {
     pub(crate) workload: String,
     seed: Option<Seed>,
     pub(crate) headline: Headline,
-    #[serde(flatten)]
+    #[serde(flatten, serialize_with = "in_verdict")]
     subject: Option<Subject>,
     object: Option<Object>,
     pub(crate) verdict: Option<Verdict>,
@@ -40,6 +48,7 @@ pub struct VerdictFile {
     in_data_centres: Vec<Json>,
     pub(crate) expected: Option<String>,
     as_expected: Option<bool>,
+    #[serde(serialize_with = "in_verdict")]
     pub(crate) evidence: Evidence,
     final_reads: Json,
     recovery: Json,
@@ -53,6 +62,7 @@ pub struct VerdictFile {
     pub(super) violation_count: Option<usize>,
     symptoms: Json,
     pub(crate) duration_ns: Nanos,
+    #[serde(serialize_with = "in_verdict")]
     pub(crate) traffic: BTreeMap<String, u64>,
     pub(crate) timing: BTreeMap<String, Quantiles>,
     interrupted: bool,
@@ -173,6 +183,19 @@ struct Visibility {
 }
 
 impl VerdictFile {
+    /// Reads the `verdict.json` of any release.
+    pub fn read(path: &Path) -> Result<Self> {
+        let read: Self = FORMAT.read(path)?;
+        ensure!(read.headline != Headline::default(), "{} has no headline", path.display());
+        Ok(Self { version: VERSION, ..read })
+    }
+
+    /// Writes it into the directory of its run.
+    pub fn save(&self, dir: &RunDir) -> Result<()> {
+        let text = compat::output::to_json(self)?;
+        dir.replace("verdict.json", |out| out.write_all(text.as_bytes()))
+    }
+
     /// The result of a run. `interrupted` says whether it was stopped early.
     pub fn of_run(
         workload: &Workload,

@@ -18,7 +18,7 @@ use serde_json::Value as Json;
 use tokio::io::AsyncReadExt as _;
 
 use super::{Answered, Refused, page};
-use crate::report::policy;
+use crate::report::policy_of;
 
 /// A response, whose body may be a file that is still being read.
 pub(super) type Response = hyper::Response<UnsyncBoxBody<Bytes, io::Error>>;
@@ -156,7 +156,7 @@ async fn send(file: File, size: u64, mut to: Sender<Bytes, io::Error>) {
     }
 }
 
-/// The response with a report, under a policy that allows only the script of this version's reports.
+/// The response with a report, under a policy that allows only the script that some release puts into its reports.
 async fn report_answer(file: File, size: u64) -> Answered {
     let read = move || -> io::Result<String> {
         let mut text = String::new();
@@ -167,9 +167,8 @@ async fn report_answer(file: File, size: u64) -> Answered {
         0..=REPORT_BYTES_MAX => tokio::task::spawn_blocking(read).await.ok().and_then(Result::ok),
         _ => None,
     };
-    let policy = policy();
-    let Some(text) = text.filter(|text| text.contains(&policy)) else {
-        let why = "this report was written by another version of quorate, so its script may not run here; \
+    let Some((policy, text)) = text.and_then(|text| Some((policy_of(&text)?, text))) else {
+        let why = "this report was written by an unknown version of quorate, so its script may not run here; \
                    `quorate report` writes it again";
         return Err((StatusCode::CONFLICT, why.to_owned()));
     };

@@ -114,11 +114,9 @@ impl RunIndex {
 
     fn state(&self, name: &str, info: &RunInfo) -> RunState {
         if let Some(verdict) = self.plain_file(&[name, "verdict.json"]) {
-            let read = fs::read(verdict).map_err(anyhow::Error::from);
-            let result = read.and_then(|text| Ok(serde_json::from_slice(&text)?));
-            return match result {
-                Ok(result) => RunState::Judged(result),
-                Err(error) => RunState::Unreadable(format!("verdict.json: {error:#}")),
+            return match VerdictFile::read(&verdict) {
+                Ok(result) => RunState::Judged(Box::new(result)),
+                Err(error) => RunState::Unreadable(format!("{error:#}")),
             };
         }
         match info.process {

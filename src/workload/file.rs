@@ -10,6 +10,7 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _};
 use toml::Spanned;
 
 use super::vocabulary::{DatabaseConfig, Translation};
+use crate::compat;
 use crate::latency::Latency;
 use crate::protocol::{Durability, Protocol, in_plain_words, typed};
 use crate::systems::{COMMANDS, STATEMENTS};
@@ -66,14 +67,20 @@ impl File {
         let mut fields: BTreeMap<_, _> = head.collect();
         for (table, content) in tables {
             let known = fields_of(table);
-            for (name, field) in content {
-                if !known.contains(&name.as_str()) {
+            for (given, field) in content {
+                let name = compat::names::field(table, &given);
+                if !known.contains(&name) {
                     let place = source.at(&field.place);
                     let known = known.join("`, `");
                     let problem = format!("unknown field `{name}`, expected one of `{known}`");
                     return Err(WorkloadError { place, problem });
                 }
-                fields.insert(format!("{table}.{name}"), field);
+                if let Some(other) = fields.insert(format!("{table}.{name}"), field) {
+                    let problem = format!(
+                        "`{name}` is also given under its old name; expected one of the two"
+                    );
+                    return Err(WorkloadError { place: source.at(&other.place), problem });
+                }
             }
         }
         Ok(Self { source, fields, nemesis, terms: None })

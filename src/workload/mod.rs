@@ -3,6 +3,7 @@
 //! A workload is a small TOML file. Every field has a default and can be overridden on the command line
 //! ([`Overrides`]). Errors are reported before the run starts, with the line or option at fault.
 
+mod builtin;
 mod data_centres;
 mod faults;
 mod file;
@@ -20,6 +21,7 @@ mod write;
 
 use std::fmt;
 
+pub use builtin::BuiltIn;
 pub use file::{File, Overrides, WorkloadError};
 pub use name::slug;
 pub use schedule::{Branch, Schedule};

@@ -43,5 +43,13 @@ fn skip_magic<R: BufRead>(source: &mut Source<R>, number: u64) -> Result<bool, R
     if MAGIC.starts_with(&magic) {
         return Ok(magic.len() == MAGIC.len());
     }
+    let [start @ .., version] = MAGIC;
+    if let Some(&[found]) = magic.strip_prefix(&start)
+        && found > version
+    {
+        let problem =
+            format!("written by a newer version of quorate: found format version {found}");
+        return Err(ReadError::new(0, problem, format!("at most {version}")));
+    }
     Err(ReadError::new(number, "the file does not begin with the magic number", EXPECTED))
 }

@@ -163,6 +163,12 @@ impl Power {
     /// The current format version.
     pub const VERSION: u32 = 1;
 
+    /// Reads a calibration that any release saved.
+    pub fn read(path: &std::path::Path) -> anyhow::Result<Self> {
+        let name = "a file of `quorate calibrate --save`";
+        crate::compat::format::Format { name, version: Self::VERSION, earlier: &[] }.read(path)
+    }
+
     /// Collects the measurements, leaving out those without a mutant.
     pub fn of(ops: u64, all: &[DetectionRate]) -> Self {
         let mut workloads: BTreeMap<String, BTreeMap<String, Vec<(f64, f64)>>> = BTreeMap::new();

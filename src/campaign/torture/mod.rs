@@ -6,6 +6,7 @@
 mod findings;
 mod headline;
 pub mod live;
+mod manifest;
 mod missing;
 mod plan;
 mod store;
@@ -21,11 +22,10 @@ use quorate_checker::Cancel;
 
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
+pub use manifest::{CampaignManifest, Listed, Part};
 pub use missing::Stop;
 pub use plan::{Plan, Shard};
-pub use store::{
-    CampaignManifest, CampaignStore, Listed, Part, merge, read_manifest, read_rows, read_workloads,
-};
+pub use store::{CampaignStore, merge, read_manifest, read_rows, read_workloads};
 pub use swarm::{Search, draw};
 pub(in crate::campaign) use trial::messages_most;
 pub(in crate::campaign) use trial::run as run_trial;

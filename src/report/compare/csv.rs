@@ -4,6 +4,7 @@ use crate::campaign::compare::{
     Cell, ClientStats, Comparison, ComparisonPlan, promised, stale_at_most,
 };
 use crate::campaign::statistics::Estimate;
+use crate::compat::output::{Release, chosen, comparison_columns};
 use crate::judge::Judgement;
 use crate::time::Nanos;
 use crate::workload::Workload;
@@ -19,14 +20,13 @@ struct Line<'a> {
 
 type Field = fn(&Line<'_>) -> String;
 
-/// The columns, each with its name and its value in a row.
+/// The columns, each with its name and its value in a row. Programs count them, so new ones go last.
 const COLUMNS: &[(&str, Field)] = &[
     ("condition", |line| line.cell.condition.name().to_owned()),
     ("protocol", |line| line.workload.config.protocol.name().to_owned()),
     ("n", |line| line.workload.config.n.to_string()),
     ("r", |line| line.workload.config.r.to_string()),
     ("w", |line| line.workload.config.w.to_string()),
-    ("zone", |line| quoted(line.zone)),
     ("runs", |line| line.cell.measured.runs().to_string()),
     ("throughput", |line| value(line.cell.measured.throughput())),
     ("throughput_low", |line| low(line.cell.measured.throughput())),
@@ -57,19 +57,24 @@ const COLUMNS: &[(&str, Field)] = &[
     ("promise", |line| promised(line.workload, line.cell.condition).condition.name().to_owned()),
     ("judgement", |line| line.cell.measured.judgement.map_or("", Judgement::name).to_owned()),
     ("on_pareto_front", |line| line.cell.is_best.to_string()),
+    ("zone", |line| quoted(line.zone)),
 ];
 
 /// A comparison as CSV, with a confidence interval beside each estimate.
 pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
     let names: Vec<&str> = COLUMNS.iter().map(|(name, _)| *name).collect();
-    let mut out = names.join(",") + "\n";
+    let (headings, names): (Vec<&str>, Vec<&str>) = comparison_columns(&names).into_iter().unzip();
+    let field_of = |name: &&str| Some(COLUMNS.iter().find(|(other, _)| other == name)?.1);
+    let columns: Vec<Field> = names.iter().filter_map(field_of).collect();
+    let has_zones = chosen() != Ok(Some(Release::First));
+    let mut out = headings.join(",") + "\n";
     for cell in &comparison.cells {
         let workload = &question.candidates[cell.candidate];
         let names = question.zones[cell.candidate].iter().map(|zone| zone.name.as_str());
-        let zones = names.zip(&cell.measured.zones);
+        let zones = names.zip(&cell.measured.zones).filter(|_| has_zones);
         for (zone, seen) in std::iter::once(("", &cell.measured.all)).chain(zones) {
             let line = Line { workload, cell, zone, seen };
-            let fields: Vec<String> = COLUMNS.iter().map(|(_, field)| field(&line)).collect();
+            let fields: Vec<String> = columns.iter().map(|field| field(&line)).collect();
             out += &(fields.join(",") + "\n");
         }
     }

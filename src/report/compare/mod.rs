@@ -19,6 +19,7 @@ use crate::campaign::compare::{
     Cell, ClientStats, Comparison, ComparisonPlan, Times, promised, stale_at_most,
 };
 use crate::campaign::statistics::Estimate;
+use crate::compat;
 use crate::protocol::{Configuration, Setting};
 use crate::time::{MILLISECOND, Nanos};
 use crate::workload::Workload;
@@ -85,7 +86,7 @@ pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Js
         let zones = question.zones[cell.candidate].iter().zip(&measured.zones);
         let zones =
             zones.map(|(zone, zone_seen)| json!({ "zone": zone.name, "seen": seen(zone_seen) }));
-        json!({
+        compat::output::cell(json!({
             "configuration": configuration(workload),
             "condition": cell.condition.name(),
             "rounds": measured.runs(),
@@ -102,7 +103,7 @@ pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Js
             "judgement": measured.judgement,
             "anomalies": measured.anomalies,
             "on_pareto_front": cell.is_best,
-        })
+        }))
     };
     json!({
         "version": 2,

@@ -122,12 +122,25 @@ fn inside_script(json: &str) -> String {
 
 /// The content security policy of reports: only their own script and style, and no network.
 pub fn policy() -> String {
+    policy_for([&fingerprint(SCRIPT), &fingerprint(STYLE)])
+}
+
+/// The policy of a report that this or an earlier release wrote; `None` for any other page.
+pub(crate) fn policy_of(page: &str) -> Option<String> {
+    let earlier = crate::compat::run::REPORT_FINGERPRINTS.map(policy_for);
+    std::iter::once(policy()).chain(earlier).find(|policy| page.contains(policy))
+}
+
+fn policy_for([script, style]: [&str; 2]) -> String {
     format!(
-        "default-src 'none'; script-src '{}'; style-src '{}'; img-src data:; base-uri 'none'; \
-         form-action 'none'",
-        fingerprint(SCRIPT),
-        fingerprint(STYLE)
+        "default-src 'none'; script-src '{script}'; style-src '{style}'; img-src data:; base-uri 'none'; \
+         form-action 'none'"
     )
+}
+
+/// The number of space-time diagrams in a report of any release.
+pub(crate) fn diagram_count(page: &str) -> usize {
+    page.matches("<template id=\"spacetime-").count()
 }
 
 /// The hash that identifies an inline script or style sheet in a content security policy.

@@ -18,6 +18,7 @@ mod logs;
 mod mongodb;
 mod nats;
 mod postgresql;
+mod rabbitmq;
 mod real;
 mod redis;
 mod remedies;
@@ -33,8 +34,8 @@ pub use table::{DatabaseSetting, DatabaseSettings, System, Value};
 
 use crate::promise::{Condition, Hazards, Promise, Survived, promise, survived};
 use crate::protocol::Configuration;
-use crate::systems;
 use crate::workload::{File, Workload};
+use crate::{compat, systems};
 
 /// All systems whose settings can be translated.
 pub static SYSTEMS: &[&System] = &[
@@ -54,6 +55,7 @@ pub static SYSTEMS: &[&System] = &[
     &postgresql::POSTGRESQL,
     &galera::GALERA,
     &kafka::KAFKA,
+    &rabbitmq::RABBITMQ,
     &nats::NATS,
     &hdfs::HDFS,
     &ceph::CEPH,
@@ -226,7 +228,16 @@ impl DatabaseConfig {
         let defaults = system.settings.iter().map(|setting| (setting.default)(n));
         let mut values: Vec<Value> = defaults.collect();
         let mut given = vec![false; values.len()];
-        for (name, text) in &self.settings {
+        let is_known = |(name, text): &(String, String)| {
+            system.settings.iter().any(|one| one.is_called(name) && one.parse(text, n).is_ok())
+        };
+        let current = self.settings.iter().filter_map(|given| match given {
+            _ if is_known(given) => Some(given.clone()),
+            // An error names what was given, not what it stands for.
+            (name, text) => compat::database::setting(system.name, n, name, text)
+                .map(|current| if is_known(&current) { current } else { given.clone() }),
+        });
+        for (name, text) in &current.collect::<Vec<_>>() {
             let Some(place) = system.settings.iter().position(|setting| setting.is_called(name))
             else {
                 return Err(fault(format!("unknown setting `{name}`")));

@@ -2,6 +2,7 @@
 
 use super::script::{Names, Words};
 use crate::client::{Action, Operation};
+use crate::compat::names::in_script;
 use crate::protocol::{Key, NodeId, Timer, Value};
 use crate::time::{Nanos, parse_duration};
 
@@ -150,7 +151,7 @@ impl ScriptLine {
         if let Some(fate) = Fate::ALL.into_iter().find(|fate| fate.name() == first) {
             return Self::carry(fate, words, names);
         }
-        match first {
+        match in_script(first) {
             "clients" => {
                 let mut clients = vec![client(words)?];
                 while words.peek().is_some() {
@@ -167,8 +168,7 @@ impl ScriptLine {
             "sync" => Ok(Self::Sync { nodes: names.some(words)?, once: words.take("once") }),
             "wait" => Ok(Self::Wait(duration(words)?)),
             "pace" => Ok(Self::Pace(duration(words)?)),
-            // The name in scripts of older versions.
-            "timeout" | "patience" => Ok(Self::Timeout(duration(words)?)),
+            "timeout" => Ok(Self::Timeout(duration(words)?)),
             "timer" => {
                 let node = names.node(words)?;
                 let timer = words.peek().map(|_| timer(words)).transpose()?;
@@ -193,8 +193,8 @@ impl ScriptLine {
                 words.expect("up")?;
                 Ok(Self::GiveUp { client: client(words)? })
             }
-            other => Err(format!(
-                "found \"{other}\"; expected the name of a client and a colon, or clients, arrive, answer, \
+            _ => Err(format!(
+                "found \"{first}\"; expected the name of a client and a colon, or clients, arrive, answer, \
                  disconnect, deliver, drop, duplicate, sync, timer, crash, wipe, restart, clock, settle, give \
                  up, wait, pace or timeout"
             )),
@@ -237,7 +237,7 @@ impl ScriptLine {
         // A word before a node is a message type.
         let kind = match words.peek_second() {
             Some("->") | None => None,
-            Some(_) => Some(words.next("a message type")?.to_owned()),
+            Some(_) => Some(in_script(words.next("a message type")?).to_owned()),
         };
         let from = names.node(words)?;
         words.expect("->")?;

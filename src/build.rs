@@ -1,0 +1,64 @@
+//! The build script: finds the commit for `--version`, and lists the files of `workloads/` to build them in.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, fs, io};
+
+fn main() -> io::Result<()> {
+    println!("cargo::rerun-if-changed=workloads");
+    println!("cargo::rerun-if-env-changed=QUORATE_COMMIT");
+    // A container is built from a copy of the source, without its repository.
+    let given = env::var("QUORATE_COMMIT").ok().filter(|commit| !commit.is_empty());
+    let commit = given.or_else(packaged_commit).or_else(checked_out_commit);
+    let commit: String = commit.as_deref().unwrap_or("unknown").chars().take(7).collect();
+    println!("cargo::rustc-env=QUORATE_COMMIT={commit}");
+
+    let mut files = Vec::new();
+    list(Path::new("workloads"), &mut files)?;
+    files.sort();
+    let rows = files.iter().map(|path| {
+        format!(
+            "({path:?}, include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", {path:?}))),\n"
+        )
+    });
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo sets it for build scripts"));
+    fs::write(out.join("workloads.rs"), format!("&[\n{}]\n", rows.collect::<String>()))
+}
+
+/// The commit that `cargo package` has recorded.
+fn packaged_commit() -> Option<String> {
+    let info = fs::read_to_string(".cargo_vcs_info.json").ok()?;
+    Some(info.split_once("\"sha1\"")?.1.split('"').nth(1)?.to_owned())
+}
+
+fn checked_out_commit() -> Option<String> {
+    // A copy of the source may lie within the repository of another project.
+    if !Path::new(".git").exists() {
+        return None;
+    }
+    // The log of HEAD grows with every commit and checkout.
+    let log = git(&["rev-parse", "--git-path", "logs/HEAD"]).filter(|log| Path::new(log).exists());
+    if let Some(log) = log {
+        println!("cargo::rerun-if-changed={log}");
+    }
+    git(&["rev-parse", "HEAD"])
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
+    let output = Command::new("git").args(arguments).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// Collects the workloads in a directory, and the files that they need.
+fn list(dir: &Path, files: &mut Vec<String>) -> io::Result<()> {
+    for entry in fs::read_dir(dir)? {
+        let path = entry?.path();
+        let extension = path.extension().and_then(|extension| extension.to_str());
+        if path.is_dir() {
+            list(&path, files)?;
+        } else if matches!(extension, Some("toml" | "py" | "yaml" | "md")) {
+            files.push(path.to_string_lossy().into_owned());
+        }
+    }
+    Ok(())
+}

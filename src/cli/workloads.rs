@@ -1,0 +1,140 @@
+//! `quorate workloads`, and the workloads that other commands name: files, or built-in examples.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Args;
+use serde_json::json;
+
+use super::Exit;
+use super::output::{OutputArgs, write_file};
+use crate::protocol::list;
+use crate::report::{counted, entry_at};
+use crate::workload::{BuiltIn, File};
+
+const EXAMPLES: &str = "Examples:
+  quorate workloads
+      list the built-in workloads; `quorate run NAME` runs one
+  quorate workloads stale-read > mine.toml
+      start your own from one of them
+  quorate workloads --export .
+      write all to ./workloads, with the programs that some of them start";
+
+/// The column at which descriptions begin.
+const MARGIN: usize = 30;
+
+#[derive(Debug, Clone, Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct WorkloadsArgs {
+    /// Print the file of this workload.
+    name: Option<String>,
+    /// Write all files into a folder `workloads` in this directory.
+    #[arg(long, value_name = "DIR", conflicts_with = "name")]
+    export: Option<PathBuf>,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// Lists, prints or exports the built-in workloads.
+pub(super) fn workloads(args: &WorkloadsArgs) -> Result<Exit> {
+    let described = |one: BuiltIn| json!({ "name": one.unique_name(), "full_name": one.full_name(), "about": one.about() });
+    match (&args.name, &args.export) {
+        (Some(name), _) => {
+            let one = built_in(name)?.with_context(|| {
+                format!(
+                    "no built-in workload `{name}`; expected one that `quorate workloads` lists"
+                )
+            })?;
+            let json = || {
+                let mut json = described(one);
+                json["text"] = one.text().into();
+                json
+            };
+            args.output.print(json, || one.text().to_owned())?;
+        }
+        (None, Some(dir)) => {
+            let (count, folder) = (export(dir)?, dir.join("workloads"));
+            let text = || format!("{}: {}\n", folder.display(), counted(count, "file"));
+            args.output.print(|| json!({ "folder": folder, "files": count }), text)?;
+        }
+        (None, None) => {
+            args.output.print(|| BuiltIn::all().map(described).collect::<Vec<_>>(), listing)?;
+        }
+    }
+    Ok(Exit::AsExpected)
+}
+
+fn listing() -> String {
+    let (mut text, mut before) = (String::new(), "");
+    let mut all: Vec<BuiltIn> = BuiltIn::all().collect();
+    all.sort_by_key(|one| !one.full_name().starts_with("first-steps/"));
+    for one in all {
+        let folder = one.full_name().trim_end_matches(one.name());
+        if std::mem::replace(&mut before, folder) != folder {
+            text += &format!("{}{folder}\n", if text.is_empty() { "" } else { "\n" });
+        }
+        entry_at(&mut text, MARGIN, &format!("  {}", one.unique_name()), &one.about());
+    }
+    text
+}
+
+/// Writes all files, unless one of them would replace a different one. Returns their number.
+fn export(dir: &Path) -> Result<u64> {
+    for (path, text) in BuiltIn::files() {
+        let path = dir.join(path);
+        ensure!(
+            !path.exists() || fs::read(&path).is_ok_and(|found| found == text.as_bytes()),
+            "--export: {} exists and differs; expected another directory",
+            path.display()
+        );
+    }
+    for (path, text) in BuiltIn::files() {
+        let path = dir.join(path);
+        let folder = path.parent().unwrap_or(dir);
+        fs::create_dir_all(folder)
+            .with_context(|| format!("cannot create {}", folder.display()))?;
+        write_file(&path, text)?;
+    }
+    Ok(BuiltIn::files().count() as u64)
+}
+
+/// The built-in workload with this name, if any.
+fn built_in(name: &str) -> Result<Option<BuiltIn>> {
+    match BuiltIn::named(name)[..] {
+        [] => Ok(None),
+        [one] => Ok(Some(one)),
+        ref several => {
+            let names: Vec<&str> = several.iter().map(|one| one.full_name()).collect();
+            bail!("several built-in workloads are called {name}; expected {}", list(&names))
+        }
+    }
+}
+
+/// Reads a workload file or, if there is none, the built-in workload of that name.
+pub(super) fn load(path: &Path) -> Result<File> {
+    let name = path.to_string_lossy();
+    if (!path.exists() || path.is_dir())
+        && let Some(one) = built_in(&name)?
+    {
+        if let Some(program) = one.program().filter(|program| !Path::new(program).is_file()) {
+            bail!(
+                "{name} starts {program}, which is not here; expected `quorate workloads --export .` first"
+            );
+        }
+        return Ok(one.parse()?);
+    }
+    let text = fs::read_to_string(path).map_err(|error| {
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let hint = match BuiltIn::named(&stem).first() {
+            _ if path.exists() => String::new(),
+            Some(one) => format!("; the built-in workload is called {}", one.unique_name()),
+            None if path.extension().is_none() => {
+                "; `quorate workloads` lists the built-in ones".to_owned()
+            }
+            None => String::new(),
+        };
+        anyhow::anyhow!("cannot read the workload {name}: {error}{hint}")
+    })?;
+    Ok(File::parse(path, &text)?)
+}

@@ -1,0 +1,40 @@
+//! Run directories of earlier releases.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use super::format::Migration;
+
+/// The migrations of `run.json`.
+pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
+    add_revision(info, dir);
+    Ok(())
+})];
+
+/// The hashes of the script and the style in the `report.html` of each release, which `serve` lets run.
+pub(crate) const REPORT_FINGERPRINTS: [[&str; 2]; 2] = [
+    // dff405d
+    [
+        "sha256-o1JCG3kA+0QkWp8TDGOCOMYwkkLsw20aRDq8EtHhn1Y=",
+        "sha256-2QXtfMqUGYfirjen6Dxy0aldelbSE769p2vlu5/VZLQ=",
+    ],
+    // 7e51d23
+    [
+        "sha256-2IADzcBj2Ex2qoyRsStFhKmlhG0M/kx6S5AVkgxl2l0=",
+        "sha256-HzAoDkxyHfcVbELP5sQaxUZMJMd29WgxqmYLGe1eo50=",
+    ],
+];
+
+/// Version 1 does not name its simulator, and two releases wrote it. Only the later one has `start_timeout` in its
+/// workloads, or for scripts, which have no such setting, a headline in its verdicts.
+fn add_revision(info: &mut Json, dir: &Path) {
+    let has = |file: &str, start: &str| {
+        let text = fs::read_to_string(dir.join(file)).unwrap_or_default();
+        text.lines().any(|line| line.starts_with(start))
+    };
+    let is_later =
+        has("workload.toml", "start_timeout = ") || has("verdict.json", "  \"headline\":");
+    info["simulator"] = if is_later { 2 } else { 1 }.into();
+}
