@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_checker::{Cancel, Verdict};
+use quorate_checker::{Budget, Cancel, Verdict};
 use rand::TryRng as _;
 
 use super::budget::BudgetArgs;
@@ -188,7 +188,7 @@ struct Keep {
     until_violation: bool,
     /// Write the history to its file without keeping it in memory. It is checked only by --until-violation, or
     /// later by `quorate check --stream`.
-    #[arg(long, conflicts_with_all = ["json", "budget"])]
+    #[arg(long, conflicts_with = "json")]
     record_only: bool,
 }
 
@@ -250,6 +250,9 @@ impl RunArgs {
             tracing::warn!(
                 "--expect is only stored, since --record-only checks nothing without --until-violation"
             );
+        }
+        if self.keep.record_only && self.budget.budget != Budget::GENEROUS {
+            tracing::warn!("--budget has no effect with --record-only");
         }
         let of_system = |mode: &Option<String>| mode.clone().filter(|_| self.like.is_none());
         file.apply_overrides(Overrides {

@@ -91,6 +91,9 @@ fn export(dir: &Path) -> Result<u64> {
     }
     for (path, text) in BuiltIn::files() {
         let path = dir.join(path);
+        if path.exists() {
+            continue;
+        }
         let folder = path.parent().unwrap_or(dir);
         fs::create_dir_all(folder)
             .with_context(|| format!("cannot create {}", folder.display()))?;

@@ -94,6 +94,11 @@ pub(crate) fn field<'a>(table: &str, name: &'a str) -> &'a str {
     if table == "cluster" { current(SETTINGS, name) } else { name }
 }
 
+/// The fields that release dff405d accepted and stored with a protocol, although they had no effect.
+pub(crate) fn idle_fields(protocol: &str) -> &'static [&'static str] {
+    if protocol == "sloppy" { &["cluster.read_repair", "cluster.write_back"] } else { &[] }
+}
+
 /// Today's name of a step or message in a script.
 pub(crate) fn in_script(name: &str) -> &str {
     current(IN_SCRIPTS, name)

@@ -110,7 +110,8 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
     evidence.vacuous = evidence::untested(workload, run, &evidence, reads.then_some(i64::MAX));
     let verdict = match run.verdict {
         Some(verdict) => verdict,
-        None if evidence.outcomes.is_empty() => Verdict::Unknown,
+        // Operations of scripts are not timed.
+        None if evidence.outcomes.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };
     let is_named = matches!(workload.expect, Expectation::Anomaly(_) | Expectation::Symptom(_));

@@ -83,6 +83,16 @@ impl File {
                 }
             }
         }
+        let protocol = fields.get("cluster.protocol").and_then(|field| field.value.as_str());
+        for name in compat::names::idle_fields(protocol.unwrap_or_default()) {
+            let Some(Field { value, place }) = fields.remove(*name) else { continue };
+            if value != false.into() {
+                tracing::warn!(
+                    "{}",
+                    source.error(&place, name, "has no effect with this protocol")
+                );
+            }
+        }
         Ok(Self { source, fields, nemesis, terms: None })
     }
 

@@ -19,10 +19,13 @@ mod options;
 mod proofs;
 #[cfg(unix)]
 mod recipes;
+#[cfg(unix)]
+mod releases;
 mod runs;
 mod shell;
 mod transactions;
 mod untested;
 mod widths;
+mod workloads;
 
 use shell::{Called, Shell, project};

@@ -102,7 +102,6 @@ fn conflicting_options_are_rejected_by_name() {
         ("run --world remote", ["--hosts", "n1, n2, n3"]),
         ("run --nemesis none,crash", ["--nemesis none,crash", "none alone"]),
         ("run --record-only --json", ["--record-only", "--json"]),
-        ("run --record-only --budget 5", ["--record-only", "--budget"]),
         ("run --json --quiet", ["--json", "--quiet"]),
         ("prove --json --quiet", ["--json", "--quiet"]),
         ("compare --json --quiet", ["--json", "--quiet"]),

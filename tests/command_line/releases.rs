@@ -1,0 +1,221 @@
+//! What earlier releases stored and offered. `tests/compat` has their files; these tests add what its cases cannot say.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::json;
+
+use super::shell::read_json;
+use super::{Shell, project};
+
+const ABD: &str = "workloads/first-steps/majority-abd.toml";
+
+/// A directory with a copy of all files of a release.
+fn of_release(release: &str) -> Shell {
+    let shell = Shell::new();
+    let source = project(&format!("tests/compat/{release}/."));
+    assert!(
+        Command::new("cp").args(["-r", &source]).arg(shell.path("")).status().unwrap().success()
+    );
+    shell
+}
+
+fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    let within = |path: PathBuf| {
+        if path.is_dir() { files(&path) } else { [(path.clone(), fs::read(path).unwrap())].into() }
+    };
+    paths.flat_map(within).collect()
+}
+
+fn edit(shell: &Shell, path: &str, from: &str, to: &str) {
+    let text = fs::read_to_string(shell.path(path)).unwrap();
+    assert!(text.contains(from), "{path} has no {from}");
+    shell.write(path, text.replacen(from, to, 1));
+}
+
+#[test]
+fn nothing_that_a_release_stored_or_offered_is_broken() {
+    let mut runner = Command::new(project("tests/compat/run"));
+    let output = runner.arg(env!("CARGO_BIN_EXE_quorate")).output().expect("it needs python3");
+    let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && printed.contains("\n0 of "), "{printed}");
+}
+
+#[test]
+fn reading_changes_no_stored_file() {
+    for release in ["dff405d", "7e51d23"] {
+        let shell = of_release(release);
+        let before = files(&shell.path("stored"));
+        for call in [
+            "report stored/runs/stale -o page.html --junit run.xml",
+            "replay stored/runs/raft",
+            "verify stored/runs/byzantine",
+            "merge stored/campaigns/shard-1 stored/campaigns/shard-2 --into all",
+        ] {
+            let called = shell.quorate(call);
+            assert!(matches!(called.code, Some(0 | 2)), "{release}: {call}: {called:#?}");
+        }
+        assert!(files(&shell.path("stored")) == before, "{release}");
+    }
+}
+
+#[test]
+fn a_run_of_another_simulator_is_checked_instead_of_replayed() {
+    let shell = of_release("dff405d");
+    let replayed = shell.quorate("replay stored/runs/stale --json").ends(2).json();
+    assert_eq!(replayed["simulator"]["recorded"], 1);
+    assert_eq!(replayed["check"]["verdict"], "invalid");
+    let text = shell.quorate("replay stored/runs/raft").ends(2).out;
+    assert!(
+        text.contains("revision 1 of the simulator") && text.contains("✓ Linearizable"),
+        "{text}"
+    );
+    // Another revision is no excuse for a history that was changed.
+    edit(&shell, "stored/runs/raft/history.jsonl", "\"process\":0", "\"process\":9");
+    shell.quorate("replay stored/runs/raft").ends(1);
+}
+
+#[test]
+fn a_report_is_not_replaced_by_one_with_less() {
+    let shell = of_release("dff405d");
+    let page = "<template id=\"spacetime-0\"><svg/></template>";
+    shell.write("stored/runs/stale/report.html", page);
+    let called = shell.quorate("report stored/runs/stale --junit run.xml").ends(0);
+    assert!(called.err.contains("is kept") && called.out.contains("stale read"), "{called:#?}");
+    assert_eq!(fs::read_to_string(shell.path("stored/runs/stale/report.html")).unwrap(), page);
+
+    shell.write("stored/runs/abd/report.html", "good");
+    shell.write("stored/runs/abd/verdict.json", r#"{"version": 2}"#);
+    assert!(shell.quorate("report stored/runs/abd").ends(254).err.contains("no headline"));
+    assert_eq!(fs::read_to_string(shell.path("stored/runs/abd/report.html")).unwrap(), "good");
+}
+
+#[test]
+fn an_old_campaign_is_continued_and_keeps_its_files() {
+    for release in ["dff405d", "7e51d23"] {
+        let shell = of_release(release);
+        let store = "stored/campaigns/shard-1";
+        let before = files(&shell.path(store));
+        let call = format!("torture {ABD} --runs 8 --ops 100 --shard 1/2 --store {store} --json");
+        for _ in 0..2 {
+            assert_eq!(shell.quorate(&call).ends(0).json()["trials"], 4, "{release}");
+        }
+        for (path, bytes) in before {
+            let is_progress = path.ends_with("result.json")
+                || path.ends_with("campaign.json") && read_json(&bytes)["version"] == 4;
+            assert!(
+                is_progress || fs::read(&path).unwrap().starts_with(&bytes),
+                "{}",
+                path.display()
+            );
+        }
+        // A shard of this version belongs to the same campaign, also where it repeats trials of the old one.
+        shell.quorate(&format!("torture {ABD} --runs 8 --ops 100 --shard 2/2 --store new")).ends(0);
+        let call = format!("merge {store} stored/campaigns/shard-2 new --into all --json");
+        assert_eq!(shell.quorate(&call).ends(0).json()["trials"], 8, "{release}");
+        assert_eq!(shell.quorate("merge all --into again --json").ends(0).json()["trials"], 8);
+
+        edit(&shell, ABD, "r = 2", "r = 3");
+        let call = format!("torture {ABD} --runs 8 --ops 100 --shard 1/2 --store {store}");
+        assert!(shell.quorate(&call).ends(254).err.contains("majority-abd has changed"));
+    }
+}
+
+#[test]
+fn a_failure_that_this_version_does_not_repeat_still_fails_its_campaign() {
+    let shell = of_release("dff405d");
+    let found = r#""judgement":"broken","found":["phantom-value"],"expected":false,"new""#;
+    edit(&shell, "stored/campaigns/shard-1/rows.jsonl", "\"new\"", found);
+    shell.quorate(&format!("torture {ABD} --runs 4 --ops 100 --store new")).ends(0);
+    let merged =
+        shell.quorate("merge new stored/campaigns/shard-1 --into all --json").ends(1).json();
+    assert_eq!(merged["groups"][0]["finding"], "unwritten-value");
+    assert_eq!(merged["groups"][0]["file"], json!(null), "it has no reproduction");
+}
+
+#[test]
+fn files_of_a_newer_version_are_refused_as_such() {
+    let calibrated = "torture --runs 1 --calibration stored/calibration.json";
+    for (file, call) in [
+        ("stored/runs/abd/run.json", "replay stored/runs/abd"),
+        ("stored/runs/abd/run.json", "report stored/runs/abd"),
+        ("stored/runs/stale/run.json", "shrink stored/runs/stale"),
+        ("stored/runs/abd/verdict.json", "report stored/runs/abd"),
+        ("stored/runs/abd/certificate.json", "verify stored/runs/abd"),
+        ("stored/campaigns/merged/campaign.json", "merge stored/campaigns/merged --into all"),
+        ("stored/calibration.json", calibrated),
+    ] {
+        let shell = of_release("7e51d23");
+        let mut document = shell.json(file);
+        (document["version"], document["novelty"]) = (json!(99), json!(true));
+        shell.write(file, document.to_string());
+        let error = shell.quorate(call).ends(254).err;
+        assert!(error.contains(file) && error.contains("a newer version"), "{call}: {error}");
+        if file.ends_with("abd/verdict.json") {
+            shell.quorate("check stored/runs/abd").ends(2);
+        }
+    }
+    let shell = of_release("7e51d23");
+    let mut history = fs::read(shell.path("stored/histories/stale.bin")).unwrap();
+    history[7] += 1;
+    shell.write("newer.bin", history);
+    assert!(shell.quorate("check newer.bin").ends(254).err.contains("a newer version"));
+}
+
+#[test]
+fn an_old_name_means_the_same_as_the_new_one() {
+    let resolved = |cluster: &str| {
+        let shell = Shell::new();
+        shell.write("w.toml", format!("[cluster]\n{cluster}"));
+        shell.quorate("run w.toml --ops 5 --record-only --seed 1").ends(0);
+        fs::read_to_string(shell.path(&format!("{}/workload.toml", shell.only_run()))).unwrap()
+    };
+    assert_eq!(
+        resolved("asks = \"chance\"\nmutant = \"lost-timestamp-bump\""),
+        resolved("contact = \"random-quorum\"\nmutant = \"reuses-version\"")
+    );
+    let sloppy = "protocol = \"sloppy\"";
+    assert_eq!(
+        resolved(&format!("{sloppy}\nwrite_back = false\nread_repair = false")),
+        resolved(sloppy)
+    );
+    let shell = Shell::new();
+    shell.write("w.toml", "[cluster]\nasks = \"all\"\ncontact = \"quorum\"");
+    assert!(shell.quorate("run w.toml").ends(254).err.contains("also given under its old name"));
+}
+
+#[test]
+fn the_csv_of_a_comparison_has_the_columns_of_each_release() {
+    let shell = Shell::new();
+    let header = |compat: &str| {
+        let mut compare =
+            shell.command("compare --protocol lww --r 2 --w 2 --ops 20 --rounds 1 --csv t.csv");
+        let output = compare.env("QUORATE_COMPAT", compat).output().unwrap();
+        let text = fs::read_to_string(shell.path("t.csv")).unwrap_or_else(|_| panic!("{output:?}"));
+        let widths: Vec<usize> = text.lines().map(|line| line.split(',').count()).collect();
+        assert!(widths.len() > 1 && widths.iter().all(|width| *width == widths[0]), "{text}");
+        text.lines().next().unwrap().to_owned()
+    };
+    let stored = |release: &str| {
+        let text =
+            fs::read_to_string(project(&format!("tests/compat/{release}/stored/compare.csv")));
+        text.unwrap().lines().next().unwrap().to_owned()
+    };
+    let today = header("");
+    assert!(today.starts_with(&stored("dff405d")), "{today}");
+    assert!(stored("7e51d23").split(',').all(|name| today.split(',').any(|other| other == name)));
+    assert!(header("7e51d23").starts_with(&stored("7e51d23")));
+}
+
+#[test]
+fn a_run_records_the_build_that_made_it() {
+    let shell = Shell::new();
+    shell.quorate("run --ops 20 --seed 1 --record-only").ends(0);
+    let info = shell.json(&format!("{}/run.json", shell.only_run()));
+    let [version, commit] = ["quorate", "commit"].map(|name| info[name].as_str().unwrap());
+    assert_eq!(shell.quorate("--version").out, format!("quorate {version} ({commit})\n"));
+    assert_eq!(info["simulator"], quorate::world::sim::REVISION);
+}

@@ -1,0 +1,57 @@
+//! The built-in workloads, in a directory without a checkout.
+
+use std::fs;
+
+use super::{Shell, project};
+
+#[test]
+fn a_built_in_workload_gives_the_same_run_as_its_file() {
+    let digest = |workload: &str| {
+        let shell = Shell::new();
+        let run =
+            shell.quorate(&format!("run {workload} --seed 1 --ops 200 --json")).ends(0).json();
+        assert_eq!(run["workload"], "stale-read");
+        shell.json(&format!("{}/run.json", shell.only_run()))["digest"].clone()
+    };
+    let of_file = digest(&project("workloads/first-steps/stale-read.toml"));
+    assert_eq!(digest("stale-read"), of_file);
+    assert_eq!(digest("first-steps/stale-read"), of_file);
+}
+
+#[test]
+fn a_file_comes_before_a_built_in_workload_of_its_name() {
+    let shell = Shell::new();
+    shell.write("stale-read", "[cluster]\nprotocol = \"raft\"\n");
+    assert_eq!(shell.quorate("explain stale-read --json").ends(0).json()["protocol"], "raft");
+    assert_eq!(shell.quorate("explain majority-abd --json").ends(0).json()["protocol"], "abd");
+}
+
+#[test]
+fn a_name_that_selects_no_workload_says_what_would() {
+    let shell = Shell::new();
+    for (name, hint) in [
+        ("redis-wait", "expected famous/redis-wait or systems/redis-wait"),
+        ("stale-reads", "`quorate workloads` lists"),
+        ("workloads/first-steps/stale-read.toml", "the built-in workload is called stale-read"),
+        ("maelstrom/raft", "`quorate workloads --export .`"),
+    ] {
+        let called = shell.quorate(&format!("run {name}")).ends(254);
+        assert!(called.err.contains(hint), "{name}: {}", called.err);
+    }
+}
+
+#[test]
+fn all_are_listed_and_exported_but_no_edited_file_is_replaced() {
+    let shell = Shell::new();
+    let listed = shell.quorate("workloads --json").ends(0).json();
+    shell.quorate("workloads --export .").ends(0);
+    let listed = listed.as_array().expect("a list");
+    assert!(listed.len() > 100);
+    for one in listed {
+        let path = format!("workloads/{}.toml", one["full_name"].as_str().expect("a name"));
+        assert_eq!(fs::read(shell.path(&path)).unwrap(), fs::read(project(&path)).unwrap());
+    }
+    shell.write("workloads/maelstrom/raft.py", "mine");
+    assert!(shell.quorate("workloads --export .").ends(254).err.contains("raft.py exists"));
+    assert_eq!(fs::read_to_string(shell.path("workloads/maelstrom/raft.py")).unwrap(), "mine");
+}
