@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use super::Exit;
 use super::budget::BudgetArgs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
+use super::input::run_of;
 use super::interrupt::{Interrupt, while_reading};
 use super::output::OutputArgs;
 use super::progress::Progress;
@@ -301,13 +302,6 @@ fn checked(path: &Path, loaded: &Loaded, found: Found) -> Checked {
     let facts = Facts::of(path, loaded);
     json["verdict"] = verdict.name().into();
     Checked { headline, text: facts.heading(shown) + &details, json: facts.document(json) }
-}
-
-/// The run that recorded a history.
-fn run_of(path: &Path) -> Option<RunDir> {
-    let is_recorded = path.ends_with("history.jsonl");
-    let dir = if path.is_dir() { Some(path) } else { path.parent().filter(|_| is_recorded) };
-    RunDir::open(dir?).ok()
 }
 
 /// The headline for the history of a run, which may not have been able to show a violation.

@@ -9,6 +9,8 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail, ensure};
 
+use crate::store::RunDir;
+
 /// Names of histories in run directories of Quorate and Jepsen, by preference.
 const NAMES: [&str; 6] =
     ["history.jsonl", "history.bin", "history.edn", "history.json", "history.txt", "jepsen.log"];
@@ -30,6 +32,13 @@ pub(super) fn open(path: &Path) -> Result<File> {
     }
     let found = if path.is_dir() { in_directory(path)? } else { path.to_owned() };
     File::open(&found).with_context(|| format!("cannot open {}", found.display()))
+}
+
+/// The run that recorded a history.
+pub(super) fn run_of(path: &Path) -> Option<RunDir> {
+    let is_recorded = path.ends_with("history.jsonl");
+    let dir = if path.is_dir() { Some(path) } else { path.parent().filter(|_| is_recorded) };
+    RunDir::open(dir?).ok()
 }
 
 /// The operations of all clients in one file, if this is the directory of a report of etcd's robustness tests.

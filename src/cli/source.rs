@@ -13,9 +13,10 @@ use quorate_checker::{
 };
 
 use super::blocks::{Batch, Blocks};
-use super::input::{File, open};
+use super::input::{File, open, run_of};
 use super::interrupt::is_over;
 use super::progress::Progress;
+use crate::compat::run::InOrder;
 
 /// Files of at least this size are parsed in parallel.
 const LARGE_BYTES: u64 = 8 << 20;
@@ -33,6 +34,7 @@ pub(super) struct Source {
     is_stopped: bool,
     progress: Progress,
     read: Arc<AtomicU64>,
+    in_order: Option<InOrder>,
 }
 
 enum Events {
@@ -61,7 +63,8 @@ impl Source {
         };
         let progress = Progress::begin("reading", size, quiet);
         let now = Vec::new().into_iter();
-        Ok(Self { format, events, now, error: None, is_stopped: false, progress, read })
+        let in_order = run_of(path).and_then(|run| InOrder::of(&run));
+        Ok(Self { format, events, now, error: None, is_stopped: false, progress, read, in_order })
     }
 
     /// The line of a truncated event at the end of the file, once that has been reached.
@@ -96,6 +99,9 @@ impl Source {
             };
             let Some(batch) = batch else { break };
             (*events, self.error) = (batch.events, batch.error);
+        }
+        if let Some(in_order) = &mut self.in_order {
+            events.iter_mut().for_each(|entry| in_order.apply(entry));
         }
         Ok(())
     }

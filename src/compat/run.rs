@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use quorate_checker::Entry;
 use serde_json::Value as Json;
 
 use super::format::Migration;
+use crate::store::RunDir;
 
 /// The migrations of `run.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
@@ -37,4 +39,31 @@ fn add_revision(info: &mut Json, dir: &Path) {
     let is_later =
         has("workload.toml", "start_timeout = ") || has("verdict.json", "  \"headline\":");
     info["simulator"] = if is_later { 2 } else { 1 }.into();
+}
+
+/// Moves the times of a history forward to the order of its lines, as the recorder does. On real nodes, release dff405d
+/// gave a completion the time of its arrival, although it might record a later invocation first. Its lines have the
+/// order that counts, so it must not be taken for several concatenated logs.
+#[derive(Debug, Default)]
+pub(crate) struct InOrder {
+    latest: i64,
+}
+
+impl InOrder {
+    /// `None` unless that release recorded the history of this run.
+    pub(crate) fn of(run: &RunDir) -> Option<Self> {
+        run.build().is_ok_and(|build| build.simulator == 1).then(Self::default)
+    }
+
+    pub(crate) fn apply(&mut self, entry: &mut Entry) {
+        let time = match entry {
+            Entry::Plain(event) => Some(&mut event.time),
+            Entry::Whole(event) => event.time.as_mut(),
+            Entry::Transaction(_) => None,
+        };
+        if let Some(time) = time {
+            self.latest = self.latest.max(*time);
+            *time = self.latest;
+        }
+    }
 }

@@ -79,6 +79,16 @@ fn a_run_of_another_simulator_is_checked_instead_of_replayed() {
 }
 
 #[test]
+fn a_run_on_real_nodes_is_checked_in_the_order_of_its_lines() {
+    let shell = of_release("dff405d");
+    shell.quorate("verify stored/live/maelstrom").ends(0);
+    shell.quorate("check stored/live/maelstrom --stream").ends(0);
+    // Without its run, nothing says why its times go back.
+    fs::copy(shell.path("stored/live/maelstrom/history.jsonl"), shell.path("alone.jsonl")).unwrap();
+    assert!(shell.quorate("check alone.jsonl").ends(2).out.contains("time goes back"));
+}
+
+#[test]
 fn a_report_is_not_replaced_by_one_with_less() {
     let shell = of_release("dff405d");
     let page = "<template id=\"spacetime-0\"><svg/></template>";
