@@ -101,7 +101,7 @@ impl Source {
             (*events, self.error) = (batch.events, batch.error);
         }
         if let Some(in_order) = &mut self.in_order {
-            events.iter_mut().for_each(|entry| in_order.apply(entry));
+            *events = events.drain(..).map(|entry| in_order.apply(entry)).collect();
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_checker::Entry;
+use quorate_checker::{Entry, Event};
 use serde_json::Value as Json;
 
 use super::format::Migration;
@@ -55,15 +55,12 @@ impl InOrder {
         run.build().is_ok_and(|build| build.simulator == 1).then(Self::default)
     }
 
-    pub(crate) fn apply(&mut self, entry: &mut Entry) {
-        let time = match entry {
-            Entry::Plain(event) => Some(&mut event.time),
-            Entry::Whole(event) => event.time.as_mut(),
-            Entry::Transaction(_) => None,
-        };
-        if let Some(time) = time {
+    pub(crate) fn apply(&mut self, entry: Entry) -> Entry {
+        let mut event = Event::from(entry);
+        if let Some(time) = &mut event.time {
             self.latest = self.latest.max(*time);
             *time = self.latest;
         }
+        event.into()
     }
 }
