@@ -1,0 +1,1 @@
+"""Listings of the public interfaces, and their comparison with those of releases."""
