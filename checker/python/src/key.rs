@@ -7,7 +7,7 @@ use quorate_checker::Verdict;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::refused;
+use crate::{compat, refused};
 
 /// The result for one key.
 #[pyclass(frozen, module = "quorate")]
@@ -54,11 +54,11 @@ impl KeyResult {
 impl KeyResult {
     #[new]
     fn restored(state: &str) -> PyResult<Self> {
-        Self::from_document(serde_json::from_str(state).map_err(refused)?)
+        Self::from_document(compat::read_key(state)?)
     }
 
-    fn __getnewargs__(&self) -> (String,) {
-        (self.document.to_string(),)
+    fn __getnewargs__(&self) -> PyResult<(String,)> {
+        Ok((compat::write(&self.document)?,))
     }
 
     /// The key; None if the history has no keys.

@@ -1,6 +1,7 @@
 //! Python bindings for the checker. The interface is documented in `quorate.pyi`.
 
 mod caveats;
+mod compat;
 mod examine;
 mod interruptible;
 mod key;

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -29,6 +30,11 @@ def record(release: str) -> int:
         file.parent.mkdir(exist_ok=True)
         listing.write(file, facts)
         print(f"{file.relative_to(ROOT)}: {len(facts)} facts")
+    # tests/long/releases.rs compiles and runs them.
+    programs = COMPAT / release / "programs"
+    programs.mkdir(exist_ok=True)
+    for example in [*ROOT.glob("examples/*.rs"), *ROOT.glob("checker/examples/*.rs")]:
+        shutil.copy(example, programs)
     return 0
 
 
@@ -63,7 +69,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("check", help=f"compare this tree with every release; {EXCEPTIONS.name} has accepted breaks")
-    commands.add_parser("record", help="list the interfaces of this tree as a release").add_argument("release")
+    commands.add_parser("record", help="list the interfaces and copy the examples of this tree").add_argument("release")
     arguments = parser.parse_args()
     try:
         return check() if arguments.command == "check" else record(arguments.release)

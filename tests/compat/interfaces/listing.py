@@ -40,7 +40,8 @@ def breaks(release: set[Fact], today: set[Fact]) -> list[str]:
     """What would keep a program that was written against the release from working today."""
     paths = {fact.path for fact in release}
     members = {fact.path for fact in release if fact.is_member}
-    found = [f"lost {fact}" for fact in release - today if fact.says != REQUIRED]
+    widened = {fact for fact in release if fact.says.startswith("accepts '") and (fact.path, "accepts str") in today}
+    found = [f"lost {fact}" for fact in release - today - widened if fact.says != REQUIRED]
     for fact in today - release:
         extends = fact.is_member and fact.path not in members and Fact(fact.parent, EXHAUSTIVE) in release
         if extends or (fact.says == REQUIRED and fact.parent in paths):
