@@ -10,6 +10,7 @@ pub use transaction::{ACCESSES_MAX, Transaction};
 
 use quorate_checker::{Datum, EventKind};
 
+pub use crate::compat::api::paths::client::*;
 use crate::protocol::{self, ClientReply, Key, NodeId, Object, Value};
 
 /// A client of a system. It contacts only the node named in the request and never falls back to another.

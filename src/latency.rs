@@ -13,6 +13,7 @@ use rand::Rng as _;
 
 pub use measured::{LatencyMatrix, MeasuredError};
 
+pub use crate::compat::api::paths::latency::*;
 use crate::rng::Rng;
 use crate::time::{Nanos, exact_duration, parse_duration};
 

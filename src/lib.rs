@@ -34,12 +34,15 @@
 //! | [`export`] | histories for external tools: tables of operations, and trace events | interpret histories |
 //! | [`serve`] | a local website of the runs in a store | write, or follow paths out of the store |
 //! | [`cli`] | the command line | contain logic |
+//! | `compat` | the names and formats of earlier releases; outside this order: it and any module may use each other | define anything new |
 //!
 //! Histories, the checker and certificates are in the crate `quorate-checker`, which does not depend on this one.
 
 pub mod campaign;
 pub mod cli;
 pub mod client;
+#[doc(hidden)]
+pub mod compat;
 pub mod endpoint;
 pub mod export;
 pub mod generator;

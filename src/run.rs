@@ -21,6 +21,7 @@ use runner::Runner;
 use script::perform;
 
 use crate::client::{Action, KnownError, Response};
+pub use crate::compat::api::paths::run::*;
 use crate::nemesis::FaultKind;
 use crate::program::http::{NO_DECIMAL_INTEGER, PRECONDITION_FAILED};
 use crate::record::{RecordError, Recorder};

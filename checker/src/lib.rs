@@ -44,6 +44,8 @@ mod call;
 mod caveat;
 mod certificate;
 mod clusters;
+#[doc(hidden)]
+pub mod compat;
 mod datum;
 mod effort;
 mod error;
@@ -78,6 +80,7 @@ pub use caveat::Caveat;
 pub use certificate::{
     Certificate, CertifiedReading, CitedCall, KeyCertificate, KeyProof, UnreadableCertificate,
 };
+pub use compat::api::root::*;
 pub use datum::{Datum, Float};
 pub use error::ReadError;
 pub use event::{Event, EventKind, NO_TIME, Name, PROCESS_MAX, Process};

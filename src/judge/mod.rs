@@ -22,6 +22,7 @@ use quorate_checker::{
 };
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::api::paths::judge::*;
 use crate::promise::{Condition, Promise};
 use crate::protocol::Object;
 use crate::run::{FinalReads, Recovery, Run};

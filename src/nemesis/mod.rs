@@ -6,6 +6,7 @@ mod draw;
 mod faults;
 mod schedule;
 
+pub use crate::compat::api::paths::nemesis::*;
 pub use action::{FaultAction, Link};
 pub use draw::Targets;
 pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};

@@ -35,6 +35,7 @@ pub use disk::DiskSettings;
 pub use orders::NodeCommand;
 pub use wire::frame_bytes;
 
+pub use crate::compat::api::paths::node::*;
 use crate::protocol::{Configuration, NodeContext, NodeId};
 use crate::rng::Seed;
 use crate::time::Nanos;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio_util::codec::{Decoder as _, Encoder as _, LengthDelimitedCodec};
 
+pub use crate::compat::api::paths::wire::*;
 use crate::protocol::{ClientReply, Key, NodeId, Request};
 
 /// Longest frame in bytes. The longest frames carry a snapshot of all registers.

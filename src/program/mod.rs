@@ -10,6 +10,7 @@ use std::fmt;
 
 use maelstrom::MaelstromWorkload;
 
+pub use crate::compat::api::paths::program::*;
 use crate::promise::{Condition, Promise};
 use crate::protocol::Object;
 

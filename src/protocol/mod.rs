@@ -58,6 +58,7 @@ pub use version::{Stored, Version};
 use mutant::{ACKS_BEFORE_SYNC, READ_QUORUM_OFF_BY_ONE, WRITE_QUORUM_OFF_BY_ONE};
 use std::sync::Arc;
 
+pub use crate::compat::api::paths::protocol::*;
 use crate::quorum::{ReadWriteSystem, Zone};
 
 /// The number of a node, from 0.

@@ -32,6 +32,7 @@ mod strategy;
 mod system;
 mod warning;
 
+pub use crate::compat::api::paths::quorum::*;
 pub use explanation::{BestStrategy, Explanation, QuorumProperties, Subject, Weaknesses, Zone};
 pub use expression::{ExpressionError, Unknown, parse};
 pub use failures::{Failures, quorum_size};

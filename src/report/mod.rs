@@ -20,6 +20,7 @@ mod text;
 mod trace;
 mod verdict;
 
+pub use crate::compat::api::paths::report::*;
 pub use calibration::{calibrated, calibrated_json, detection_power};
 pub use campaign::{
     campaign_json, campaign_junit, campaign_markdown, campaign_text, near_misses_text,

@@ -46,6 +46,7 @@ use std::pin::Pin;
 use std::process::Command;
 use std::sync::Arc;
 
+pub use crate::compat::api::paths::systems::*;
 use crate::endpoint::{Access, Endpoint};
 use crate::promise::{Condition, Hazards, Promise};
 use crate::protocol::NodeId;

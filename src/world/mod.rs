@@ -13,6 +13,7 @@ pub use bandwidth::Bandwidth;
 pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
 use crate::client::{Operation, Response};
+pub use crate::compat::api::paths::world::*;
 use crate::nemesis::{FaultAction, Link};
 use crate::protocol::{NodeId, RequestId};
 use crate::time::Nanos;

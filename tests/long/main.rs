@@ -5,6 +5,7 @@ mod documents;
 mod library;
 mod promises;
 mod prove;
+mod releases;
 mod scripts;
 mod vocabulary;
 mod workloads;

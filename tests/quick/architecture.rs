@@ -8,9 +8,14 @@ use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use quorate::nemesis::FaultKind;
 
+/// The module with the names and formats of earlier releases. An old name stands at its old path and leads to today's
+/// item, so this module and any other may use each other. In return, no other may have the old words.
+const COMPAT: &str = "compat";
+
 /// The modules in the order of the table in `lib.rs`.
 fn table(lib: &str) -> Vec<&str> {
-    lib.lines().filter_map(|line| line.strip_prefix("//! | [`")?.split('`').next()).collect()
+    let module = |row| str::trim_start_matches(row, '[').strip_prefix('`')?.split('`').next();
+    lib.lines().filter_map(|line| module(line.strip_prefix("//! | ")?)).collect()
 }
 
 /// The code of a module, without comments and tests.
@@ -45,12 +50,12 @@ fn used<'a>(code: &str, modules: &[&'a str]) -> Vec<&'a str> {
     used
 }
 
-/// The dependency graph of the modules.
+/// The dependency graph of the modules, without [`COMPAT`].
 fn uses<'a>(src: &Path, modules: &[&'a str]) -> DiGraphMap<&'a str, ()> {
     let mut graph = DiGraphMap::new();
     for module in modules {
         for used in used(&code(src, module), modules) {
-            if used != *module {
+            if used != *module && used != COMPAT && *module != COMPAT {
                 graph.add_edge(*module, used, ());
             }
         }
@@ -158,8 +163,13 @@ const REPLACED: [&str; 8] =
 fn replaced_terms_are_not_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folders = ["src", "checker/src", "docs"].map(|part| files(&root.join(part)));
+    let sources = ["src", "checker/src"].map(|part| root.join(part).join(COMPAT));
+    let homes = [&sources[0], &sources[1], &root.join("docs/upgrading.md")];
     let (mut found, mut read) = (Vec::new(), 0);
     for (path, text) in folders.into_iter().flatten() {
+        if homes.iter().any(|home| path.starts_with(home)) {
+            continue;
+        }
         let text = text.to_lowercase();
         // Scripts may still use the old field name.
         let text = text.replace("\"timeout\" | \"patience\"", "").replace("say \"patience\"", "");

@@ -51,7 +51,7 @@ struct UnobservedWrite {
 }
 
 /// The current result for a register.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum StreamResult {
     /// Linearizable so far.
     Valid,

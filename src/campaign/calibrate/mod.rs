@@ -14,6 +14,7 @@ pub use headline::{false_alarms, headline, survivors};
 
 use super::statistics::{Estimate, trials_for_99_percent};
 use super::torture::{Search, run_trial};
+pub use crate::compat::api::paths::calibrate::*;
 use crate::protocol::{Mutant, MutantClass};
 use crate::rng::Seed;
 use crate::workload::{Expectation, Workload};

@@ -23,6 +23,7 @@ use quorate_checker::Anomaly;
 
 use quorate_checker::Cancel;
 
+pub use crate::compat::api::paths::compare::*;
 use crate::promise::promise;
 use crate::protocol::{Configuration, Protocol, Setting};
 use crate::quorum::{Zone, miss_probability};

@@ -21,6 +21,7 @@ mod state;
 use std::collections::BTreeSet;
 
 use crate::client::Action;
+pub use crate::compat::api::paths::prove::*;
 use crate::promise::{Hazards, Promise, promise};
 use crate::protocol::{NodeId, Object, Value};
 use crate::workload::Workload;

@@ -19,6 +19,7 @@ use std::thread;
 use anyhow::Result;
 use quorate_checker::Cancel;
 
+pub use crate::compat::api::paths::torture::*;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
 pub use missing::Stop;

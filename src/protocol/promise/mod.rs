@@ -19,6 +19,7 @@ pub(super) use theory::Pair;
 pub(super) use weaknesses::usual_weaknesses;
 
 use super::{Configuration, Contact, NODE_COUNT_MAX, Setting};
+pub use crate::compat::api::paths::promise::*;
 use crate::quorum::ReadWriteSystem;
 
 /// Why a configuration is impossible.

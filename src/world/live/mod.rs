@@ -51,6 +51,7 @@ use quorate_checker::Cancel;
 use super::sim::SimSettings;
 use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
 use crate::client::{Client, Operation, Request};
+pub use crate::compat::api::paths::live::*;
 use crate::leftovers::{self, TempDir};
 use crate::nemesis::{FaultAction, Link};
 use crate::process::end_orphans;

@@ -3,5 +3,6 @@
 mod recording;
 mod spacetime;
 
+pub use crate::compat::api::paths::trace::*;
 pub use recording::{LossReason, Moment, Recording};
 pub use spacetime::{Ending, Incident, MessageSpan, OperationSpan, ReplicaValue, SpaceTime};

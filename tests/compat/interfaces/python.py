@@ -59,7 +59,7 @@ def describe(body: list[ast.stmt], parent: str, aliases: dict[str, ast.expr]) ->
 def parameters(arguments: ast.arguments, function: str, aliases: dict[str, ast.expr]) -> Iterator[Fact]:
     positional = [each for each in arguments.posonlyargs + arguments.args if each.arg not in ("self", "cls")]
     defaults = [*[None] * (len(positional) - len(arguments.defaults)), *arguments.defaults, *arguments.kw_defaults]
-    for position, (parameter, default) in enumerate(zip(positional + arguments.kwonlyargs, defaults)):
+    for position, (parameter, default) in enumerate(zip(positional + arguments.kwonlyargs, defaults, strict=True)):
         path = f"{function}.{parameter.arg}"
         if parameter in positional:
             yield Fact(path, f"position {position}")

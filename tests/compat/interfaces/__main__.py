@@ -26,7 +26,7 @@ def record(release: str) -> int:
         if file.exists():
             raise ValueError(f"{file} exists, and stands for what users have; expected the name of a new release")
     listings = [rust.listing(rust.document(ROOT), set()), python_today()]
-    for file, facts in zip(files, listings):
+    for file, facts in zip(files, listings, strict=True):
         file.parent.mkdir(exist_ok=True)
         listing.write(file, facts)
         print(f"{file.relative_to(ROOT)}: {len(facts)} facts")
@@ -66,7 +66,7 @@ def check() -> int:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(prog="tests/compat/api", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("check", help=f"compare this tree with every release; {EXCEPTIONS.name} has accepted breaks")
     commands.add_parser("record", help="list the interfaces and copy the examples of this tree").add_argument("release")
@@ -76,3 +76,7 @@ def main() -> int:
     except (ValueError, OSError, subprocess.CalledProcessError) as error:
         print(f"error: {error}", file=sys.stderr)
         return 2
+
+
+if __name__ == "__main__":
+    sys.exit(main())

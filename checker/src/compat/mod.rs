@@ -1,0 +1,3 @@
+//! What earlier releases offered under other names. No other module spells an old name.
+
+pub mod api;

@@ -1,0 +1,24 @@
+//! The Rust interface of release dff405d. Each module of the crate re-exports its old names from here.
+
+#![expect(deprecated, reason = "old names refer to each other")]
+
+/// Declares old names of types or of functions. Not by `pub use`, which cannot be deprecated.
+macro_rules! renamed {
+    ($(type $old:ident $(<$lifetime:lifetime>)? = $new:ty;)+) => {$(
+        #[doc(hidden)]
+        #[deprecated = concat!("use `", stringify!($new), "`")]
+        pub type $old $(<$lifetime>)? = $new;
+    )+};
+    ($(fn $old:ident($($parameter:ident: $type:ty),*) $(-> $result:ty)? = $new:path;)+) => {$(
+        #[doc(hidden)]
+        #[deprecated = concat!("use `", stringify!($new), "`")]
+        pub fn $old($($parameter: $type),*) $(-> $result)? {
+            $new($($parameter),*)
+        }
+    )+};
+}
+
+pub mod displaced;
+mod elsewhere;
+mod members;
+pub(crate) mod paths;
