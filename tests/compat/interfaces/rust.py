@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import subprocess
 import tempfile
@@ -71,8 +72,9 @@ class Crates:
         self.paths: dict[Key, list[str]] = defaultdict(list)
         for crate, content in documents.items():
             self.export((crate, content["root"]), crate, ())
-        for paths in self.paths.values():
-            paths.sort(key=lambda path: (path not in known, path.count("::"), path))
+        for key, paths in self.paths.items():
+            name = f"::{self.item(key)['name']}" if self.item(key) else ""
+            paths.sort(key=lambda path: (path not in known, not path.endswith(name), path.count("::"), path))
         self.open = list(self.paths)
 
     def resolve(self, crate: str, number: int) -> Key:
@@ -98,16 +100,25 @@ class Crates:
     def items(self, crate: str, numbers: list[int | None]) -> list[Json]:
         return [item for number in numbers if number is not None and (item := self.item((crate, number)))]
 
-    def members(self, module: Key) -> Iterator[tuple[str, Key]]:
+    def members(self, module: Key) -> list[tuple[str, Key]]:
         crate = module[0]
+        named: list[tuple[str, Key]] = []
+        globbed: list[tuple[str, Key]] = []
         for item in self.items(crate, self.item(module)["inner"]["module"]["items"]):
             used = item["inner"].get("use")
             if used and used["is_glob"]:
-                yield from self.members(self.resolve(crate, used["id"]))
+                globbed += self.members(self.resolve(crate, used["id"]))
             elif used:
-                yield used["name"], self.resolve(crate, used["id"])
+                named.append((used["name"], self.resolve(crate, used["id"])))
             elif item["name"]:
-                yield item["name"], self.resolve(crate, item["id"])
+                named.append((item["name"], self.resolve(crate, item["id"])))
+        # A name hides the same one from a glob, unless only one of the two is a value.
+        taken = {(name, self.is_value(key)) for name, key in named}
+        return named + [(name, key) for name, key in globbed if (name, self.is_value(key)) not in taken]
+
+    def is_value(self, key: Key) -> bool:
+        item = self.item(key)
+        return bool(item) and tagged(item["inner"])[0] in ("function", "constant")
 
     def export(self, key: Key, path: str, above: tuple[Key, ...]) -> None:
         item = self.item(key)
@@ -135,9 +146,8 @@ class Crates:
             key = self.open.pop()
             name, item = self.name(*key), self.item(key)
             # What matters of functions and constants is their type, not whether two paths lead to the same one.
-            is_value = item and tagged(item["inner"])[0] in ("function", "constant")
             for path in self.paths[key]:
-                if item and (is_value or path == name):
+                if item and (self.is_value(key) or path == name):
                     facts.update(self.describe(key[0], item, path))
                 else:
                     facts.add(Fact(path, f"is {name}"))
@@ -224,4 +234,6 @@ class Crates:
 
 def listing(documents: dict[str, Json], release: set[Fact]) -> set[Fact]:
     """The facts about the crates, with the names of types that the release has."""
-    return Crates(documents, {fact.path for fact in release if not fact.says.startswith("is ")}).facts()
+    known = {fact.path for fact in release if not fact.says.startswith("is ")}
+    known.update(path for fact in release for path in re.findall(r"\w+(?:::\w+)+", fact.says))
+    return Crates(documents, known).facts()
