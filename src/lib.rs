@@ -7,6 +7,7 @@
 //!
 //! | module | contents | does not |
 //! |---|---|---|
+//! | [`version`] | the version of this program, and the commit that it was built from | |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
 //! | [`latency`] | distributions of latencies | |
@@ -65,6 +66,7 @@ pub mod store;
 pub mod systems;
 pub mod time;
 pub mod timing;
+pub mod version;
 pub mod workload;
 pub mod world;
 
