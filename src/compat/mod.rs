@@ -1,5 +1,6 @@
 //! What earlier releases stored and offered. No other module spells an old name or knows an old format.
 
+pub mod api;
 pub(crate) mod campaign;
 pub(crate) mod database;
 pub(crate) mod format;

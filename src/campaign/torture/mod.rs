@@ -20,6 +20,7 @@ use std::thread;
 use anyhow::Result;
 use quorate_checker::Cancel;
 
+pub use crate::compat::api::paths::torture::*;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
 pub use manifest::{CampaignManifest, Listed, Part};
