@@ -1,0 +1,216 @@
+# shellcheck shell=bash
+# What .ci/run and .ci/nightly share. A step is a function `step_NAME`.
+set -euo pipefail
+shopt -s inherit_errexit
+
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# A test that lacks something fails, instead of being skipped.
+export CI=true
+export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1 PYTHONDONTWRITEBYTECODE=1
+unset CARGO_TARGET_DIR
+
+# Relative to the root of the project: logs of steps, and tools that are not packages of the machine.
+logs=target/ci/logs
+venv=target/ci/venv
+clone='' lane='' is_lane_idle=false
+
+## Running steps
+
+# Forgets earlier logs. With `clone`, goes on in a clean clone of the last commit.
+begin() {
+    trap end EXIT
+    if [ "${1-}" = clone ]; then
+        clone=$(mktemp -d)
+        git clone --quiet . "$clone/quorate"
+        # The corpus of other projects' histories stands beside the project, if there is one.
+        [ ! -d ../shared ] || ln -s "$(realpath ../shared)" "$clone/shared"
+        cd "$clone/quorate"
+        git log -1 --format='%h %s'
+        export CARGO_INCREMENTAL=0
+    fi
+    rm -rf "$logs"
+    mkdir -p "$logs"
+}
+
+end() {
+    local status=$?
+    if [ -n "$lane" ]; then
+        # An interrupted apt-get would leave the machine broken.
+        if $is_lane_idle; then kill -- "-$lane" 2> /dev/null || true; fi
+        wait "$lane" || true
+    fi
+    [ -z "$clone" ] || rm -rf "$clone"
+    [ "$status" = 0 ] || printf '\nfailed after %s s\n' "$SECONDS"
+}
+
+fail() {
+    echo "error: $*" >&2
+    exit 1
+}
+
+# Runs a step. In `NAME:ARGUMENT`, the step gets an argument.
+step() {
+    local name=${1%%:*} begun=$SECONDS arguments=()
+    [ "$name" = "$1" ] || arguments=("${1#*:}")
+    printf '\n== %s\n' "$1"
+    "step_$name" "${arguments[@]}" 2>&1 | tee "$logs/$1.log"
+    printf '%5s s  %s\n' $((SECONDS - begun)) "$1" | tee -a "$logs/times"
+}
+
+steps() {
+    local one
+    for one; do
+        # A failure in the background need not wait for all the rest.
+        [ -z "$lane" ] || kill -0 "$lane" 2> /dev/null || join
+        step "$one"
+    done
+}
+
+# Runs steps in the background, until `join`. With `--idle`, they only get the processor time that nothing else wants,
+# so they must not depend on timing.
+background() {
+    is_lane_idle=false
+    [ "$1" != --idle ] || { is_lane_idle=true; shift; }
+    # A process group of its own, which can be killed.
+    set -m
+    (
+        set +m
+        lane=''
+        if $is_lane_idle; then
+            chrt --idle --pid 0 "$BASHPID"
+            ionice --class idle --pid "$BASHPID"
+        fi
+        steps "$@"
+    ) < /dev/null > "$logs/background" 2>&1 &
+    lane=$!
+    set +m
+}
+
+join() {
+    local status=0
+    [ -n "$lane" ] || return 0
+    wait "$lane" || status=$?
+    lane=''
+    cat "$logs/background"
+    return "$status"
+}
+
+# Prints the times of all steps, and the number of tests that cargo, pytest, Go and Maven have reported.
+summary() {
+    printf '\n== times\n'
+    cat "$logs/times"
+    printf '%5s s  in all\n\n' "$SECONDS"
+    awk '/^test result: ok/ { sum += $4 }
+        /^[0-9]+ passed.* in [0-9.]+s/ { sum += $1 }
+        /^--- PASS/ { sum += 1 }
+        /Tests run: [0-9]+, Failures: 0, Errors: 0, Skipped: 0$/ { sub(/.*Tests run: /, ""); sum += $0 }
+        END { printf "%d passed, 0 failed\n", sum }' "$logs"/*.log
+}
+
+## Installing
+
+# For downloads, which fail now and then. Never for a test.
+retry() {
+    local pause
+    for pause in 5 20; do
+        timeout 1200 "$@" && return
+        echo "trying again in $pause s: $*"
+        sleep "$pause"
+    done
+    timeout 1200 "$@" || fail "does not succeed in three attempts: $*"
+}
+
+apt_install() (
+    missing=()
+    for package; do
+        # shellcheck disable=SC2016
+        [ "$(dpkg-query --show --showformat '${db:Status-Status}' "$package" 2> /dev/null)" = installed ] \
+            || missing+=("$package")
+    done
+    [ "${#missing[@]}" -gt 0 ] || exit 0
+    [ "$(id -u)" = 0 ] || fail "only root can install packages: sudo apt-get install ${missing[*]}"
+    # Only the tests may start servers.
+    policy=/usr/sbin/policy-rc.d
+    if [ ! -e "$policy" ]; then
+        trap 'rm "$policy"' EXIT
+        printf '#!/bin/sh\nexit 101\n' > "$policy"
+        chmod +x "$policy"
+    fi
+    export DEBIAN_FRONTEND=noninteractive
+    retry apt-get update -qq
+    retry apt-get install --yes -qq --no-install-recommends -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=120 "${missing[@]}"
+)
+
+# The programs that tests use, besides the real systems.
+step_packages() {
+    apt_install chromium chromium-driver e2fsprogs faketime iproute2 nftables openssh-client openssh-server xfsprogs
+    command -v mvn > /dev/null || apt_install maven default-jdk-headless
+}
+
+step_venv() {
+    [ -x "$venv/bin/pip" ] || python3 -m venv "$venv"
+    retry "$venv/bin/pip" install --requirement .ci/requirements.txt
+}
+
+## Rust
+
+# Prints the integration tests: of the program that `cargo test` leaves out (`program`), or of all other packages.
+suites() {
+    cargo metadata --no-deps --format-version 1 | python3 -c '
+import json, sys
+for package in json.load(sys.stdin)["packages"]:
+    is_program = package["name"] == "quorate"
+    for target in package["targets"]:
+        if target["kind"] == ["test"] and is_program == (sys.argv[1] == "program"):
+            if not (is_program and target["test"]):
+                print(target["name"])' "$1"
+}
+
+# The profile `long` builds dependencies just as `dev` does, so it starts with a copy of those.
+step_seed() {
+    [ -d target/debug/deps ] && [ ! -e target/long ] || return 0
+    mkdir target/long
+    cp -a target/debug/{.fingerprint,build,deps} target/long
+}
+
+# Builds the optimised program and all integration tests.
+step_build() {
+    local names name targets=()
+    names=$(suites program && suites libraries)
+    for name in $names; do targets+=(--test "$name"); done
+    cargo test --profile long --workspace --no-run "${targets[@]}"
+}
+
+# Runs an integration test; further arguments go to its harness.
+run_suite() {
+    cargo test --profile long --workspace --test "$1" -- "${@:2}"
+}
+
+# The tests inside the libraries, which `cargo test` leaves out.
+step_units() {
+    cargo test --workspace --exclude quorate --lib
+    cargo test --workspace --exclude quorate --doc
+}
+
+## Python
+
+# Runs a command that builds a crate outside the workspace, and lets it use the dependencies that are there.
+in_shared_target() {
+    CARGO_TARGET_DIR=$PWD/target CARGO_PROFILE_DEV_DEBUG=false "$@"
+}
+
+step_module() {
+    step_venv
+    # The tests are small, and optimising the module would take minutes.
+    MATURIN_PEP517_ARGS="--profile dev" in_shared_target retry "$venv/bin/pip" install './checker/python[test]'
+}
+
+# Tests the bindings and the queries of docs/analysts.md; arguments go to pytest.
+run_pytest() {
+    local tests
+    for tests in checker/python tests/analysts; do
+        QUORATE=$PWD/target/long/quorate "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider "$tests" "$@" \
+            | tee "$logs/pytest"
+        ! grep -q '^SKIPPED' "$logs/pytest" || fail "no test is skipped in CI"
+    done
+}
