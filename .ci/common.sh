@@ -9,9 +9,11 @@ export CI=true
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1 PYTHONDONTWRITEBYTECODE=1
 unset CARGO_TARGET_DIR
 
-# Relative to the root of the project: logs of steps, and tools that are not packages of the machine.
+# Relative to the root of the project: logs of steps, tools for Python, and the optimised build.
 logs=target/ci/logs
 venv=target/ci/venv
+optimised=target/ci/optimised
+quorate=$optimised/debug/quorate
 clone='' lane='' is_lane_idle=false
 
 ## Running steps
@@ -166,24 +168,25 @@ for package in json.load(sys.stdin)["packages"]:
                 print(target["name"])' "$1"
 }
 
-# The profile `long` builds dependencies just as `dev` does, so it starts with a copy of those.
-step_seed() {
-    [ -d target/debug/deps ] && [ ! -e target/long ] || return 0
-    mkdir target/long
-    cp -a target/debug/{.fingerprint,build,deps} target/long
+# Calls `cargo test` with an optimised program and libraries. They have a target directory of their own, so that other
+# builds neither lock it nor replace the program during a test.
+test_optimised() {
+    cargo test --config .ci/optimised.toml --target-dir "$optimised" --workspace "$@"
 }
 
-# Builds the optimised program and all integration tests.
+# Dependencies are not optimised, so those that are built already can be copied.
+step_seed() {
+    [ -d target/debug/deps ] && [ ! -e "$optimised" ] || return 0
+    mkdir -p "$optimised/debug"
+    cp -a target/debug/{.fingerprint,build,deps} "$optimised/debug"
+}
+
+# Builds the optimised program and its integration tests.
 step_build() {
     local names name targets=()
-    names=$(suites program && suites libraries)
+    names=$(suites program)
     for name in $names; do targets+=(--test "$name"); done
-    cargo test --profile long --workspace --no-run "${targets[@]}"
-}
-
-# Runs an integration test; further arguments go to its harness.
-run_suite() {
-    cargo test --profile long --workspace --test "$1" -- "${@:2}"
+    test_optimised --no-run "${targets[@]}"
 }
 
 # The tests inside the libraries, which `cargo test` leaves out.
@@ -209,7 +212,7 @@ step_module() {
 run_pytest() {
     local tests
     for tests in checker/python tests/analysts; do
-        QUORATE=$PWD/target/long/quorate "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider "$tests" "$@" \
+        QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider "$tests" "$@" \
             | tee "$logs/pytest"
         ! grep -q '^SKIPPED' "$logs/pytest" || fail "no test is skipped in CI"
     done
