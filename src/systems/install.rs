@@ -31,6 +31,7 @@ pub enum Source {
     /// Java archives with all their dependencies, as `group:artifact:version`. They are in the folder `lib`.
     Maven(&'static [&'static str]),
     /// A Go program: the files of its main package, `go.mod` included. The program is called `server`.
+    /// Without a `main.go`, it is the `tool` that `go.mod` names, under its own name in the folder `bin`.
     Go(&'static [(&'static str, &'static str)]),
     /// A Python package that contains a program, as `name==version`.
     Python(&'static str),
@@ -149,9 +150,15 @@ impl SystemInfo {
                     path.parent().map_or(Ok(()), fs::create_dir_all).map_err(cannot)?;
                     fs::write(path, text).map_err(cannot)?;
                 }
-                self.run(Command::new("go").args(["get", "."]).current_dir(&partial))?;
                 let mut build = Command::new("go");
-                build.args(["build", "-trimpath", "-ldflags", "-s -w", "-o", "server", "."]);
+                build.args(["build", "-trimpath", "-ldflags", "-s -w"]);
+                if files.iter().any(|(name, _)| *name == "main.go") {
+                    self.run(Command::new("go").args(["get", "."]).current_dir(&partial))?;
+                    build.args(["-o", "server", "."]);
+                } else {
+                    // `go get` would upgrade the tool.
+                    build.args(["-mod=mod", "-o", "bin/", "tool"]);
+                }
                 self.run(build.current_dir(&partial))?;
             }
             Source::Python(package) => {
