@@ -9,9 +9,10 @@ export CI=true
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1 PYTHONDONTWRITEBYTECODE=1
 unset CARGO_TARGET_DIR
 
-# Relative to the root of the project: logs of steps, tools for Python, and the optimised build.
+# Relative to the root of the project: logs of steps, tools for Python, programs for the tests, and the optimised build.
 logs=target/ci/logs
 venv=target/ci/venv
+bin=target/ci/bin
 optimised=target/ci/optimised
 quorate=$optimised/debug/quorate
 clone='' lane='' is_lane_idle=false
@@ -31,7 +32,8 @@ begin() {
         export CARGO_INCREMENTAL=0
     fi
     rm -rf "$logs"
-    mkdir -p "$logs"
+    mkdir -p "$logs" "$bin"
+    export PATH=$PATH:$PWD/$bin
 }
 
 end() {
@@ -152,6 +154,7 @@ step_packages() {
 step_venv() {
     [ -x "$venv/bin/pip" ] || python3 -m venv "$venv"
     retry "$venv/bin/pip" install --requirement .ci/requirements.txt
+    ln -sf "$PWD/$venv/bin/moto_server" "$bin"
 }
 
 ## Rust
@@ -189,9 +192,9 @@ step_build() {
     test_optimised --no-run "${targets[@]}"
 }
 
-# The tests inside the libraries, which `cargo test` leaves out.
-step_units() {
-    cargo test --workspace --exclude quorate --lib
+# The tests inside the libraries, which `cargo test` leaves out; arguments go to their harness.
+run_units() {
+    cargo test --workspace --exclude quorate --lib -- "$@"
     cargo test --workspace --exclude quorate --doc
 }
 
