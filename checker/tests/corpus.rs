@@ -54,6 +54,7 @@ fn histories_of_this_project_have_the_expected_verdicts() {
 fn histories_of_other_projects_have_the_expected_verdicts() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/corpus");
     let Some(entries) = index::entries(&root) else {
+        // The one skip that CI allows: the corpus is not part of the repository.
         println!("skipped: needs a corpus of other projects' histories beside the project");
         return;
     };

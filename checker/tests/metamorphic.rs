@@ -174,5 +174,5 @@ fn a_final_read_must_return_the_last_value() {
         assert_eq!(verdict(&read_at_the_end(&events, holds)).0, Verdict::Valid, "{}", what());
         valid += 1;
     });
-    assert!(valid > 500, "only {valid} valid histories");
+    assert!(valid > common::scaled(500), "only {valid} valid histories");
 }

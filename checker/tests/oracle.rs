@@ -187,5 +187,5 @@ fn non_default_rules_for_nil_and_the_initial_value() {
         nil_read: NilRead::Any,
     };
     let (_, invalid) = compare(scaled(20_000), 8_000_000_000, shape, &rules);
-    assert!(invalid > 1000);
+    assert!(invalid > scaled(1000));
 }

@@ -81,7 +81,10 @@ fn delta_and_gamma_are_minimal() {
         assert!(is_atomic(&ops, 0, half), "{}", what());
         assert!(half == 0 || !is_atomic(&ops, 0, half - 1), "{}", what());
     }
-    assert!(finite > 1000 && infinite > 500, "{finite} finite, {infinite} infinite");
+    assert!(
+        u64::from(finite) > scaled(1000) && infinite > scaled(500),
+        "{finite} finite, {infinite} infinite"
+    );
 }
 
 /// The smallest k for which some order of all operations lets each read return one of the last k values; `None` if
@@ -217,7 +220,7 @@ fn visibility_counts_reads_of_the_latest_acknowledged_write() {
         assert_eq!(found, sum(0, None), "seed {seed}:\n{}", shown(&events));
         all = [all[0] + found[0], all[1] + found[1]];
     }
-    assert!(all.iter().all(|count| *count > 1000), "{all:?}");
+    assert!(all.iter().all(|count| *count > scaled(1000)), "{all:?}");
 }
 
 #[test]

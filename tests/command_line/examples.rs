@@ -107,6 +107,7 @@ fn prepared() -> Shell {
     fs::create_dir(shell.path("bin")).expect("it is writable");
     program("bin/quorate", &format!("#!/bin/sh\nexec {} \"$@\"\n", env!("CARGO_BIN_EXE_quorate")));
     program("bin/git", "#!/bin/sh\necho 0123456789abcdef0123456789abcdef01234567\n");
+    program("bin/ssh", "#!/bin/sh\necho 'the hosts of the examples do not exist' >&2\nexit 255\n");
     shell
 }
 
@@ -115,6 +116,10 @@ fn on_loopback(example: &str) -> String {
     let example =
         example.replace("0.0.0.0:8017", "127.0.0.1:0").replace("127.0.0.1:7001", "127.0.0.1:0");
     let example = example.replace("10.0.0.", "127.77.0.");
+    let nodes = ["a1", "a2", "a3", "b1", "b2", "b3"];
+    let local = nodes.iter().zip(1..).map(|(name, host)| format!("{name}=127.77.0.{host}"));
+    let local = format!("://{}", local.collect::<Vec<_>>().join(","));
+    let example = example.replace(&format!("://{}", nodes.join(",")), &local);
     if example == "quorate serve" { example + " --listen 127.0.0.1:0" } else { example }
 }
 

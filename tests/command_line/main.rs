@@ -21,6 +21,8 @@ mod proofs;
 mod recipes;
 mod runs;
 mod shell;
+#[path = "../common/skip.rs"]
+mod skip;
 mod transactions;
 mod untested;
 mod widths;

@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use super::{Shell, project};
+use crate::skip::skip;
 
 /// The ID of a workflow run.
 const NIGHT: u64 = 19_876_543_210;
@@ -224,7 +225,7 @@ fn the_workload_in_the_ci_readme_tests_an_http_store() {
     let mut python = Command::new("python3");
     if !python.arg("--version").stdout(Stdio::null()).status().is_ok_and(|status| status.success())
     {
-        eprintln!("skipped: needs python3");
+        skip("python3");
         return;
     }
     let machine = Machine::new();

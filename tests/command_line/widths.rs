@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use super::examples::commands;
 use super::histories::STALE;
 use super::{Shell, project};
+use crate::skip::skip;
 
 const COLUMNS: usize = 80;
 const ESCAPE: char = '\u{1b}';
@@ -99,7 +100,7 @@ fn no_color_disables_colors_on_a_terminal() {
         (prove, "\u{1b}[1;31m✗\u{1b}[0m Not linearizable", "✗ Not linearizable"),
     ] {
         let Some(printed) = on_terminal(&command, &[]) else {
-            println!("skipped: needs script (util-linux)");
+            skip("script (util-linux)");
             return;
         };
         assert!(printed.contains(colourful), "a terminal is recognized: {printed:?}");
@@ -115,7 +116,7 @@ fn lines_use_the_width_of_the_terminal_up_to_100_columns() {
     for (columns, widest) in [(70, 61..=70), (95, 86..=95), (200, 91..=100)] {
         let command = format!("stty cols {columns}; {program} explain --n 3 --r 1 --w 2");
         let Some(printed) = on_terminal(&command, &[("NO_COLOR", "1")]) else {
-            println!("skipped: needs script (util-linux)");
+            skip("script (util-linux)");
             return;
         };
         let widths = printed.lines().map(|line| line.chars().count());

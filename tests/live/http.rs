@@ -2,24 +2,25 @@
 
 use std::fs;
 
+use super::attempts::{Attempt, until_shown};
 use super::left::assert_nothing_runs_in;
 use super::maelstrom::has_python;
 use super::shell::{Shell, project};
 
-/// Runs a workload from `workloads/http`, which must end as it expects. Returns `verdict.json`.
+/// Runs a workload from `workloads/http`, and misses unless it ends as it expects. Returns `verdict.json`.
 #[track_caller]
-fn run_as_expected(workload: &str) -> serde_json::Value {
+fn run_as_expected(workload: &str) -> Attempt<serde_json::Value> {
     let shell = Shell::new();
     let text = fs::read_to_string(project(&format!("workloads/http/{workload}.toml")));
     let text = text.expect("it is there").replace("workloads/http/", &project("workloads/http/"));
     shell.write("w.toml", text);
-    shell.quorate("run w.toml --seed 1 --quiet").ends(0);
+    shell.quorate("run w.toml --seed 1").shows(0)?;
     let run = shell.only_run();
     let verdict = shell.json(&format!("{run}/verdict.json"));
     assert_eq!(verdict["evidence"]["vacuous"], "", "{verdict:#}");
     assert!(!shell.path(&format!("{run}/disks")).exists(), "disks are left");
     assert_nothing_runs_in(&shell.path(""));
-    verdict
+    Ok(verdict)
 }
 
 #[test]
@@ -27,7 +28,7 @@ fn a_store_with_a_single_primary_is_linearizable_under_every_fault() {
     if !has_python() {
         return;
     }
-    let verdict = run_as_expected("store");
+    let verdict = run_as_expected("store").expect("it is linearizable");
     assert_eq!(verdict["judgement"], "kept", "{verdict:#}");
     for fault in ["crash", "partition", "pause"] {
         let met = &verdict["evidence"]["faults"][fault]["ops"];
@@ -42,7 +43,7 @@ fn a_store_with_a_single_primary_is_linearizable_under_every_fault() {
 #[test]
 fn a_store_with_caches_returns_stale_reads() {
     if has_python() {
-        assert_eq!(run_as_expected("cached")["judgement"], "broken");
+        assert_eq!(until_shown(|| run_as_expected("cached"))["judgement"], "broken");
     }
 }
 

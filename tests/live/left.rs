@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 
 use quorate::world::machine::missing_for_namespaces;
 
+use crate::skip::skip;
+
 /// Whether namespaces are available; prints what is missing otherwise.
 pub(crate) fn is_possible() -> bool {
     let missing = missing_for_namespaces();
     if !missing.is_empty() {
-        eprintln!("skipped: needs {}", missing.join(", "));
+        skip(missing.join(", "));
     }
     missing.is_empty()
 }

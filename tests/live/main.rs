@@ -2,6 +2,8 @@
 
 #![cfg(target_os = "linux")]
 
+#[path = "../common/attempts.rs"]
+mod attempts;
 mod cluster;
 mod data_loss;
 mod http;
@@ -13,8 +15,11 @@ mod nodes;
 mod objects;
 mod parity;
 mod remote;
+mod retries;
 #[path = "../command_line/shell.rs"]
 mod shell;
+#[path = "../common/skip.rs"]
+mod skip;
 mod supervised;
 mod survival;
 mod world;

@@ -6,6 +6,7 @@ use quorate::client::{Action, Response};
 use quorate::nemesis::FaultAction;
 use quorate::world::WorldKind;
 
+use super::attempts::until_shown;
 use super::left::{assert_nothing_runs_in, is_possible, namespaces_of};
 use super::shell::{Shell, project};
 
@@ -20,6 +21,12 @@ fn filter(namespace: &str) -> String {
     String::from_utf8(output.stdout).expect("text")
 }
 
+/// The name of the network namespace of a process.
+fn namespace_of(process: u32) -> String {
+    let output = Command::new("ip").args(["netns", "identify", &process.to_string()]).output();
+    String::from_utf8_lossy(&output.expect("there is an ip").stdout).trim().to_owned()
+}
+
 #[test]
 fn the_kernel_drops_packets_from_partitioned_nodes() {
     if !is_possible() {
@@ -28,8 +35,12 @@ fn the_kernel_drops_packets_from_partitioned_nodes() {
     let mut client =
         Client::in_world(WorldKind::Netns, "r = 2\nw = 2", "300ms", "latency = \"constant 0ms\"");
     assert_eq!(client.insist(0, Action::Write(1)), Response::Written);
-    let namespaces = namespaces_of(std::process::id());
-    let first = namespaces.iter().find(|name| name.ends_with("-n1")).expect("a namespace of n1");
+    let first = &namespace_of(client.world.process(0).expect("it runs"));
+    // Other tests of this process have namespaces, too.
+    let ours = first.strip_suffix("n1").expect("a namespace of n1");
+    let count =
+        || namespaces_of(std::process::id()).iter().filter(|name| name.starts_with(ours)).count();
+    assert!(count() >= 3, "{first}");
     assert!(!filter(first).contains("drop"), "{}", filter(first));
     let cuts = vec![(0, 1), (1, 0), (0, 2), (2, 0)];
     client.apply(&FaultAction::Cut(cuts.clone()));
@@ -44,7 +55,7 @@ fn the_kernel_drops_packets_from_partitioned_nodes() {
     client.apply(&FaultAction::Start(vec![2]));
     assert_eq!(client.insist(2, Action::Read), Response::Value(Some(3)));
     drop(client);
-    assert_eq!(namespaces_of(std::process::id()), Vec::<String>::new());
+    assert_eq!(count(), 0);
 }
 
 #[test]
@@ -59,7 +70,12 @@ fn workloads_have_the_expected_verdicts_in_namespaces() {
         let shell = Shell::new();
         let workload = project(&format!("workloads/{workload}.toml"));
         let run = format!("run {workload} --world netns --ops 2000 --time-limit 20s --seed 1");
-        let called = shell.quorate(&run).ends(0);
+        let run = || shell.quorate(&run);
+        let called = if headline.starts_with('✗') {
+            until_shown(|| run().shows(0))
+        } else {
+            run().ends(0)
+        };
         assert!(called.out.starts_with(headline), "{}", called.out);
         assert_nothing_runs_in(&shell.path(""));
     }

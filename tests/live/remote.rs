@@ -8,8 +8,10 @@ use std::time::{Duration, Instant};
 
 use quorate::world::live::netns::Netns;
 
+use super::attempts::until_shown;
 use super::left::is_possible;
 use super::shell::{Called, Shell, project};
+use crate::skip::skip;
 
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
@@ -32,7 +34,7 @@ impl Drop for Hosts {
 fn there_is(program: &str) -> bool {
     let found = Path::new(program).exists();
     if !found {
-        eprintln!("skipped: needs {program} (Debian package openssh-server)");
+        skip(format!("{program} (Debian package openssh-server)"));
     }
     found
 }
@@ -171,8 +173,12 @@ fn workloads_have_the_expected_verdicts_on_remote_hosts() {
         ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
     ] {
         let workload = project(&format!("workloads/{workload}.toml"));
-        let called = hosts.quorate(&format!("run {workload} --ops 2000 --time-limit 20s --seed 1"));
-        let called = called.ends(0);
+        let run = || hosts.quorate(&format!("run {workload} --ops 2000 --time-limit 20s --seed 1"));
+        let called = if headline.starts_with('✗') {
+            until_shown(|| run().shows(0))
+        } else {
+            run().ends(0)
+        };
         assert!(called.out.starts_with(headline), "{}", called.out);
         assert!(called.out.contains(&format!("--hosts {}", hosts.addresses())), "{}", called.out);
         hosts.assert_clean();

@@ -14,6 +14,7 @@ use quorate::systems::named;
 use super::left::{assert_nothing_runs_in, is_possible, namespaces_of};
 use super::maelstrom::has_python;
 use super::shell::{Shell, project};
+use crate::skip::skip;
 
 /// Number of harnesses that are killed, unless `QUORATE_KILLS` is set.
 const KILLS: u64 = 30;
@@ -70,7 +71,7 @@ fn kinds() -> Vec<String> {
         for system in ["etcd", "redis"] {
             match named(system).expect("it is known").facts().find() {
                 Ok(_) => kinds.push(format!("--system {system}")),
-                Err(problem) => eprintln!("skipped: needs {problem}"),
+                Err(problem) => skip(problem),
             }
         }
     }
@@ -148,7 +149,7 @@ fn a_full_disk_stops_a_run_and_keeps_the_history() {
     let mut mount = Command::new("unshare");
     mount.args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]);
     if !mount.status().is_ok_and(|status| status.success()) {
-        eprintln!("skipped: needs user namespaces, for a small disk");
+        skip("user namespaces, for a small disk");
         return;
     }
     let shell = Shell::new();

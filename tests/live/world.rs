@@ -13,6 +13,7 @@ use quorate::workload::File;
 use quorate::world::live::{Live, LiveNodes, RunPaths};
 use quorate::world::{Completion, NodeTraffic, World, WorldKind};
 
+use super::attempts::until_shown;
 use super::cluster::read;
 use super::left::assert_nothing_runs_in;
 use super::shell::{Shell, project};
@@ -312,7 +313,7 @@ fn weak_configurations_show_the_expected_anomalies() {
         let shell = Shell::new();
         let workload = project(&format!("workloads/{workload}.toml"));
         let run = format!("run {workload} --world processes --seed 1 {options}");
-        let called = shell.quorate(&run).ends(0);
+        let called = until_shown(|| shell.quorate(&run).shows(0));
         assert!(called.out.starts_with("✗ Not linearizable: "), "{}", called.out);
     }
 }

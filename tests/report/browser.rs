@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use crate::skip::skip;
+
 /// The key of an element's id.
 const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
 
@@ -108,7 +110,7 @@ impl Browser {
     pub(crate) fn start() -> Option<Self> {
         let chromium = installed(&["chromium", "chromium-browser", "google-chrome"]);
         let (Some(chromium), Some(driver)) = (chromium, installed(&["chromedriver"])) else {
-            println!("skipped: needs chromium and chromedriver");
+            skip("chromium and chromedriver");
             return None;
         };
         let driver = Command::new(driver)

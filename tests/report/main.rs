@@ -7,6 +7,8 @@ mod hostile;
 mod looks;
 mod pictures;
 mod site;
+#[path = "../common/skip.rs"]
+mod skip;
 mod walks;
 
 use std::fs;

@@ -7,13 +7,14 @@ use quorate::workload::{Expectation, File};
 
 use super::is_there;
 use super::shell::{Shell, project};
+use crate::skip::skip;
 
 /// The number of runs of each workload; without it, these tests are skipped.
 const RUNS: &str = "QUORATE_RUNS";
 
 fn run_all(system: &str) {
     let Some(runs) = std::env::var(RUNS).ok().and_then(|runs| runs.parse::<u32>().ok()) else {
-        return eprintln!("skipped: needs {RUNS}, the number of runs of each workload, such as 10");
+        return skip(format!("{RUNS}, the number of runs of each workload, such as 10"));
     };
     if !is_there(system) {
         return;
@@ -32,6 +33,10 @@ fn run_all(system: &str) {
         for seed in 1..=runs {
             let shell = Shell::new();
             let called = shell.quorate(&format!("run {path} --seed {seed}"));
+            // Even a workload that looks for an anomaly must keep the guarantee that it has.
+            if called.code == Some(1) && called.out.starts_with("✗ BUG") {
+                failures.push(format!("{name}, seed {seed}"));
+            }
             shown += u32::from(called.code == Some(0));
             let headline = called.out.lines().chain(called.err.lines()).next().unwrap_or_default();
             println!("{name}, seed {seed}: {headline}");

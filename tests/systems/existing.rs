@@ -11,8 +11,10 @@ use std::time::{Duration, Instant};
 
 use quorate::systems::{COMMAND_SETS, Cluster, Member, Modes, Pending, Start, Statements, named};
 
+use super::attempts::until_shown;
 use super::is_there;
-use super::shell::{Shell, project};
+use super::shell::{Called, Shell, project};
+use crate::skip::skip;
 
 /// The programs of containers. Images are made from those of this machine, since none can be downloaded.
 const NEEDED: [&str; 5] = ["podman", "runc", "iptables", "nft", "nsenter"];
@@ -56,11 +58,11 @@ impl Docker {
     /// `None` if this machine cannot run containers.
     fn new() -> Option<Self> {
         if !rustix::process::geteuid().is_root() {
-            eprintln!("skipped: needs root");
+            skip("root");
             return None;
         }
         if let Some(missing) = NEEDED.into_iter().find(|program| which(program).is_none()) {
-            eprintln!("skipped: needs {missing}");
+            skip(missing);
             return None;
         }
         let shell = Shell::new();
@@ -73,7 +75,7 @@ impl Docker {
         docker.make_root("probe");
         let probe = "docker run --rm --network none -v /usr:/usr:ro --rootfs $PWD/probe true";
         if let Err(why) = docker.try_run(probe) {
-            eprintln!("skipped: needs a machine that can run containers: {why}");
+            skip(format!("a machine that can run containers: {why}"));
             return None;
         }
         Some(docker)
@@ -102,13 +104,20 @@ impl Docker {
 
     /// Runs a shell command. Returns its output, or why it failed.
     fn try_run(&self, command: &str) -> Result<String, String> {
+        let called = self.call(command);
+        if called.code != Some(0) {
+            return Err(format!("{command}: {called:?}\n{}", self.log()));
+        }
+        Ok(called.out)
+    }
+
+    /// Runs a shell command, however it ends.
+    fn call(&self, command: &str) -> Called {
         let mut shell = Command::new("sh");
         shell.args(["-c", command]).current_dir(self.0.path("")).env("PATH", self.search_path());
         let output = shell.output().expect("there is a shell");
-        if !output.status.success() {
-            return Err(format!("{command}: {output:?}\n{}", self.log()));
-        }
-        Ok(String::from_utf8(output.stdout).expect("it prints text"))
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        Called { code: output.status.code(), out: text(&output.stdout), err: text(&output.stderr) }
     }
 
     /// What Podman has printed to its standard error.
@@ -157,7 +166,7 @@ fn the_recipe_for_compose_files_finds_stale_reads() {
     }
     let Some(docker) = Docker::new() else { return };
     if which("podman-compose").is_none() {
-        eprintln!("skipped: needs podman-compose");
+        skip("podman-compose");
         return;
     }
     let program = which("redis-server").expect("it is there");
@@ -181,7 +190,13 @@ fn the_recipe_for_compose_files_finds_stale_reads() {
     let steps = recipe["jobs"]["test"]["steps"].as_array().expect("there are steps");
     let steps = steps.iter().filter_map(|step| step["run"].as_str());
     for step in steps.filter(|step| !step.starts_with("cargo")) {
-        docker.run(&format!("export GITHUB_RUN_ID=1; {step}"));
+        if step.contains("--store runs") {
+            until_shown(|| {
+                docker.call(&format!("rm -rf runs; export GITHUB_RUN_ID=1; {step}")).shows(0)
+            });
+        } else {
+            docker.run(step);
+        }
     }
     let run = docker.run("ls runs");
     let verdict = docker.0.json(&format!("runs/{}/verdict.json", run.trim()));
@@ -385,7 +400,7 @@ impl Drop for Killed {
 #[test]
 fn what_is_recommended_after_a_measurement_is_the_fastest_in_a_sweep() {
     if std::env::var_os("QUORATE_RUNS").is_none() {
-        return eprintln!("skipped: needs QUORATE_RUNS, since it takes five minutes");
+        return skip("QUORATE_RUNS, since it takes five minutes");
     }
     if !is_there("cassandra") {
         return;

@@ -1,6 +1,7 @@
 //! Real systems preserve the invariants of applications with safe settings, and violate them with others. Most of this
 //! shows at a single node without faults; `at_length` runs the same objects in clusters with faults.
 
+use super::attempts::until_shown;
 use super::is_there;
 use super::shell::Shell;
 
@@ -10,12 +11,23 @@ fn assert_headline(system: &str, settings: &str, clients: &str, headline: &str) 
     if !is_there(system) {
         return;
     }
-    let shell = Shell::new();
     let text = format!(
         "[system]\nname = \"{system}\"\n{settings}\n[cluster]\nnodes = 1\n[clients]\nsettle = \"10ms\"\n{clients}"
     );
-    shell.write("w.toml", &text);
-    let called = shell.quorate("run w.toml --seed 1");
+    let run = || {
+        let shell = Shell::new();
+        shell.write("w.toml", &text);
+        let called = shell.quorate("run w.toml --seed 1");
+        (shell, called)
+    };
+    let (shell, called) = if headline.starts_with('✗') {
+        until_shown(|| {
+            let (shell, called) = run();
+            Ok((shell, called.shows(1)?))
+        })
+    } else {
+        run()
+    };
     assert!(called.out.starts_with(headline), "{text}\n{}{}", called.out, called.err);
     let run = shell.only_run();
     shell.quorate(&format!("verify {run}/history.jsonl {run}/certificate.json")).ends(0);

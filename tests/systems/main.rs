@@ -3,6 +3,8 @@
 #![cfg(target_os = "linux")]
 
 mod at_length;
+#[path = "../common/attempts.rs"]
+mod attempts;
 mod bad;
 mod existing;
 mod invariants;
@@ -12,16 +14,20 @@ mod left;
 mod pages;
 #[path = "../command_line/shell.rs"]
 mod shell;
+#[path = "../common/skip.rs"]
+mod skip;
 mod survival;
 
 use quorate::systems::named;
+
+use skip::skip;
 
 /// Whether a system can be tested on this machine; prints what is missing otherwise.
 fn is_there(system: &str) -> bool {
     let facts = named(system).expect("it is known").facts();
     let found = facts.find();
     if let Err(problem) = &found {
-        eprintln!("skipped: needs {problem}");
+        skip(problem);
     }
     found.is_ok() && left::is_possible()
 }

@@ -39,9 +39,9 @@ type Applied = i64;
 /// `count` histories, times `QUORATE_HISTORIES` if that is set.
 pub(crate) fn scaled(count: u64) -> u64 {
     let factor = std::env::var("QUORATE_HISTORIES")
-        .ok()
-        .map(|text| text.parse::<u64>().expect("QUORATE_HISTORIES is a whole number"));
-    count * factor.unwrap_or(1)
+        .map_or(1.0, |text| text.parse::<f64>().expect("QUORATE_HISTORIES is a number"));
+    assert!(factor > 0.0, "QUORATE_HISTORIES is positive");
+    (count as f64 * factor).ceil() as u64
 }
 
 pub(crate) fn rng(seed: u64) -> ChaCha8Rng {

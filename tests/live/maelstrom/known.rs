@@ -7,16 +7,14 @@ use serde_json::Value;
 
 use quorate::workload::File;
 
+use super::super::attempts::{Attempt, or_miss, until_shown};
 use super::super::left::assert_nothing_runs_in;
-use super::super::shell::{self, Shell, project};
+use super::super::shell::{self, Called, Shell, project};
 use super::has_python;
 
-/// Runs a workload from `workloads/maelstrom`, which must end as it expects. Returns `verdict.json`.
+/// Runs a workload from `workloads/maelstrom`, and misses unless it ends as it expects. Returns `verdict.json`.
 #[track_caller]
-fn run_as_expected(workload: &str, judgement: &str) -> Option<Value> {
-    if !has_python() {
-        return None;
-    }
+fn run_as_expected(workload: &str, judgement: &str) -> Attempt<Value> {
     let shell = Shell::new();
     let text = fs::read_to_string(project(&format!("workloads/maelstrom/{workload}.toml")));
     // Paths in the workload are relative to the repository.
@@ -24,7 +22,7 @@ fn run_as_expected(workload: &str, judgement: &str) -> Option<Value> {
         .expect("it is there")
         .replace("workloads/maelstrom/", &project("workloads/maelstrom/"));
     shell.write("w.toml", text);
-    shell.quorate("run w.toml --seed 1 --quiet").ends(0);
+    shell.quorate("run w.toml --seed 1").shows(0)?;
     let run = shell.only_run();
     let ledger = shell.json(&format!("{run}/traffic.json"));
     let messages = ledger["nodes"][0]["messages"].as_array().expect("message counts");
@@ -40,12 +38,15 @@ fn run_as_expected(workload: &str, judgement: &str) -> Option<Value> {
     assert!(!shell.path(&format!("{run}/disks")).exists(), "disks are left");
     assert_nothing_runs_in(&shell.path(""));
     shell.quorate(&format!("check {run}/history.jsonl --quiet"));
-    Some(verdict)
+    Ok(verdict)
 }
 
 #[test]
 fn majority_quorums_in_python_are_linearizable_under_every_fault() {
-    let Some(verdict) = run_as_expected("abd", "kept") else { return };
+    if !has_python() {
+        return;
+    }
+    let verdict = run_as_expected("abd", "kept").expect("it is linearizable");
     let traffic = &verdict["traffic"];
     for what in ["messages", "cut", "lost", "duplicated"] {
         assert!(traffic[what].as_u64() > Some(0), "{what}: {traffic}");
@@ -57,26 +58,30 @@ fn majority_quorums_in_python_are_linearizable_under_every_fault() {
 
 #[test]
 fn raft_in_python_is_linearizable_unless_a_rule_is_broken() {
-    if run_as_expected("raft", "kept").is_none() {
+    if !has_python() {
         return;
     }
+    run_as_expected("raft", "kept").expect("it is linearizable");
     let shell = Shell::new();
     let workload = fs::read_to_string(project("workloads/maelstrom/raft.toml"));
     let path = project("workloads/maelstrom/raft.py");
     let workload = workload.expect("it is there").replace("workloads/maelstrom/raft.py", &path);
     shell.write("w.toml", workload.replace("raft.py", "raft.py --bug votes-for-anyone"));
-    let verdict = shell.quorate("run w.toml --seed 1 --until-violation --json").ends(1).json();
+    let run = "run w.toml --seed 1 --until-violation --json";
+    let verdict = until_shown(|| shell.quorate(run).shows(1)).json();
     assert_eq!(verdict["judgement"], "broken", "{verdict:#}");
 }
 
 #[test]
 fn local_reads_are_stale() {
-    run_as_expected("local-reads", "broken");
+    if has_python() {
+        until_shown(|| run_as_expected("local-reads", "broken"));
+    }
 }
 
 /// Runs a program that forwards every operation to one of Maelstrom's services. Returns the result. With more clients and
 /// registers, most stale reads would overlap a write.
-fn asking(store: &str, mix: &str, code: i32) -> Value {
+fn asking(store: &str, mix: &str) -> Called {
     let shell = Shell::new();
     shell.write(
         "w.toml",
@@ -86,7 +91,7 @@ fn asking(store: &str, mix: &str, code: i32) -> Value {
             project("workloads/maelstrom/proxy.py")
         ),
     );
-    shell.quorate("run w.toml --seed 1 --json").ends(code).json()
+    shell.quorate("run w.toml --seed 1 --json")
 }
 
 #[test]
@@ -94,17 +99,22 @@ fn services_are_as_consistent_as_they_are_meant_to_be() {
     if !has_python() {
         return;
     }
-    let lin = asking("lin-kv", "read = 2, write = 1, cas = 1", 0);
+    let lin = asking("lin-kv", "read = 2, write = 1, cas = 1").ends(0).json();
     assert_eq!(lin["judgement"], "kept", "{lin:#}");
     // Some compare-and-sets succeed, and some fail.
     for outcome in ["ok", "fail"] {
         assert!(lin["evidence"]["outcomes"]["cas"][outcome].as_u64() > Some(0), "{lin:#}");
     }
     for (store, expected) in [("seq-kv", "valid"), ("lww-kv", "invalid")] {
-        let weak = asking(store, "read = 2, write = 1", 1);
-        let conditions = weak["conditions"].as_array().expect("results by condition");
-        let sequential = conditions.iter().find(|one| one["condition"] == "sequential");
-        assert_eq!(sequential.expect("it is there")["verdict"], expected, "{weak:#}");
+        until_shown(|| {
+            let weak = asking(store, "read = 2, write = 1").shows(1)?.json();
+            let conditions = weak["conditions"].as_array().expect("results by condition");
+            let sequential = conditions.iter().find(|one| one["condition"] == "sequential");
+            let verdict = &sequential.expect("it is there")["verdict"];
+            // Sequential consistency is what `seq-kv` guarantees.
+            assert!(verdict == expected || store != "seq-kv", "{weak:#}");
+            or_miss(verdict == expected, &weak)
+        });
     }
 }
 
@@ -174,13 +184,26 @@ fn a_resolved_workload_resolves_to_itself() {
     assert_eq!(resolve(&workload.to_toml()), workload);
 }
 
-/// Runs a program with a workload of Maelstrom, under partitions. Returns the headline.
-fn headline(program: &str, workload: &str, code: i32) -> String {
-    headline_with(program, workload, "", code)
+/// Runs a correct program with a workload of Maelstrom, under partitions. Returns the headline.
+#[track_caller]
+fn headline(program: &str, workload: &str, options: &str) -> String {
+    text_of(&partitioned(program, workload, options).ends(0))
 }
 
-/// Like [`headline`], with more options.
-fn headline_with(program: &str, workload: &str, options: &str, code: i32) -> String {
+/// Asserts that a program with a bug gets such a headline.
+#[track_caller]
+fn assert_caught(program: &str, workload: &str, options: &str, is_expected: impl Fn(&str) -> bool) {
+    until_shown(|| {
+        let text = text_of(&partitioned(program, workload, options).shows(1)?);
+        or_miss(is_expected(&text), format!("{workload}: {text}"))
+    });
+}
+
+fn text_of(called: &Called) -> String {
+    called.json()["headline"]["text"].as_str().expect("there is a headline").to_owned()
+}
+
+fn partitioned(program: &str, workload: &str, options: &str) -> Called {
     let shell = Shell::new();
     let program = project(&format!("workloads/maelstrom/{program}"));
     let text = format!(
@@ -188,9 +211,7 @@ fn headline_with(program: &str, workload: &str, options: &str, code: i32) -> Str
          [clients]\ntime_limit = \"6s\"\nrestart_timeout = \"20s\"\n[[nemesis]]\nfault = \"partition\"\n"
     );
     shell.write("w.toml", text);
-    let run = shell.quorate(&format!("run w.toml --seed 1 --json {options}"));
-    let verdict = run.ends(code).json();
-    verdict["headline"]["text"].as_str().expect("there is a headline").to_owned()
+    shell.quorate(&format!("run w.toml --seed 1 --json {options}"))
 }
 
 #[test]
@@ -199,10 +220,11 @@ fn sets_converge_if_nodes_repeat_their_gossip() {
         return;
     }
     for workload in ["broadcast", "g-set"] {
-        assert!(headline("gossip.py", workload, 0).starts_with("Eventually consistent"));
+        assert!(headline("gossip.py", workload, "").starts_with("Eventually consistent"));
     }
-    let lost = headline("gossip.py --once", "broadcast", 1);
-    assert!(lost.starts_with("BUG: eventual consistency is guaranteed but was violated"), "{lost}");
+    assert_caught("gossip.py --once", "broadcast", "", |text| {
+        text.starts_with("BUG: eventual consistency is guaranteed but was violated")
+    });
 }
 
 #[test]
@@ -210,9 +232,10 @@ fn logs_are_durable_if_one_node_assigns_all_offsets() {
     if !has_python() {
         return;
     }
-    assert!(headline("log.py", "kafka", 0).starts_with("Durable"));
-    let conflicting = headline("log.py --local-offsets", "kafka", 1);
-    assert!(conflicting.ends_with("inconsistent offsets"), "{conflicting}");
+    assert!(headline("log.py", "kafka", "").starts_with("Durable"));
+    assert_caught("log.py --local-offsets", "kafka", "", |text| {
+        text.ends_with("inconsistent offsets")
+    });
 }
 
 #[test]
@@ -221,10 +244,9 @@ fn counters_converge_if_nodes_repeat_their_totals() {
         return;
     }
     for workload in ["g-counter", "pn-counter"] {
-        assert!(headline("counter.py", workload, 0).starts_with("Eventually consistent"));
-        let lost = headline("counter.py --once", workload, 1);
+        assert!(headline("counter.py", workload, "").starts_with("Eventually consistent"));
         let broken = "BUG: eventual consistency is guaranteed but was violated: no convergence";
-        assert_eq!(lost, broken, "{workload}");
+        assert_caught("counter.py --once", workload, "", |text| text == broken);
     }
 }
 
@@ -233,11 +255,8 @@ fn identifiers_are_unique_if_they_name_their_node() {
     if !has_python() {
         return;
     }
-    assert!(
-        headline_with("ids.py", "unique-ids", "--nemesis partition,crash", 0)
-            .starts_with("Correct")
-    );
-    assert!(headline("ids.py --numbers", "unique-ids", 1).ends_with("duplicate id"));
+    assert!(headline("ids.py", "unique-ids", "--nemesis partition,crash").starts_with("Correct"));
+    assert_caught("ids.py --numbers", "unique-ids", "", |text| text.ends_with("duplicate id"));
 }
 
 #[test]
@@ -245,10 +264,10 @@ fn echoes_are_compared_with_their_requests() {
     if !has_python() {
         return;
     }
-    assert!(headline("echo.py", "echo", 0).starts_with("Correct"));
-    assert!(
-        headline("echo.py --previous", "echo", 1).starts_with("BUG: correctness is guaranteed")
-    );
+    assert!(headline("echo.py", "echo", "").starts_with("Correct"));
+    assert_caught("echo.py --previous", "echo", "", |text| {
+        text.starts_with("BUG: correctness is guaranteed")
+    });
 }
 
 #[test]
@@ -258,13 +277,14 @@ fn transactions_are_checked_for_the_isolation_level_that_they_promise() {
     }
     let serializable = "--condition serializable";
     for workload in ["txn-list-append", "txn-rw-register"] {
-        assert!(headline("transactions.py", workload, 0).starts_with("Strict serializable"));
+        assert!(headline("transactions.py", workload, "").starts_with("Strict serializable"));
         let old = "transactions.py --local-reads";
         let broken = "BUG: strict serializability is guaranteed but was violated";
-        assert!(headline(old, workload, 1).starts_with(broken), "{workload}");
-        assert!(headline_with(old, workload, serializable, 0).starts_with("Serializable"));
-        let apart = headline_with("transactions.py --local", workload, serializable, 1);
-        assert!(apart.starts_with("BUG: serializability is guaranteed"), "{workload}: {apart}");
+        assert_caught(old, workload, "", |text| text.starts_with(broken));
+        assert!(headline(old, workload, serializable).starts_with("Serializable"));
+        assert_caught("transactions.py --local", workload, serializable, |text| {
+            text.starts_with("BUG: serializability is guaranteed")
+        });
     }
 }
 
@@ -280,7 +300,9 @@ fn locks_are_exclusive_if_one_node_grants_them() {
              [clients]\nops = 400\ntimeout = \"2s\"\nsettle = \"10ms\"\n"
         );
         shell.write("w.toml", text);
-        let verdict = shell.quorate("run w.toml --seed 1 --json").ends(code).json();
+        let run = || shell.quorate("run w.toml --seed 1 --json");
+        let called = if code == 0 { run().ends(0) } else { until_shown(|| run().shows(code)) };
+        let verdict = called.json();
         assert_eq!(verdict["judgement"], judgement, "{verdict:#}");
     }
 }

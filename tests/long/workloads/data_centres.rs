@@ -36,27 +36,41 @@ const SIZES: [&str; 3] =
 
 fn cluster(sizes: &str, read: &str, write: &str, more: &str) -> Workload {
     let is_serial = read.ends_with("SERIAL");
-    let (protocol, mix) = if is_serial {
-        ("caspaxos", "mix = { read = 2, write = 1, cas = 2 }")
+    let (protocol, load) = if is_serial {
+        // With fewer keys, proposers in different data centres preempt each other, and no compare-and-set succeeds.
+        ("caspaxos", "keys = 12\nvalues = 3\nmix = { read = 2, write = 1, cas = 2 }")
     } else {
-        ("lww", "mix = { read = 2, write = 1 }")
+        ("lww", "keys = 2\nmix = { read = 2, write = 1 }")
     };
     let text = format!(
         "expect = \"promise\"\n[cluster]\nprotocol = \"{protocol}\"\ndata_centres = {sizes}\n\
          read_level = \"{read}\"\nwrite_level = \"{write}\"\n{more}\n\
-         [clients]\ncount = 12\nkeys = 2\n{mix}\nops = 800\n{FAULTS}"
+         [clients]\ncount = 12\n{load}\nops = 800\n{FAULTS}"
     );
     parse(Path::new("data-centres.toml"), &text)
 }
 
+/// Asserts that a run has tested its guarantees, and that they have held.
 #[track_caller]
 fn assert_kept(workload: &Workload, seed: u64) -> Judged {
     let judged = judged(workload, seed);
-    let (levels, zones) = (workload.config.levels, &workload.config.data_centres);
-    let what = format!("{levels:?} in {zones:?}, seed {seed}: {}", judged.headline);
+    let what = described(workload, seed, &judged);
     assert_ne!(judged.judgement, Judgement::Broken, "{what}");
-    assert_ne!(judged.headline.exit_code(), 1, "{what}");
+    assert_eq!(judged.headline.exit_code(), 0, "{what}");
     judged
+}
+
+fn described(workload: &Workload, seed: u64, judged: &Judged) -> String {
+    let (levels, zones) = (workload.config.levels, &workload.config.data_centres);
+    format!("{levels:?} in {zones:?}, seed {seed}: {}", judged.headline)
+}
+
+/// Whether more is guaranteed anywhere than that reads return written values.
+fn has_guarantee(workload: &Workload) -> bool {
+    let (config, hazards) = (&workload.config, workload.hazards());
+    let within = data_centre_guarantees(config, hazards);
+    let conditions = within.iter().map(|one| one.condition);
+    conditions.chain([promise(config, hazards).condition]).any(|one| one > Condition::WrittenValues)
 }
 
 #[test]
@@ -64,7 +78,13 @@ fn guarantees_hold_at_every_consistency_level() {
     for sizes in SIZES {
         for (read, write) in PLAIN.iter().flat_map(|read| PLAIN.map(|write| (*read, write))) {
             for more in ["read_repair = true", "write_back = true"] {
-                assert_kept(&cluster(sizes, read, write, more), 1);
+                let workload = cluster(sizes, read, write, more);
+                if has_guarantee(&workload) {
+                    assert_kept(&workload, 1);
+                } else {
+                    let what = described(&workload, 1, &judged(&workload, 1));
+                    assert!(what.contains("? Inconclusive: nothing is guaranteed"), "{what}");
+                }
             }
         }
         for (read, write) in [("SERIAL", "SERIAL"), ("LOCAL_SERIAL", "LOCAL_SERIAL")] {
@@ -112,7 +132,6 @@ fn local_quorum_reads_find_each_quorum_writes_everywhere() {
             Some(Verdict::Valid),
             "seed {seed}"
         );
-        assert_eq!(judged.headline.exit_code(), 0, "seed {seed}: {}", judged.headline);
     }
 }
 
