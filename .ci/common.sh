@@ -117,11 +117,11 @@ summary() {
 retry() {
     local pause
     for pause in 5 20; do
-        timeout 1200 "$@" && return
+        timeout --foreground 1200 "$@" && return
         echo "trying again in $pause s: $*"
         sleep "$pause"
     done
-    timeout 1200 "$@" || fail "does not succeed in three attempts: $*"
+    timeout --foreground 1200 "$@" || fail "does not succeed in three attempts: $*"
 }
 
 apt_install() (

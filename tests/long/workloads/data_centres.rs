@@ -38,7 +38,10 @@ fn cluster(sizes: &str, read: &str, write: &str, more: &str) -> Workload {
     let is_serial = read.ends_with("SERIAL");
     let (protocol, load) = if is_serial {
         // With fewer keys, proposers in different data centres preempt each other, and no compare-and-set succeeds.
-        ("caspaxos", "keys = 12\nvalues = 3\nmix = { read = 2, write = 1, cas = 2 }")
+        (
+            "caspaxos",
+            "keys = 12\nvalues = 3\nrecovery = \"60s\"\nmix = { read = 2, write = 1, cas = 2 }",
+        )
     } else {
         ("lww", "keys = 2\nmix = { read = 2, write = 1 }")
     };
