@@ -23,6 +23,8 @@ mod recipes;
 mod releases;
 mod runs;
 mod shell;
+#[path = "../common/skip.rs"]
+mod skip;
 mod transactions;
 mod untested;
 mod widths;
