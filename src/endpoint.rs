@@ -66,8 +66,7 @@ enum Tls {}
 #[cfg(not(feature = "tls"))]
 impl Tls {
     fn new(_files: &TlsFiles, _host: &str) -> io::Result<Self> {
-        let problem = "this build has no TLS; expected `cargo install --path . --features tls`";
-        Err(io::Error::other(problem))
+        Err(io::Error::other(crate::feature::MissingFeature("tls")))
     }
 
     async fn encrypt(&self, _stream: impl Duplex) -> io::Result<Stream> {

@@ -7,6 +7,7 @@
 //!
 //! | module | contents | does not |
 //! |---|---|---|
+//! | [`feature`] | the error for a cargo feature that this build lacks | |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
 //! | [`latency`] | distributions of latencies | |
@@ -42,6 +43,7 @@ pub mod cli;
 pub mod client;
 pub mod endpoint;
 pub mod export;
+pub mod feature;
 pub mod generator;
 pub mod http;
 pub mod judge;

@@ -4,13 +4,14 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::{BinaryWriter, Event, write_edn, write_jsonl};
 
 use super::source::Source;
 use super::{Exit, print};
 use crate::export::{OperationsTable, write_trace_events};
+use crate::feature::MissingFeature;
 use crate::report::{Trace, counted};
 
 const EXAMPLES: &str = "Examples:
@@ -21,6 +22,8 @@ const EXAMPLES: &str = "Examples:
       for tools that read Jepsen histories
   quorate convert history.jsonl history.csv
       a row per operation, for DuckDB, Polars and spreadsheets
+  quorate convert history.jsonl history.parquet
+      the same table, typed and compressed
   quorate convert history.jsonl history.trace.json
       a track per client and fault, for ui.perfetto.dev";
 
@@ -29,8 +32,8 @@ const EXAMPLES: &str = "Examples:
 pub(super) struct ConvertArgs {
     /// The history to read, in any format.
     from: PathBuf,
-    /// The file to write, which must not exist yet. Its extension selects the format: .jsonl, .edn, .bin, .csv or
-    /// .trace.json.
+    /// The file to write, which must not exist yet. Its extension selects the format: .jsonl, .edn, .bin, .csv,
+    /// .parquet or .trace.json.
     to: PathBuf,
 }
 
@@ -61,28 +64,40 @@ enum Target {
     Edn,
     Binary,
     Csv,
+    #[cfg(feature = "parquet")]
+    Parquet,
     TraceEvents,
 }
 
 impl Target {
     fn of(path: &Path) -> Result<Self> {
-        const ALL: [(&str, Target); 5] = [
+        const ALL: &[(&str, Target)] = &[
             (".jsonl", Target::Jsonl),
             (".edn", Target::Edn),
             (".bin", Target::Binary),
             (".csv", Target::Csv),
+            #[cfg(feature = "parquet")]
+            (".parquet", Target::Parquet),
             (".trace.json", Target::TraceEvents),
         ];
         let name = path.to_string_lossy();
+        if !cfg!(feature = "parquet") && name.ends_with(".parquet") {
+            bail!("{name}: {}", MissingFeature("parquet"));
+        }
         let target = ALL.iter().find(|(end, _)| name.ends_with(end)).map(|(_, target)| *target);
         target.with_context(|| {
-            format!("{name}: expected a name that ends in .jsonl, .edn, .bin, .csv or .trace.json")
+            format!("{name}: expected a name that ends in .jsonl, .edn, .bin, .csv, .parquet or .trace.json")
         })
     }
 }
 
 /// Writes all events. Returns their number as text.
-fn write(source: &mut Source, from: &Path, to: Target, mut out: impl Write) -> Result<String> {
+fn write(
+    source: &mut Source,
+    from: &Path,
+    to: Target,
+    mut out: impl Write + Send,
+) -> Result<String> {
     let mut count = 0_u64;
     let in_file = || from.display().to_string();
     let mut each = |event: &mut dyn FnMut(&Event) -> Result<()>| -> Result<()> {
@@ -103,6 +118,12 @@ fn write(source: &mut Source, from: &Path, to: Target, mut out: impl Write) -> R
         }
         Target::Csv => {
             let mut table = OperationsTable::new(&mut out)?;
+            each(&mut |event| Ok(table.push(event)?))?;
+            operations = Some(table.finish()?);
+        }
+        #[cfg(feature = "parquet")]
+        Target::Parquet => {
+            let mut table = crate::export::ParquetTable::new(&mut out)?;
             each(&mut |event| Ok(table.push(event)?))?;
             operations = Some(table.finish()?);
         }

@@ -12,7 +12,7 @@ const TASKS: [(&str, &[&str]); 5] = [
     ("Analyze a configuration", &["explain", "recommend", "prove"]),
     ("Investigate a failure", &["shrink", "replay", "report", "serve"]),
     ("Check recorded histories", &["check", "verify", "convert"]),
-    ("Set up", &["systems", "doctor", "completions"]),
+    ("Set up", &["systems", "doctor", "certificates", "completions"]),
 ];
 
 /// Options by subject, separated by spaces. An option has the same meaning in every command.

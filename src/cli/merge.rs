@@ -9,6 +9,7 @@ use clap::Args;
 use super::Exit;
 use super::interrupt::Interrupt;
 use super::outcome::{Outcome, OutcomeArgs};
+use super::shard::Shard;
 use crate::campaign::torture::{CampaignStore, Stop, Tally, merge as merged, read_workloads};
 
 const EXAMPLES: &str = "Examples:
@@ -17,13 +18,16 @@ const EXAMPLES: &str = "Examples:
 
 Shards may overlap, such as after a machine was replaced, but must agree on runs
 that they share. If a shard is missing or was interrupted, the campaign is
-inconclusive.";
+inconclusive.
+
+A shard in object storage is given by its URL, such as s3://ci/night/part-1,
+gs://... or az://...; credentials and endpoints come from the environment.";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct MergeArgs {
-    /// Directories of the shards of one campaign.
-    #[arg(required = true, value_name = "DIR")]
+    /// The shards of one campaign: directories, or URLs of object storage.
+    #[arg(required = true, value_name = "DIR|URL")]
     stores: Vec<PathBuf>,
     /// New directory for the merged campaign.
     #[arg(long, value_name = "DIR")]
@@ -37,9 +41,16 @@ pub(super) fn merge(args: &MergeArgs) -> Result<Exit> {
     if args.into.exists() {
         bail!("--into: {} already exists; expected a new directory", args.into.display());
     }
+    let shards = args.stores.iter().map(|name| Shard::open(name)).collect::<Result<Vec<_>>>()?;
+    let stores: Vec<PathBuf> = shards.iter().map(|shard| shard.path().to_owned()).collect();
+    merge_stores(args, &stores)
+        .map_err(|error| shards.iter().fold(error, |error, shard| shard.name_in(error)))
+}
+
+fn merge_stores(args: &MergeArgs, stores: &[PathBuf]) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
-    let (manifest, mut rows) = merged(&args.stores)?;
-    let workloads = read_workloads(&args.stores[0], &manifest)?;
+    let (manifest, mut rows) = merged(stores)?;
+    let workloads = read_workloads(&stores[0], &manifest)?;
     let (mut store, _) = CampaignStore::open(&args.into, &manifest, &workloads)?;
     for place in 0..rows.len() {
         if interrupt.pressed() {
@@ -48,7 +59,7 @@ pub(super) fn merge(args: &MergeArgs) -> Result<Exit> {
         }
         store.add(&rows[place])?;
     }
-    for store in &args.stores {
+    for store in stores {
         take_over(store, &args.into)?;
     }
     let tally = Tally::of(&workloads, &rows);

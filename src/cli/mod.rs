@@ -6,6 +6,7 @@
 mod blocks;
 mod budget;
 mod calibrate;
+mod certificates;
 mod check;
 mod compare;
 mod condition;
@@ -35,6 +36,7 @@ mod report;
 mod run;
 mod script;
 mod serve;
+mod shard;
 mod shrink;
 mod source;
 mod stream;
@@ -122,6 +124,8 @@ enum Command {
     Doctor(doctor::DoctorArgs),
     /// List the real databases that can be tested.
     Systems(systems::SystemsArgs),
+    /// Create TLS certificates for the nodes of a cluster.
+    Certificates(certificates::CertificatesArgs),
     /// Run one replica as a process; started by `run --world processes`.
     #[command(hide = true)]
     Node(node::NodeArgs),
@@ -214,6 +218,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Replay(args) => replay::replay(&args),
         Command::Doctor(args) => doctor::doctor(&args),
         Command::Systems(args) => systems::systems(&args),
+        Command::Certificates(args) => certificates::certificates(&args),
         Command::Node(args) => node::node(&args),
         Command::Supervise(args) => supervise::supervise(&args),
         Command::Completions { shell } => completions(shell),

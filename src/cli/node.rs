@@ -14,6 +14,7 @@ use crate::node::{self, DiskSettings, NodeSettings};
 use crate::process::die_with;
 use crate::protocol::NodeId;
 use crate::rng::Seed;
+use crate::workload::Workload;
 
 const EXAMPLES: &str = "Examples:
   quorate node three.toml --node n1 --listen 127.0.0.1:7001 --data data/n1 \\
@@ -42,6 +43,9 @@ pub(super) struct NodeArgs {
     /// Directory for the node's data.
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
+    /// Accept and make only TLS connections, with the files that `quorate certificates` has written there.
+    #[arg(long, value_name = "DIR")]
+    certificates: Option<PathBuf>,
     /// First discard writes that were not synced before the last stop, as if the power had failed.
     #[arg(long)]
     lose_unsynced: bool,
@@ -70,8 +74,7 @@ fn named_address(text: &str) -> Result<(String, SocketAddr), String> {
 }
 
 impl NodeArgs {
-    fn settings(&self) -> Result<NodeSettings> {
-        let workload = super::run::load(&self.workload)?.resolve()?;
+    fn settings(&self, workload: &Workload) -> Result<NodeSettings> {
         let names = &workload.node_names;
         let number = |option: &str, name: &str| match names.iter().position(|n| n == name) {
             Some(place) => Ok(place as NodeId),
@@ -85,7 +88,7 @@ impl NodeArgs {
         }
         Ok(NodeSettings {
             id: number("--node", &self.node)?,
-            config: Arc::new(workload.config),
+            config: Arc::new(workload.config.clone()),
             listen: self.listen,
             peers,
             disk: DiskSettings {
@@ -108,7 +111,13 @@ pub(super) fn node(args: &NodeArgs) -> Result<Exit> {
     if let Some(parent) = args.parent {
         die_with(parent)?;
     }
-    let settings = args.settings()?;
-    node::run(&settings).with_context(|| format!("node {}", args.node))?;
+    let workload = super::run::load(&args.workload)?.resolve()?;
+    let settings = args.settings(&workload)?;
+    let done = match &args.certificates {
+        Some(dir) => node::run_with_tls(&settings, dir, &workload.node_names),
+        None if workload.live.tls => bail!("network.tls = true; expected --certificates DIR"),
+        None => node::run(&settings),
+    };
+    done.with_context(|| format!("node {}", args.node))?;
     Ok(Exit::AsExpected)
 }

@@ -81,7 +81,14 @@ pub(super) fn write_into(dir: &RunDir) -> Result<()> {
     for plot in plots(&subject.trace, subject.traffic_timeline.as_ref()) {
         let svg = plot.svg(&subject.trace)?;
         dir.replace(&format!("plots/{}.svg", plot.name), |out| out.write_all(svg.as_bytes()))?;
+        #[cfg(feature = "png")]
+        {
+            let png = plot.png(&subject.trace)?;
+            dir.replace(&format!("plots/{}.png", plot.name), |out| out.write_all(&png))?;
+        }
     }
+    #[cfg(not(feature = "png"))]
+    tracing::info!("plots are only saved as SVG: {}", crate::feature::MissingFeature("png"));
     Ok(())
 }
 

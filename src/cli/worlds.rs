@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 
+use crate::feature::MissingFeature;
 use crate::nemesis::Part;
 use crate::program::Interface;
 use crate::workload::Workload;
@@ -46,6 +47,9 @@ pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Resul
     {
         // All its messages pass through Quorate.
         return Ok(());
+    }
+    if workload.live.tls && !cfg!(feature = "tls") {
+        bail!("network.tls = true: {}", MissingFeature("tls"));
     }
     let network = &workload.sim.network;
     let of_messages = [

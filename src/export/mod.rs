@@ -1,7 +1,12 @@
-//! Export of histories for external tools: as CSV, and as trace events.
+//! Export of histories for external tools: as CSV, as Parquet, and as trace events.
 
 mod operations;
+#[cfg(feature = "parquet")]
+mod parquet;
+mod rows;
 mod trace_events;
 
+#[cfg(feature = "parquet")]
+pub use self::parquet::{ParquetTable, ParquetTableError};
 pub use operations::{OperationsTable, TableError};
 pub use trace_events::write_trace_events;

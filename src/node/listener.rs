@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::io::AsyncWriteExt as _;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::tls::{Inbound, Reader, Writer};
 use super::wire::{self, Answer, Incoming, KEEP_ALIVE, Origin, Outgoing, WireError, WireRequest};
 use crate::protocol::{Message, NodeId};
 
@@ -31,12 +31,14 @@ pub(super) enum Arrival {
 }
 
 /// Accepts and checks connections.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) struct Acceptor {
     /// The id of this node.
     pub(super) me: NodeId,
     /// The number of nodes.
     pub(super) n: NodeId,
+    /// Whether connections need TLS.
+    pub(super) inbound: Inbound,
 }
 
 /// Accepts connections. Messages and requests go to `arrivals`; if that is full, connections are not read.
@@ -48,7 +50,7 @@ pub(super) async fn open(
     loop {
         match listener.accept().await {
             Ok((stream, address)) => {
-                let arrivals = arrivals.clone();
+                let (acceptor, arrivals) = (acceptor.clone(), arrivals.clone());
                 tokio::spawn(async move {
                     if let Err(error) = acceptor.serve(stream, arrivals).await {
                         tracing::warn!(%address, %error, "connection closed");
@@ -72,7 +74,7 @@ impl Acceptor {
     ) -> Result<(), WireError> {
         stream.set_nodelay(true)?;
         let address = stream.peer_addr()?;
-        let (reader, writer) = stream.into_split();
+        let (reader, writer, identity) = self.inbound.begin(stream).await?;
         let mut incoming = Incoming::new(reader);
         let from = match incoming.hello().await? {
             None => return Ok(()),
@@ -83,13 +85,17 @@ impl Acceptor {
             tracing::warn!(%address, from, n = self.n, "not a node of this cluster");
             return Ok(());
         }
+        if !identity.may_be(from) {
+            tracing::warn!(%address, from, "the certificate is not that of this peer");
+            return Ok(());
+        }
         peer(incoming, writer, address, from, &arrivals).await
     }
 }
 
 async fn peer(
-    mut incoming: Incoming<OwnedReadHalf>,
-    mut writer: OwnedWriteHalf,
+    mut incoming: Incoming<Reader>,
+    mut writer: Writer,
     address: SocketAddr,
     from: NodeId,
     arrivals: &mpsc::Sender<Arrival>,
@@ -115,8 +121,8 @@ async fn peer(
 }
 
 async fn client(
-    mut incoming: Incoming<OwnedReadHalf>,
-    writer: OwnedWriteHalf,
+    mut incoming: Incoming<Reader>,
+    writer: Writer,
     arrivals: &mpsc::Sender<Arrival>,
 ) -> Result<(), WireError> {
     let (answers, waiting) = mpsc::channel(ANSWERS);
@@ -135,7 +141,7 @@ async fn client(
 }
 
 /// Writes responses until the client disconnects.
-async fn answer(mut writer: OwnedWriteHalf, mut waiting: mpsc::Receiver<Answer>) {
+async fn answer(mut writer: Writer, mut waiting: mpsc::Receiver<Answer>) {
     let (mut batch, mut out) = (Vec::new(), Outgoing::new());
     while waiting.recv_many(&mut batch, TOGETHER_MAX).await > 0 {
         let added = batch.drain(..).try_for_each(|answer| out.add(&answer).map(drop));

@@ -15,17 +15,19 @@ mod engine;
 mod listener;
 mod orders;
 mod peers;
+pub mod tls;
 mod waiting;
 pub mod wire;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
@@ -43,6 +45,7 @@ use disk::Disk;
 use engine::Engine;
 use listener::Acceptor;
 use peers::{Counters, Peer};
+use tls::{Inbound, Outbound, Party, Proof};
 
 /// Capacity of the queue of incoming messages and requests.
 const ARRIVALS: usize = 1024;
@@ -80,14 +83,29 @@ pub struct NodeSettings {
 
 /// Runs a node until SIGTERM or Ctrl-C.
 pub fn run(settings: &NodeSettings) -> Result<()> {
+    run_with(settings, None)
+}
+
+/// Like [`run`], but all connections use mutual TLS. `certificates` is a directory as [`tls::issue`] creates it, and
+/// `names` has the names of all nodes.
+pub fn run_with_tls(settings: &NodeSettings, certificates: &Path, names: &[String]) -> Result<()> {
+    let (n, found) = (usize::from(settings.config.n), names.len());
+    ensure!(found == n, "found {found} names; expected one for each of {n} nodes");
+    let name = names.get(usize::from(settings.id)).context("the cluster has no such node")?;
+    let proof = Proof::read(certificates, Party::Node(name))?;
+    proof.check(name)?;
+    run_with(settings, Some((Inbound::sealed(&proof, names)?, Outbound::sealed(&proof, names)?)))
+}
+
+fn run_with(settings: &NodeSettings, tls: Option<(Inbound, Outbound)>) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let done = runtime.block_on(serve(settings));
+    let done = runtime.block_on(serve(settings, tls));
     // Do not wait for connections that are still open.
     runtime.shutdown_background();
     done
 }
 
-async fn serve(settings: &NodeSettings) -> Result<()> {
+async fn serve(settings: &NodeSettings, tls: Option<(Inbound, Outbound)>) -> Result<()> {
     let listen = settings.listen;
     let listener =
         TcpListener::bind(listen).await.with_context(|| format!("cannot listen on {listen}"))?;
@@ -95,7 +113,8 @@ async fn serve(settings: &NodeSettings) -> Result<()> {
     let chance = |what: &str| settings.seed.fork(&format!("node/{id}/{what}"));
     let (disk, found) = Disk::open(&settings.disk, chance("disk"))?;
     let incarnation = found.incarnation;
-    tracing::info!(id, incarnation, undone = found.undone, "starts");
+    tracing::info!(id, incarnation, tls = tls.is_some(), undone = found.undone, "starts");
+    let (inbound, outbound) = tls.unwrap_or_default();
     let node_context = NodeContext {
         id,
         config: Arc::clone(&settings.config),
@@ -105,7 +124,7 @@ async fn serve(settings: &NodeSettings) -> Result<()> {
     let counters = Arc::new(Counters::default());
     let way = |to: NodeId| {
         let address = settings.peers.get(&to)?;
-        Some(Peer::new(id, *address, Arc::clone(&counters)))
+        Some(Peer::new((id, to), *address, outbound.clone(), Arc::clone(&counters)))
     };
     let n = settings.config.n;
     let peers = (0..n).map(way).collect();
@@ -115,7 +134,7 @@ async fn serve(settings: &NodeSettings) -> Result<()> {
 
     let (arrivals, queue) = mpsc::channel(ARRIVALS);
     let address = listener.local_addr()?;
-    let acceptor = Acceptor { me: id, n };
+    let acceptor = Acceptor { me: id, n, inbound };
     tokio::spawn(listener::open(listener, acceptor, arrivals));
     say(&format!("{LISTENING} {address}\n"));
     let orders = settings.is_supervised.then(orders::listen);

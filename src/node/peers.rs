@@ -12,10 +12,10 @@ use std::time::Duration;
 use rustix::net::sockopt::set_tcp_user_timeout;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::tls::{Outbound, Reader, Writer};
 use super::wire::{self, Hello, Origin, Outgoing};
 use crate::protocol::{Message, NodeId};
 
@@ -52,11 +52,22 @@ pub(super) struct Peer {
 }
 
 impl Peer {
-    /// Connects the node `from` to its peer at `address`, again after each failure.
-    pub(super) fn new(from: NodeId, address: SocketAddr, counters: Arc<Counters>) -> Self {
+    /// Connects the node `from` to its peer `to` at `address`, again after each failure.
+    pub(super) fn new(
+        (from, to): (NodeId, NodeId),
+        address: SocketAddr,
+        outbound: Outbound,
+        counters: Arc<Counters>,
+    ) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE);
-        let mut connection =
-            PeerConnection { from, address, waiting, counters: Arc::clone(&counters) };
+        let mut connection = PeerConnection {
+            from,
+            to,
+            address,
+            outbound,
+            waiting,
+            counters: Arc::clone(&counters),
+        };
         tokio::spawn(async move { connection.keep().await });
         Self { queue, counters }
     }
@@ -73,7 +84,9 @@ impl Peer {
 
 struct PeerConnection {
     from: NodeId,
+    to: NodeId,
     address: SocketAddr,
+    outbound: Outbound,
     waiting: mpsc::Receiver<Message>,
     counters: Arc<Counters>,
 }
@@ -100,19 +113,15 @@ impl PeerConnection {
         }
     }
 
-    async fn connect(&self) -> io::Result<(OwnedReadHalf, OwnedWriteHalf)> {
+    async fn connect(&self) -> io::Result<(Reader, Writer)> {
         let stream = timeout(CONNECT, TcpStream::connect(self.address)).await??;
         stream.set_nodelay(true)?;
         set_tcp_user_timeout(&stream, UNHEARD.as_millis() as u32)?;
-        Ok(stream.into_split())
+        self.outbound.begin(stream, self.to).await
     }
 
     /// Sends messages until the connection breaks.
-    async fn carry(
-        &mut self,
-        mut reader: OwnedReadHalf,
-        mut writer: OwnedWriteHalf,
-    ) -> io::Result<()> {
+    async fn carry(&mut self, mut reader: Reader, mut writer: Writer) -> io::Result<()> {
         let mut out = Outgoing::new();
         out.add(&Hello::new(Origin::Peer(self.from)))?;
         wire::send(&mut writer, &mut out).await?;

@@ -1,10 +1,13 @@
-//! A local, read-only website of the runs in a store: a list, run pages, comparisons, reports, and runs in progress.
+//! A local, read-only website of the runs in a store: a list, run pages, comparisons, reports, archives, and runs in
+//! progress.
 //!
 //! The contents of a store are untrusted: directory names, values in histories and whole files may come from
 //! elsewhere. Pages escape all text, every response has a content security policy that allows only the scripts of
 //! this program, and no path leads out of the store, not even by a symbolic link.
 
 mod answer;
+#[cfg(feature = "zip")]
+mod archive;
 mod compare;
 mod follow;
 mod index;
@@ -122,6 +125,12 @@ async fn route(site: Arc<Site>, request: &Request<Incoming>) -> Answered {
         ["compare"] => compare(site, parameters).await,
         ["runs", name] => run(site, name.to_owned()).await,
         ["runs", name, "live"] => live(site, name.to_owned()).await,
+        #[cfg(feature = "zip")]
+        ["runs", name, "archive.zip"] => archive::archive(site, name.to_owned()).await,
+        #[cfg(not(feature = "zip"))]
+        ["runs", _, "archive.zip"] => {
+            Err((StatusCode::NOT_IMPLEMENTED, crate::feature::MissingFeature("zip").to_string()))
+        }
         ["runs", name, "files", ref path @ ..] => file(site, name.to_owned(), path.join("/")).await,
         // Browsers request it automatically.
         ["favicon.ico"] => Ok(empty_answer()),

@@ -23,6 +23,7 @@ pub(super) fn page(entry: &Entry, files: &[(String, u64)]) -> Page {
             p { (headline(entry)) }
             p.tools {
                 @if has("report.html") { a.button href={ (address) "/files/report.html" } { "Open the report" } }
+                a.button href={ (address) "/archive.zip" } { "Download as zip" }
             }
             (origin(entry))
         }

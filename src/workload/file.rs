@@ -282,6 +282,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
             "reordering",
             "bandwidth",
             "cut",
+            "tls",
             "links",
         ],
         "schedule" => super::schedule::FIELDS.into(),

@@ -15,6 +15,7 @@ mod schedule;
 mod standard;
 mod symptom;
 mod system;
+mod tls;
 mod vocabulary;
 mod write;
 

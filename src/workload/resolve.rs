@@ -7,7 +7,7 @@ use super::faults::fault;
 use super::file::{Duration, Field, File, Nodes, Place, Source, is_foreign};
 use super::{
     Clients, Expectation, Workload, WorkloadError, data_centres, name, objects, program, quorums,
-    schedule, system,
+    schedule, system, tls,
 };
 use crate::client::Action;
 use crate::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
@@ -193,7 +193,7 @@ impl File {
                 sync_latency: self.get_or("disk.sync", Latency::Exponential(MILLISECOND / 2))?,
                 timeout,
             },
-            live: live(self)?,
+            live: live(self, tls::tls(self, &traits, &node_names)?)?,
             node_names,
             nemesis: self
                 .nemesis
@@ -518,14 +518,15 @@ fn network(file: &File, config: &Configuration, names: &[String]) -> Resolved<Ne
 }
 
 /// The settings that apply to real processes.
-fn live(file: &File) -> Resolved<LiveSettings> {
-    let LiveSettings { fsync, cut, start_timeout } = LiveSettings::USUAL;
+fn live(file: &File, tls: bool) -> Resolved<LiveSettings> {
+    let LiveSettings { fsync, cut, start_timeout, .. } = LiveSettings::USUAL;
     Ok(LiveSettings {
         fsync: file.get_or("disk.fsync", fsync)?,
         cut: match file.get("network.cut")? {
             None => cut,
             Some(field) => one_of(&file.source, &field, "network.cut", Cut::ALL, Cut::name)?,
         },
+        tls,
         start_timeout: time(file, "cluster.start_timeout", start_timeout)?,
     })
 }

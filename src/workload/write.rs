@@ -150,6 +150,9 @@ impl Workload {
         if let Some(Bandwidth(bytes)) = network.bandwidth {
             writeln!(out, "bandwidth = {bytes}")?;
         }
+        if self.live.tls {
+            writeln!(out, "tls = true")?;
+        }
         let (between, links) = data_centres::unlink(&self.config, &network.links);
         if let Some(latency) = between {
             writeln!(out, "data_centre_latency = \"{latency}\"")?;

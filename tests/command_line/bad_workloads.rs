@@ -364,3 +364,32 @@ fn invalid_objects_and_functions() {
         ]],
     );
 }
+
+#[test]
+#[cfg(feature = "tls")]
+fn invalid_tls() {
+    refused(
+        "[http]\nstart = \"./node\"\n[network]\ntls = true\n",
+        &expect![
+            "quorate: bad.toml:4: field `network.tls`: only embedded nodes have it, not `./node` (http); expected false"
+        ],
+    );
+    refused(
+        "[system]\nname = \"etcd\"\n[network]\ntls = true\n",
+        &expect![
+            "quorate: bad.toml:4: field `network.tls`: only embedded nodes have it, not etcd; expected false"
+        ],
+    );
+    refused(
+        "[cluster]\nnodes = [\"a\", \"b c\"]\n[network]\ntls = true\n",
+        &expect![[
+            r#"quorate: bad.toml:4: field `network.tls`: a certificate cannot have the name of node "b c"; expected DNS names, such as n1"#
+        ]],
+    );
+    refused(
+        "[cluster]\nnodes = [\"a\", \"A\"]\n[network]\ntls = true\n",
+        &expect![[
+            r#"quorate: bad.toml:4: field `network.tls`: the name of node "A" differs from another only in case; expected different names"#
+        ]],
+    );
+}

@@ -360,7 +360,8 @@ fn convert_writes_every_history_format() {
     let refused = |arguments: &str| shell.quorate(&format!("convert {arguments}")).ends(254).err;
     assert!(refused(&format!("{from} history.bin")).contains("cannot create history.bin"));
     assert!(
-        refused(&format!("{from} history.txt")).contains("ends in .jsonl, .edn, .bin, .csv or")
+        refused(&format!("{from} history.txt"))
+            .contains("ends in .jsonl, .edn, .bin, .csv, .parquet or")
     );
     shell.write("bad.jsonl", VALID.replace(":1}", ":}"));
     assert!(refused("bad.jsonl bad.bin").contains("bad.jsonl: line 1"));
@@ -369,7 +370,7 @@ fn convert_writes_every_history_format() {
 
 /// One operation that never completes, one with an unknown outcome, a compare-and-set that finds another value, and a
 /// value that is a string.
-const MIXED: &str = r#"{"index":0,"time":10,"process":0,"type":"invoke","f":"write","key":"x","value":7}
+pub(super) const MIXED: &str = r#"{"index":0,"time":10,"process":0,"type":"invoke","f":"write","key":"x","value":7}
 {"index":1,"time":20,"process":1,"type":"invoke","f":"cas","key":"x","value":[7,8]}
 {"index":2,"time":30,"process":0,"type":"ok","f":"write","key":"x","value":7}
 {"index":3,"time":35,"process":"nemesis","type":"info","f":"pause","value":{"nodes":["n1"]}}

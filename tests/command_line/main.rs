@@ -12,10 +12,16 @@ mod histories;
 mod interrupted;
 #[cfg(unix)]
 mod limits;
+#[cfg(not(any(feature = "object-storage", feature = "parquet", feature = "tls")))]
+mod missing_features;
 #[cfg(unix)]
 mod nightly;
+#[cfg(feature = "object-storage")]
+mod object_storage;
 mod objects;
 mod options;
+#[cfg(feature = "parquet")]
+mod parquet;
 mod proofs;
 #[cfg(unix)]
 mod recipes;

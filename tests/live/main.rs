@@ -17,4 +17,6 @@ mod remote;
 mod shell;
 mod supervised;
 mod survival;
+#[cfg(feature = "tls")]
+mod tls;
 mod world;

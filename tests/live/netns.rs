@@ -54,6 +54,8 @@ fn workloads_have_the_expected_verdicts_in_namespaces() {
     }
     for (workload, headline) in [
         ("first-steps/majority-abd", "✓ Linearizable"),
+        #[cfg(feature = "tls")]
+        ("live/tls", "✓ Linearizable"),
         ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
     ] {
         let shell = Shell::new();

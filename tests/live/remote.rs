@@ -168,6 +168,8 @@ fn workloads_have_the_expected_verdicts_on_remote_hosts() {
     let Some(hosts) = Hosts::start() else { return };
     for (workload, headline) in [
         ("first-steps/majority-abd", "✓ Linearizable"),
+        #[cfg(feature = "tls")]
+        ("live/tls", "✓ Linearizable"),
         ("first-steps/lost-write-clock-skew", "✗ Not linearizable"),
     ] {
         let workload = project(&format!("workloads/{workload}.toml"));

@@ -26,6 +26,28 @@ fn regenerating_a_report_gives_the_same_file() {
     assert!(made == fs::read_to_string(reports.path("again.html")).expect("there is another"));
 }
 
+#[test]
+#[cfg(feature = "png")]
+fn every_plot_is_also_saved_as_png() {
+    let reports = Reports::new();
+    let plots = reports.of_run("store", "--seed 7 --ops 300").with_file_name("plots");
+    let files = fs::read_dir(plots).expect("there are plots");
+    let mut plots: Vec<_> = files.map(|file| file.expect("it is readable").path()).collect();
+    plots.retain(|plot| plot.extension().is_some_and(|extension| extension == "svg"));
+    assert!(plots.len() >= 7, "{plots:?}");
+    for plot in plots {
+        let file = fs::File::open(plot.with_extension("png")).expect("there is a PNG");
+        let mut png = png::Decoder::new(std::io::BufReader::new(file)).read_info().expect("a PNG");
+        let mut pixels = vec![0; png.output_buffer_size().expect("a size")];
+        let frame = png.next_frame(&mut pixels).expect("it is complete");
+        assert_eq!((frame.width, frame.height), (960, 320));
+        // Only the title is in the top rows.
+        let has_title = pixels[..3 * 960 * 32].iter().any(|brightness| *brightness < 64);
+        let has_blue = pixels.chunks(3).any(|pixel| pixel == [0, 114, 178]);
+        assert!(has_title && has_blue, "{}", plot.display());
+    }
+}
+
 /// The total of a counter over all nodes.
 fn sent(ledger: &Value, what: &str) -> u64 {
     let nodes = ledger["nodes"].as_array().expect("there are nodes");

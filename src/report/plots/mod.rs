@@ -1,6 +1,8 @@
 //! Plots of a run over time: latency, throughput, availability, concurrency, clock offsets and traffic. The page and
 //! the SVG files show the same data.
 
+#[cfg(feature = "png")]
+mod bitmap;
 mod picture;
 mod series;
 mod traffic;

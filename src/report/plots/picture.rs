@@ -10,7 +10,7 @@ use crate::report::faults::FaultSpan;
 use crate::report::trace::Trace;
 use crate::time::{SECOND, show_duration};
 
-const SIZE: (u32, u32) = (960, 320);
+pub(super) const SIZE: (u32, u32) = (960, 320);
 /// Colors that are distinguishable with any kind of color vision (Okabe and Ito, "Color universal design", 2008).
 const BLUE: RGBColor = RGBColor(0, 114, 178);
 const SKY: RGBColor = RGBColor(86, 180, 233);
@@ -29,7 +29,7 @@ const SHADE: RGBColor = RGBColor(120, 120, 120);
 pub struct Undrawable(String);
 
 impl Undrawable {
-    fn new(error: impl fmt::Display) -> Self {
+    pub(super) fn new(error: impl fmt::Display) -> Self {
         Self(error.to_string())
     }
 }
@@ -48,7 +48,7 @@ impl Plot {
         Ok(svg)
     }
 
-    fn draw_on<B: DrawingBackend>(
+    pub(super) fn draw_on<B: DrawingBackend>(
         &self,
         area: &DrawingArea<B, plotters::coord::Shift>,
         trace: &Trace,

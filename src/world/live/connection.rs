@@ -4,22 +4,23 @@ use std::io;
 use std::net::SocketAddr;
 
 use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::watch;
 
 use crate::client::{Client, Request, Response};
+use crate::node::tls::{Outbound, Reader, Writer};
 use crate::node::wire::{self, Answer, Hello, Incoming, Origin, Outgoing, WireError, WireRequest};
 use crate::protocol::NodeId;
 
 /// A client that reads the current address of each node.
 pub(super) struct NodeClient {
     nodes: Vec<watch::Receiver<Option<SocketAddr>>>,
+    outbound: Outbound,
     connection: Option<Connection>,
 }
 
 impl NodeClient {
-    pub(super) fn new(nodes: &[watch::Receiver<Option<SocketAddr>>]) -> Self {
-        Self { nodes: nodes.to_vec(), connection: None }
+    pub(super) fn new(nodes: &[watch::Receiver<Option<SocketAddr>>], outbound: Outbound) -> Self {
+        Self { nodes: nodes.to_vec(), outbound, connection: None }
     }
 }
 
@@ -28,7 +29,7 @@ impl Client for NodeClient {
         let address = *self.nodes[usize::from(question.node)].borrow();
         let connection = match &mut self.connection {
             Some(connection) if connection.node == question.node => connection,
-            other => match Connection::open(question.node, address).await {
+            other => match Connection::open(question.node, address, &self.outbound).await {
                 Ok(connection) => other.insert(connection),
                 Err(_) => return Response::Refused,
             },
@@ -58,18 +59,22 @@ impl Client for NodeClient {
 /// A connection to a node.
 struct Connection {
     node: NodeId,
-    incoming: Incoming<OwnedReadHalf>,
-    writer: OwnedWriteHalf,
+    incoming: Incoming<Reader>,
+    writer: Writer,
     out: Outgoing,
     asked: u64,
 }
 
 impl Connection {
-    async fn open(node: NodeId, address: Option<SocketAddr>) -> io::Result<Self> {
+    async fn open(
+        node: NodeId,
+        address: Option<SocketAddr>,
+        outbound: &Outbound,
+    ) -> io::Result<Self> {
         let address = address.ok_or(io::ErrorKind::ConnectionRefused)?;
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        let (reader, writer) = stream.into_split();
+        let (reader, writer) = outbound.begin(stream, node).await?;
         let mut out = Outgoing::new();
         // Sent together with the first request.
         out.add(&Hello::new(Origin::Client))?;

@@ -4,6 +4,7 @@
 //! Clients and links have a thread each. A completion gets its timestamp where it arrives.
 
 mod background;
+mod certificates;
 mod clients;
 mod cluster_network;
 mod connection;
@@ -96,13 +97,16 @@ pub struct LiveSettings {
     pub fsync: bool,
     /// How links are cut.
     pub cut: Cut,
+    /// Whether embedded nodes and their clients use mutual TLS.
+    pub tls: bool,
     /// Time limit for a node to become ready, in nanoseconds.
     pub start_timeout: Nanos,
 }
 
 impl LiveSettings {
     /// The defaults.
-    pub const USUAL: Self = Self { fsync: true, cut: Cut::Drop, start_timeout: 120 * SECOND };
+    pub const USUAL: Self =
+        Self { fsync: true, cut: Cut::Drop, tls: false, start_timeout: 120 * SECOND };
 
     fn start_timeout(self) -> Duration {
         Duration::from_nanos(self.start_timeout)
@@ -200,7 +204,8 @@ impl Live {
                 let nodes =
                     EmbeddedNodes::start(place, kind, node_names, settings, live, seed, ends)?;
                 let (addresses, namespace) = (nodes.addresses(), nodes.of_clients());
-                let all = (0..clients).map(|_| NodeClient::new(&addresses));
+                let outbound = nodes.outbound();
+                let all = (0..clients).map(|_| NodeClient::new(&addresses, outbound.clone()));
                 let hosts = (disks, Box::new(nodes) as Box<dyn Hosts>);
                 Self::of(hosts, all, namespace.as_deref(), max_wait, sender, events)
             }

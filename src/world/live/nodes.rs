@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
+use super::certificates::Certificates;
 use super::cluster_network::ClusterNetwork;
 use super::hosts::{Hosts, LOGS, file_name, make_dir, remove_dir};
 use super::remote::Host;
@@ -19,6 +20,7 @@ use super::stdout::StdoutReader;
 use super::{DISKS, Event, LiveError, LiveSettings, PULSE, RunPaths};
 use crate::nemesis::Link;
 use crate::node::NodeCommand;
+use crate::node::tls::Outbound;
 use crate::process::Process;
 use crate::protocol::NodeId;
 use crate::rng::Seed;
@@ -38,6 +40,8 @@ pub(super) struct EmbeddedNodes {
     /// Minimum latency of a sync.
     sync: String,
     fsync: bool,
+    /// `None` without TLS.
+    certificates: Option<Certificates>,
     seed: Seed,
     all: Vec<Node>,
     events: Sender<Event>,
@@ -95,6 +99,8 @@ impl EmbeddedNodes {
     ) -> Result<Self, LiveError> {
         make_dir(&place.logs())?;
         make_dir(&place.disks())?;
+        let certificates =
+            live.tls.then(|| Certificates::issue(&place.disks(), names)).transpose()?;
         let node = |_| Node {
             running: None,
             address: watch::Sender::new(None),
@@ -111,6 +117,7 @@ impl EmbeddedNodes {
             sync: settings.sync_latency.to_string(),
             seed,
             fsync: live.fsync,
+            certificates,
             events: sender.clone(),
             traffic_timeline: Arc::new(SharedLedger::new(names.len() as u16)),
             network: ClusterNetwork::start(
@@ -123,11 +130,23 @@ impl EmbeddedNodes {
             )?,
             all,
         };
+        for (id, name) in (0..).zip(names) {
+            if let Some((certificates, host)) =
+                nodes.certificates.as_ref().zip(nodes.network.host(id))
+            {
+                certificates.copy_to(&host, name)?;
+            }
+        }
         for id in 0..names.len() as NodeId {
             Hosts::start(&mut nodes, id)?;
         }
         nodes.wait_for_all(events, live.start_timeout())?;
         Ok(nodes)
+    }
+
+    /// How clients connect to the nodes.
+    pub(super) fn outbound(&self) -> Outbound {
+        self.certificates.as_ref().map(Certificates::of_clients).unwrap_or_default()
     }
 
     /// Waits until all nodes are listening.
@@ -219,6 +238,9 @@ impl EmbeddedNodes {
             }
         }
         option("--data", data);
+        if let Some(certificates) = &self.certificates {
+            option("--certificates", certificates.dir_on(self.network.host(id).as_deref()));
+        }
         option("--seed", self.seed.to_string());
         option("--clock-offset", node.clock_offset.to_string());
         arguments.extend((!self.fsync).then(|| "--no-fsync".to_owned()));

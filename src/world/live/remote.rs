@@ -150,7 +150,7 @@ impl Host {
     }
 
     /// Copies a file into the run directory on the host, with this mode.
-    fn put(&self, file: &Path, name: &str, mode: &str) -> io::Result<()> {
+    pub(super) fn put(&self, file: &Path, name: &str, mode: &str) -> io::Result<()> {
         let to = quoted(&self.path(name));
         let mut command =
             self.ssh.command(&format!("umask 077; cat > {to} && chmod {mode} {to}"), false);

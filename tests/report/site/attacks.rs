@@ -58,6 +58,8 @@ fn no_path_reads_files_outside_the_store() {
         &format!("{files}/up/secret.txt"),
         "/runs/linked-run",
         "/runs/linked-run/files/run.json",
+        #[cfg(feature = "zip")]
+        "/runs/linked-run/archive.zip",
         "/runs/half",
         "/runs/half/files/run.json",
         "/runs/%ff%fe/files/run.json",
@@ -73,6 +75,16 @@ fn no_path_reads_files_outside_the_store() {
         let text = site.get(&page).text();
         for name in ["linked-run", "half", "link.txt", "secret", SECRET] {
             assert!(!text.contains(name), "{name} in {page}");
+        }
+    }
+    #[cfg(feature = "zip")]
+    {
+        let archive = site.get(&format!("/runs/{run}/archive.zip")).body;
+        let archive = zip::ZipArchive::new(std::io::Cursor::new(archive)).expect("an archive");
+        assert!(!archive.is_empty());
+        for name in archive.file_names() {
+            let name = name.expect("it is text");
+            assert!(!["link", "up/", "/."].iter().any(|part| name.contains(part)), "{name}");
         }
     }
 }

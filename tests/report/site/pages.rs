@@ -44,6 +44,36 @@ fn runs_can_be_listed_and_filtered() {
 }
 
 #[test]
+#[cfg(feature = "zip")]
+fn an_archive_has_the_files_of_a_run() {
+    use std::io::{Cursor, Read as _};
+
+    let (reports, [kept, _]) = store();
+    let site = Site::of(&reports, "store");
+    assert!(site.get(&format!("/runs/{kept}")).text().contains("/archive.zip\""));
+    assert_eq!(site.get("/runs/none/archive.zip").status, 404);
+    let answer = site.get(&format!("/runs/{kept}/archive.zip"));
+    assert!(answer.head.contains("content-type: application/zip"), "{}", answer.head);
+    let mut archive = zip::ZipArchive::new(Cursor::new(answer.body)).expect("it is an archive");
+    for name in ["run.json", "history.jsonl", "report.html", "plots/latency.svg"] {
+        let name = format!("{kept}/{name}");
+        let mut bytes = Vec::new();
+        archive.by_name(&name).expect("it is there").read_to_end(&mut bytes).expect("it is whole");
+        let stored = fs::read(reports.path("store").join(&name)).expect("it is readable");
+        assert!(bytes == stored, "{name}");
+    }
+}
+
+#[test]
+#[cfg(not(feature = "zip"))]
+fn an_archive_names_the_missing_feature() {
+    let (reports, [kept, _]) = store();
+    let answer = Site::of(&reports, "store").get(&format!("/runs/{kept}/archive.zip"));
+    assert_eq!(answer.status, 501);
+    assert!(answer.text().contains("lacks the cargo feature `zip`"), "{}", answer.text());
+}
+
+#[test]
 fn comparisons_show_the_differences_of_two_runs() {
     let (reports, [kept, stale]) = store();
     let site = Site::of(&reports, "store");
