@@ -69,6 +69,7 @@ impl Tls {
         Err(io::Error::other(crate::feature::MissingFeature("tls")))
     }
 
+    #[expect(clippy::unused_async, reason = "the signature is that with TLS")]
     async fn encrypt(&self, _stream: impl Duplex) -> io::Result<Stream> {
         match *self {}
     }
