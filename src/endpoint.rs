@@ -66,10 +66,10 @@ enum Tls {}
 #[cfg(not(feature = "tls"))]
 impl Tls {
     fn new(_files: &TlsFiles, _host: &str) -> io::Result<Self> {
-        let problem = "this build has no TLS; expected `cargo install --path . --features tls`";
-        Err(io::Error::other(problem))
+        Err(io::Error::other(crate::feature::MissingFeature("tls")))
     }
 
+    #[expect(clippy::unused_async, reason = "the signature is that with TLS")]
     async fn encrypt(&self, _stream: impl Duplex) -> io::Result<Stream> {
         match *self {}
     }

@@ -8,6 +8,7 @@
 //! | module | contents | does not |
 //! |---|---|---|
 //! | [`version`] | the version of this program, and the commit that it was built from | |
+//! | [`feature`] | the error for a cargo feature that this build lacks | |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
 //! | [`latency`] | distributions of latencies | |
@@ -46,6 +47,7 @@ pub mod client;
 pub mod compat;
 pub mod endpoint;
 pub mod export;
+pub mod feature;
 pub mod generator;
 pub mod http;
 pub mod judge;

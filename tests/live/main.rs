@@ -22,4 +22,6 @@ mod shell;
 mod skip;
 mod supervised;
 mod survival;
+#[cfg(feature = "tls")]
+mod tls;
 mod world;
