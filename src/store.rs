@@ -2,7 +2,7 @@
 //!
 //! These are `workload.toml` (with all defaults), `history.jsonl` (appended during the run), `run.json` (seed,
 //! versions, digest), `traffic.json` (messages by node and time, if known), `verdict.json`, `certificate.json`,
-//! `report.html` and `plots/`; for live runs also `log/` and, during the run, `disks/`. All files but the history are
+//! `report.html` and `plots/`, or only `evidence.json` if it is not checked; for live runs also `log/` and, during the run, `disks/`. All files but the history are
 //! replaced atomically, so the directory of a killed run is readable up to the last flushed event.
 
 use std::cell::Cell;

@@ -37,6 +37,7 @@
 extern crate self as quorate_checker;
 
 mod anomaly;
+mod assess;
 mod binary;
 mod budget;
 mod by_number;
@@ -51,6 +52,7 @@ mod error;
 mod event;
 mod explain;
 mod function;
+mod gap;
 mod hierarchy;
 mod history;
 mod linear;
@@ -72,6 +74,7 @@ pub mod verify;
 mod write;
 
 pub use anomaly::{Anomaly, CycleKind, Scope};
+pub use assess::{Assessment, Conclusion, Pass, Property};
 pub use binary::{BinaryWriter, Block, MAGIC, next_block};
 pub use budget::{Budget, Cancel};
 pub use call::{Call, OPEN, Outcome};
@@ -84,6 +87,7 @@ pub use error::ReadError;
 pub use event::{Event, EventKind, NO_TIME, Name, PROCESS_MAX, Process};
 pub use explain::{Bar, Explanation, explain, explain_violation, timeline};
 pub use function::Function;
+pub use gap::Gap;
 pub use hierarchy::{Consistency, Hierarchy, Link, ModelResult, Violation, hierarchy};
 pub use history::{Builder, History, KeyHistory, Op};
 pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};

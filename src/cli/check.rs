@@ -10,29 +10,26 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::{Args, FromArgMatches as _};
 use quorate_checker::{
-    Budget, Caveat, Decision, Engine, Finding, Format, Isolation, KeyResult, LoadedHistory, Object,
-    Verdict,
+    Assessment, Budget, Caveat, Decision, Engine, Finding, Format, Isolation, KeyResult,
+    LoadedHistory, Object, Verdict,
 };
 use serde_json::{Value, json};
 
 use super::Exit;
 use super::budget::BudgetArgs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
-use super::input::run_of;
 use super::interrupt::{Interrupt, while_reading};
 use super::output::OutputArgs;
 use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::source::{Loaded, load};
 use super::stream;
-use crate::judge::{
-    CheckedProperty, Examined, Headline, HistoryResult, Mark, Until, combined, examine, read_as,
-};
+use crate::judge::{CheckedProperty, Examined, Headline, Mark, Until, combined, examine};
 use crate::report::{
-    self, StalenessResult, VerdictFile, conditions, counted, explanation, isolation_levels,
+    self, StalenessResult, conditions, counted, explanation, isolation_levels,
     not_linearizable_either, wrap,
 };
-use crate::store::{RunDir, Status};
+use crate::store::RunDir;
 use crate::time::{Nanos, parse_duration};
 
 const EXAMPLES: &str = "Examples:
@@ -243,13 +240,7 @@ fn together(headlines: &[Headline], file_count: usize) -> Option<Headline> {
 }
 
 fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
-    // The functions do not tell a lease from a mutex, or the total of a bank.
-    let of_workload = run_of(path).filter(|_| !args.reading.is_any()).and_then(|run| {
-        let workload =
-            super::workloads::load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
-        Some(workload.clients.registers.object).filter(|object| object.has_invariant())
-    });
-    let reading = of_workload.map_or_else(|| args.reading.to_reading(), read_as);
+    let reading = args.reading.for_history(path);
     let format = args.reading.format();
     let read = || load(path, format, &reading, args.output.hides_progress());
     let loaded = while_reading(|over| rest.give_up(over), read);
@@ -259,7 +250,7 @@ fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Resu
     let loaded = loaded?;
     let recorded = &loaded.recorded;
     if let Some(found) = on_isolation(args, path, recorded, limits)? {
-        return Ok(checked(path, &loaded, found));
+        return Ok(checked(path, &loaded, found, limits));
     }
     let mut progress =
         Progress::begin("checking", recorded.key_count as u64, args.output.hides_progress());
@@ -274,11 +265,8 @@ fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Resu
     let found = if let Some(consistency) = args.condition.below_linearizable() {
         let one = OneConsistency::new(consistency, examined);
         Found {
-            headline: one.result().on(
-                recorded,
-                &CheckedProperty::consistency(consistency),
-                limits.over(),
-            ),
+            keys: one.assessment(),
+            asked: CheckedProperty::consistency(consistency),
             verdict: one.verdict(),
             shown: one.shown(),
             details: one.details(),
@@ -287,42 +275,19 @@ fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Resu
     } else {
         all_conditions(args, recorded, examined, limits)?
     };
-    Ok(checked(path, &loaded, found))
+    Ok(checked(path, &loaded, found, limits))
 }
 
 /// Combines a result with what was read, for output.
-fn checked(path: &Path, loaded: &Loaded, found: Found) -> Checked {
-    let Found { headline, verdict: found, shown, details, mut json } = found;
-    let headline = of_run(path, headline);
-    let verdict = match loaded.recorded.verdict(found) {
-        _ if headline.mark == Mark::Inconclusive => Verdict::Unknown,
-        verdict => verdict,
-    };
+fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checked {
+    let Found { keys, asked, verdict: found, shown, details, mut json } = found;
+    let assessment = loaded.assess(keys, asked.property());
+    let headline = asked.headline(&assessment, limits.over());
+    let verdict = assessment.conclusion().verdict();
     let shown = if verdict == found { &shown } else { verdict.name() };
     let facts = Facts::of(path, loaded);
     json["verdict"] = verdict.name().into();
     Checked { headline, text: facts.heading(shown) + &details, json: facts.document(json) }
-}
-
-/// The headline for the history of a run, which may not have been able to show a violation.
-pub(super) fn of_run(path: &Path, headline: Headline) -> Headline {
-    let Some(run) = run_of(path) else { return headline };
-    let verdict = run.file("verdict.json");
-    let why = match (run.info(), verdict.exists().then(|| VerdictFile::read(&verdict))) {
-        // What the run noted about its evidence is unknown.
-        (Err(error), _) | (_, Some(Err(error))) => format!("{error:#}"),
-        (_, Some(Ok(run))) => run.evidence.vacuous,
-        (Ok(info), None) if info.status == Status::Running => {
-            "the run was killed, or has not ended".to_owned()
-        }
-        // The run was only recorded.
-        (Ok(_), None) => String::new(),
-    };
-    if headline.mark == Mark::Holds && !why.is_empty() {
-        Headline::inconclusive(why)
-    } else {
-        headline
-    }
 }
 
 /// The result for a file that was not read before the check was ended.
@@ -336,7 +301,9 @@ fn not_read(path: &Path, over: &str) -> Checked {
 
 /// The result for a history.
 struct Found {
-    headline: Headline,
+    /// The results for its keys.
+    keys: Assessment,
+    asked: CheckedProperty,
     /// The verdict on the recorded operations, regardless of caveats about the recording.
     verdict: Verdict,
     /// The verdict as text.
@@ -368,12 +335,8 @@ fn on_isolation(
         write_certificate(path, recorded, Some(level), result)?;
     }
     let (shown, details, json) = on_level(level, &result[0]);
-    let headline = HistoryResult::of_results(result).on(
-        recorded,
-        &CheckedProperty::isolation(level),
-        limits.over(),
-    );
-    Ok(Some(Found { headline, verdict: result[0].verdict(), shown, details, json }))
+    let (keys, asked) = (Assessment::of_results(result), CheckedProperty::isolation(level));
+    Ok(Some(Found { keys, asked, verdict: result[0].verdict(), shown, details, json }))
 }
 
 /// The result for each isolation level; empty if the object has no transactions.
@@ -419,11 +382,8 @@ fn all_conditions(
         "keys": results,
     });
     Ok(Found {
-        headline: HistoryResult::of_results(&results).on(
-            recorded,
-            &CheckedProperty::of(recorded.object),
-            limits.over(),
-        ),
+        keys: Assessment::of_results(&results),
+        asked: CheckedProperty::of(recorded.object),
         verdict,
         shown: verdict.name().to_owned(),
         details: keys_text(&results) + &details,
@@ -463,7 +423,7 @@ pub(super) struct Facts<'p> {
 }
 
 impl<'p> Facts<'p> {
-    fn of(path: &'p Path, Loaded { recorded, format, truncated }: &Loaded) -> Self {
+    fn of(path: &'p Path, Loaded { recorded, format, truncated, .. }: &Loaded) -> Self {
         let caveat = recorded.caveat.iter().map(ToString::to_string);
         Self {
             path,

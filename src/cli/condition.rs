@@ -5,11 +5,11 @@ use std::slice;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
-use quorate_checker::{Consistency, Decision, Finding, Isolation, KeyResult, Verdict};
+use quorate_checker::{Assessment, Consistency, Decision, Finding, Isolation, KeyResult, Verdict};
 use serde_json::{Value, json};
 
 use super::check::{COUNTEREXAMPLES_MAX, keys_text};
-use crate::judge::{Examined, HistoryResult};
+use crate::judge::Examined;
 use crate::report::{counted, explanation, key_of_consistency};
 
 /// Maximum number of other violated keys listed.
@@ -168,8 +168,8 @@ impl OneConsistency {
     }
 
     /// The combined result of all keys.
-    pub(super) fn result(&self) -> HistoryResult {
-        HistoryResult::of_decisions(self.keys.iter().map(|(_, decision)| decision))
+    pub(super) fn assessment(&self) -> Assessment {
+        Assessment::of_decisions(self.keys.iter().map(|(_, decision)| decision))
     }
 
     /// The worst verdict of all keys.

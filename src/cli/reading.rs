@@ -1,10 +1,15 @@
 //! Options for reading and interpreting histories.
 
+use std::path::Path;
+
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 use quorate_checker::{Datum, FailedCas, Format, HistoryOptions, KeyOrder, NilRead, Object};
 
 use super::find_named;
+use super::input::run_of;
+use super::workloads::load;
+use crate::judge::read_as;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct ReadingArgs {
@@ -106,6 +111,16 @@ fn parse_initial(text: &str) -> Result<Datum, String> {
 }
 
 impl ReadingArgs {
+    /// How to read this history: as the options say, or else as the run that recorded it.
+    pub(super) fn for_history(&self, path: &Path) -> HistoryOptions {
+        // The functions do not tell a lease from a mutex, or the total of a bank.
+        let of_workload = run_of(path).filter(|_| !self.is_any()).and_then(|run| {
+            let workload = load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
+            Some(workload.clients.registers.object).filter(|object| object.has_invariant())
+        });
+        of_workload.map_or_else(|| self.to_reading(), read_as)
+    }
+
     /// Whether any option differs from its default.
     pub(super) fn is_any(&self) -> bool {
         self.model.is_some()

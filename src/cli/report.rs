@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_checker::{Certificate, Event, Format, KeyResult, Verdict};
+use quorate_checker::{Assessment, Certificate, Event, Format, KeyResult, Verdict};
 
 use super::budget::BudgetArgs;
 use super::input::ensure_readable_twice;
@@ -17,7 +17,7 @@ use super::replay::why_not_repeatable;
 use super::source::{Source, load};
 use super::writable::try_file;
 use super::{Exit, print};
-use crate::judge::{CheckedProperty, HistoryResult, Until, combined, examine};
+use crate::judge::{CheckedProperty, Until, combined, examine};
 use crate::report::{
     SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions, diagram_count,
     isolation_levels, junit, markdown, one_line, page, plots,
@@ -156,7 +156,7 @@ fn spacetimes(
 fn of_history(args: &ReportArgs) -> Result<Subject> {
     let path = &args.path;
     ensure_readable_twice(path)?;
-    let reading = args.reading.to_reading();
+    let reading = args.reading.for_history(path);
     let loaded = load(path, args.reading.format(), &reading, false)?;
     let recorded = &loaded.recorded;
     let mut progress = Progress::begin("checking", recorded.key_count as u64, false);
@@ -173,13 +173,10 @@ fn of_history(args: &ReportArgs) -> Result<Subject> {
     let conditions =
         if levels.is_empty() { conditions(&hierarchy) } else { isolation_levels(&levels) };
     let trace = trace(path, Some(loaded.format))?;
-    let headline = HistoryResult::of_results(&results).on(
-        recorded,
-        &CheckedProperty::of(recorded.object),
-        None,
-    );
-    let verdict = results.iter().map(KeyResult::verdict).max().unwrap_or(Verdict::Valid);
-    let verdict = recorded.verdict(verdict);
+    let asked = CheckedProperty::of(recorded.object);
+    let assessment = loaded.assess(Assessment::of_results(&results), asked.property());
+    let (headline, verdict) =
+        (asked.headline(&assessment, None), assessment.conclusion().verdict());
     let result =
         VerdictFile::of_history(headline, verdict, &results, &trace, conditions, &staleness);
     let mut origin = vec![

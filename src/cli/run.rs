@@ -19,11 +19,11 @@ use super::workloads::load;
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
 use crate::generator::Pace;
-use crate::judge::{checked_as, judge, streamed};
+use crate::judge::{checked_as, judge, streamed, untested_by_streamed};
 use crate::nemesis::FaultKind;
 use crate::protocol::Object;
 use crate::record::Recorder;
-use crate::report::{VerdictFile, counted, entry, judged, wrap};
+use crate::report::{VerdictFile, counted, entry, judged, save_gap, wrap};
 use crate::rng::Seed;
 use crate::run::{self, Run, RunError, Stage, run_live, simulate_with};
 use crate::store::{HistoryFile, RunDir, RunInfo, Status};
@@ -416,6 +416,7 @@ fn plan(workload: &Workload) -> Result<Exit> {
 
 /// Prints the result of a run whose history is not in memory.
 fn recorded_only(dir: &RunDir, workload: &Workload, run: &Run, quiet: bool) -> Result<Exit> {
+    save_gap(dir, untested_by_streamed(workload, run))?;
     let headline = streamed(workload, run);
     let mut text = String::new();
     if let Some(headline) = &headline {

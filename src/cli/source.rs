@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result};
 use quorate_checker::{
-    Caveat, Decoded, Entry, Format, HistoryOptions, LoadedHistory, ReadError, Reader,
+    Assessment, Decoded, Entry, Format, Gap, HistoryOptions, LoadedHistory, Property, ReadError,
+    Reader,
 };
 
 use super::blocks::{Batch, Blocks};
@@ -17,6 +18,7 @@ use super::input::{File, open, run_of};
 use super::interrupt::is_over;
 use super::progress::Progress;
 use crate::compat::run::InOrder;
+use crate::report::gap_of_run;
 
 /// Files of at least this size are parsed in parallel.
 const LARGE_BYTES: u64 = 8 << 20;
@@ -75,6 +77,12 @@ impl Source {
         }
     }
 
+    /// The events that are missing, once all others have been read.
+    pub(super) fn gaps(&self) -> impl Iterator<Item = Gap> + use<> {
+        let partly = self.is_stopped.then_some(Gap::PartlyRead);
+        partly.into_iter().chain(self.truncated().map(|_| Gap::Truncated))
+    }
+
     /// Replaces `events` with the next ones; leaves it empty at the end of the file.
     pub(super) fn next_batch(&mut self, events: &mut Vec<Entry>) -> Result<(), ReadError> {
         let mut spent = mem::take(events);
@@ -129,6 +137,15 @@ pub(super) struct Loaded {
     pub(super) format: Format,
     /// The line of a truncated event at the end of the file.
     pub(super) truncated: Option<u64>,
+    /// The gap in the evidence of the run that recorded it, if any.
+    of_run: Option<Gap>,
+}
+
+impl Loaded {
+    /// Completes the results for its keys by everything that is known about its evidence.
+    pub(super) fn assess(&self, keys: Assessment, property: Property) -> Assessment {
+        keys.on(&self.recorded, property).with(self.of_run.clone())
+    }
 }
 
 /// Reads a history. Errors name the file.
@@ -142,11 +159,9 @@ pub(super) fn load(
     let recorded = LoadedHistory::read_batches(&mut |batch| source.next_batch(batch), reading);
     let mut recorded = recorded.with_context(|| path.display().to_string())?;
     let truncated = source.truncated();
-    if !matches!(recorded.caveat, Some(Caveat::OutOfOrder(_))) {
-        let cut = source.is_stopped.then_some(Caveat::PARTLY_READ);
-        recorded.caveat = cut.or(truncated.map(|_| Caveat::TRUNCATED)).or(recorded.caveat);
-    }
-    Ok(Loaded { recorded, format: source.format, truncated })
+    recorded.add_gaps(source.gaps());
+    let of_run = run_of(path).and_then(|run| gap_of_run(&run));
+    Ok(Loaded { recorded, format: source.format, truncated, of_run })
 }
 
 /// A file that counts the bytes read.

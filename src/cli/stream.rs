@@ -7,19 +7,18 @@ use std::{iter, mem, thread};
 
 use anyhow::{Context, Result, ensure};
 use quorate_checker::{
-    Budget, Caveat, Datum, HistoryOptions, KeyFilter, KeyResult, LoadedHistory, Object, ReadError,
-    RegisterEvent, RegisterOptions, StreamRegisters, StreamResult, StreamRouter, Value, Verdict,
+    Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, LoadedHistory, Object,
+    ReadError, RegisterEvent, RegisterOptions, StreamRegisters, StreamResult, StreamRouter, Value,
+    Verdict,
 };
 use serde_json::json;
 
-use super::check::{
-    COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest, keys_text, of_run,
-};
-use super::input::ensure_readable_twice;
+use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest, keys_text};
+use super::input::{ensure_readable_twice, run_of};
 use super::interrupt::while_reading;
 use super::source::Source;
-use crate::judge::{CheckedProperty, Headline, HistoryResult, Until, examine};
-use crate::report::counted;
+use crate::judge::{CheckedProperty, Until, examine};
+use crate::report::{counted, gap_of_run};
 
 /// Shares of the registers per core, each small enough for its cache.
 const SHARES_A_CORE: usize = 32;
@@ -56,11 +55,15 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         let is_told = |key: &Option<Value>| told.contains(&key.as_ref().map(Value::to_datum));
         keys.others.extend(keys.invalid.drain(..).filter(|(key, _)| !is_told(key)));
     }
-    let least = if cut_short.is_some() { Verdict::Unknown } else { Verdict::Valid };
-    let worst = results.iter().map(KeyResult::verdict).max().unwrap_or(least);
-    let worst = if keys.others.is_empty() { worst } else { Verdict::Invalid };
-    let caveat = router.caveat().or_else(|| source.truncated().map(|_| Caveat::TRUNCATED));
-    let verdict = caveat.as_ref().map_or(worst, |caveat| caveat.leaves(worst));
+    let gaps: Vec<Gap> =
+        router.gaps().into_iter().chain(source.truncated().map(|_| Gap::Truncated)).collect();
+    let events = counted(router.event_count().into(), "event");
+    let stopped = cut_short.map(|over| Gap::Untested(format!("{over} after {events}")));
+    let of_run = run_of(path).and_then(|run| gap_of_run(&run));
+    let mut assessment =
+        Assessment::of_results(&results).with(stopped).with(gaps.clone()).with(of_run);
+    assessment.add_keys(keys.valid as usize, keys.others.len());
+    let verdict = assessment.conclusion().verdict();
     let facts = Facts {
         path,
         format: source.format,
@@ -69,7 +72,7 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         operations: router.op_count(),
         keys: keys.count,
         truncated: source.truncated(),
-        notes: caveat.iter().map(ToString::to_string).collect(),
+        notes: gaps.iter().take(1).map(ToString::to_string).collect(),
     };
     let mut text = facts.heading(verdict.name());
     if keys.valid > 0 {
@@ -93,21 +96,8 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         "valid_keys_not_listed": keys.valid,
         "keys": keys_json.collect::<Vec<_>>(),
     }));
-    let mut result = HistoryResult::of_results(&results);
-    result.add(keys.valid as usize, keys.others.len());
-    let untested = match cut_short {
-        Some(over) => {
-            Some(format!("{over} after {}", counted(router.event_count().into(), "event")))
-        }
-        None if router.op_count() > 0 => caveat.as_ref().map(ToString::to_string),
-        None => Some("the history has no operations".to_owned()),
-    };
-    let asked = CheckedProperty::of(Object::Register);
-    let headline = match &caveat {
-        Some(caveat @ Caveat::OutOfOrder(_)) => Headline::inconclusive(caveat),
-        _ => result.headline(&asked, untested.as_deref(), limits.over()),
-    };
-    Ok(Checked { headline: of_run(path, headline), text, json })
+    let headline = CheckedProperty::of(Object::Register).headline(&assessment, limits.over());
+    Ok(Checked { headline, text, json })
 }
 
 /// Says why functions of other objects are unknown.

@@ -7,16 +7,15 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::{
-    Certificate, CertificateError, CertifiedReading, Datum, FailedCas, Isolation, NilRead, Object,
-    Verdict,
+    Assessment, Certificate, CertificateError, CertifiedReading, Conclusion, Datum, FailedCas,
+    Isolation, NilRead, Object, Property, Verdict,
 };
 use serde_json::json;
 
 use super::Exit;
-use super::check::of_run;
 use super::output::OutputArgs;
 use super::source::load;
-use crate::judge::{CheckedProperty, Headline, Mark, untested};
+use crate::judge::{Headline, Mark};
 use crate::report::wrap;
 
 const EXAMPLES: &str = "Examples:
@@ -150,16 +149,10 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let verified = loaded.recorded.verify(&certificate);
     let counts = Counts::of(&certificate);
     let headline = headline(&verified, certificate.isolation, &counts);
-    let headline = match (&verified, &loaded.recorded.caveat) {
-        (Ok(verdict), Some(caveat)) if caveat.leaves(*verdict) == Verdict::Unknown => {
-            Headline::inconclusive(caveat)
-        }
-        (Ok(Verdict::Valid), None) => {
-            let of_object = || CheckedProperty::of(certificate.reading.model);
-            let asked = certificate.isolation.map_or_else(of_object, CheckedProperty::isolation);
-            untested(&loaded.recorded, &asked)
-                .map_or_else(|| of_run(&args.history(), headline), Headline::inconclusive)
-        }
+    let property = certificate.isolation.map_or(Property::Specification, Property::Isolation);
+    let assessment = loaded.assess(Assessment::of_certificate(&certificate), property);
+    let headline = match assessment.conclusion() {
+        Conclusion::Inconclusive(gap) if verified.is_ok() => Headline::inconclusive(gap),
         _ => headline,
     };
     let json = || {

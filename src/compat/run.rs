@@ -7,7 +7,7 @@ use quorate_checker::{Entry, Event};
 use serde_json::Value as Json;
 
 use super::format::Migration;
-use crate::store::RunDir;
+use crate::store::{RunDir, RunInfo};
 
 /// The migrations of `run.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
@@ -63,4 +63,9 @@ impl InOrder {
         }
         event.into()
     }
+}
+
+/// Whether a run that was only recorded notes its evidence, which version 1 does not.
+pub(crate) fn notes_evidence(info: &RunInfo) -> bool {
+    info.version > 1
 }

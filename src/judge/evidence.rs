@@ -258,13 +258,15 @@ pub(super) fn untested(
         let nodes = evidence.failing_nodes.join(", ");
         return format!("only one node served clients: no operation succeeded through {nodes}");
     }
-    if is_maelstrom || object == Object::RwRegister {
+    // These look at the operations, which a run that only records does not keep.
+    let has_operations = !run.events.is_empty();
+    if has_operations && (is_maelstrom || object == Object::RwRegister) {
         let untested = objects::untested(workload, run);
         if !untested.is_empty() {
             return untested;
         }
     }
-    if let Some(why) = invariants::untested(object, run) {
+    if has_operations && let Some(why) = invariants::untested(object, run) {
         return why.to_owned();
     }
     let is_local = matches!(interface, Some(Interface::Maelstrom(workload)) if workload.is_local());

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use quorate_checker::{
-    Anomaly, Caveat, Consistency, Decision, Engine, Finding, Isolation, KeyResult, LoadedHistory,
-    Object, OutOf, Verdict,
+    Assessment, Conclusion, Consistency, Decision, Gap, Isolation, KeyResult, LoadedHistory,
+    Object, Property,
 };
 
 use super::Headline;
@@ -18,16 +18,13 @@ const NAMED_MOST: usize = 3;
 pub struct CheckedProperty {
     holds: String,
     violated: String,
-    /// The consistency model, if it is weaker than linearizability.
-    consistency: Option<Consistency>,
-    /// Whether the property depends on the real-time order of operations.
-    is_real_time: bool,
+    property: Property,
 }
 
 impl CheckedProperty {
     fn new(holds: &str, violated: &str) -> Self {
         let (holds, violated) = (holds.to_owned(), violated.to_owned());
-        Self { holds, violated, consistency: None, is_real_time: true }
+        Self { holds, violated, property: Property::Specification }
     }
 
     fn named(name: &str) -> Self {
@@ -41,18 +38,54 @@ impl CheckedProperty {
 
     /// A consistency model weaker than linearizability.
     pub fn consistency(consistency: Consistency) -> Self {
-        Self {
-            consistency: Some(consistency),
-            is_real_time: consistency.is_real_time(),
-            ..Self::named(consistency.name())
-        }
+        Self { property: Property::Consistency(consistency), ..Self::named(consistency.name()) }
     }
 
     /// An isolation level of transactions.
     pub fn isolation(level: Isolation) -> Self {
-        let is_real_time =
-            matches!(level, Isolation::StrictSerializable | Isolation::StrongSnapshotIsolation);
-        Self { is_real_time, ..Self::named(level.name()) }
+        Self { property: Property::Isolation(level), ..Self::named(level.name()) }
+    }
+
+    /// The property itself.
+    pub fn property(&self) -> Property {
+        self.property
+    }
+
+    /// The conclusion of an assessment in words. `over` says what ended the check early.
+    pub fn headline(&self, assessment: &Assessment, over: Option<&str>) -> Headline {
+        let (keys, undecided) = (assessment.key_count(), assessment.undecided_count());
+        let of_keys = |count: usize| (keys > 1).then(|| format!("{count} of {keys} keys"));
+        match (assessment.conclusion(), over) {
+            (Conclusion::Pass(_), _) => Headline::holds(&self.holds),
+            (Conclusion::Violation, _) => {
+                let names =
+                    assessment.anomalies().iter().take(NAMED_MOST).map(|anomaly| anomaly.name());
+                let names =
+                    Some(names.collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty());
+                let details: Vec<String> =
+                    names.into_iter().chain(of_keys(assessment.violated_count())).collect();
+                let mut text = self.violated.clone();
+                if !details.is_empty() {
+                    text += &format!(": {}", details.join(" on "));
+                }
+                if undecided > 0 {
+                    text += &format!("; {undecided} undecided");
+                }
+                Headline::violated(text, false)
+            }
+            (Conclusion::Undecided(_), Some(over)) => {
+                let left = of_keys(undecided).map(|keys| format!(" with {keys} undecided"));
+                Headline::inconclusive(format!("{over}{}", left.unwrap_or_default()))
+            }
+            (Conclusion::Undecided(why), None) => {
+                let left = of_keys(undecided).map(|keys| format!(" on {keys}"));
+                Headline::inconclusive(format!("{why}{}", left.unwrap_or_default()))
+            }
+            (Conclusion::Inconclusive(gap), Some(over)) if keys == 0 && !gap.voids_violations() => {
+                Headline::inconclusive(over)
+            }
+            (Conclusion::Inconclusive(gap), _) => Headline::inconclusive(gap),
+        }
     }
 
     /// The default property of an object.
@@ -75,99 +108,34 @@ impl CheckedProperty {
     }
 }
 
-/// The combined result for the keys of a history. All transactions count as one key.
+/// An [`Assessment`] that gives headlines.
 #[derive(Debug, Clone, Default)]
-pub struct HistoryResult {
-    keys: usize,
-    violated: usize,
-    undecided: usize,
-    /// The distinct anomalies found.
-    anomalies: Vec<&'static str>,
-    /// Why the first undecided key is undecided.
-    why: String,
-}
+pub struct HistoryResult(Assessment);
 
 impl HistoryResult {
     /// Combines results of the default check.
     pub fn of_results(results: &[KeyResult]) -> Self {
-        let mut result = Self::default();
-        for key in results {
-            match &key.finding {
-                Finding::Valid { .. } => result.count(Verdict::Valid, ""),
-                Finding::Invalid { anomaly, .. } => {
-                    result.count(Verdict::Invalid, "");
-                    if !result.anomalies.contains(&anomaly.name()) {
-                        result.anomalies.push(anomaly.name());
-                    }
-                }
-                Finding::Unknown { gave_up, .. } => {
-                    let why = match gave_up.out_of {
-                        OutOf::Time => "the check was ended early",
-                        OutOf::Steps
-                            if gave_up.steps == 0 && key.engine == Engine::Dependencies =>
-                        {
-                            key.why
-                        }
-                        OutOf::Steps if gave_up.steps == 0 => "not everything was read in the end",
-                        OutOf::Steps | OutOf::Memory => "the budget ran out",
-                    };
-                    result.count(Verdict::Unknown, why);
-                }
-            }
-        }
-        result
+        Self(Assessment::of_results(results))
     }
 
     /// Combines results for another consistency model.
     pub fn of_decisions<'a>(decisions: impl IntoIterator<Item = &'a Decision>) -> Self {
-        let mut result = Self::default();
-        for decision in decisions {
-            let why = if let Decision::Undecided(why) = decision { why } else { "" };
-            result.count(decision.verdict(), why);
-        }
-        result
-    }
-
-    fn count(&mut self, verdict: Verdict, why: &str) {
-        self.keys += 1;
-        match verdict {
-            Verdict::Valid => {}
-            Verdict::Invalid => self.violated += 1,
-            Verdict::Unknown => {
-                self.undecided += 1;
-                if self.why.is_empty() {
-                    why.clone_into(&mut self.why);
-                }
-            }
-        }
+        Self(Assessment::of_decisions(decisions))
     }
 
     /// Adds keys for which only the number of results is known.
     pub fn add(&mut self, holds: usize, violated: usize) {
-        self.keys += holds + violated;
-        self.violated += violated;
+        self.0.add_keys(holds, violated);
     }
 
-    /// The headline for a checked history. Caveats about the history itself take precedence.
+    /// The headline for a checked history.
     pub fn on(
         &self,
         recorded: &LoadedHistory,
         asked: &CheckedProperty,
         over: Option<&str>,
     ) -> Headline {
-        // Only real time rules out that the write is in the missing part.
-        let may_lack_write = !(asked.is_real_time && recorded.has_invocations)
-            && self.anomalies.iter().any(|name| *name == Anomaly::UnwrittenValue.name());
-        match &recorded.caveat {
-            Some(caveat)
-                if may_lack_write && [Caveat::TRUNCATED, Caveat::PARTLY_READ].contains(caveat) =>
-            {
-                Headline::inconclusive(caveat)
-            }
-            Some(caveat @ Caveat::OutOfOrder(_)) => Headline::inconclusive(caveat),
-            Some(caveat) => self.headline(asked, Some(&caveat.to_string()), over),
-            None => self.headline(asked, untested(recorded, asked).as_deref(), over),
-        }
+        asked.headline(&self.0.clone().on(recorded, asked.property), over)
     }
 
     /// The headline for a history. `untested` says why no violation could have been observed, `over` what ended the
@@ -178,60 +146,14 @@ impl HistoryResult {
         untested: Option<&str>,
         over: Option<&str>,
     ) -> Headline {
-        let Self { keys, violated, undecided, .. } = *self;
-        let of_keys = |count: usize| match keys {
-            0 | 1 => String::new(),
-            keys => format!("{count} of {keys} keys"),
-        };
-        if violated > 0 {
-            let mut details =
-                vec![self.anomalies[..self.anomalies.len().min(NAMED_MOST)].join(", ")];
-            details.push(of_keys(violated));
-            details.retain(|detail| !detail.is_empty());
-            let mut text = asked.violated.clone();
-            if !details.is_empty() {
-                text += &format!(": {}", details.join(" on "));
-            }
-            if undecided > 0 {
-                text += &format!("; {undecided} undecided");
-            }
-            return Headline::violated(text, false);
-        }
-        if let Some(over) = over.filter(|_| undecided > 0 || keys == 0) {
-            let with = if undecided > 0 && keys > 1 { " with " } else { "" };
-            let left =
-                if with.is_empty() { String::new() } else { of_keys(undecided) + " undecided" };
-            return Headline::inconclusive(format!("{over}{with}{left}"));
-        }
-        if undecided > 0 {
-            let left = if keys > 1 { format!(" on {}", of_keys(undecided)) } else { String::new() };
-            return Headline::inconclusive(format!("{}{left}", self.why));
-        }
-        untested.map_or_else(|| Headline::holds(asked.holds.clone()), Headline::inconclusive)
+        asked
+            .headline(&self.0.clone().with(untested.map(|why| Gap::Untested(why.to_owned()))), over)
     }
 }
 
 /// Why a violation could have been missed, if so.
 pub fn untested(recorded: &LoadedHistory, asked: &CheckedProperty) -> Option<Cow<'static, str>> {
-    if recorded.op_count == 0 {
-        return Some("the history contains no operations".into());
-    }
-    if !recorded.could_fail() {
-        return Some("no read succeeded, so no violation could have been observed".into());
-    }
-    if asked.is_real_time && !recorded.has_invocations {
-        return Some("without invocations, the real-time order of operations is unknown".into());
-    }
-    let consistency = asked.consistency?;
-    if !asked.is_real_time && !recorded.has_sessions {
-        return Some("operations of a client overlap or touch, so their order is unknown".into());
-    }
-    if !recorded.could_violate(consistency) {
-        return Some(format!("no operation could have violated `{consistency}`").into());
-    }
-    (!consistency.is_local() && recorded.key_count > 1).then(|| {
-        format!("{consistency} on each key, but the order across keys is not checked").into()
-    })
+    asked.property.gaps(recorded).first().map(|gap| gap.to_string().into())
 }
 
 #[cfg(test)]

@@ -41,6 +41,7 @@ pub use hierarchy::{Hierarchy, Row};
 pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes, quantile};
+pub(crate) use summary::untested_by_streamed;
 pub use summary::{Summary, streamed, summarize};
 pub use symptoms::symptoms;
 

@@ -7,7 +7,10 @@ use super::evidence::{self, Evidence, Outcomes};
 use super::examine::examine_alone;
 use super::final_values;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words};
-use super::{Findings, Headline, Hierarchy, Judgement, Prechecked, is_stuck, most_telling, until};
+use super::{
+    Findings, Headline, Hierarchy, Judgement, Prechecked, at_promised_level, is_stuck,
+    most_telling, until,
+};
 use crate::promise::Condition;
 use crate::protocol::Object;
 use crate::run::Run;
@@ -70,7 +73,7 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
     let recovery = recovery.as_ref();
     let (headline, judgement) = Findings {
         verdict,
-        promised: None,
+        promised: at_promised_level(&recorded, condition, budget).as_ref(),
         anomalies: &anomalies,
         symptoms: &symptoms,
         hierarchy: &hierarchy,
@@ -91,10 +94,8 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
     }
 }
 
-/// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
-/// recording. `None` if it was not checked, unless no operation succeeded.
-pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
-    let promise = workload.promise();
+/// What a run tested whose history is not in memory.
+fn evidence_of_streamed(workload: &Workload, run: &Run) -> Evidence {
     let mut evidence = Evidence::default();
     for (function, quantiles) in run.timing.quantiles() {
         let outcomes = Outcomes { ok: quantiles.count, ..Outcomes::default() };
@@ -106,11 +107,26 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         fault.times += 1;
         fault.overlapping += u64::from(window.is_met);
     }
-    let reads = run.final_reads.as_ref().is_some_and(|reads| reads.read > 0);
-    evidence.vacuous = evidence::untested(workload, run, &evidence, reads.then_some(i64::MAX));
+    // Operations of scripts are not timed, and their history has all there is to know.
+    if workload.script.is_none() {
+        let reads = run.final_reads.as_ref().is_some_and(|reads| reads.read > 0);
+        evidence.vacuous = evidence::untested(workload, run, &evidence, reads.then_some(i64::MAX));
+    }
+    evidence
+}
+
+/// Why a run whose history is not in memory could not have shown some violations; empty if it could.
+pub(crate) fn untested_by_streamed(workload: &Workload, run: &Run) -> String {
+    evidence_of_streamed(workload, run).vacuous
+}
+
+/// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
+/// recording. `None` if it was not checked, unless no operation succeeded.
+pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
+    let promise = workload.promise();
+    let evidence = evidence_of_streamed(workload, run);
     let verdict = match run.verdict {
         Some(verdict) => verdict,
-        // Operations of scripts are not timed.
         None if evidence.outcomes.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };

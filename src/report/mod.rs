@@ -14,6 +14,7 @@ mod promise;
 mod quorum;
 mod quorum_svg;
 mod recommend;
+mod run_gaps;
 mod spacetime;
 mod staleness;
 mod text;
@@ -38,6 +39,7 @@ pub use promise::{guarantee_json, guarantee_text, survival};
 pub use quorum::{explained, explained_json};
 pub use quorum_svg::drawing;
 pub use recommend::Recommendation;
+pub(crate) use run_gaps::{gap_of_run, save_gap};
 pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
 pub use text::{

@@ -1,5 +1,6 @@
 //! The command line: exit codes, output, errors, and files left on disk.
 
+mod agreement;
 mod bad_workloads;
 mod campaigns;
 mod conditions;

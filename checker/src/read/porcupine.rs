@@ -123,6 +123,17 @@ fn parse(line: u64, operation: &Datum) -> Result<Operation, ReadError> {
         };
         // Go writes zero values for the fields that a function does not use.
         let value = input.field("Value");
+        if *input.field("Op") == Datum::Int(2)
+            && (*value == Datum::Nil || value.as_name() == Some(""))
+        {
+            let problem = "`Op` 2 has no `Value`, so it may be a delete instead of an append";
+            return Err(ReadError::field(
+                line,
+                "Input",
+                problem,
+                "names for `Op`: get, put or append",
+            ));
+        }
         if matches!(&*f, "get" | "read") { (f, &Datum::Nil, result) } else { (f, value, value) }
     };
     let event = |kind, time, value: &Datum| Event {

@@ -18,6 +18,7 @@ use crate::certificate::{Certificate, CertifiedReading, CitedCall, KeyCertificat
 use crate::datum::Datum;
 use crate::effort::Exhausted;
 use crate::explain::Explanation;
+use crate::gap::Gap;
 use crate::hierarchy::{Consistency, ModelResult};
 use crate::model::{HistoryOptions, Object};
 use crate::staleness::Staleness;
@@ -46,8 +47,9 @@ pub struct LoadedHistory {
     pub has_invocations: bool,
     /// Whether the order of each client's operations is known. It is not if one `overlaps` its predecessor.
     pub has_sessions: bool,
-    /// A reason to distrust a verdict, if there is one.
+    /// The first of its [gaps](Self::gaps), if there is one.
     pub caveat: Option<Caveat>,
+    gaps: Vec<Gap>,
     keys: Box<dyn Keys>,
 }
 
@@ -143,6 +145,23 @@ impl KeyResult {
 }
 
 impl LoadedHistory {
+    /// The gaps in its evidence that matter for every property, the most important first.
+    pub fn gaps(&self) -> Vec<Gap> {
+        // The field is public, so a caller may have set it.
+        let set = self
+            .caveat
+            .as_ref()
+            .filter(|set| self.gaps.iter().all(|gap| Caveat::from(gap) != **set));
+        set.map(Gap::from).into_iter().chain(self.gaps.iter().cloned()).collect()
+    }
+
+    /// Adds gaps that only the reader knows, such as a truncated file.
+    pub fn add_gaps(&mut self, gaps: impl IntoIterator<Item = Gap>) {
+        self.gaps = self.gaps().into_iter().chain(gaps).collect();
+        self.gaps.sort_by_key(Gap::rank);
+        self.caveat = self.gaps.first().map(Caveat::from);
+    }
+
     /// The overall verdict, given the worst verdict of all keys. Takes [`caveat`](Self::caveat) into account.
     pub fn verdict(&self, worst: Verdict) -> Verdict {
         self.caveat.as_ref().map_or(worst, |caveat| caveat.leaves(worst))

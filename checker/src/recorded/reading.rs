@@ -8,9 +8,10 @@ use super::registers::Registers;
 use super::sniff::Sniffer;
 use super::total_queue::TotalQueues;
 use super::transactions::Transactions;
-use crate::caveat::{Caveat, Clock};
+use crate::caveat::Caveat;
 use crate::datum::Datum;
 use crate::error::ReadError;
+use crate::gap::{Gap, Inspector};
 use crate::history::{Builder, History};
 use crate::linear::{Action, InternedRules, RegisterOptions};
 use crate::model::{
@@ -93,7 +94,7 @@ impl LoadedHistory {
         }
         let has_weaker = matches!(object, Object::Set | Object::Counter);
         let mut before = before.into_iter();
-        let (mut clock, mut in_the_end) = (Clock::default(), false);
+        let (mut inspector, mut in_the_end) = (Inspector::default(), false);
         let may_be_fenced = reading.object.is_none() && object == Object::Mutex;
         let (mut overlaps, mut has_tokens) = (false, false);
         let batches: Batches = &mut |batch| {
@@ -102,7 +103,7 @@ impl LoadedHistory {
                 None => batches(batch)?,
             }
             for entry in batch.iter() {
-                clock.see(entry);
+                inspector.see(entry);
                 if let Entry::Whole(event) = entry {
                     overlaps |= event.extra("overlaps").is_some();
                     has_tokens |= may_be_fenced
@@ -125,8 +126,8 @@ impl LoadedHistory {
         recorded.has_invocations = !only_completions;
         recorded.has_sessions = !overlaps;
         let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";
-        let tokens = has_tokens.then(|| Caveat::Untested(tokens.into()));
-        recorded.caveat = clock.caveat().or(recorded.caveat).or(tokens);
+        recorded
+            .add_gaps(inspector.gaps().chain(has_tokens.then(|| Gap::Untested(tokens.to_owned()))));
         Ok(recorded)
     }
 
@@ -233,9 +234,9 @@ impl LoadedHistory {
 
     fn new(object: Object, read: Read, keys: Box<dyn Keys>) -> Self {
         let Read { event_count, op_count, key_count, is_tested, notes } = read;
-        let caveat = match (op_count, is_tested) {
-            (0, _) => Some(Caveat::Untested("it contains no operations".into())),
-            (_, false) => Some(Caveat::NOTHING_READ),
+        let gap = match (op_count, is_tested) {
+            (0, _) => Some(Gap::NoOperations),
+            (_, false) => Some(Gap::NothingRead),
             (_, true) => None,
         };
         Self {
@@ -247,7 +248,8 @@ impl LoadedHistory {
             notes,
             has_invocations: true,
             has_sessions: true,
-            caveat,
+            caveat: gap.as_ref().map(Caveat::from),
+            gaps: gap.into_iter().collect(),
             keys,
         }
     }
@@ -269,7 +271,7 @@ impl LoadedHistory {
             Workload::Lists => builder.finish(&mut Vec::new()),
             Workload::Registers(registers) => builder.finish(&mut registers.initial),
         }?;
-        let incomplete = history.incomplete.take().map(|why| Caveat::Untested(why.into()));
+        let incomplete = history.incomplete.take().map(|why| Gap::Untested(why.to_string()));
         let read = Read {
             event_count: history.event_count,
             op_count: history.transactions.len(),
@@ -278,7 +280,9 @@ impl LoadedHistory {
             notes,
         };
         let transactions = Transactions::new(history, workload, reading.allow_internal_anomalies);
-        let loaded = Self::new(object, read, Box::new(transactions));
-        Ok(Self { caveat: incomplete.or(loaded.caveat), ..loaded })
+        let mut loaded = Self::new(object, read, Box::new(transactions));
+        loaded.gaps.splice(..0, incomplete);
+        loaded.caveat = loaded.gaps.first().map(Caveat::from);
+        Ok(loaded)
     }
 }

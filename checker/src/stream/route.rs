@@ -2,10 +2,11 @@
 
 use super::act::{Effect, RegisterEvent};
 use crate::call::Outcome;
-use crate::caveat::{Caveat, Clock};
+use crate::caveat::Caveat;
 use crate::error::ReadError;
 use crate::event::Event;
 use crate::function::Function;
+use crate::gap::{Gap, Inspector};
 use crate::linear::{FailedCas, NilRead, RegisterOptions};
 use crate::pair::Pairing;
 use crate::plain::{Entry, PlainEvent};
@@ -24,7 +25,7 @@ pub struct StreamRouter {
     key_count: u32,
     open: Pairing<Open>,
     op_count: u64,
-    clock: Clock,
+    inspector: Inspector,
     /// Whether a read could have missed a write.
     seen: AnyReadAfterWrite,
 }
@@ -79,7 +80,7 @@ impl StreamRouter {
             key_count: 0,
             open: Pairing::forgetful(),
             op_count: 0,
-            clock: Clock::default(),
+            inspector: Inspector::default(),
             seen: AnyReadAfterWrite::default(),
         }
     }
@@ -91,7 +92,7 @@ impl StreamRouter {
     /// As [`StreamRouter::push`].
     #[inline]
     pub fn push_entry(&mut self, entry: &Entry) -> Result<Option<RegisterEvent>, ReadError> {
-        self.clock.see(entry);
+        self.inspector.see(entry);
         if let Entry::Plain(plain) = entry
             && let Some(act) = self.take(plain)
         {
@@ -139,7 +140,16 @@ impl StreamRouter {
 
     /// A reason to distrust a verdict, if there is one.
     pub fn caveat(&self) -> Option<Caveat> {
-        self.clock.caveat().or_else(|| (!self.seen.is_found()).then_some(Caveat::NOTHING_READ))
+        self.gaps().first().map(Caveat::from)
+    }
+
+    /// The gaps in the evidence so far, the most important first.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let untested = if self.op_count == 0 { Gap::NoOperations } else { Gap::NothingRead };
+        let mut gaps: Vec<Gap> = self.inspector.gaps().collect();
+        gaps.extend((!self.seen.is_found()).then_some(untested));
+        gaps.sort_by_key(Gap::rank);
+        gaps
     }
 
     /// Number of events so far.

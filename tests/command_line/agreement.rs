@@ -1,0 +1,156 @@
+//! All commands that judge the same history come to the same conclusion.
+
+use std::fs;
+
+use super::{Shell, project};
+
+/// A history from lines of `TIME PROCESS TYPE F FIELDS`, where the fields are part of a JSON object.
+fn history(events: &[&str]) -> String {
+    let event = |event: &&str| {
+        let [time, process, kind, f, fields] = event.splitn(5, ' ').collect::<Vec<_>>()[..] else {
+            panic!("{event}");
+        };
+        format!(
+            "{{\"time\":{time},\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",{fields}}}\n"
+        )
+    };
+    events.iter().map(event).collect()
+}
+
+/// Two writes in a row, then a read that returns `read`. Times are in milliseconds.
+fn registers(read: u32) -> String {
+    history(&[
+        r#"1000 0 invoke write "value":1"#,
+        r#"1010 0 ok write "value":1"#,
+        r#"2000 0 invoke write "value":2"#,
+        r#"2010 0 ok write "value":2"#,
+        r#"9000 1 invoke read "value":null"#,
+        &format!(r#"9010 1 ok read "value":{read}"#),
+    ])
+}
+
+/// The exit code that a JUnit file stands for.
+fn of_junit(shell: &Shell) -> i32 {
+    let junit = fs::read_to_string(shell.path("out.xml")).unwrap();
+    i32::from(junit.contains("<failure")) + 2 * i32::from(junit.contains("<error"))
+}
+
+/// Asserts the conclusion of every command on a history, as the exit code of `check`. Returns its headline.
+#[track_caller]
+fn assert_conclusion(shell: &Shell, path: &str, has_registers: bool, code: i32) -> String {
+    let verdict = ["valid", "invalid", "unknown"][code as usize];
+    let checked =
+        shell.quorate(&format!("check {path} --certificate proof.json --json")).ends(code).json();
+    assert_eq!(checked[0]["verdict"], verdict);
+    if has_registers {
+        let streamed = shell.quorate(&format!("check {path} --stream --json")).ends(code).json();
+        assert_eq!(streamed[0]["verdict"], verdict);
+    }
+    // A proof of a violation is as correct as one of validity.
+    shell.quorate(&format!("verify {path} proof.json")).ends(if code == 2 { 2 } else { 0 });
+    shell.quorate(&format!("report {path} -o page.html --junit out.xml")).ends(0);
+    assert_eq!(of_junit(shell), code, "report {path}");
+    checked[0]["headline"]["text"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn on_histories_of_registers() {
+    let (valid, stale) = (registers(2), registers(1));
+    let lines: Vec<&str> = stale.split_inclusive('\n').collect();
+    let reordered = |order: [usize; 6]| order.map(|line| lines[line]).concat();
+    let in_ns = |text: &str| text.replace(",\"process\"", "000000,\"process\"");
+    let early = history(&[
+        r#"999900000 7 invoke write "value":7"#,
+        r#"997000000 8 invoke write "value":8"#,
+    ]);
+    let two_keys = history(&[
+        r#"1 0 invoke write "Key":"a","value":1"#,
+        r#"2 0 ok write "Key":"a","value":1"#,
+        r#"3 0 invoke read "Key":"b","value":null"#,
+        r#"4 0 ok read "Key":"b","value":null"#,
+    ]);
+    let cases = [
+        (valid.clone(), 0, "Linearizable"),
+        (stale.clone(), 1, "stale-read"),
+        (lines[..4].concat(), 2, "nothing was read"),
+        (valid.clone() + "{\"time\":", 2, "truncated"),
+        (stale.clone() + "{\"time\":", 1, "stale-read"),
+        // By the order of the lines, the first is valid and the second is not.
+        (reordered([0, 1, 2, 4, 3, 5]), 2, "time goes back from 9000 to 2010"),
+        (reordered([2, 3, 4, 5, 0, 1]), 2, "time goes back"),
+        (in_ns(&reordered([0, 1, 2, 4, 3, 5])), 2, "time goes back"),
+        // Jitter between threads.
+        (early.clone() + &in_ns(&valid), 0, "Linearizable"),
+        (early + &in_ns(&stale), 1, "stale-read"),
+        (stale.replace("\"value\"", "\"val\""), 2, "`val` was ignored"),
+        (stale.replace("\"value\"", "\"payload\""), 2, "no write has a value"),
+        (valid.replace("\"read\",\"value\"", "\"read\",\"result\""), 2, "`result` was ignored"),
+        (two_keys, 2, "`Key` was ignored"),
+        (stale.replace("\"value\"", "\"node\":\"n1\",\"value\""), 1, "stale-read"),
+    ];
+    for (text, code, why) in cases {
+        let shell = Shell::new();
+        shell.write("history.jsonl", &text);
+        let headline = assert_conclusion(&shell, "history.jsonl", true, code);
+        assert!(headline.contains(why), "{headline}\n{text}");
+    }
+}
+
+#[test]
+fn on_a_value_whose_write_may_be_in_the_missing_part() {
+    let shell = Shell::new();
+    let completions = history(&[r#"1 0 ok write "value":1"#, r#"2 1 ok read "value":5"#]);
+    shell.write("cut.jsonl", completions + "{\"time\":");
+    assert!(assert_conclusion(&shell, "cut.jsonl", false, 2).contains("truncated"));
+}
+
+#[test]
+fn on_runs_whether_they_are_checked_at_once_or_later() {
+    let never_healed = "[clients]\nops = 300\nfinal_reads = false\n\n\
+                        [[nemesis]]\nfault = \"crash\"\ninterval = \"5ms\"\nduration = \"10s\"\n";
+    let cases = [
+        ("[clients]\nops = 200\n", 0),
+        ("[cluster]\nr = 1\nw = 1\n\n[clients]\nops = 500\n", 1),
+        (never_healed, 2),
+    ];
+    for (workload, code) in cases {
+        for later in ["", "--record-only"] {
+            let shell = Shell::new();
+            shell.write("w.toml", workload);
+            let ran = shell.quorate(&format!("run w.toml --seed 1 {later}"));
+            let run = shell.only_run();
+            assert_conclusion(&shell, &format!("{run}/history.jsonl"), true, code);
+            if later.is_empty() {
+                ran.ends(code);
+                shell.quorate(&format!("report {run} --junit out.xml")).ends(0);
+                assert_eq!(of_junit(&shell), code);
+            }
+        }
+    }
+}
+
+#[test]
+fn on_transactions_that_keep_a_weaker_level_than_strict_serializability() {
+    let shell = Shell::new();
+    let program = project("workloads/maelstrom/transactions.py");
+    shell.write(
+        "w.toml",
+        format!(
+            "expect = \"promise\"\n\n[maelstrom]\nstart = \"python3 {program} --local-reads\"\n\
+             workload = \"txn-list-append\"\npromise = \"serializable\"\n\n[[nemesis]]\nfault = \"slow-links\"\n"
+        ),
+    );
+    let result = shell.quorate("torture w.toml --runs 1 --run-time 3s --json").json();
+    assert_ne!(result["headline"]["mark"], "violated", "{result:#}");
+    assert_eq!(result["trials"], 1);
+}
+
+#[test]
+fn an_operation_whose_meaning_is_a_guess_is_refused() {
+    let shell = Shell::new();
+    shell.write(
+        "kv.json",
+        r#"[{"ClientId":0,"Input":{"Op":2,"Key":"a","Value":""},"Call":1,"Output":"","Return":2}]"#,
+    );
+    assert!(shell.quorate("check kv.json").ends(254).err.contains("may be a delete"));
+}
