@@ -12,7 +12,7 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const STALE: &str = "histories/register/not-linearizable/stale-read.jsonl";
 const VALID: &str = "histories/register/linearizable/abd-majority.jsonl";
 
-/// The programs that need a crate of `facades/` in place of ours, since a path has another meaning today.
+/// The programs that need a crate of `src/compat/facades/` in place of ours, since a path has another meaning today.
 const FACADES: [(&str, &str, &str); 2] =
     [("dff405d", "own_model", "quorate_checker"), ("dff405d", "own_store", "quorate")];
 
