@@ -30,7 +30,8 @@ static LIBRARIES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     cargo.arg(if directory == "debug" { "dev".as_ref() } else { directory });
     // These describe this package to its test. Build scripts that watch them would run again.
     for (name, _) in std::env::vars() {
-        if name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") {
+        let prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR", "QUORATE_COMMIT"];
+        if prefixes.iter().any(|prefix| name.starts_with(prefix)) {
             cargo.env_remove(name);
         }
     }
