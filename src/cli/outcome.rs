@@ -139,7 +139,9 @@ fn saved(
     if store.manifest().is_of_another_version() {
         let (index, ops) = (group.workload_index, store.manifest().ops);
         let row = torture::trial(workload, index, group.trial, *seed, ops, Search::Guided);
-        if !row.found.contains(finding) && !(row.found.is_empty() && row.is_failure()) {
+        let is_found_again =
+            row.finding().map_or(row.is_failure(), |_| row.found.contains(finding));
+        if !is_found_again {
             return Ok(None);
         }
     }

@@ -58,8 +58,8 @@ impl Format {
 }
 
 /// Gives a field of an object another name, if it is there.
-pub(super) fn rename(object: Option<&mut Json>, old: &str, new: &str) {
-    if let Some(Json::Object(fields)) = object
+pub(super) fn rename(object: &mut Json, old: &str, new: &str) {
+    if let Json::Object(fields) = object
         && let Some(value) = fields.remove(old)
     {
         fields.insert(new.to_owned(), value);

@@ -48,7 +48,9 @@ struct Outcome {
 /// Converts the first shape to the second.
 fn add_headline(verdict: &mut Json) -> Result<()> {
     for (object, old, new) in output::VERDICT_FIELDS {
-        rename(verdict.get_mut(object), old, new);
+        if let Some(object) = verdict.get_mut(object) {
+            rename(object, old, new);
+        }
     }
     output::rename_values(verdict, names::value);
     let outcome = Outcome::deserialize(&*verdict)?;
