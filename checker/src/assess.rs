@@ -102,7 +102,7 @@ impl Assessment {
                 Finding::Valid { .. } => assessment.add_keys(1, 0),
                 Finding::Invalid { anomaly, .. } => assessment.add_violation(*anomaly),
                 Finding::Unknown { gave_up, .. } => {
-                    assessment.add_undecided(match gave_up.out_of {
+                    let why = match gave_up.out_of {
                         OutOf::Time => "the check was ended early",
                         OutOf::Steps
                             if gave_up.steps == 0 && key.engine == Engine::Dependencies =>
@@ -111,7 +111,8 @@ impl Assessment {
                         }
                         OutOf::Steps if gave_up.steps == 0 => "not everything was read in the end",
                         OutOf::Steps | OutOf::Memory => "the budget ran out",
-                    })
+                    };
+                    assessment.add_undecided(why);
                 }
             }
         }

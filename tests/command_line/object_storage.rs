@@ -34,7 +34,7 @@ impl Storage {
         let log = fs::File::create(shell.path("moto.log")).expect("it is writable");
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         let Ok(server) = command.envs(environment(port)).spawn() else {
-            eprintln!("skipped: needs moto_server (pip install 'moto[s3]' flask flask-cors)");
+            crate::skip::skip("moto_server (pip install 'moto[s3]' flask flask-cors)");
             return None;
         };
         let mut storage = Self { server, port };

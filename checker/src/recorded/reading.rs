@@ -271,7 +271,7 @@ impl LoadedHistory {
             Workload::Lists => builder.finish(&mut Vec::new()),
             Workload::Registers(registers) => builder.finish(&mut registers.initial),
         }?;
-        let incomplete = history.incomplete.take().map(|why| Gap::Untested(why.to_string()));
+        let incomplete = history.incomplete.take().map(Gap::Untested);
         let read = Read {
             event_count: history.event_count,
             op_count: history.transactions.len(),
