@@ -174,7 +174,8 @@ for package in json.load(sys.stdin)["packages"]:
 # Calls `cargo test` with an optimised program and libraries. They have a target directory of their own, so that other
 # builds neither lock it nor replace the program during a test.
 test_optimised() {
-    cargo test --config .ci/optimised.toml --target-dir "$optimised" --workspace "$@"
+    QUORATE_CARGO_CONFIG=.ci/optimised.toml \
+        cargo test --config .ci/optimised.toml --target-dir "$optimised" --workspace "$@"
 }
 
 # Dependencies are not optimised, so those that are built already can be copied.
@@ -192,10 +193,10 @@ step_build() {
     test_optimised --no-run "${targets[@]}"
 }
 
-# The tests inside the libraries, which `cargo test` leaves out; arguments go to their harness.
+# The tests inside the checker, which `cargo test` leaves out; arguments go to their harness.
 run_units() {
-    cargo test --workspace --exclude quorate --lib -- "$@"
-    cargo test --workspace --exclude quorate --doc
+    cargo test --package quorate-checker --lib -- "$@"
+    cargo test --package quorate-checker --doc
 }
 
 ## Python

@@ -223,7 +223,7 @@ fn the_csv_of_a_comparison_has_the_columns_of_each_release() {
 #[test]
 fn a_run_records_the_build_that_made_it() {
     let shell = Shell::new();
-    shell.quorate("run --ops 20 --seed 1 --record-only").ends(0);
+    shell.quorate("run --ops 20 --nemesis none --seed 1 --record-only").ends(0);
     let info = shell.json(&format!("{}/run.json", shell.only_run()));
     let [version, commit] = ["quorate", "commit"].map(|name| info[name].as_str().unwrap());
     assert_eq!(shell.quorate("--version").out, format!("quorate {version} ({commit})\n"));

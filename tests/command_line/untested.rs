@@ -246,7 +246,9 @@ fn systems_guarantee_no_more_than_they_do_with_few_replicas_or_without_sessions(
         let found = found.unwrap_or_default().replace("guaranteed ", "");
         assert!(found.trim_start().starts_with(guaranteed), "{system}: {found}");
     }
-    let error = shell.quorate("explain rabbitmq").ends(254).err;
+    let queue = shell.quorate("explain rabbitmq --json").ends(0).json();
+    assert!(queue["remarks"].to_string().contains("at-least-once delivery"), "{queue}");
+    let error = shell.quorate("explain ovsdb").ends(254).err;
     assert!(error.contains("quorate run --system"), "{error}");
 }
 
