@@ -239,7 +239,9 @@ fn histories_whose_times_jump_back_are_unknown() {
         assert_eq!(verdict(&history(ms(times))), Verdict::Invalid);
     }
     // Slightly unordered times of concurrent clients are accepted.
-    assert_eq!(verdict(&history([5, 900, 100, 800])), Verdict::Invalid);
+    assert_eq!(verdict(&history([5, 900, 880, 1800])), Verdict::Invalid);
+    // By these times, which may be milliseconds, the read ended before the write did.
+    assert_eq!(verdict(&history([5, 900, 100, 800])), Verdict::Unknown);
 }
 
 #[test]
