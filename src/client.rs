@@ -11,7 +11,7 @@ pub use transaction::{ACCESSES_MAX, Transaction};
 use quorate_checker::{Datum, EventKind};
 
 pub use crate::compat::api::paths::client::*;
-use crate::protocol::{self, ClientReply, Key, NodeId, Object, Value};
+use crate::protocol::{self, ClientReply, Key, NodeId, Value};
 
 /// A client of a system. It contacts only the node named in the request and never falls back to another.
 pub trait Client: Send + 'static {
@@ -106,44 +106,20 @@ impl Action {
         }
     }
 
-    /// The action that reads an object: for a queue it also removes an element, for a log it reads the first record.
-    /// Only an attempt to acquire a lock shows whether it is held, and likewise for predicates.
-    pub fn read_of(object: Object) -> Self {
-        match object {
-            Object::Register | Object::Counter | Object::Set => Self::Read,
-            Object::Queue => Self::Dequeue,
-            Object::Log => Self::Poll(0),
-            Object::List | Object::RwRegister | Object::LongFork => {
-                Self::Transact(Transaction::READ)
+    /// Whether its result shows the state of an object, and whether it changes that.
+    pub(crate) fn reads_and_writes(self) -> (bool, bool) {
+        match self {
+            Self::Read | Self::Dequeue | Self::Poll(_) => (true, false),
+            Self::Write(_) | Self::Add(_) | Self::Insert(_) | Self::Enqueue(_) | Self::Send(_) => {
+                (false, true)
             }
-            Object::Bank => Self::Call(Procedure::ReadBalances),
-            Object::AdyaG2 => Self::Call(Procedure::InsertIfNone(0)),
-            Object::Monotonic => Self::Call(Procedure::ReadCounters),
-            Object::CausalReverse => Self::Call(Procedure::ReadRows),
-            Object::IdGenerator => Self::Generate,
-            Object::Echo => Self::Echo(0),
-            Object::Mutex | Object::FencedMutex | Object::Lease => Self::Lock(LockAction::Acquire),
-        }
-    }
-
-    /// The action that puts a value into an object.
-    pub fn write_of(object: Object, value: Value) -> Self {
-        match object {
-            Object::Register => Self::Write(value),
-            Object::Counter => Self::Add(value),
-            Object::Set => Self::Insert(value),
-            Object::Queue => Self::Enqueue(value),
-            Object::Log => Self::Send(value),
-            Object::List | Object::RwRegister | Object::LongFork => {
-                Self::Transact(Transaction::write(value))
+            Self::Cas { .. } | Self::Generate | Self::Echo(_) | Self::Lock(_) => (true, true),
+            Self::Call(procedure) if procedure.is_read() => (true, false),
+            Self::Call(procedure) => (matches!(procedure, Procedure::InsertIfNone(_)), true),
+            Self::Transact(Transaction { first, others }) => {
+                let values = || others.into_iter().flatten().map(|(_, value)| value).chain([first]);
+                (values().any(|value| value.is_none()), values().any(|value| value.is_some()))
             }
-            Object::Bank => Self::Call(Procedure::Transfer { from: 0, to: 1, amount: value }),
-            Object::AdyaG2 => Self::Call(Procedure::InsertIfNone(value as u8)),
-            Object::Monotonic => Self::Call(Procedure::Increment(value as u8)),
-            Object::CausalReverse => Self::Call(Procedure::Insert(value as u8)),
-            Object::IdGenerator => Self::Generate,
-            Object::Echo => Self::Echo(value),
-            Object::Mutex | Object::FencedMutex | Object::Lease => Self::Lock(LockAction::Acquire),
         }
     }
 }
@@ -344,6 +320,7 @@ pub fn classify(operation: &Operation, response: &Response) -> Classified {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::Object;
 
     #[test]
     fn an_error_that_is_not_known_is_no_answer() {

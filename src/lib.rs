@@ -15,6 +15,7 @@
 //! | [`quorum`] | quorum systems and their properties | know protocols |
 //! | [`protocol`] | replication protocols, sans-I/O, and what each guarantees | use threads, sockets, clocks or randomness |
 //! | [`client`] | the operations of clients, and whether a response means ok, fail or info | |
+//! | [`object`] | the kinds of objects: their operations, defaults, models, guarantees and requirements | know workloads or worlds |
 //! | [`nemesis`] | faults as data, and their schedules | apply faults |
 //! | [`generator`] | the next operation of each client, as data | know the world |
 //! | [`endpoint`] | the servers that clients connect to, with login and TLS | |
@@ -27,7 +28,7 @@
 //! | [`world`] | where a cluster runs: the simulator, processes or scripts; also traces | choose operations or faults |
 //! | [`workload`] | the schema of `workloads/*.toml` | run workloads |
 //! | [`record`] | writes events to the history, and optionally checks them at once | |
-//! | [`timing`] | latencies of operations, measured from their scheduled start | |
+//! | [`timing`] | latencies of operations, measured from their scheduled start, and how many succeeded between faults | |
 //! | [`run`] | executes one run: generates operations, passes them to the world, and records them | check the history |
 //! | [`judge`] | the headline of a run, and its evidence | |
 //! | [`campaign`] | many runs that answer one question | |
@@ -55,6 +56,7 @@ pub mod latency;
 pub mod leftovers;
 pub mod nemesis;
 pub mod node;
+pub mod object;
 pub mod process;
 pub mod program;
 pub mod protocol;

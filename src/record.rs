@@ -13,6 +13,9 @@ use crate::nemesis::Fault;
 use crate::protocol::{Object, Value};
 use crate::time::Nanos;
 
+/// The number of events that show whether a run met the requirements of its objects, if it keeps no history.
+const EVENTS_KEPT: usize = 200_000;
+
 /// Records events in the order in which they happen.
 pub struct Recorder<'f> {
     object: Object,
@@ -23,6 +26,8 @@ pub struct Recorder<'f> {
     /// The streaming checker, if enabled.
     stream: Option<Stream>,
     file: Option<&'f mut dyn Write>,
+    /// Receives each event that is written to the file.
+    observer: Option<&'f mut dyn FnMut(&Event)>,
     /// The buffer for one output line, reused between events.
     line: Vec<u8>,
     index: u64,
@@ -38,6 +43,7 @@ impl Clone for Recorder<'_> {
             events: self.events.clone(),
             stream: self.stream.clone(),
             file: None,
+            observer: None,
             line: Vec::new(),
             ..*self
         }
@@ -65,6 +71,7 @@ impl<'f> Recorder<'f> {
             events: Vec::new(),
             stream: None,
             file,
+            observer: None,
             line: Vec::new(),
             index: 0,
             latest: 0,
@@ -83,7 +90,14 @@ impl<'f> Recorder<'f> {
         Self { stream: Some(Stream::new(RegisterOptions::default())), ..self }
     }
 
-    /// Keeps no history in memory; events go only to the file.
+    /// Also passes each event to `observer`, if there is a file.
+    #[must_use]
+    pub(crate) fn observed_by(self, observer: &'f mut dyn FnMut(&Event)) -> Self {
+        Self { observer: Some(observer), ..self }
+    }
+
+    /// Keeps no history in memory; events go only to the file. Of objects with requirements for a test, such as locks,
+    /// the first events are kept.
     #[must_use]
     pub fn only_to_file(self) -> Self {
         Self { builder: None, ..self }
@@ -186,15 +200,17 @@ impl<'f> Recorder<'f> {
 
     /// Sets the value that an operation returned.
     fn answer(&self, event: &mut Event, action: Action, read: Option<Value>) {
-        event.value = match (action, self.object) {
-            (Action::Read, Object::Counter) => Datum::Int(read.unwrap_or(0)),
-            (Action::Read, Object::Set) | (Action::Call(Procedure::ReadRows), _) => {
-                elements(read.unwrap_or(0))
-            }
-            (Action::Read | Action::Dequeue | Action::Poll(_), _) => datum(read),
-            (Action::Lock(LockAction::Acquire), _) => datum(read),
-            _ => return,
-        };
+        let has_result = matches!(
+            action,
+            Action::Read
+                | Action::Dequeue
+                | Action::Poll(_)
+                | Action::Lock(LockAction::Acquire)
+                | Action::Call(Procedure::ReadRows)
+        );
+        if has_result {
+            event.value = (self.object.kind().result)(read);
+        }
     }
 
     /// The time to record. On a busy machine, events can be recorded in another order than they are timestamped; the
@@ -292,6 +308,9 @@ impl<'f> Recorder<'f> {
         match &mut self.builder {
             Some(builder) if is_register(self.object) => builder.push(event)?,
             Some(_) => self.events.push(event.clone()),
+            None if self.object.kind().has_requirements() && self.events.len() < EVENTS_KEPT => {
+                self.events.push(event.clone());
+            }
             None => {}
         }
         if let Some(stream) = &mut self.stream {
@@ -301,6 +320,7 @@ impl<'f> Recorder<'f> {
             self.line.clear();
             write_jsonl(&mut self.line, event)?;
             file.write_all(&self.line)?;
+            self.observer.iter_mut().for_each(|observer| observer(event));
         }
         Ok(())
     }
@@ -308,12 +328,6 @@ impl<'f> Recorder<'f> {
 
 fn is_register(object: Object) -> bool {
     object == Object::Register
-}
-
-/// The elements of a set, given as a bit mask.
-fn elements(bits: Value) -> Datum {
-    let is_in = |element: &Value| bits & (1 << element) != 0;
-    Datum::List((0..64).filter(is_in).map(Datum::Int).collect())
 }
 
 fn datum(value: Option<Value>) -> Datum {

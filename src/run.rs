@@ -11,7 +11,6 @@ mod script;
 
 pub use assignment::NodeAssignment;
 pub use faults::FaultWindow;
-pub use object_ops::ObjectOp;
 pub use runner::{FinalReads, Recovery, SimulatedRun};
 
 use std::io::Write;
@@ -23,6 +22,7 @@ use script::perform;
 use crate::client::{Action, KnownError, Response};
 pub use crate::compat::api::paths::run::*;
 use crate::nemesis::FaultKind;
+pub use crate::object::ObjectOp;
 use crate::program::http::{NO_DECIMAL_INTEGER, PRECONDITION_FAILED};
 use crate::record::{RecordError, Recorder};
 use crate::rng::Seed;
@@ -43,7 +43,7 @@ pub struct Run {
     pub events: Vec<Event>,
     /// The node of each operation.
     pub asked: NodeAssignment,
-    /// The faults, with their times.
+    /// The faults that were seen to take effect, with their times.
     pub faults: Vec<FaultWindow>,
     /// Duration of the run, in the time of its world.
     pub duration: Nanos,

@@ -3,12 +3,16 @@
 //! If operations start at a fixed rate, one that starts late because all clients were busy has taken longer than its
 //! client measured. Ignoring that delay would make a store that stalls look fast ("coordinated omission").
 
+mod service;
+
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use hdrhistogram::Histogram;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde::{Deserialize, Serialize};
+
+pub(crate) use service::Service;
 
 use crate::client::Action;
 use crate::time::{Nanos, show_duration};
@@ -19,11 +23,12 @@ const DIGITS: u8 = 2;
 /// for their quantiles.
 const BATCH: usize = 2048;
 
-/// Latencies of ok operations, by function.
+/// Latencies of ok operations, by function, and when they were served.
 #[derive(Debug, Clone, Default)]
 pub struct Timing {
     functions: BTreeMap<&'static str, Histogram<u64>>,
     batch: Vec<(&'static str, Nanos)>,
+    pub(crate) service: Service,
 }
 
 /// Latency quantiles of one function, in nanoseconds.

@@ -18,8 +18,8 @@ pub enum Anomaly {
     FutureRead,
     /// Two compare-and-sets both replaced the same value, written once.
     LostCas,
-    /// An acknowledged write disappeared: several reads that began after it returned older values, and neither it
-    /// nor a write that may have replaced it was ever read again.
+    /// An acknowledged write is gone: the final reads return older values although nothing overwrote it, or a
+    /// compare-and-set built on an older value.
     LostWrite,
     /// An acknowledged element was never dequeued, although the queue was emptied.
     LostElement,

@@ -1,6 +1,11 @@
 //! The path from the results for the keys of a history to a conclusion. A violation needs a counterexample, and a pass
 //! needs evidence without gaps.
 
+use std::borrow::Cow;
+use std::cmp::Reverse;
+
+use serde::{Deserialize, Serialize};
+
 use crate::anomaly::Anomaly;
 use crate::certificate::{Certificate, KeyProof};
 use crate::gap::Gap;
@@ -51,18 +56,29 @@ impl Property {
     }
 }
 
-/// The results for the keys of a history, and the gaps in its evidence. All transactions count as one key.
-#[derive(Debug, Clone, Default)]
+/// The results for the keys of a history, and the gaps in its evidence. All transactions count as one key. In an
+/// assessment of several histories or runs, each of them counts as one.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Assessment {
     keys: usize,
     violated: usize,
     undecided: usize,
     anomalies: Vec<Anomaly>,
     /// Why the first undecided key is undecided.
-    why: &'static str,
+    why: Cow<'static, str>,
     gaps: Vec<Gap>,
     /// Whether a write in a missing part of the history could explain an earlier read. Only real time rules that out.
     may_lack_writes: bool,
+}
+
+/// How many of several tests may have gaps if all of them together are to pass.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Tolerance {
+    /// None, as each one was asked for.
+    None,
+    /// Half of them. Among many runs with random faults, some test nothing.
+    Half,
 }
 
 /// What follows from an [`Assessment`].
@@ -126,7 +142,7 @@ impl Assessment {
             match decision {
                 Decision::Holds => assessment.add_keys(1, 0),
                 Decision::Violated(_) => assessment.add_keys(0, 1),
-                Decision::Undecided(why) => assessment.add_undecided(why),
+                Decision::Undecided(why) => assessment.add_undecided(*why),
             }
         }
         assessment
@@ -159,6 +175,13 @@ impl Assessment {
         self
     }
 
+    /// Removes the gaps that do not matter for a question.
+    #[must_use]
+    pub fn excusing(mut self, is_excused: impl Fn(&Gap) -> bool) -> Self {
+        self.gaps.retain(|gap| !is_excused(gap));
+        self
+    }
+
     /// Adds keys for which only the verdict is known.
     pub fn add_keys(&mut self, valid: usize, invalid: usize) {
         self.keys += valid + invalid;
@@ -172,11 +195,73 @@ impl Assessment {
         }
     }
 
-    fn add_undecided(&mut self, why: &'static str) {
+    /// Adds a key that is not decided, for this reason.
+    pub fn add_undecided(&mut self, why: impl Into<Cow<'static, str>>) {
         (self.keys, self.undecided) = (self.keys + 1, self.undecided + 1);
         if self.why.is_empty() {
-            self.why = why;
+            self.why = why.into();
         }
+    }
+
+    /// Merges two parts of one history that have different keys. A read that could have missed a write is only needed
+    /// in one of them.
+    #[must_use]
+    pub fn merge(mut self, mut other: Self) -> Self {
+        let is_tested =
+            |part: &Self| part.keys > 0 && !part.gaps.iter().any(Gap::is_closed_by_any_key);
+        let has_test = is_tested(&self) || is_tested(&other);
+        other.gaps.retain(|gap| !self.gaps.contains(gap));
+        self.gaps.append(&mut other.gaps);
+        self.gaps.retain(|gap| !(has_test && gap.is_closed_by_any_key()));
+        self.gaps.sort_by_key(Gap::rank);
+        other.anomalies.retain(|anomaly| !self.anomalies.contains(anomaly));
+        self.anomalies.append(&mut other.anomalies);
+        Self {
+            keys: self.keys + other.keys,
+            violated: self.violated + other.violated,
+            undecided: self.undecided + other.undecided,
+            why: if self.why.is_empty() { other.why } else { self.why },
+            may_lack_writes: self.may_lack_writes || other.may_lack_writes,
+            ..self
+        }
+    }
+
+    /// Merges independent tests, such as files, or the runs of a campaign and its shards: their conclusions, each with
+    /// the number of tests that came to it.
+    pub fn of_tests<'a>(
+        conclusions: impl IntoIterator<Item = (Conclusion<'a>, usize)>,
+        tolerance: Tolerance,
+    ) -> Self {
+        let (mut all, mut untested) = (Self::default(), Vec::new());
+        for (conclusion, count) in conclusions.into_iter().filter(|(_, count)| *count > 0) {
+            all.keys += count;
+            match conclusion {
+                Conclusion::Pass(_) => {}
+                Conclusion::Violation => all.violated += count,
+                Conclusion::Undecided(why) => {
+                    all.undecided += count;
+                    if all.why.is_empty() {
+                        all.why = why.to_owned().into();
+                    }
+                }
+                Conclusion::Inconclusive(gap) => untested.push((count, gap)),
+            }
+        }
+        let count: usize = untested.iter().map(|(count, _)| count).sum();
+        if tolerance == Tolerance::None || 2 * count > all.keys {
+            untested.sort_by_key(|(count, _)| Reverse(*count));
+            // What one test was unsure about does not put the violation of another one in doubt.
+            let own = |gap: &Gap| {
+                if gap.voids_violations() { Gap::Untested(gap.to_string()) } else { gap.clone() }
+            };
+            all.gaps = untested.into_iter().map(|(_, gap)| own(gap)).collect();
+        }
+        all
+    }
+
+    /// The gaps, the most important first.
+    pub fn gaps(&self) -> &[Gap] {
+        &self.gaps
     }
 
     /// What the results and the gaps justify.
@@ -187,7 +272,7 @@ impl Assessment {
         match (self.gaps.iter().find(voids), self.gaps.first()) {
             (Some(gap), _) => Conclusion::Inconclusive(gap),
             _ if self.violated > 0 => Conclusion::Violation,
-            _ if self.undecided > 0 => Conclusion::Undecided(self.why),
+            _ if self.undecided > 0 => Conclusion::Undecided(&self.why),
             (_, Some(gap)) => Conclusion::Inconclusive(gap),
             _ if self.keys == 0 => Conclusion::Inconclusive(&Gap::NoOperations),
             _ => Conclusion::Pass(Pass(())),
@@ -218,6 +303,51 @@ impl Assessment {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn part(valid: usize, invalid: usize, gap: Option<Gap>) -> Assessment {
+        let mut part = Assessment::default().with(gap);
+        part.add_keys(valid, invalid);
+        part
+    }
+
+    #[test]
+    fn parts_of_a_history_merge_in_any_order() {
+        let parts = [
+            (part(0, 0, None), Verdict::Valid),
+            (part(0, 0, Some(Gap::NoOperations)), Verdict::Valid),
+            (part(1, 0, Some(Gap::NothingRead)), Verdict::Valid),
+            (part(1, 0, Some(Gap::Truncated)), Verdict::Unknown),
+            (part(0, 1, Some(Gap::Truncated)), Verdict::Invalid),
+            (part(0, 1, Some(Gap::Misread(String::new()))), Verdict::Unknown),
+        ];
+        let verdict = |one: &Assessment, other: &Assessment| {
+            one.clone().merge(other.clone()).conclusion().verdict()
+        };
+        for (one, beside_a_pass) in &parts {
+            assert_eq!(verdict(one, &part(1, 0, None)), *beside_a_pass, "{one:?}");
+            for (other, _) in &parts {
+                assert_eq!(verdict(one, other), verdict(other, one));
+                assert_ne!(verdict(one, other), Verdict::Valid, "{one:?} {other:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn runs_pass_together_if_half_of_them_tested_something() {
+        let (passed, misread) = (part(1, 0, None), Gap::Misread(String::new()));
+        let verdict = |other, count, tolerance| {
+            let runs = [(passed.conclusion(), 2), (other, count)];
+            Assessment::of_tests(runs, tolerance).conclusion().verdict()
+        };
+        let untested = Conclusion::Inconclusive(&misread);
+        assert_eq!(verdict(untested, 2, Tolerance::Half), Verdict::Valid);
+        assert_eq!(verdict(untested, 3, Tolerance::Half), Verdict::Unknown);
+        assert_eq!(verdict(untested, 1, Tolerance::None), Verdict::Unknown);
+        assert_eq!(verdict(Conclusion::Undecided("budget"), 1, Tolerance::Half), Verdict::Unknown);
+        let both =
+            Assessment::of_tests([(untested, 1), (Conclusion::Violation, 1)], Tolerance::None);
+        assert_eq!(both.conclusion(), Conclusion::Violation);
+    }
 
     #[test]
     fn only_decided_keys_without_a_gap_pass() {

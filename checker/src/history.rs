@@ -10,6 +10,9 @@ use crate::plain::{Entry, PlainEvent};
 use crate::shape::{Shapes, cas_pair, check_key, no_value};
 use crate::value::{Scalar, Value, ValueId, Values};
 
+/// The bits of the function of a final read, in the packed part of an [`Op`].
+const FINAL_READ: u32 = 3 << 2;
+
 /// One operation on one register.
 ///
 /// Positions count the events of the file from 1. Their order is the real-time order; clocks are ignored.
@@ -63,10 +66,15 @@ impl Op {
     /// The function that was invoked.
     pub fn function(&self) -> Function {
         match (self.who >> 2) & 3 {
-            0 => Function::Read,
             1 => Function::Write,
-            _ => Function::Cas,
+            2 => Function::Cas,
+            _ => Function::Read,
         }
+    }
+
+    /// Whether it is a read that began after a `settled` event, and before the next write to its register.
+    pub(crate) fn is_final_read(&self) -> bool {
+        self.who & FINAL_READ == FINAL_READ
     }
 
     /// When the operation ran.
@@ -133,6 +141,8 @@ pub struct Builder {
     names: Values,
     shapes: Shapes,
     open: Pairing<Handle>,
+    /// The positions of all `settled` events.
+    settled: Vec<u32>,
 }
 
 /// The location of an operation: the index of its register, and its index within that register.
@@ -145,7 +155,7 @@ struct Handle {
 impl Builder {
     /// Adds the next event. Nemesis events only count as positions.
     pub fn push(&mut self, event: &Event) -> Result<(), ReadError> {
-        let Self { values, keys, names, shapes, open } = self;
+        let Self { values, keys, names, shapes, open, settled } = self;
         let begin = |call: Call| {
             let function = Function::of(event)?;
             let key = shapes.key_of(event)?;
@@ -168,7 +178,9 @@ impl Builder {
             ops.push(Op { call_time: call.call_time, ..op });
             Ok(Handle { key: number, op: ops.len() as u32 - 1 })
         };
-        match open.push(event, begin)? {
+        let completed = open.push(event, begin)?;
+        settled.extend(open.settled.filter(|at| *at == open.position));
+        match completed {
             Some((handle, outcome)) => self.complete(handle, event, outcome),
             None => Ok(()),
         }
@@ -251,10 +263,11 @@ impl Builder {
 
     /// Returns the history. Operations without a completion stay open.
     pub fn finish(self) -> History {
-        let Self { mut values, mut keys, open, .. } = self;
+        let Self { mut values, mut keys, open, settled, .. } = self;
         values.shrink_to_fit();
         for key in &mut keys {
             key.ops.shrink_to_fit();
+            mark_final_reads(&mut key.ops, &settled);
         }
         History { values, keys, event_count: open.position, settled: open.settled }
     }
@@ -293,6 +306,15 @@ impl Builder {
         op.ret_time = event.time.unwrap_or(NO_TIME);
         op.complete(outcome, self.open.position);
         Ok(())
+    }
+}
+
+fn mark_final_reads(ops: &mut [Op], settled: &[u32]) {
+    for (round, from) in settled.iter().enumerate() {
+        let until = settled.get(round + 1).copied().unwrap_or(OPEN);
+        let first = ops.partition_point(|op| op.call < *from);
+        let is_final = |op: &&mut Op| op.call < until && op.function() == Function::Read;
+        ops[first..].iter_mut().take_while(is_final).for_each(|op| op.who |= FINAL_READ);
     }
 }
 

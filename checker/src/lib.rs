@@ -29,7 +29,7 @@
 //! See `examples/` for checking files of any format with a proof, defining your own model, and checking a history
 //! while it is recorded.
 //!
-//! The crate uses no async code, files, clocks, threads or randomness: it reads from [`std::io::BufRead`], and the
+//! The crate uses no async code, files, clocks or randomness: it reads from [`std::io::BufRead`], and the
 //! same history always gives the same verdict and proof.
 
 // Unit tests share code with the integration tests, which refer to the crate by name.
@@ -75,7 +75,7 @@ pub mod verify;
 mod write;
 
 pub use anomaly::{Anomaly, CycleKind, Scope};
-pub use assess::{Assessment, Conclusion, Pass, Property};
+pub use assess::{Assessment, Conclusion, Pass, Property, Tolerance};
 pub use binary::{BinaryWriter, Block, MAGIC, next_block};
 pub use budget::{Budget, Cancel};
 pub use call::{Call, OPEN, Outcome};
@@ -89,19 +89,20 @@ pub use error::ReadError;
 pub use event::{Event, EventKind, NO_TIME, Name, PROCESS_MAX, Process};
 pub use explain::{Bar, Explanation, explain, explain_violation, timeline};
 pub use function::Function;
-pub use gap::Gap;
+pub use gap::{Gap, StoredGaps};
 pub use hierarchy::{Consistency, Hierarchy, Link, ModelResult, Violation, hierarchy};
 pub use history::{Builder, History, KeyHistory, Op};
 pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};
 pub use model::{HistoryOptions, KeyOrder, Object};
 pub use plain::{Batches, Entry, PlainEvent};
-pub use read::{Decoded, Format, IndexOrder, Reader};
+pub use read::{Batch, Blocks, Decoded, Format, IndexOrder, Reader};
 pub use recorded::{
     CertificateError, Decision, Examined, Finding, KeyResult, LoadedHistory, Until, WeakerModels,
 };
 pub use staleness::{Atomicity, Staleness, Times, Visibility, Visible, staleness};
 pub use stream::{
     KeyFilter, RegisterEvent, Stream, StreamKey, StreamRegisters, StreamResult, StreamRouter,
+    check_in_parallel,
 };
 pub use transactions::Isolation;
 pub use value::{Value, ValueId, Values};

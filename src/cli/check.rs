@@ -24,7 +24,7 @@ use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::source::{Loaded, load};
 use super::stream;
-use crate::judge::{CheckedProperty, Examined, Headline, Mark, Until, combined, examine};
+use crate::judge::{CheckedProperty, Examined, Headline, Until, combined, examine, of_files};
 use crate::report::{
     self, StalenessResult, conditions, counted, explanation, isolation_levels,
     not_linearizable_either, wrap,
@@ -95,6 +95,8 @@ pub(super) struct Checked {
     pub(super) headline: Headline,
     pub(super) text: String,
     pub(super) json: Value,
+    /// What the headline follows from.
+    pub(super) grounds: (CheckedProperty, Assessment),
 }
 
 /// What may end a check early.
@@ -151,7 +153,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
             }
         }
     }
-    Arc::unwrap_or_clone(results).print(args)
+    Arc::unwrap_or_clone(results).print(args, limits.over())
 }
 
 /// Checks the history of a run, as `quorate check RUN` does.
@@ -168,28 +170,34 @@ pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
 /// The results of the files so far.
 #[derive(Clone, Default)]
 struct Results {
-    headlines: Vec<Headline>,
+    /// The last one.
+    headline: Option<Headline>,
+    grounds: Vec<(CheckedProperty, Assessment)>,
     texts: String,
     documents: Vec<Value>,
 }
 
 impl Results {
-    fn add(&mut self, Checked { headline, text, mut json }: Checked) {
+    fn add(&mut self, Checked { headline, text, mut json, grounds }: Checked) {
         json["headline"] = json!(headline);
         self.documents.push(json);
         self.texts += &text;
-        self.headlines.push(headline);
+        self.headline = Some(headline);
+        self.grounds.push(grounds);
     }
 
     /// Prints all results. The worst one determines the exit code.
-    fn print(self, args: &CheckArgs) -> Result<Exit> {
-        let headline = together(&self.headlines, args.files.len());
+    fn print(self, args: &CheckArgs, over: Option<&str>) -> Result<Exit> {
+        let unreadable = args.files.len() - self.grounds.len();
+        let headline = match args.files.len() {
+            1 => self.headline,
+            _ => of_files(&self.grounds, unreadable, over),
+        };
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
         args.output.print(|| self.documents, || summary.unwrap_or_default() + &self.texts)?;
-        let is_unreadable = self.headlines.len() < args.files.len();
         Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
             Some(Exit::NotAsExpected) => Exit::NotAsExpected,
-            _ if is_unreadable => Exit::BadInput,
+            _ if unreadable > 0 => Exit::BadInput,
             exit => exit.unwrap_or(Exit::BadInput),
         })
     }
@@ -210,33 +218,8 @@ impl Rest {
         for path in &self.args.files[self.place..] {
             results.add(not_read(path, over));
         }
-        results.print(&self.args).map_or(255, Exit::code)
+        results.print(&self.args, Some(over)).map_or(255, Exit::code)
     }
-}
-
-/// One headline for several histories, some of which may be unreadable.
-fn together(headlines: &[Headline], file_count: usize) -> Option<Headline> {
-    let [first, ..] = headlines else { return None };
-    if file_count == 1 {
-        return Some(first.clone());
-    }
-    let of = |mark: Mark| headlines.iter().filter(move |headline| headline.mark == mark);
-    let in_some = |worst: &Headline, count: usize| {
-        format!(
-            "{} in {count} of {file_count} histories",
-            worst.text.split(':').next().unwrap_or("")
-        )
-    };
-    if let Some(worst) = of(Mark::Violated).next() {
-        return Some(Headline::violated(in_some(worst, of(Mark::Violated).count()), false));
-    }
-    let unknown = file_count - of(Mark::Holds).count();
-    if unknown > 0 {
-        let why = of(Mark::Inconclusive).next().map(|one| one.text.replace("Inconclusive: ", ""));
-        let why = why.unwrap_or_else(|| "not readable".to_owned());
-        return Some(Headline::inconclusive(format!("{unknown} of {file_count} histories: {why}")));
-    }
-    Some(Headline::holds(in_some(first, file_count)))
 }
 
 fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
@@ -287,7 +270,12 @@ fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checke
     let shown = if verdict == found { &shown } else { verdict.name() };
     let facts = Facts::of(path, loaded);
     json["verdict"] = verdict.name().into();
-    Checked { headline, text: facts.heading(shown) + &details, json: facts.document(json) }
+    Checked {
+        headline,
+        text: facts.heading(shown) + &details,
+        json: facts.document(json),
+        grounds: (asked, assessment),
+    }
 }
 
 /// The result for a file that was not read before the check was ended.
@@ -296,6 +284,7 @@ fn not_read(path: &Path, over: &str) -> Checked {
         headline: Headline::inconclusive(over),
         text: format!("{}: not read\n", path.display()),
         json: json!({ "file": path, "verdict": Verdict::Unknown.name(), "keys": [] }),
+        grounds: (CheckedProperty::of(Object::Register), Assessment::default()),
     }
 }
 

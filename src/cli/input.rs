@@ -15,7 +15,8 @@ use crate::store::RunDir;
 const NAMES: [&str; 6] =
     ["history.jsonl", "history.bin", "history.edn", "history.json", "history.txt", "jepsen.log"];
 /// Other files in run directories.
-const BESIDES: [&str; 4] = ["run.json", "verdict.json", "certificate.json", "traffic.json"];
+const BESIDES: [&str; 5] =
+    ["run.json", "verdict.json", "evidence.json", "certificate.json", "traffic.json"];
 /// Extensions of other histories.
 const ENDINGS: [&str; 6] = [".jsonl", ".bin", ".edn", ".json", ".txt", ".log"];
 

@@ -3,7 +3,6 @@
 //! Exit codes follow Jepsen: 0 as expected, 1 violation or unmet expectation, 2 inconclusive, 254 invalid arguments
 //! or input, 255 internal error. With `--json`, errors are JSON, too.
 
-mod blocks;
 mod budget;
 mod calibrate;
 mod certificates;

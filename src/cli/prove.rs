@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use quorate_checker::Conclusion;
 use serde_json::{Value, json};
 
 use super::Exit;
@@ -176,15 +177,20 @@ fn headline(question: &ExplorationPlan, proof: &ExplorationResult) -> Headline {
     let (expect, promise) = (question.workload.expect, question.promise());
     let guaranteed = promise.condition.name();
     let sought = || in_words(expect.name());
+    let concluded = |text: String| match proof.assessment().conclusion() {
+        Conclusion::Pass(pass) => Headline::passed(pass, text),
+        Conclusion::Inconclusive(gap) => Headline::inconclusive(gap),
+        Conclusion::Violation | Conclusion::Undecided(_) => {
+            Headline::inconclusive("it did not end")
+        }
+    };
     match &proof.end {
         End::Found(found) => violated(found, promise.condition, expect.is_found()),
         End::OutOf(bound) => Headline::inconclusive(format!(
             "the limit of --{bound} was reached, with no violation so far"
         )),
         End::Stopped => Headline::inconclusive("stopped, with no violation so far"),
-        End::Exhausted(None) if !proof.tests_writes => Headline::inconclusive(
-            "no read begins after a completed write within these bounds (see --timers)",
-        ),
+        End::Exhausted(None) if !proof.tests_writes => concluded(String::new()),
         End::Exhausted(other) if expect.is_found() => {
             let other = other.as_ref().map(|other| format!("; found a {} instead", other.anomaly));
             let other = other.unwrap_or_default();
@@ -209,10 +215,10 @@ fn headline(question: &ExplorationPlan, proof: &ExplorationResult) -> Headline {
             ))
         }
         End::Exhausted(_) if expect == Expectation::Promise => {
-            Headline::holds(format!("No interleaving violates {guaranteed}, as guaranteed"))
+            concluded(format!("No interleaving violates {guaranteed}, as guaranteed"))
         }
         End::Exhausted(_) if promise.condition == Condition::Linearizable => {
-            Headline::holds("Linearizable in every interleaving, as guaranteed")
+            concluded("Linearizable in every interleaving, as guaranteed".to_owned())
         }
         End::Exhausted(_) => Headline::inconclusive(format!(
             "linearizable within these bounds, but only {guaranteed} is guaranteed"

@@ -126,6 +126,7 @@ fn other_simulator(build: &Build) -> String {
 }
 
 /// Whether the replayed history is identical, as far as it was recorded.
+#[expect(clippy::disallowed_methods, reason = "this is about the simulator")]
 fn headline(compared: &Compared, info: &RunInfo) -> Headline {
     let (lines, seed) = (counted(compared.same, "line"), info.seed);
     let is_cut_short = match (&compared.difference, info.status) {

@@ -92,8 +92,13 @@ fn save_page(dir: &RunDir, subject: &Subject) -> Result<()> {
 }
 
 /// Writes `report.html` and the plots into the directory of a run that has been checked.
-pub(super) fn write_into(dir: &RunDir) -> Result<()> {
-    let subject = of_run(dir)?;
+pub(super) fn write_into(
+    dir: &RunDir,
+    result: VerdictFile,
+    certificate: Certificate,
+    trace: Trace,
+) -> Result<()> {
+    let subject = subject(dir, result, certificate, trace)?;
     save_page(dir, &subject)?;
     fs::create_dir_all(dir.file("plots"))
         .with_context(|| format!("cannot create plots in {}", dir.path().display()))?;
@@ -113,7 +118,7 @@ pub(super) fn write_into(dir: &RunDir) -> Result<()> {
 
 /// The report of a run, from the files in its directory alone.
 fn of_run(dir: &RunDir) -> Result<Subject> {
-    let info = dir.info()?;
+    dir.info()?;
     let path = dir.path().display();
     let verdict = dir.file("verdict.json");
     ensure!(
@@ -126,6 +131,17 @@ fn of_run(dir: &RunDir) -> Result<Subject> {
     let file = File::open(&certificate).with_context(in_certificate)?;
     let certificate = Certificate::read(BufReader::new(file)).with_context(in_certificate)?;
     let trace = trace(&dir.file("history.jsonl"), Some(Format::Jsonl))?;
+    subject(dir, result, certificate, trace)
+}
+
+/// The report of a run with this result.
+fn subject(
+    dir: &RunDir,
+    result: VerdictFile,
+    certificate: Certificate,
+    trace: Trace,
+) -> Result<Subject> {
+    let (info, path) = (dir.info()?, dir.path().display());
     let spacetimes = spacetimes(dir, &info, &result, &certificate, &trace)?;
     let commit = dir.build()?.commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
     let origin = vec![

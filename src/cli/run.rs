@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use quorate_checker::{Budget, Cancel, Verdict};
+use quorate_checker::{Budget, Cancel, Event, Gap, Verdict};
 use rand::TryRng as _;
 
 use super::budget::BudgetArgs;
@@ -19,11 +19,13 @@ use super::workloads::load;
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
 use crate::generator::Pace;
-use crate::judge::{checked_as, judge, streamed, untested_by_streamed};
+use crate::judge::{checked_as, gaps_of_streamed, judge_with_grounds, streamed};
 use crate::nemesis::FaultKind;
 use crate::protocol::Object;
 use crate::record::Recorder;
-use crate::report::{VerdictFile, counted, entry, judged, save_gap, wrap};
+use crate::report::{
+    TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
+};
 use crate::rng::Seed;
 use crate::run::{self, Run, RunError, Stage, run_live, simulate_with};
 use crate::store::{HistoryFile, RunDir, RunInfo, Status};
@@ -193,15 +195,17 @@ struct Keep {
 }
 
 impl Keep {
-    fn recorder(self, file: &mut HistoryFile) -> Recorder<'_> {
+    /// `observer` gets the events that are kept.
+    fn recorder<'f>(
+        self,
+        file: &'f mut HistoryFile,
+        observer: &'f mut dyn FnMut(&Event),
+    ) -> Recorder<'f> {
         let mut recorder = Recorder::new(Some(file));
         if self.until_violation {
             recorder = recorder.checking();
         }
-        if self.record_only {
-            recorder = recorder.only_to_file();
-        }
-        recorder
+        if self.record_only { recorder.only_to_file() } else { recorder.observed_by(observer) }
     }
 }
 
@@ -323,11 +327,13 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let mut info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
     let dir = RunDir::create(&args.store, &workload.name, &info)?;
     dir.replace("workload.toml", |out| out.write_all(workload.to_toml().as_bytes()))?;
+    save_gaps(&dir, &[Gap::Unfinished])?;
     dir.save_info(&info)?;
     tracing::info!(dir = %dir.path().display(), "run started");
 
     let quiet = args.output.hides_progress();
-    let run = record(args, &workload, &dir, &mut info, interrupt)?;
+    let mut trace = TraceBuilder::new();
+    let run = record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event))?;
     if args.keep.record_only {
         return recorded_only(&dir, &workload, &run, quiet);
     }
@@ -336,19 +342,21 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let is_interrupted = interrupt.take();
     let mut progress = Progress::begin("checking", run.key_count() as u64, quiet);
     let mut checked = 0;
-    let result = judge(&workload, run, args.budget.within(interrupt.cancel()), || {
-        checked += 1;
-        progress.set(checked);
-    });
+    let (result, assessment) =
+        judge_with_grounds(&workload, run, args.budget.within(interrupt.cancel()), || {
+            checked += 1;
+            progress.set(checked);
+        });
     drop(progress);
 
     let verdict =
         VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result);
+    save_gaps(&dir, assessment.gaps())?;
     verdict.save(&dir)?;
     dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
-    super::report::write_into(&dir)?;
+    super::report::write_into(&dir, verdict.clone(), result.certificate.clone(), trace.finish())?;
     let text = || {
-        let mut text = judged(&workload, seed, duration, traffic, &result);
+        let mut text = judged_with_timing(&workload, seed, (duration, traffic, &timing), &result);
         if interrupted {
             let by = if is_interrupted { "interrupted" } else { "stopped at the first violation" };
             text += &format!("\nThe run was {by}; the result covers everything up to then.\n");
@@ -416,7 +424,7 @@ fn plan(workload: &Workload) -> Result<Exit> {
 
 /// Prints the result of a run whose history is not in memory.
 fn recorded_only(dir: &RunDir, workload: &Workload, run: &Run, quiet: bool) -> Result<Exit> {
-    save_gap(dir, untested_by_streamed(workload, run))?;
+    save_gaps(dir, &gaps_of_streamed(workload, run))?;
     let headline = streamed(workload, run);
     let mut text = String::new();
     if let Some(headline) = &headline {
@@ -476,12 +484,14 @@ fn record(
     dir: &RunDir,
     info: &mut RunInfo,
     interrupt: Interrupt,
+    observer: &mut dyn FnMut(&Event),
 ) -> Result<Run> {
     let mut file = dir.history()?;
     let mut progress = Progress::begin("running", 1000, args.output.hides_progress());
     let begun = Instant::now();
     let mut healed = begun;
-    let run = go(args, workload, dir, info, &mut file, interrupt.cancel(), &mut |now| {
+    let recorder = args.keep.recorder(&mut file, observer);
+    let run = go(args, workload, dir, info, recorder, interrupt.cancel(), &mut |now| {
         progress.rename(match (now.stage, now.verdict) {
             (Stage::Restart, _) => "waiting for all nodes to respond",
             (Stage::FinalReads, _) => "reading everything",
@@ -524,12 +534,11 @@ fn go(
     workload: &Workload,
     dir: &RunDir,
     info: &RunInfo,
-    file: &mut HistoryFile,
+    recorder: Recorder<'_>,
     cancel: Cancel,
     watch: &mut dyn FnMut(run::Progress) -> bool,
 ) -> Result<Run, RunError> {
     let RunInfo { world, seed, .. } = *info;
-    let recorder = args.keep.recorder(file);
     if world == WorldKind::Sim {
         return simulate_with(workload, seed, recorder, Detail::TrafficTimeline, watch);
     }

@@ -9,16 +9,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result};
 use quorate_checker::{
-    Assessment, Decoded, Entry, Format, Gap, HistoryOptions, LoadedHistory, Property, ReadError,
-    Reader,
+    Assessment, Batch, Blocks, Decoded, Entry, Format, Gap, HistoryOptions, LoadedHistory,
+    Property, ReadError, Reader,
 };
 
-use super::blocks::{Batch, Blocks};
 use super::input::{File, open, run_of};
 use super::interrupt::is_over;
 use super::progress::Progress;
 use crate::compat::run::InOrder;
-use crate::report::gap_of_run;
+use crate::report::gaps_of_run;
 
 /// Files of at least this size are parsed in parallel.
 const LARGE_BYTES: u64 = 8 << 20;
@@ -137,8 +136,8 @@ pub(super) struct Loaded {
     pub(super) format: Format,
     /// The line of a truncated event at the end of the file.
     pub(super) truncated: Option<u64>,
-    /// The gap in the evidence of the run that recorded it, if any.
-    of_run: Option<Gap>,
+    /// The gaps in the evidence of the run that recorded it.
+    of_run: Vec<Gap>,
 }
 
 impl Loaded {
@@ -160,7 +159,7 @@ pub(super) fn load(
     let mut recorded = recorded.with_context(|| path.display().to_string())?;
     let truncated = source.truncated();
     recorded.add_gaps(source.gaps());
-    let of_run = run_of(path).and_then(|run| gap_of_run(&run));
+    let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
     Ok(Loaded { recorded, format: source.format, truncated, of_run })
 }
 

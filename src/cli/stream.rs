@@ -2,14 +2,11 @@
 
 use std::fmt::Write;
 use std::path::Path;
-use std::sync::mpsc::{Receiver, sync_channel};
-use std::{iter, mem, thread};
 
 use anyhow::{Context, Result, ensure};
 use quorate_checker::{
     Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, LoadedHistory, Object,
-    ReadError, RegisterEvent, RegisterOptions, StreamRegisters, StreamResult, StreamRouter, Value,
-    Verdict,
+    ReadError, StreamResult, StreamRouter, Value, Verdict, check_in_parallel,
 };
 use serde_json::json;
 
@@ -18,14 +15,7 @@ use super::input::{ensure_readable_twice, run_of};
 use super::interrupt::while_reading;
 use super::source::Source;
 use crate::judge::{CheckedProperty, Until, examine};
-use crate::report::{counted, gap_of_run};
-
-/// Shares of the registers per core, each small enough for its cache.
-const SHARES_A_CORE: usize = 32;
-/// Maximum number of acts sent to a share at once.
-const ACTS_MAX: usize = 1 << 12;
-/// Capacity of a core's queue, in batches of acts.
-const ACTS_WAITING: usize = 32;
+use crate::report::{counted, gaps_of_run};
 
 /// Checks a file in one pass. Undecided registers, and the first violated ones, are read a second time.
 pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
@@ -41,11 +31,12 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
     let in_file = || path.display().to_string();
     let rules = reading.register_rules().with_context(in_file)?;
     let mut source = Source::open(path, args.reading.format(), args.output.hides_progress())?;
-    let streamed = while_reading(|over| rest.give_up(over), || check_events(&mut source, &rules))
+    let read = || check_in_parallel(&mut |batch| source.next_batch(batch), &rules);
+    let (router, streamed) = while_reading(|over| rest.give_up(over), read)
         .map_err(registers_only)
         .with_context(in_file)?;
     let cut_short = limits.over();
-    let (router, mut keys) = (&streamed.router, Keys::sort(&streamed));
+    let mut keys = Keys::sort(&router, streamed);
     let mut results = read_again(args, path, &keys.again, limits.budget)?;
     let cut_short = cut_short.or_else(|| limits.over().filter(|_| !keys.again.is_empty()));
     if cut_short.is_some() {
@@ -59,7 +50,7 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         router.gaps().into_iter().chain(source.truncated().map(|_| Gap::Truncated)).collect();
     let events = counted(router.event_count().into(), "event");
     let stopped = cut_short.map(|over| Gap::Untested(format!("{over} after {events}")));
-    let of_run = run_of(path).and_then(|run| gap_of_run(&run));
+    let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
     let mut assessment =
         Assessment::of_results(&results).with(stopped).with(gaps.clone()).with(of_run);
     assessment.add_keys(keys.valid as usize, keys.others.len());
@@ -96,8 +87,9 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         "valid_keys_not_listed": keys.valid,
         "keys": keys_json.collect::<Vec<_>>(),
     }));
-    let headline = CheckedProperty::of(Object::Register).headline(&assessment, limits.over());
-    Ok(Checked { headline, text, json })
+    let asked = CheckedProperty::of(Object::Register);
+    let headline = asked.headline(&assessment, limits.over());
+    Ok(Checked { headline, text, json, grounds: (asked, assessment) })
 }
 
 /// Says why functions of other objects are unknown.
@@ -108,85 +100,6 @@ fn registers_only(error: ReadError) -> ReadError {
         return ReadError { expected: EXPECTED.to_owned(), ..error };
     }
     error
-}
-
-/// The state after the whole stream.
-struct Streamed {
-    router: StreamRouter,
-    /// Shares of the registers, by register number modulo the number of shares.
-    shares: Vec<StreamRegisters>,
-}
-
-/// A batch of acts, and the number of the share that they belong to.
-type Acts = (usize, Vec<RegisterEvent>);
-
-/// Checks all events: this thread routes them, and each core checks its shares of the registers.
-fn check_events(source: &mut Source, rules: &RegisterOptions) -> Result<Streamed, ReadError> {
-    let cores = thread::available_parallelism().map_or(1, usize::from);
-    let count = cores * SHARES_A_CORE;
-    thread::scope(|scope| {
-        let (queues, workers): (Vec<_>, Vec<_>) = (0..cores)
-            .map(|_| {
-                let (acts, queue) = sync_channel(ACTS_WAITING);
-                let registers = || StreamRegisters::new(rules, count as u32);
-                let shares: Vec<_> = iter::repeat_with(registers).take(SHARES_A_CORE).collect();
-                (acts, scope.spawn(move || check_shares(shares, &queue)))
-            })
-            .unzip();
-        let router = route(source, rules, count, |(share, acts)| {
-            // A worker stops only after its queue is closed.
-            let _ = queues[share % cores].send((share / cores, acts));
-        });
-        drop(queues);
-        let mut of_core: Vec<_> = workers
-            .into_iter()
-            .map(|worker| match worker.join() {
-                Ok(shares) => shares.into_iter(),
-                Err(panic) => std::panic::resume_unwind(panic),
-            })
-            .collect();
-        let shares = (0..count).filter_map(|share| of_core[share % cores].next()).collect();
-        Ok(Streamed { router: router?, shares })
-    })
-}
-
-/// Routes all events to the shares of their registers, in batches.
-fn route(
-    source: &mut Source,
-    rules: &RegisterOptions,
-    count: usize,
-    mut send: impl FnMut(Acts),
-) -> Result<StreamRouter, ReadError> {
-    let mut router = StreamRouter::new(rules.clone());
-    let mut waiting: Vec<Vec<RegisterEvent>> = iter::repeat_with(Vec::new).take(count).collect();
-    let mut batch = Vec::new();
-    loop {
-        source.next_batch(&mut batch)?;
-        if batch.is_empty() {
-            break;
-        }
-        for entry in &batch {
-            let Some(act) = router.push_entry(entry)? else { continue };
-            let share = act.key() as usize % count;
-            let acts = &mut waiting[share];
-            acts.push(act);
-            if acts.len() == ACTS_MAX {
-                send((share, mem::replace(acts, Vec::with_capacity(ACTS_MAX))));
-            }
-        }
-    }
-    waiting.into_iter().enumerate().for_each(send);
-    Ok(router)
-}
-
-/// Applies all queued acts to a core's shares.
-fn check_shares(mut shares: Vec<StreamRegisters>, queue: &Receiver<Acts>) -> Vec<StreamRegisters> {
-    for (share, acts) in queue {
-        for act in &acts {
-            shares[share].take(act);
-        }
-    }
-    shares
 }
 
 /// The registers of a stream, by result.
@@ -202,17 +115,13 @@ struct Keys {
 }
 
 impl Keys {
-    fn sort(streamed: &Streamed) -> Self {
-        let Streamed { router, shares } = streamed;
+    fn sort(router: &StreamRouter, results: Vec<StreamResult>) -> Self {
         let count = router.key_count();
         let (again, invalid, others) = (Vec::new(), Vec::new(), Vec::new());
         let mut keys = Self { count: u64::from(count), valid: 0, again, invalid, others };
-        let mut results: Vec<_> = shares.iter().map(StreamRegisters::results).collect();
-        let share_count = results.len();
-        for number in 0..count {
-            let result = results[number as usize % share_count].next();
+        for (number, result) in (0..).zip(results) {
             let key = router.name(number).cloned();
-            match result.unwrap_or(StreamResult::Valid) {
+            match result {
                 StreamResult::Valid => keys.valid += 1,
                 StreamResult::Undecided(..) => keys.again.push(key),
                 StreamResult::Invalid(position) if keys.invalid.len() < COUNTEREXAMPLES_MAX => {

@@ -134,6 +134,7 @@ impl TortureArgs {
 /// Runs the trials that are not in the store yet, and reports the result of all.
 pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     let mut plan = args.plan()?;
+    crate::compat::campaign::keep_variants(&args.store, &mut plan.workloads);
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
     let calibration =
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;

@@ -82,6 +82,10 @@ impl Counts {
 }
 
 /// Whether the certificate is correct, and what it proves.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "this is about the certificate; its caller applies the gaps"
+)]
 fn headline(
     verified: &Result<Verdict, CertificateError>,
     isolation: Option<Isolation>,

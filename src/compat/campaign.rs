@@ -1,5 +1,6 @@
-//! Campaigns of release dff405d, which have format version 1.
+//! Campaigns of earlier releases. Those of dff405d have format version 1.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
@@ -7,7 +8,10 @@ use serde_json::{Value as Json, json};
 
 use super::format::Migration;
 use super::names;
-use crate::campaign::torture::{Shard, UNDECIDED};
+use super::workload::{lacks_query, with_earlier_query};
+use crate::campaign::torture::{Shard, UNDECIDED, read_manifest, read_workloads};
+use crate::judge::NO_RESPONSE;
+use crate::workload::{Workload, slug};
 
 /// The migrations of `campaign.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, add_parts)];
@@ -50,6 +54,25 @@ pub(crate) fn migrate_row(row: &mut Json) {
 /// Where version 1 has a workload or a finding whose name is not made safe for a path.
 pub(crate) fn file(dir: &Path, name: &str) -> Option<PathBuf> {
     Some(dir.join(name)).filter(|path| !name.contains('/') && path.is_file())
+}
+
+/// Gives workloads the variant of ABD with which an earlier release started the campaign in `dir`, if one did.
+pub(crate) fn keep_variants(dir: &Path, workloads: &mut [Workload]) {
+    let stored = read_manifest(dir).and_then(|manifest| read_workloads(dir, &manifest));
+    // Opening the store reports what is wrong with it.
+    for (workload, stored) in workloads.iter_mut().zip(stored.unwrap_or_default()) {
+        let path = dir.join("workloads").join(format!("{}.toml", slug(&stored.name)));
+        let is_earlier = fs::read_to_string(path).ok().is_none_or(|text| lacks_query(&text));
+        if is_earlier && with_earlier_query(&workload.config).as_ref() == Some(&stored.config) {
+            workload.config = stored.config;
+        }
+    }
+}
+
+/// Whether the reason of an inconclusive row means that its run may hide a violation. Releases before 0.2.0 say so in no
+/// other way.
+pub(crate) fn may_hide_violation(why: &str, is_real: bool) -> bool {
+    why == UNDECIDED || is_real && why.starts_with(NO_RESPONSE)
 }
 
 /// The names under which a finding may have been saved, today's first.

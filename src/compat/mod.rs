@@ -8,3 +8,4 @@ pub(crate) mod names;
 pub(crate) mod output;
 pub(crate) mod run;
 pub(crate) mod verdict;
+pub(crate) mod workload;

@@ -3,11 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_checker::{Entry, Event};
+use anyhow::Result;
+use quorate_checker::{Entry, Event, Gap};
 use serde_json::Value as Json;
 
 use super::format::Migration;
-use crate::store::{RunDir, RunInfo};
+use crate::report::VerdictFile;
+use crate::store::{RunDir, Status};
 
 /// The migrations of `run.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
@@ -65,7 +67,14 @@ impl InOrder {
     }
 }
 
-/// Whether a run that was only recorded notes its evidence, which version 1 does not.
-pub(crate) fn notes_evidence(info: &RunInfo) -> bool {
-    info.version > 1
+/// The gaps of a run without `evidence.json`. Version 1 has the first one in its verdict, and none if it was only recorded.
+pub(crate) fn gaps(dir: &RunDir) -> Result<Vec<Gap>> {
+    let (info, verdict) = (dir.info()?, dir.file("verdict.json"));
+    let gap = if verdict.exists() {
+        let why = VerdictFile::read(&verdict)?.evidence.vacuous;
+        (!why.is_empty()).then_some(Gap::Untested(why))
+    } else {
+        (info.status == Status::Running || info.version > 1).then_some(Gap::Unfinished)
+    };
+    Ok(gap.into_iter().collect())
 }

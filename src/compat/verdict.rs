@@ -70,6 +70,7 @@ fn add_headline(verdict: &mut Json) -> Result<()> {
 impl Outcome {
     /// The stored result in one line. The run is not judged again, but one that noted that it could not have observed a
     /// violation does not pass.
+    #[expect(clippy::disallowed_methods, reason = "the verdict is the one that was stored")]
     fn headline(&self, guaranteed: Condition, anomaly: Option<String>, is_stuck: bool) -> Headline {
         let vacuous = &self.evidence.vacuous;
         let Some(as_expected) = self.as_expected else {

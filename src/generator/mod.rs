@@ -6,11 +6,13 @@
 
 mod registers;
 
-pub use registers::{Mix, RegisterSettings, Registers, SET_SIZE, Values, Writers};
+pub use registers::{Mix, RegisterSettings, Registers, Writers};
 
 use rand::RngExt as _;
 
 use crate::client::Operation;
+pub use crate::object::{SET_SIZE, Values};
+use crate::protocol::Key;
 use crate::rng::Rng;
 use crate::time::{Nanos, SECOND};
 
@@ -115,6 +117,16 @@ impl Generator {
             Self::Limit(_, inner) | Self::TimeLimit { inner, .. } => inner.was_due(),
             Self::Stagger { was_due, .. } => *was_due,
             Self::Registers(_) => None,
+        }
+    }
+
+    /// A key that no operation has used, or will.
+    pub(crate) fn take_key(&mut self) -> Key {
+        match self {
+            Self::Limit(_, inner) | Self::TimeLimit { inner, .. } | Self::Stagger { inner, .. } => {
+                inner.take_key()
+            }
+            Self::Registers(registers) => registers.take_key(),
         }
     }
 

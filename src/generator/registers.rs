@@ -4,15 +4,10 @@ use std::num::NonZeroU32;
 
 use rand::RngExt as _;
 
-use crate::client::{
-    ACCESSES_MAX, Action, GROUP_SIZE, OPENING_BALANCE, Operation, Procedure, Transaction,
-};
-use crate::protocol::{Key, Object, Value};
+use crate::client::{ACCESSES_MAX, Action, Operation, Transaction};
+use crate::object::{Draw, Drawn, Values};
+use crate::protocol::{Key, Object};
 use crate::rng::Rng;
-
-/// The largest element of a set; a set fits into one value as a bit mask. This element is only added after all faults
-/// have ended.
-pub const SET_SIZE: Value = 62;
 
 /// The relative frequency of each function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,17 +23,6 @@ pub struct Mix {
 impl Mix {
     /// The highest frequency in a workload.
     pub const WEIGHT_MAX: u32 = 1000;
-}
-
-/// Which values are written. Values added to a set, queue or log are always unique.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Values {
-    /// 1, 2, 3, … for each register, so that histories are checked in near-linear time. Counters are incremented by 1.
-    Unique,
-    /// Random values from 1 to this number. Counters change by up to this amount in either direction.
-    Domain(u32),
-    /// Counters grow by 1 to this number.
-    Increments(u32),
 }
 
 /// Which workers may write to a register.
@@ -92,12 +76,12 @@ pub struct Registers {
 struct Register {
     key: Key,
     op_count: u32,
-    last_value: Value,
+    drawn: Drawn,
 }
 
 impl Register {
     fn new(key: Key) -> Self {
-        Self { key, op_count: 0, last_value: 0 }
+        Self { key, op_count: 0, drawn: Drawn::default() }
     }
 }
 
@@ -110,10 +94,11 @@ impl Registers {
 
     /// Draws the next operation for a worker.
     pub(super) fn draw(&mut self, worker: u32, workers: u32, rng: &mut Rng) -> Operation {
-        match self.settings.object {
-            Object::List | Object::RwRegister => return self.transact(rng),
-            Object::LongFork => return self.long_fork(rng),
-            _ => {}
+        let kind = self.settings.object.kind();
+        match kind.draw {
+            Draw::Transaction => return self.transact(rng),
+            Draw::Group => return self.long_fork(rng),
+            Draw::Value(_) | Draw::Action(_) => {}
         }
         let settings = self.settings;
         let register = self.choose(rng);
@@ -122,24 +107,31 @@ impl Registers {
         let values = settings.values;
         let may_change = settings.writers == Writers::All || register.key % workers == worker;
         let action = if draw < read || !may_change {
-            Action::read_of(settings.object)
-        } else if draw < read + write {
-            register.change(settings, rng)
+            kind.read
+        } else if draw >= read + write {
+            let expected = register.drawn.old_value(values, rng);
+            Action::Cas { expected, new: register.drawn.new_value(values, rng) }
         } else {
-            let expected = register.old_value(values, rng);
-            Action::Cas { expected, new: register.new_value(values, rng) }
+            match kind.draw {
+                Draw::Value(value) => (kind.write)(value(&mut register.drawn, values, rng)),
+                Draw::Action(action) => action(rng),
+                Draw::Transaction | Draw::Group => unreachable!("transactions are drawn above"),
+            }
         };
         Operation { key: register.key, action }
+    }
+
+    /// A key that no operation has used, or will.
+    pub(super) fn take_key(&mut self) -> Key {
+        self.next_key += 1;
+        self.next_key - 1
     }
 
     /// Chooses an object, which is replaced first if it has had all its operations.
     fn choose(&mut self, rng: &mut Rng) -> &mut Register {
         let register = &mut self.active[rng.random_range(0..self.settings.keys as usize)];
-        let is_full = match self.settings.object {
-            Object::Set | Object::CausalReverse | Object::AdyaG2 => register.last_value >= SET_SIZE,
-            Object::LongFork => register.last_value >= ACCESSES_MAX as Value,
-            _ => false,
-        };
+        let is_full =
+            self.settings.object.kind().capacity.is_some_and(|most| register.drawn.last >= most);
         if is_full || self.settings.ops_per_key.is_some_and(|most| register.op_count >= most) {
             *register = Register::new(self.next_key);
             self.next_key += 1;
@@ -156,7 +148,7 @@ impl Registers {
         let first_key = group.key * ACCESSES_MAX as Key;
         let key = |place: usize| first_key + (place % ACCESSES_MAX) as Key;
         if rng.random_range(0..read + write) >= read {
-            let place = group.new_value(Values::Unique, rng) as usize - 1;
+            let place = group.drawn.unique() as usize - 1;
             return Operation { key: key(place), action: Action::Transact(Transaction::write(1)) };
         }
         let start = rng.random_range(0..ACCESSES_MAX);
@@ -170,65 +162,12 @@ impl Registers {
         let count = rng.random_range(0..ACCESSES_MAX);
         let mut access = || {
             let register = self.choose(rng);
-            let value = (rng.random_range(0..read + write) >= read)
-                .then(|| register.new_value(Values::Unique, rng));
+            let value =
+                (rng.random_range(0..read + write) >= read).then(|| register.drawn.unique());
             (register.key, value.and_then(|value| NonZeroU32::new(value as u32)))
         };
         let ((key, first), mut others) = (access(), [None; ACCESSES_MAX - 1]);
         others[..count].fill_with(|| Some(access()));
         Operation { key, action: Action::Transact(Transaction { first, others }) }
-    }
-}
-
-impl Register {
-    /// Draws an operation that changes the object.
-    fn change(&mut self, settings: RegisterSettings, rng: &mut Rng) -> Action {
-        let RegisterSettings { object, values, .. } = settings;
-        let value = match (object, values) {
-            (Object::Register, _) => self.new_value(values, rng),
-            (Object::Counter, Values::Unique) => 1,
-            (Object::Counter, Values::Domain(most)) => {
-                let amount = rng.random_range(1..=Value::from(most));
-                if rng.random() { amount } else { -amount }
-            }
-            (Object::Counter, Values::Increments(most)) => rng.random_range(1..=Value::from(most)),
-            (Object::Bank, _) => {
-                let from = rng.random_range(0..GROUP_SIZE);
-                let to = (from + rng.random_range(1..GROUP_SIZE)) % GROUP_SIZE;
-                // Large enough that two concurrent transfers often overdraw an account.
-                let amount = rng.random_range(1..=OPENING_BALANCE);
-                return Action::Call(Procedure::Transfer { from, to, amount });
-            }
-            (Object::Monotonic, _) => rng.random_range(0..GROUP_SIZE).into(),
-            (Object::AdyaG2 | Object::LongFork, _) => self.new_value(Values::Unique, rng),
-            (Object::Set | Object::CausalReverse, _) => self.new_value(Values::Unique, rng) - 1,
-            (Object::Queue | Object::Log | Object::List | Object::RwRegister | Object::Echo, _) => {
-                self.new_value(Values::Unique, rng)
-            }
-            (Object::IdGenerator | Object::Mutex | Object::FencedMutex | Object::Lease, _) => 0,
-        };
-        Action::write_of(object, value)
-    }
-
-    fn new_value(&mut self, values: Values, rng: &mut Rng) -> Value {
-        match values {
-            Values::Unique => {
-                self.last_value += 1;
-                self.last_value
-            }
-            Values::Domain(size) | Values::Increments(size) => {
-                rng.random_range(1..=Value::from(size))
-            }
-        }
-    }
-
-    /// Draws a value that the register may hold; `None` before the first write.
-    fn old_value(self, values: Values, rng: &mut Rng) -> Option<Value> {
-        match values {
-            Values::Unique => Some(self.last_value).filter(|value| *value > 0),
-            Values::Domain(size) | Values::Increments(size) => {
-                Some(rng.random_range(0..=Value::from(size))).filter(|v| *v > 0)
-            }
-        }
     }
 }

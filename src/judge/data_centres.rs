@@ -1,14 +1,14 @@
 //! Checks the guarantees within each data centre, as seen by its own clients.
 
 use quorate_checker::{
-    Anomaly, Budget, Decision, Explanation, Finding, Function, History, KeyHistory, LoadedHistory,
-    Op, Outcome, RegisterOptions, ValueId, Verdict,
+    Anomaly, Budget, Conclusion, Decision, Explanation, Finding, Function, Gap, History,
+    KeyHistory, LoadedHistory, Op, Outcome, RegisterOptions, ValueId, Verdict,
 };
 use serde::Serialize;
 
 use super::decision::{Case, capitalised};
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, named};
-use super::{Headline, Hierarchy, Judgement, Violation, evidence};
+use super::{Headline, Hierarchy, Judgement, Violation, Witnesses, evidence};
 use crate::promise::{Condition, DataCentreGuarantee, data_centre_guarantees, promise};
 use crate::protocol::{Configuration, Object};
 use crate::run::{NodeAssignment, Run};
@@ -31,17 +31,23 @@ pub struct InDataCentre {
 }
 
 /// Judges a run against the guarantee within each data centre. Leaves out data centres whose guarantee is no stronger
-/// than that across data centres, which is checked on the whole history.
-pub(super) fn in_data_centres(workload: &Workload, run: &Run, budget: Budget) -> Vec<InDataCentre> {
+/// than that across data centres, which is checked on the whole history. Also returns the first gap of each.
+pub(super) fn in_data_centres(
+    workload: &Workload,
+    run: &Run,
+    budget: Budget,
+) -> (Vec<InDataCentre>, Vec<Gap>) {
     let (config, hazards) = (&workload.config, workload.hazards());
     // A lock that only excludes the clients of one data centre is no lock.
     if config.levels.is_none() || hazards.object.is_lock() {
-        return Vec::new();
+        return Default::default();
     }
     let across = promise(config, hazards).condition;
     let stronger =
         data_centre_guarantees(config, hazards).into_iter().filter(|one| one.condition != across);
-    stronger.map(|one| judge(workload, &one, run, budget)).collect()
+    let (all, gaps): (Vec<_>, Vec<_>) =
+        stronger.map(|one| judge(workload, &one, run, budget)).unzip();
+    (all, gaps.into_iter().flatten().collect())
 }
 
 fn judge(
@@ -49,7 +55,7 @@ fn judge(
     guaranteed: &DataCentreGuarantee,
     run: &Run,
     budget: Budget,
-) -> InDataCentre {
+) -> (InDataCentre, Option<Gap>) {
     let config = &workload.config;
     let is_own = |op: &Op| is_asked_in(config, &run.asked, guaranteed.data_centre, op);
     let own = filtered(&run.history, |op| is_own(op).then_some(*op));
@@ -85,13 +91,16 @@ fn judge(
     let kind = (Object::Register, condition);
     let guarantee = Guarantee::of(kind, verdict, (&anomalies, &Symptoms::default()), &hierarchy);
     let (evidence, read_at) = evidence::of_registers(&own, &run.faults);
-    InDataCentre {
-        name,
+    let witnesses = Witnesses { workload, run, evidence: &evidence, read_at, operations: &[] };
+    let gap = witnesses.gaps().into_iter().next();
+    let result = InDataCentre {
+        name: name.clone(),
         condition,
         judgement: Judgement::of(kind, verdict, &guarantee),
-        vacuous: evidence::untested(workload, run, &evidence, read_at),
+        vacuous: gap.as_ref().map(ToString::to_string).unwrap_or_default(),
         violation,
-    }
+    };
+    (result, gap.map(|gap| Gap::In { part: name, gap: Box::new(gap) }))
 }
 
 /// Whether the coordinator of an operation is in a data centre.
@@ -200,23 +209,24 @@ pub(super) fn headline(
     within: &[InDataCentre],
     data_centres: usize,
 ) -> Option<Headline> {
-    let holds = case.expect == Expectation::Promise
-        && case.guarantee == Guarantee::Holds
-        && case.vacuous.is_empty()
-        && case.unavailable.is_empty();
-    let least = within.iter().map(|one| one.condition).min().filter(|_| holds)?;
+    let is_asked = case.expect == Expectation::Promise && case.unavailable.is_empty();
+    let least = within.iter().map(|one| one.condition).min().filter(|_| is_asked)?;
+    let Conclusion::Pass(pass) = case.assessment().conclusion() else { return None };
     let place = match within {
         [only] => only.name.as_str(),
         all if all.len() < data_centres => "some data centres",
         _ => "each data centre",
     };
     let local = format!("{} within {place}", capitalised(least.adjective()));
-    Some(Headline::holds(match across {
-        Condition::NoGuarantee | Condition::WrittenValues => {
-            format!("{local}, as guaranteed; nothing is guaranteed across data centres")
-        }
-        across => format!("{local}, {} across them, as guaranteed", across.adjective()),
-    }))
+    Some(case.passed(
+        pass,
+        &match across {
+            Condition::NoGuarantee | Condition::WrittenValues => {
+                format!("{local}, as guaranteed; nothing is guaranteed across data centres")
+            }
+            across => format!("{local}, {} across them, as guaranteed", across.adjective()),
+        },
+    ))
 }
 
 /// Puts violations within data centres first, replacing those of the same key across data centres.
@@ -225,14 +235,4 @@ pub(super) fn tell_first(violations: &mut Vec<Violation>, within: &[InDataCentre
         violations.retain(|other| other.key != violation.key);
         violations.insert(0, violation.clone());
     }
-}
-
-/// Why the guarantee of some data centre was not tested; empty if all were, or if the workload does not check
-/// guarantees.
-pub(super) fn vacuous(expect: Expectation, within: &[InDataCentre]) -> String {
-    if expect != Expectation::Promise {
-        return String::new();
-    }
-    let first = within.iter().find(|one| !one.vacuous.is_empty());
-    first.map_or_else(String::new, |one| format!("in {} {}", one.name, one.vacuous))
 }

@@ -1,10 +1,11 @@
 //! Derives the headline of a run from what was guaranteed, found, expected and tested. Exit codes, JUnit and all
 //! reports follow from it.
 
-use quorate_checker::{Anomaly, Verdict};
+use quorate_checker::{Anomaly, Assessment, Conclusion, Gap, Pass, Verdict};
 
 use super::Headline;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words, named};
+use super::headline::NO_FAULTS;
 use crate::promise::{Condition, QuorumCondition};
 use crate::protocol::Object;
 use crate::workload::{Expectation, Symptom, Symptoms};
@@ -30,8 +31,10 @@ pub(super) struct Case<'a> {
     /// The anomalies found, the most relevant first.
     pub(super) anomalies: &'a [Anomaly],
     pub(super) symptoms: &'a Symptoms,
-    /// Why no violation could have been observed; empty if one could.
-    pub(super) vacuous: &'a str,
+    /// Why some or all violations could not have been observed.
+    pub(super) gaps: &'a [Gap],
+    /// Whether the workload injects no faults.
+    pub(super) is_without_faults: bool,
     /// Why the cluster has not recovered as required; empty if it has.
     pub(super) unavailable: &'a str,
 }
@@ -44,6 +47,23 @@ impl Case<'_> {
             return headline;
         }
         Headline::violated(format!("Did not recover: {}", self.unavailable), false)
+    }
+
+    /// The result for the guarantee, with the gaps.
+    pub(super) fn assessment(&self) -> Assessment {
+        let mut assessment = Assessment::default().with(self.gaps.iter().cloned());
+        match self.guarantee {
+            Guarantee::Holds => assessment.add_keys(1, 0),
+            Guarantee::Violated(_) => assessment.add_keys(0, 1),
+            Guarantee::Undecided(why) => assessment.add_undecided(why),
+        }
+        assessment
+    }
+
+    /// The headline of a pass. It says if there were no faults.
+    pub(super) fn passed(&self, pass: Pass, text: &str) -> Headline {
+        let end = if self.is_without_faults { NO_FAULTS } else { "" };
+        Headline::passed(pass, format!("{text}{end}"))
     }
 
     fn of_consistency(&self) -> Headline {
@@ -64,8 +84,8 @@ impl Case<'_> {
             {
                 self.of_guarantee()
             }
-            (Expectation::Linearizable, Verdict::Valid) if !self.vacuous.is_empty() => {
-                Headline::inconclusive(self.vacuous)
+            (Expectation::Linearizable, Verdict::Valid) if !self.gaps.is_empty() => {
+                self.undecided()
             }
             (Expectation::Linearizable, Verdict::Valid) => {
                 let so_far = format!("{} so far", self.strongest().adjective());
@@ -84,31 +104,28 @@ impl Case<'_> {
 
     /// The headline if the guarantee was not violated.
     fn of_guarantee(&self) -> Headline {
-        if let Guarantee::Undecided(why) = self.guarantee {
-            return Headline::inconclusive(if self.vacuous.is_empty() {
-                why
-            } else {
-                self.vacuous
-            });
-        }
-        if self.condition <= Condition::WrittenValues {
+        if self.condition <= Condition::WrittenValues && self.guarantee == Guarantee::Holds {
             return Headline::inconclusive(self.with_reason("nothing is guaranteed".to_owned()));
         }
-        if !self.vacuous.is_empty() {
-            return Headline::inconclusive(self.vacuous);
-        }
+        let Conclusion::Pass(pass) = self.assessment().conclusion() else {
+            return self.undecided();
+        };
         let condition =
             if self.object == Object::Queue { self.strongest() } else { self.condition };
         let holds = capitalised(condition.adjective());
-        Headline::holds(match &self.rule {
-            Some(QuorumCondition { symbols, suffices: true }) if symbols.contains(" and ") => {
-                format!("{holds}, as {symbols} guarantee")
-            }
-            Some(QuorumCondition { symbols, suffices: true }) => {
-                format!("{holds}, as {symbols} guarantees")
-            }
-            _ => self.with_reason(format!("{holds}, as guaranteed")),
-        })
+        self.passed(
+            pass,
+            &match &self.rule {
+                Some(QuorumCondition { symbols, suffices: true }) if symbols.contains(" and ") => {
+                    format!("{holds}, as {symbols} guarantee")
+                }
+                Some(QuorumCondition { symbols, suffices: true }) => {
+                    format!("{holds}, as {symbols} guarantees")
+                }
+                _ if self.is_without_faults => format!("{holds}, as guaranteed"),
+                _ => self.with_reason(format!("{holds}, as guaranteed")),
+            },
+        )
     }
 
     /// The headline of a workload that is expected to show an anomaly.
@@ -121,7 +138,7 @@ impl Case<'_> {
                 Headline::violated(text, true)
             }
             Verdict::Unknown => self.undecided(),
-            Verdict::Valid if !self.vacuous.is_empty() => Headline::inconclusive(self.vacuous),
+            Verdict::Valid if !self.gaps.is_empty() => self.undecided(),
             Verdict::Valid => {
                 Headline::violated(format!("Expected, but not observed: {}", self.sought()), false)
             }
@@ -156,11 +173,11 @@ impl Case<'_> {
     }
 
     fn undecided(&self) -> Headline {
-        Headline::inconclusive(match (self.vacuous, &self.guarantee) {
-            ("", Guarantee::Undecided(why)) => why,
-            ("", _) => OUT_OF_BUDGET,
-            (vacuous, _) => vacuous,
-        })
+        match (self.gaps.first(), &self.guarantee) {
+            (Some(gap), _) => Headline::inconclusive(gap),
+            (None, Guarantee::Undecided(why)) => Headline::inconclusive(why),
+            (None, _) => Headline::inconclusive(OUT_OF_BUDGET),
+        }
     }
 
     fn strongest(&self) -> Condition {
@@ -248,7 +265,8 @@ mod tests {
             verdict: Verdict::Valid,
             anomalies: &[],
             symptoms: Box::leak(Box::default()),
-            vacuous: "",
+            gaps: &[],
+            is_without_faults: false,
             unavailable: "",
         }
     }
@@ -278,6 +296,8 @@ mod tests {
         assert_says(&strict(), "✓ Linearizable, as R + W > N and 2W > N guarantee", 0);
         let promise = Case { expect: Expectation::Promise, ..strict() };
         assert_says(&promise, "✓ Linearizable, as R + W > N and 2W > N guarantee", 0);
+        let calm = Case { is_without_faults: true, rule: None, ..strict() };
+        assert_says(&calm, "✓ Linearizable, as guaranteed; no faults were injected", 0);
         let in_words = Case { rule: None, ..strict() };
         assert_says(&in_words, "✓ Linearizable, as guaranteed (majorities meet)", 0);
         let long = Case {
@@ -289,7 +309,7 @@ mod tests {
             Case { verdict: Verdict::Invalid, anomalies: &[Anomaly::LostWrite], ..bug(strict()) };
         let text = "✗ BUG: linearizability is guaranteed but was violated: lost write";
         assert_says(&lost, text, 1);
-        assert_says(&Case { vacuous: "no write succeeded", ..lost.clone() }, text, 1);
+        assert_says(&Case { gaps: &[Gap::NoWriteAfterFirstFault], ..lost.clone() }, text, 1);
         assert_says(&Case { expect: Expectation::Promise, ..lost.clone() }, text, 1);
         // A workload may expect a bug, but not a worse one than it names.
         for (expect, code) in [
@@ -336,9 +356,10 @@ mod tests {
     #[test]
     fn what_was_not_tested_is_inconclusive_whatever_was_expected() {
         let text = "? Inconclusive: no operation succeeded";
+        let gaps = [Gap::NoSuccess("operation".to_owned())];
         for expect in Expectation::all() {
             for case in [strict(), weak(Condition::Eventual)] {
-                let case = Case { expect, vacuous: "no operation succeeded", ..case };
+                let case = Case { expect, gaps: &gaps, ..case };
                 assert_says(&case, text, 2);
                 let verdict = Verdict::Unknown;
                 let guarantee = Guarantee::Undecided("it is hard");
@@ -368,7 +389,7 @@ mod tests {
     #[test]
     fn a_cluster_that_must_be_available_again_and_is_not_fails() {
         let unavailable = "30s after the last fault some clients cannot read or write through n3";
-        for case in [strict(), Case { vacuous: "no read succeeded", ..strict() }] {
+        for case in [strict(), Case { gaps: &[Gap::NoRead], ..strict() }] {
             let headline = Case { unavailable, ..case }.headline();
             assert_eq!(headline.text, format!("Did not recover: {unavailable}"));
             assert_eq!(headline.exit_code(), 1);

@@ -6,7 +6,7 @@ use quorate_checker::{Consistency, Decision, Explanation, Function, Outcome, Pro
 
 use crate::client::Action;
 use crate::protocol::{NodeId, Object};
-use crate::run::Run;
+use crate::run::{ObjectOp, Run};
 use crate::time::show_duration;
 use crate::workload::Workload;
 
@@ -16,7 +16,7 @@ pub(super) struct FinalValues(BTreeMap<String, String>);
 
 impl FinalValues {
     /// The disagreements of a run, if convergence is guaranteed.
-    pub(super) fn of(workload: &Workload, run: &Run) -> Self {
+    pub(super) fn of(workload: &Workload, run: &Run, done: &[ObjectOp<'_>]) -> Self {
         let converges =
             workload.promise().condition.consistencies().contains(&Consistency::Convergence);
         let Some(reads) = run.final_reads.as_ref().filter(|_| converges) else {
@@ -24,7 +24,7 @@ impl FinalValues {
         };
         let last = match workload.clients.registers.object {
             Object::Register => of_registers(run),
-            object => last_of_others(object, run),
+            object => last_of_others(object, run, done),
         };
         let quiet = show_duration(reads.quiet);
         let sentence = |values: BTreeMap<NodeId, String>| {
@@ -61,7 +61,7 @@ pub(super) fn mark_undecided(consistencies: &mut [(Consistency, Decision)]) {
 }
 
 /// By object and node, the last value read after the cluster had settled.
-pub(super) type Last = BTreeMap<String, BTreeMap<NodeId, String>>;
+type Last = BTreeMap<String, BTreeMap<NodeId, String>>;
 
 fn of_registers(run: &Run) -> Last {
     let (values, settled) = (&run.history.values, run.history.settled.unwrap_or(0));
@@ -82,13 +82,13 @@ fn of_registers(run: &Run) -> Last {
 }
 
 /// The last values of objects other than registers.
-pub(super) fn last_of_others(object: Object, run: &Run) -> Last {
+fn last_of_others(object: Object, run: &Run, done: &[ObjectOp<'_>]) -> Last {
     let is_settled =
         |event: &&quorate_checker::Event| event.process == Process::Nemesis && event.f == "settled";
     let settled = run.events.iter().rev().find(is_settled).and_then(|event| event.time);
     let mut last = Last::new();
     let look = Action::read_of(object).name();
-    for done in run.done() {
+    for done in done {
         if done.function == look
             && done.outcome == Outcome::Ok
             && settled.is_some_and(|settled| done.from >= settled)

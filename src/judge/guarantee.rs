@@ -36,18 +36,12 @@ impl Guarantee {
         if let Some(symptom) = found.filter(|_| condition > Condition::NoGuarantee) {
             return Self::Violated(symptom.name().replace('-', " "));
         }
-        let mut open = match (object, condition.consistencies()) {
-            (Object::Queue, _) if verdict == Verdict::Unknown => {
-                return Self::Undecided("some queue could not be emptied at the end");
-            }
-            (Object::Log, _) if verdict == Verdict::Unknown => {
-                return Self::Undecided("some log could not be read to its end");
-            }
-            (Object::Queue | Object::Log, _) => return Self::Holds,
-            (_, [] | [Consistency::Linearizable]) if verdict == Verdict::Unknown => {
-                Some(OUT_OF_BUDGET)
-            }
-            _ => None,
+        let is_unknown = verdict == Verdict::Unknown;
+        let mut open = match (object.kind().words.undecided, condition.consistencies()) {
+            // These objects have no weaker models.
+            (Some(why), _) => return if is_unknown { Self::Undecided(why) } else { Self::Holds },
+            (None, [] | [Consistency::Linearizable]) => is_unknown.then_some(OUT_OF_BUDGET),
+            (None, _) => None,
         };
         for consistency in condition
             .consistencies()

@@ -2,7 +2,11 @@
 
 use std::fmt;
 
+use quorate_checker::Pass;
 use serde::{Deserialize, Serialize};
+
+/// The end of a pass without faults.
+pub(crate) const NO_FAULTS: &str = "; no faults were injected";
 
 /// The kind of result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +43,12 @@ pub struct Headline {
 }
 
 impl Headline {
-    /// A headline for a property that holds.
+    /// A headline for a property that holds, which an assessment has concluded.
+    pub fn passed(_: Pass, text: impl Into<String>) -> Self {
+        Self { mark: Mark::Holds, text: text.into(), as_expected: true }
+    }
+
+    /// A headline for a success that says nothing about a test, such as an identical replay.
     pub fn holds(text: impl Into<String>) -> Self {
         Self { mark: Mark::Holds, text: text.into(), as_expected: true }
     }
@@ -92,6 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "it is tested")]
     fn the_exit_code_follows_from_the_headline() {
         let cases = [
             (Headline::holds("Linearizable"), "✓ Linearizable", 0),

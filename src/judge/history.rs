@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use quorate_checker::{
     Assessment, Conclusion, Consistency, Decision, Gap, Isolation, KeyResult, LoadedHistory,
-    Object, Property,
+    Object, Property, Tolerance, Verdict,
 };
 
 use super::Headline;
@@ -56,7 +56,7 @@ impl CheckedProperty {
         let (keys, undecided) = (assessment.key_count(), assessment.undecided_count());
         let of_keys = |count: usize| (keys > 1).then(|| format!("{count} of {keys} keys"));
         match (assessment.conclusion(), over) {
-            (Conclusion::Pass(_), _) => Headline::holds(&self.holds),
+            (Conclusion::Pass(pass), _) => Headline::passed(pass, &self.holds),
             (Conclusion::Violation, _) => {
                 let names =
                     assessment.anomalies().iter().take(NAMED_MOST).map(|anomaly| anomaly.name());
@@ -106,6 +106,43 @@ impl CheckedProperty {
             _ => Self::named("linearizable"),
         }
     }
+}
+
+/// One headline for several histories, each with its property and assessment, and `unreadable` further ones. `over`
+/// says what ended the check early. `None` if there are no results.
+pub(crate) fn of_files(
+    files: &[(CheckedProperty, Assessment)],
+    unreadable: usize,
+    over: Option<&str>,
+) -> Option<Headline> {
+    let (count, (first, _)) = (files.len() + unreadable, files.first()?);
+    let not_read = Gap::Untested("not readable".to_owned());
+    let conclusions = files.iter().map(|(_, file)| (file.conclusion(), 1));
+    let conclusions = conclusions.chain([(Conclusion::Inconclusive(&not_read), unreadable)]);
+    let all = Assessment::of_tests(conclusions, Tolerance::None);
+    let with = |verdict: Verdict| {
+        files.iter().filter(move |(_, file)| file.conclusion().verdict() == verdict)
+    };
+    Some(match all.conclusion() {
+        Conclusion::Pass(pass) => {
+            Headline::passed(pass, format!("{} in {count} of {count} histories", first.holds))
+        }
+        Conclusion::Violation => {
+            let (violated, some) =
+                (&with(Verdict::Invalid).next()?.0.violated, all.violated_count());
+            Headline::violated(format!("{violated} in {some} of {count} histories"), false)
+        }
+        Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
+            let first =
+                with(Verdict::Unknown).next().map(|(asked, file)| asked.headline(file, over));
+            let why = first
+                .as_ref()
+                .and_then(Headline::reason)
+                .map_or(not_read.to_string(), str::to_owned);
+            let some = count - with(Verdict::Valid).count();
+            Headline::inconclusive(format!("{some} of {count} histories: {why}"))
+        }
+    })
 }
 
 /// An [`Assessment`] that gives headlines.

@@ -5,11 +5,11 @@ mod decision;
 mod evidence;
 mod examine;
 mod final_values;
+mod gaps;
 mod guarantee;
 mod headline;
 mod hierarchy;
 mod history;
-mod invariants;
 mod objects;
 mod staleness;
 mod summary;
@@ -18,10 +18,12 @@ mod symptoms;
 use std::collections::BTreeMap;
 
 use quorate_checker::{
-    Anomaly, Budget, Certificate, Explanation, Finding, LoadedHistory, RegisterOptions, Verdict,
+    Anomaly, Assessment, Budget, Certificate, Explanation, Finding, Gap, LoadedHistory,
+    RegisterOptions, Verdict,
 };
 use serde::{Deserialize, Serialize};
 
+use crate::compat;
 pub use crate::compat::api::paths::judge::*;
 use crate::promise::{Condition, Promise};
 use crate::protocol::Object;
@@ -30,6 +32,7 @@ use crate::time::show_duration;
 use crate::workload::{Expectation, Symptoms, Workload};
 use decision::Case;
 use final_values::FinalValues;
+use gaps::Witnesses;
 use guarantee::Guarantee;
 
 pub use data_centres::InDataCentre;
@@ -37,13 +40,15 @@ pub(crate) use decision::capitalised;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
 pub use examine::{Examined, Until, WeakerModels, combined, examine};
 pub use guarantee::{OUT_OF_BUDGET, in_words};
+pub(crate) use headline::NO_FAULTS;
 pub use headline::{Headline, Mark};
 pub use hierarchy::{Hierarchy, Row};
+pub(crate) use history::of_files;
 pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes, quantile};
-pub(crate) use summary::untested_by_streamed;
 pub use summary::{Summary, streamed, summarize};
+pub(crate) use summary::{gaps_of_streamed, summarize_with_grounds};
 pub use symptoms::symptoms;
 
 /// The findings compared with the guarantee.
@@ -140,12 +145,29 @@ pub struct Judged {
 
 /// Checks a run and judges it. `on_key` is called after each object.
 pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()) -> Judged {
+    judge_with_grounds(workload, run, budget, on_key).0
+}
+
+/// Like [`judge`], but also returns the assessment of the guarantee that the headline follows from.
+pub(crate) fn judge_with_grounds(
+    workload: &Workload,
+    run: Run,
+    budget: Budget,
+    on_key: impl FnMut(),
+) -> (Judged, Assessment) {
     let object = workload.clients.registers.object;
-    let in_data_centres = data_centres::in_data_centres(workload, &run, budget);
-    let final_values = FinalValues::of(workload, &run);
     let was_quiet = run.final_reads.is_some();
-    let Prechecked { mut evidence, symptoms, final_reads, recovery, recorded } =
-        Prechecked::at(workload, run);
+    let Prechecked {
+        mut evidence,
+        gaps,
+        expect,
+        symptoms,
+        in_data_centres,
+        final_values,
+        final_reads,
+        recovery,
+        recorded,
+    } = Prechecked::at(workload, run, budget, true);
     let promise = workload.promise();
     let mut certificate = recorded.certificate();
     let mut verdict = Verdict::Valid;
@@ -175,7 +197,9 @@ pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let anomalies: Vec<Anomaly> = violations.iter().map(|violation| violation.anomaly).collect();
     let hierarchy = hierarchy.of(object);
-    let (headline, judgement) = Findings {
+    let (headline, judgement, assessment) = Findings {
+        expect,
+        gaps: &gaps,
         verdict,
         promised: promised.as_ref(),
         anomalies: &anomalies,
@@ -186,7 +210,7 @@ pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()
     }
     .judge(workload, &promise, &mut evidence);
     data_centres::tell_first(&mut violations, &in_data_centres);
-    Judged {
+    let judged = Judged {
         headline,
         object,
         verdict,
@@ -205,11 +229,14 @@ pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()
         staleness: staleness.sorted(),
         engines,
         certificate,
-    }
+    };
+    (judged, assessment)
 }
 
 /// What checking a run found.
 struct Findings<'a> {
+    expect: Expectation,
+    gaps: &'a [Gap],
     verdict: Verdict,
     /// The verdict on the promised isolation level, with its violation; `None` for other objects than transactions.
     promised: Option<&'a (Verdict, Option<Violation>)>,
@@ -221,13 +248,13 @@ struct Findings<'a> {
 }
 
 impl Findings<'_> {
-    /// Compares the findings with the guarantee. Completes `evidence.vacuous`.
+    /// Compares the findings with the guarantee. Sets `evidence.vacuous`.
     fn judge(
         &self,
         workload: &Workload,
         promise: &Promise,
         evidence: &mut Evidence,
-    ) -> (Headline, Judgement) {
+    ) -> (Headline, Judgement, Assessment) {
         let Self { verdict, anomalies, symptoms, in_data_centres, .. } = *self;
         let kind = (workload.clients.registers.object, promise.condition);
         let guarantee = match self.promised {
@@ -237,15 +264,11 @@ impl Findings<'_> {
             }
             None => Guarantee::of(kind, verdict, (anomalies, symptoms), self.hierarchy),
         };
-        if evidence.vacuous.is_empty() {
-            evidence.vacuous = data_centres::vacuous(workload.expect, in_data_centres);
-        }
-        let headline = self.headline(workload, promise, &guarantee, &evidence.vacuous);
-        if headline.mark != Mark::Inconclusive {
-            evidence.vacuous.clear();
-        }
+        let (headline, assessment) = self.headline(workload, promise, &guarantee);
+        let gap = self.gaps.first().filter(|_| headline.mark == Mark::Inconclusive);
+        evidence.vacuous = gap.map(ToString::to_string).unwrap_or_default();
         let across = Judgement::of(kind, verdict, &guarantee);
-        (headline, data_centres::overall(across, in_data_centres))
+        (headline, data_centres::overall(across, in_data_centres), assessment)
     }
 
     fn headline(
@@ -253,8 +276,7 @@ impl Findings<'_> {
         workload: &Workload,
         promise: &Promise,
         guarantee: &Guarantee,
-        vacuous: &str,
-    ) -> Headline {
+    ) -> (Headline, Assessment) {
         let stuck = self.recovery.filter(|recovery| is_stuck(workload, recovery));
         let unavailable = stuck.map(|recovery| {
             let (within, nodes) = (show_duration(recovery.within), recovery.stuck.join(", "));
@@ -266,7 +288,7 @@ impl Findings<'_> {
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
         let case = Case {
             object: workload.clients.registers.object,
-            expect: workload.expect,
+            expect: self.expect,
             condition,
             rule: promise.rule.clone(),
             because: &promise.because,
@@ -274,12 +296,13 @@ impl Findings<'_> {
             verdict: self.verdict,
             anomalies: self.anomalies,
             symptoms: self.symptoms,
-            vacuous,
+            gaps: self.gaps,
+            is_without_faults: is_without_faults(workload),
             unavailable: unavailable.as_deref().unwrap_or_default(),
         };
         let data_centres = workload.config.data_centres.len();
         let headline = data_centres::headline(&case, promise.condition, within, data_centres);
-        headline.unwrap_or_else(|| case.headline())
+        (headline.unwrap_or_else(|| case.headline()), case.assessment())
     }
 }
 
@@ -301,18 +324,27 @@ fn at_promised_level(
 /// What is known about a run before it is checked.
 struct Prechecked {
     evidence: Evidence,
+    /// Those of the run, then those of its history.
+    gaps: Vec<Gap>,
+    /// That of the workload, in today's names.
+    expect: Expectation,
     symptoms: Symptoms,
+    in_data_centres: Vec<InDataCentre>,
+    final_values: FinalValues,
     final_reads: Option<FinalReads>,
     recovery: Option<Recovery>,
     recorded: LoadedHistory,
 }
 
 impl Prechecked {
-    fn at(workload: &Workload, mut run: Run) -> Self {
-        let object = workload.clients.registers.object;
+    /// Final values are only collected for a result that `is_explained`.
+    fn at(workload: &Workload, mut run: Run, budget: Budget, is_explained: bool) -> Self {
+        let (object, operations) = (workload.clients.registers.object, &run.done());
         let ((mut evidence, read_at), symptoms) = match object {
             Object::Register => (evidence::of_registers(&run.history, &run.faults), symptoms(&run)),
-            _ => (objects::evidence(object, &run), objects::symptoms(object, &run)),
+            _ => {
+                (objects::evidence(object, &run, operations), objects::symptoms(object, operations))
+            }
         };
         let has_nodes =
             workload.program.is_some() || object.has_transactions() || object.has_invariant();
@@ -320,7 +352,16 @@ impl Prechecked {
             evidence.failing_nodes = evidence::failing_nodes(workload, &run);
             evidence.unexplained = run.seen.unexplained;
         }
-        evidence.vacuous = evidence::untested(workload, &run, &evidence, read_at);
+        let mut gaps =
+            Witnesses { workload, run: &run, evidence: &evidence, read_at, operations }.gaps();
+        let (in_data_centres, within) = data_centres::in_data_centres(workload, &run, budget);
+        gaps.extend(within.into_iter().filter(|_| workload.expect == Expectation::Promise));
+        let final_values = if is_explained {
+            FinalValues::of(workload, &run, operations)
+        } else {
+            FinalValues::default()
+        };
+        let expect = compat::workload::expectation(workload.expect, &run.history);
         let (final_reads, recovery) = (run.final_reads.take(), run.recovery.take());
         let recorded = match object {
             Object::Register => {
@@ -328,8 +369,28 @@ impl Prechecked {
             }
             _ => objects::recorded(object, &mut run),
         };
-        Self { evidence, symptoms, final_reads, recovery, recorded }
+        gaps.extend(recorded.gaps());
+        Self {
+            evidence,
+            gaps,
+            expect,
+            symptoms,
+            in_data_centres,
+            final_values,
+            final_reads,
+            recovery,
+            recorded,
+        }
     }
+}
+
+/// Whether nothing ever goes wrong in the runs of a workload.
+fn is_without_faults(workload: &Workload) -> bool {
+    let network = &workload.sim.network;
+    workload.nemesis.is_empty()
+        && workload.script.is_none()
+        && workload.config.byzantine == 0
+        && network.loss + network.duplication <= 0.0
 }
 
 /// Whether some client remained unavailable although the protocol should have recovered.

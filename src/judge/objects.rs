@@ -4,39 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::{Datum, HistoryOptions, LoadedHistory, Object as Checked, Outcome};
 
-use super::evidence::{Evidence, Span, Spans, faults};
-use super::final_values::last_of_others;
-use crate::client::{Action, GROUP_SIZE, OPENING_BALANCE};
-use crate::protocol::{NodeId, Object};
-use crate::run::{ObjectOp, Run};
-use crate::workload::{Symptom, Symptoms, Workload};
+use super::evidence::{Evidence, faults};
+use crate::client::Action;
+use crate::object::{ObjectOp, Span, Spans};
+use crate::protocol::Object;
+use crate::run::Run;
+use crate::workload::{Symptom, Symptoms};
 
 /// The checker model of an object.
 pub fn checked_as(object: Object) -> Checked {
-    match object {
-        Object::Register => Checked::Register,
-        Object::Counter => Checked::Counter,
-        Object::Set | Object::CausalReverse => Checked::Set,
-        Object::Queue => Checked::TotalQueue,
-        Object::Log => Checked::Log,
-        Object::List => Checked::ListAppend,
-        Object::RwRegister | Object::LongFork => Checked::MultiRegister,
-        Object::IdGenerator => Checked::UniqueIds,
-        Object::Echo => Checked::Echo,
-        Object::Mutex => Checked::Mutex,
-        Object::FencedMutex => Checked::FencedMutex,
-        Object::Lease => Checked::Lease,
-        Object::Bank => Checked::Bank,
-        Object::AdyaG2 => Checked::AdyaG2,
-        Object::Monotonic => Checked::Monotonic,
-    }
+    object.kind().model
 }
 
 /// How to read the history of an object.
 pub fn read_as(object: Object) -> HistoryOptions {
-    let initial =
-        (object == Object::Bank).then(|| Datum::Int(OPENING_BALANCE * i64::from(GROUP_SIZE)));
-    HistoryOptions { object: Some(checked_as(object)), initial, ..HistoryOptions::default() }
+    object.kind().reading()
 }
 
 /// The history to check.
@@ -46,8 +28,11 @@ pub(super) fn recorded(object: Object, run: &mut Run) -> LoadedHistory {
 }
 
 /// What a run tested, without `vacuous`, and when the last successful read, dequeue or poll began.
-pub(super) fn evidence(object: Object, run: &Run) -> (Evidence, Option<i64>) {
-    let done = run.done();
+pub(super) fn evidence(
+    object: Object,
+    run: &Run,
+    done: &[ObjectOp<'_>],
+) -> (Evidence, Option<i64>) {
     let mut evidence = Evidence { keys: run.key_count() as u64, ..Evidence::default() };
     let (look, change) = (Action::read_of(object).name(), Action::write_of(object, 0).name());
     for name in done.iter().map(|done| done.function).chain([look, change]).collect::<BTreeSet<_>>()
@@ -59,9 +44,13 @@ pub(super) fn evidence(object: Object, run: &Run) -> (Evidence, Option<i64>) {
         }
     }
     if look != change {
-        evidence.concurrent_reads = contended(&done, look, change);
+        evidence.concurrent_reads = contended(done, look, change);
     }
-    let spans: Vec<Span> = done.iter().map(span).collect();
+    let spans: Vec<Span> = done
+        .iter()
+        .filter(|op| op.outcome != Outcome::Fail || op.is_rejected())
+        .map(ObjectOp::span)
+        .collect();
     evidence.faults = faults(&run.faults, &spans);
     let looks = done
         .iter()
@@ -69,41 +58,36 @@ pub(super) fn evidence(object: Object, run: &Run) -> (Evidence, Option<i64>) {
     (evidence, looks.map(|one| one.from).max())
 }
 
-pub(super) fn span(done: &ObjectOp<'_>) -> Span {
-    Span { from: done.from, to: done.to }
-}
-
 /// The number of successful reads, dequeues or polls concurrent with a change of the same object.
 fn contended(done: &[ObjectOp<'_>], look: &str, change: &str) -> u64 {
     let mut changes: BTreeMap<i64, Vec<Span>> = BTreeMap::new();
     for done in done.iter().filter(|one| one.function == change && one.outcome != Outcome::Fail) {
-        changes.entry(done.key).or_default().push(span(done));
+        changes.entry(done.key).or_default().push(done.span());
     }
     let changes: BTreeMap<i64, Spans> =
         changes.into_iter().map(|(key, spans)| (key, Spans::new(spans))).collect();
     let looks = done.iter().filter(|one| one.function == look && one.outcome == Outcome::Ok);
     let is_contended =
-        |one: &&ObjectOp<'_>| changes.get(&one.key).is_some_and(|changes| changes.meet(span(one)));
+        |one: &&ObjectOp<'_>| changes.get(&one.key).is_some_and(|changes| changes.meet(one.span()));
     looks.filter(is_contended).count() as u64
 }
 
-pub(super) fn symptoms(object: Object, run: &Run) -> Symptoms {
+pub(super) fn symptoms(object: Object, done: &[ObjectOp<'_>]) -> Symptoms {
     let mut symptoms = Symptoms::default();
     match object {
-        Object::Queue => symptoms.add(Symptom::DuplicateDelivery, duplicate_deliveries(run)),
-        Object::Counter | Object::Set => symptoms.add(Symptom::MissedOwnAdd, missed_own(run)),
+        Object::Queue => symptoms.add(Symptom::DuplicateDelivery, duplicate_deliveries(done)),
+        Object::Counter | Object::Set => symptoms.add(Symptom::MissedOwnAdd, missed_own(done)),
         _ => {}
     }
     if object == Object::Counter {
-        symptoms.add(Symptom::UnwrittenValue, impossible_counts(run));
+        symptoms.add(Symptom::UnwrittenValue, impossible_counts(done));
     }
     symptoms
 }
 
 /// The number of reads that miss an earlier addition by the same process. Counters with decrements are skipped, since
 /// their reads are ambiguous.
-fn missed_own(run: &Run) -> u64 {
-    let done = run.done();
+fn missed_own(done: &[ObjectOp<'_>]) -> u64 {
     let takes_away = |one: &&ObjectOp<'_>| matches!(one.asked, Datum::Int(amount) if *amount < 0);
     let unclear: BTreeSet<i64> = done.iter().filter(takes_away).map(|one| one.key).collect();
     let mut own: BTreeMap<(i64, u32), Vec<i64>> = BTreeMap::new();
@@ -125,8 +109,7 @@ fn missed_own(run: &Run) -> u64 {
 
 /// The number of reads of a counter outside the range that the adds invoked before they ended allow. A search for a
 /// valid order would find them too, but not within its budget if the history is long.
-fn impossible_counts(run: &Run) -> u64 {
-    let done = run.done();
+fn impossible_counts(done: &[ObjectOp<'_>]) -> u64 {
     let mut adds: BTreeMap<i64, Vec<(i64, i128)>> = BTreeMap::new();
     for one in done.iter().filter(|one| one.outcome != Outcome::Fail) {
         if let Datum::Int(amount) = *one.asked {
@@ -158,59 +141,10 @@ fn impossible_counts(run: &Run) -> u64 {
     done.iter().filter(is_impossible).count() as u64
 }
 
-/// Why a program could not have shown some violations; empty if it could.
-pub(super) fn untested(workload: &Workload, run: &Run) -> String {
-    let object = workload.clients.registers.object;
-    let look = Action::read_of(object).name();
-    match object {
-        // The order of reads that return nothing is only known in real time.
-        Object::List | Object::RwRegister if !run.done().iter().any(shows_other) => {
-            "no transaction read what another one had written".to_owned()
-        }
-        // Amounts that cancel each other out look as if they were never added.
-        Object::Counter if !run.done().iter().any(shows_count) => {
-            "every read returned 0".to_owned()
-        }
-        Object::Counter | Object::Set | Object::IdGenerator | Object::Echo => {
-            let last = last_of_others(object, run);
-            let served: BTreeSet<&NodeId> = last.values().flat_map(BTreeMap::keys).collect();
-            let silent = (0..).zip(&workload.node_names).filter(|(id, _)| !served.contains(id));
-            let silent: Vec<&str> = silent.map(|(_, name)| name.as_str()).collect();
-            if silent.is_empty() || run.final_reads.is_none() {
-                return String::new();
-            }
-            format!("no {look} succeeded through {} at the end", silent.join(", "))
-        }
-        _ => String::new(),
-    }
-}
-
-/// Whether a read of a counter returned another count than the initial one.
-fn shows_count(done: &ObjectOp<'_>) -> bool {
-    let is_read = done.function == Action::Read.name() && done.outcome == Outcome::Ok;
-    is_read && *done.answer != Datum::Int(0)
-}
-
-/// Whether a transaction read a value before it wrote the key itself.
-fn shows_other(done: &ObjectOp<'_>) -> bool {
-    let (Outcome::Ok, Datum::List(accesses)) = (done.outcome, done.answer) else { return false };
-    let mut own = BTreeSet::new();
-    accesses.iter().any(|access| {
-        let Datum::List(parts) = access else { return false };
-        let [function, key, value] = &parts[..] else { return false };
-        if *function != Datum::text("r") {
-            own.insert(key);
-            return false;
-        }
-        let is_empty = [Datum::Nil, Datum::List(Vec::new())].contains(value);
-        !is_empty && !own.contains(key)
-    })
-}
-
-fn duplicate_deliveries(run: &Run) -> u64 {
+fn duplicate_deliveries(done: &[ObjectOp<'_>]) -> u64 {
     let mut seen = BTreeSet::new();
     let (mut deliveries, take) = (0, Action::Dequeue.name());
-    for done in run.done() {
+    for done in done {
         if let (Outcome::Ok, true, Datum::Int(value)) =
             (done.outcome, done.function == take, done.answer)
         {

@@ -1,19 +1,19 @@
 //! A faster judgement for campaigns: single-threaded, without the details of a full report.
 
-use quorate_checker::{Anomaly, Budget, Consistency, Decision, Finding, Verdict};
+use quorate_checker::{Anomaly, Assessment, Budget, Consistency, Decision, Finding, Gap, Verdict};
 
-use super::data_centres::in_data_centres;
-use super::evidence::{self, Evidence, Outcomes};
+use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
 use super::final_values;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words};
 use super::{
-    Findings, Headline, Hierarchy, Judgement, Prechecked, at_promised_level, is_stuck,
+    Findings, Headline, Hierarchy, Judgement, Prechecked, Witnesses, at_promised_level, is_stuck,
     most_telling, until,
 };
 use crate::promise::Condition;
 use crate::protocol::Object;
 use crate::run::Run;
+use crate::time::Nanos;
 use crate::workload::{Expectation, Symptoms, Workload};
 
 /// The summary of a run. It agrees with the result of [`judge`](super::judge).
@@ -41,13 +41,29 @@ pub struct Summary {
 
 /// Checks a run and judges it.
 pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
+    summarize_with_grounds(workload, run, budget).0
+}
+
+/// Like [`summarize`], but also returns the assessment of the guarantee that the headline follows from.
+pub(crate) fn summarize_with_grounds(
+    workload: &Workload,
+    run: Run,
+    budget: Budget,
+) -> (Summary, Assessment) {
     let object = workload.clients.registers.object;
     let promise = workload.promise();
     let condition = promise.condition;
-    let within = in_data_centres(workload, &run, budget);
     let was_quiet = run.final_reads.is_some();
-    let Prechecked { mut evidence, symptoms, recovery, recorded, .. } =
-        Prechecked::at(workload, run);
+    let Prechecked {
+        mut evidence,
+        gaps,
+        expect,
+        symptoms,
+        in_data_centres: within,
+        recovery,
+        recorded,
+        ..
+    } = Prechecked::at(workload, run, budget, false);
     let mut hierarchy = Hierarchy::default();
     let mut verdict = Verdict::Valid;
     let mut found: Vec<(Anomaly, String)> = Vec::new();
@@ -71,7 +87,9 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
     found.dedup_by_key(|(anomaly, _)| *anomaly);
     let anomalies: Vec<Anomaly> = found.iter().map(|(anomaly, _)| *anomaly).collect();
     let recovery = recovery.as_ref();
-    let (headline, judgement) = Findings {
+    let (headline, judgement, assessment) = Findings {
+        expect,
+        gaps: &gaps,
         verdict,
         promised: at_promised_level(&recorded, condition, budget).as_ref(),
         anomalies: &anomalies,
@@ -81,7 +99,7 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
         recovery,
     }
     .judge(workload, &promise, &mut evidence);
-    Summary {
+    let summary = Summary {
         as_expected: headline.met(),
         headline,
         verdict,
@@ -91,15 +109,23 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
         anomalies,
         symptoms,
         evidence,
-    }
+    };
+    (summary, assessment)
 }
 
-/// What a run tested whose history is not in memory.
-fn evidence_of_streamed(workload: &Workload, run: &Run) -> Evidence {
+/// The gaps in the evidence of a run whose history is not in memory.
+pub(crate) fn gaps_of_streamed(workload: &Workload, run: &Run) -> Vec<Gap> {
+    // Operations of scripts are not timed, and their history has all there is to know.
+    if workload.script.is_some() {
+        return Vec::new();
+    }
     let mut evidence = Evidence::default();
     for (function, quantiles) in run.timing.quantiles() {
         let outcomes = Outcomes { ok: quantiles.count, ..Outcomes::default() };
         evidence.outcomes.insert(function.into(), outcomes);
+    }
+    if workload.clients.registers.mix.cas > 0 {
+        evidence.outcomes.entry("cas".into()).or_default();
     }
     // Without the history, it is only known whether a fault met any operation.
     for window in &run.faults {
@@ -107,27 +133,20 @@ fn evidence_of_streamed(workload: &Workload, run: &Run) -> Evidence {
         fault.times += 1;
         fault.overlapping += u64::from(window.is_met);
     }
-    // Operations of scripts are not timed, and their history has all there is to know.
-    if workload.script.is_none() {
-        let reads = run.final_reads.as_ref().is_some_and(|reads| reads.read > 0);
-        evidence.vacuous = evidence::untested(workload, run, &evidence, reads.then_some(i64::MAX));
-    }
-    evidence
-}
-
-/// Why a run whose history is not in memory could not have shown some violations; empty if it could.
-pub(crate) fn untested_by_streamed(workload: &Workload, run: &Run) -> String {
-    evidence_of_streamed(workload, run).vacuous
+    let healed_at =
+        run.faults.iter().map(|window| window.to).chain(run.timing.service.healed_at).max();
+    let reads = run.timing.service.during(healed_at.unwrap_or(0)..Nanos::MAX).reads;
+    let read_at = (reads.ok > 0).then_some(i64::MAX);
+    Witnesses { workload, run, evidence: &evidence, read_at, operations: &run.done() }.gaps()
 }
 
 /// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
 /// recording. `None` if it was not checked, unless no operation succeeded.
 pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
     let promise = workload.promise();
-    let evidence = evidence_of_streamed(workload, run);
     let verdict = match run.verdict {
         Some(verdict) => verdict,
-        None if evidence.outcomes.is_empty() && workload.script.is_none() => Verdict::Unknown,
+        None if run.timing.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };
     let is_named = matches!(workload.expect, Expectation::Anomaly(_) | Expectation::Symptom(_));
@@ -148,6 +167,8 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         Verdict::Valid | Verdict::Invalid => Guarantee::Holds,
     };
     let findings = Findings {
+        expect: workload.expect,
+        gaps: &gaps_of_streamed(workload, run),
         verdict,
         promised: None,
         anomalies: &[],
@@ -156,7 +177,7 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         in_data_centres: &[],
         recovery: run.recovery.as_ref(),
     };
-    Some(findings.headline(workload, &promise, &guarantee, &evidence.vacuous))
+    Some(findings.headline(workload, &promise, &guarantee).0)
 }
 
 /// Limits the search for counters and sets: most configurations guarantee less than linearizability for them, which is

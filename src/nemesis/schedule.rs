@@ -105,6 +105,8 @@ struct Plan {
     schedule: FaultSchedule,
     rng: Rng,
     next_at: Nanos,
+    /// Until when the next fault was postponed.
+    held_until: Nanos,
     /// Whether a fault has happened yet.
     has_begun: bool,
     /// Whether the next fault has yet to wait for a message.
@@ -162,6 +164,7 @@ impl Nemesis {
                 schedule: schedule.clone(),
                 rng: seed.fork(&name),
                 next_at: 0,
+                held_until: 0,
                 has_begun: false,
                 needs_message: schedule.at_message,
                 link: None,
@@ -244,6 +247,32 @@ impl Nemesis {
     /// Moves the first fault of each schedule that has not begun forward to `now`.
     pub fn start_pending(&mut self, now: Nanos) {
         for plan in self.plans.iter_mut().filter(|plan| !plan.has_begun) {
+            plan.next_at = plan.next_at.min(now.max(plan.held_until));
+        }
+    }
+
+    /// The schedule of the next fault, if that is due, and a beginning.
+    pub(crate) fn due_to_begin(&self, now: Nanos) -> Option<&FaultSchedule> {
+        let plan = self.plans.iter().min_by_key(|plan| plan.next_at)?;
+        (plan.next_at <= now && plan.undo.is_none()).then_some(&plan.schedule)
+    }
+
+    /// Postpones the next fault.
+    pub(crate) fn postpone_next(&mut self, until: Nanos) {
+        if let Some(plan) = self.plans.iter_mut().min_by_key(|plan| plan.next_at) {
+            (plan.next_at, plan.held_until) = (until, until);
+        }
+    }
+
+    /// Whether there are schedules of this kind, and none of them has begun.
+    pub(crate) fn has_pending(&self, kind: &FaultKind) -> bool {
+        let mut plans = self.plans.iter().filter(|plan| plan.schedule.kind == kind).peekable();
+        plans.peek().is_some() && plans.all(|plan| !plan.has_begun)
+    }
+
+    /// Moves the first fault of this kind forward to `now`.
+    pub(crate) fn start_pending_of(&mut self, kind: &FaultKind, now: Nanos) {
+        if let Some(plan) = self.plans.iter_mut().find(|plan| plan.schedule.kind == kind) {
             plan.next_at = plan.next_at.min(now);
         }
     }

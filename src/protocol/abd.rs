@@ -1,12 +1,32 @@
 //! Attiya, Bar-Noy and Dolev, "Sharing memory robustly in message-passing systems", JACM 42(1), 1995; for multiple
 //! writers Lynch and Shvartsman, 1997.
 //!
-//! A write first queries a quorum for the latest version and then stores a higher one. A read writes its value back
-//! before it returns, unless `write_back` is off.
+//! A write first queries a read quorum for the latest version and then stores a higher one at a write quorum. A read
+//! writes its value back before it returns, unless `write_back` is off.
 
 use super::prelude::*;
 use super::versioned::{Goal, Versioning, ask_first, store};
 use super::{masking, phases, versioned};
+
+words! {
+    /// The quorum that a write asks for the latest version.
+    Query => {
+        /// A read quorum, as in the paper.
+        ReadQuorum = "read-quorum",
+        /// A write quorum, so write quorums must intersect each other.
+        WriteQuorum = "write-quorum",
+    }
+}
+
+settings! { abd, |_n|
+    /// The quorum that a write asks for the latest version. With `write-quorum`, linearizability also needs 2W > N.
+    query: Query = Query::ReadQuorum;
+}
+
+/// Whether the first phase of a write waits for a read quorum.
+pub(super) fn queries_read_quorum(config: &Configuration) -> bool {
+    config.protocol == Protocol::Abd && config.own.abd.query == Query::ReadQuorum
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Abd {
@@ -54,14 +74,19 @@ pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
         versioned::QUERIES,
         MUTANTS,
     ],
+    own: Settings::ALL,
     check: check_witnesses,
+    weaknesses: |config| Weaknesses {
+        queries: !queries_read_quorum(config),
+        ..usual_weaknesses(config)
+    },
     ..ProtocolInfo::register(promise)
 };
 
 const SOURCE: &str = "Attiya, Bar-Noy and Dolev 1995; Lynch and Shvartsman 1997";
 
 pub(super) fn promise(config: &Configuration, hazards: Hazards) -> Promise {
-    let Configuration { n, w, .. } = *config;
+    let Configuration { n, r, w, .. } = *config;
     if config.byzantine > 0
         && let Some(promise) = with_byzantine(config)
     {
@@ -70,21 +95,23 @@ pub(super) fn promise(config: &Configuration, hazards: Hazards) -> Promise {
     if !reads_meet_writes(config) {
         return missed_reads(config);
     }
-    if !writes_meet_writes(config) {
+    let queries_reads = queries_read_quorum(config);
+    if !queries_reads && !writes_meet_writes(config) {
         return missed_writes(config);
     }
     if let Some(promise) = witnesses_only(config) {
         return promise;
     }
-    let all_write = !config.write_back && w == n;
-    if all_write && reads_repeat(config, hazards) {
-        return Promise::because(format!("R = W = N = {n}")).explained(
-            "Every operation contacts every replica, so what one read returned, every later \
+    let queries_all = !config.write_back && n == if queries_reads { r } else { w };
+    if queries_all && reads_repeat(config, hazards) {
+        let sizes = if w == n { "R = W" } else { "R" };
+        return Promise::because(format!("{sizes} = N = {n}")).explained(
+            "Every operation queries every replica, so what one read returned, every later \
              operation finds.",
             SOURCE,
         );
     }
-    if all_write {
+    if queries_all && w == n {
         return Promise::because(format!("W = N = {n}, but reads do not write back"))
             .explained(
                 "A read finds every completed write, and a write finds every version that was \
@@ -105,7 +132,9 @@ pub(super) fn promise(config: &Configuration, hazards: Hazards) -> Promise {
             )
             .only(Condition::WeaklyRegular, "write_back = true");
     }
-    Promise::by_quorums(config, &[Pair::ReadWrite, Pair::WriteWrite], "").explained(
+    let pairs: &[Pair] =
+        if queries_reads { &[Pair::ReadWrite] } else { &[Pair::ReadWrite, Pair::WriteWrite] };
+    Promise::by_quorums(config, pairs, "").explained(
         "Every read finds every completed write, every write chooses a higher version than all \
          completed ones, and a read writes its value back before it returns.",
         SOURCE,
@@ -115,6 +144,7 @@ pub(super) fn promise(config: &Configuration, hazards: Hazards) -> Promise {
 /// The guarantee with Byzantine replicas; `None` if they do not weaken it.
 fn with_byzantine(config: &Configuration) -> Option<Promise> {
     let Configuration { n, r, w, byzantine, .. } = *config;
+    let queried = if queries_read_quorum(config) { r } else { w };
     let promise = match config.byzantine_replies {
         ByzantineReplies::Forged => Promise {
             condition: Condition::NoGuarantee,
@@ -126,7 +156,7 @@ fn with_byzantine(config: &Configuration) -> Option<Promise> {
                 "{byzantine} of N = {n} replicas forge values, and reads trust a single answer"
             ))
         },
-        ByzantineReplies::Forgotten if (r + w).min(w + w) > n + byzantine => return None,
+        ByzantineReplies::Forgotten if r.min(queried) + w > n + byzantine => return None,
         ByzantineReplies::Forgotten => {
             let enough = n.midpoint(byzantine) + 1;
             let rest = format!(

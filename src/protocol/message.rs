@@ -93,45 +93,6 @@ names! {
     }
 }
 
-impl Object {
-    /// What one of them is called in a sentence.
-    pub fn noun(self) -> &'static str {
-        match self {
-            Self::Mutex | Self::FencedMutex => "lock",
-            Self::AdyaG2 => "predicate",
-            Self::Monotonic => "counter group",
-            Self::CausalReverse => "set",
-            Self::LongFork => "register",
-            _ => self.name(),
-        }
-    }
-
-    /// Whether clients acquire and release it.
-    pub fn is_lock(self) -> bool {
-        matches!(self, Self::Mutex | Self::FencedMutex | Self::Lease)
-    }
-
-    /// Whether it stands for an application with an invariant, which a store either preserves or not: there are no
-    /// weaker conditions to check.
-    pub fn has_invariant(self) -> bool {
-        self.is_lock()
-            || matches!(self, Self::Bank | Self::AdyaG2 | Self::Monotonic | Self::CausalReverse)
-    }
-
-    /// Whether its operations are transactions of several statements, to which an isolation level applies.
-    pub fn has_transactions(self) -> bool {
-        matches!(
-            self,
-            Self::List
-                | Self::RwRegister
-                | Self::LongFork
-                | Self::Bank
-                | Self::AdyaG2
-                | Self::Monotonic
-        )
-    }
-}
-
 /// A node's reply to a client. There is none if no quorum answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ClientReply {

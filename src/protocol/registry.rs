@@ -306,7 +306,7 @@ pub struct Node {
 
 protocols! {
     /// Query the latest version, then store a higher one; reads write back (Attiya, Bar-Noy and Dolev).
-    Abd = "abd" in abd;
+    Abd = "abd" in abd, with settings abd;
     /// The same with a single writer, which numbers its writes itself and so needs one phase.
     AbdSingleWriter = "abd-single-writer" in single_writer;
     /// Last writer wins: one phase, with a timestamp of the coordinator's clock.

@@ -125,6 +125,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "any success will do")]
     fn junit_follows_from_the_headline() {
         let xml = |result: &VerdictFile| junit("a & b", result);
         let count =

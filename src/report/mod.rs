@@ -40,13 +40,15 @@ pub use promise::{guarantee_json, guarantee_text, survival};
 pub use quorum::{explained, explained_json};
 pub use quorum_svg::drawing;
 pub use recommend::Recommendation;
-pub(crate) use run_gaps::{gap_of_run, save_gap};
+pub(crate) use run_gaps::{gaps_of_run, save_gaps};
 pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
+pub(crate) use text::judged_with_timing;
 pub use text::{
     configuration, counted, entry, entry_at, explanation, hierarchy, isolation, judged,
     not_linearizable_either, set_columns, title, wrap,
 };
+pub(crate) use trace::Builder as TraceBuilder;
 pub use trace::{Operation, Trace, fit};
 pub use verdict::{
     ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,

@@ -39,6 +39,7 @@ impl Recommendation<'_> {
     }
 
     /// The recommended settings, or that there are none.
+    #[expect(clippy::disallowed_methods, reason = "a recommendation is no test")]
     pub fn headline(&self) -> Headline {
         if self.comparison.is_interrupted || self.comparison.rounds == 0 {
             return Headline::inconclusive("stopped before the simulation was complete");

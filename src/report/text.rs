@@ -16,6 +16,7 @@ use crate::quorum::Zone;
 use crate::rng::Seed;
 use crate::run::{FinalReads, Recovery};
 use crate::time::{Nanos, show_duration};
+use crate::timing::Timing;
 use crate::workload::{Expectation, Workload};
 use crate::world::Traffic;
 
@@ -40,6 +41,16 @@ pub fn judged(
     seed: Seed,
     duration: Nanos,
     traffic: Traffic,
+    result: &Judged,
+) -> String {
+    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result)
+}
+
+/// Like [`judged`], and with the faults that were not seen to take effect.
+pub(crate) fn judged_with_timing(
+    workload: &Workload,
+    seed: Seed,
+    (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
 ) -> String {
     let mut out = wrap(&result.headline.to_string(), 0, 2);
@@ -90,6 +101,14 @@ pub fn judged(
         entry(&mut out, "clients saw", &symptoms.join(", "));
     }
     evidence(&mut out, result, duration, traffic);
+    for (kind, count) in &timing.service.unconfirmed {
+        let faults = counted(*count, "fault");
+        entry(
+            &mut out,
+            "unconfirmed",
+            &format!("{kind}: {faults} not seen to take effect, and not counted"),
+        );
+    }
     let is_synced = workload.config.durability == Durability::SyncBeforeAck;
     if !is_synced && !workload.hazards().lost_unsynced {
         let untested = "power failures, which can lose writes here: writes are acknowledged before they are synced to \
@@ -299,40 +318,19 @@ fn verdict(result: &Judged) -> String {
     }
     let broken = result.violations.len();
     let all = counted(result.evidence.keys, result.object.noun());
-    match (result.verdict, result.object) {
-        (Verdict::Valid, Object::Queue) => {
-            "valid: every acknowledged element was dequeued, and nothing else was".to_owned()
+    let (some, words) = (format!("{broken} of {all}"), &result.object.kind().words);
+    match (result.verdict, words.valid, words.invalid) {
+        (Verdict::Valid, Some(valid), _) => format!("valid: {valid}"),
+        (Verdict::Valid, None, _) => {
+            format!("valid: every {} is linearizable", result.object.noun())
         }
-        (Verdict::Valid, Object::Log) => {
-            "valid: every acknowledged record is in its log, and in order".to_owned()
+        (Verdict::Invalid, _, Some(invalid)) => format!("invalid: {}", invalid(&some)),
+        (Verdict::Invalid, _, None) => {
+            format!("invalid: {some} {} not linearizable", if broken == 1 { "is" } else { "are" })
         }
-        (Verdict::Valid, Object::Bank | Object::AdyaG2) => "valid: correctness holds".to_owned(),
-        (Verdict::Valid, object) => format!("valid: every {} is linearizable", object.noun()),
-        (Verdict::Invalid, Object::Queue) => {
-            format!(
-                "invalid: {broken} of {all} lost an element, or returned one that was never enqueued"
-            )
+        (Verdict::Unknown, ..) => {
+            format!("unknown: {}", words.undecided.unwrap_or("the budget ran out (see --budget)"))
         }
-        (Verdict::Invalid, Object::Log) => {
-            format!("invalid: {broken} of {all} lost, changed or reordered a record")
-        }
-        (Verdict::Invalid, Object::Bank) => {
-            format!("invalid: {broken} of {all} showed a wrong total or a negative balance")
-        }
-        (Verdict::Invalid, Object::AdyaG2) => {
-            format!("invalid: several inserts committed for {broken} of {all}")
-        }
-        (Verdict::Invalid, _) => format!(
-            "invalid: {broken} of {all} {} not linearizable",
-            if broken == 1 { "is" } else { "are" }
-        ),
-        (Verdict::Unknown, Object::Queue) => {
-            "unknown: not all queues could be drained at the end".to_owned()
-        }
-        (Verdict::Unknown, Object::Log) => {
-            "unknown: not all logs could be read to their end".to_owned()
-        }
-        (Verdict::Unknown, _) => "unknown: the budget ran out (see --budget)".to_owned(),
     }
 }
 
@@ -373,18 +371,7 @@ fn evidence(out: &mut String, result: &Judged, duration: Nanos, traffic: Traffic
 fn contended(object: Object, evidence: &Evidence) -> Option<String> {
     let look = Action::read_of(object).name();
     let looks = evidence.outcomes.get(look).map_or(0, |outcomes| outcomes.ok);
-    let met = match object {
-        Object::Register => "a write to the same register",
-        Object::Counter => "an add to the same counter",
-        Object::Set | Object::CausalReverse => "an add to the same set",
-        Object::Bank => "a transfer in the same bank",
-        Object::Monotonic => "an increment in the same group",
-        Object::Queue => "an enqueue to the same queue",
-        Object::Log => "a send to the same log",
-        Object::List | Object::RwRegister | Object::IdGenerator | Object::Echo => return None,
-        Object::Mutex | Object::FencedMutex | Object::Lease => return None,
-        Object::AdyaG2 | Object::LongFork => return None,
-    };
+    let met = object.kind().words.change?;
     Some(format!("{} of {looks} ok {look}s overlapped {met}", evidence.concurrent_reads))
 }
 

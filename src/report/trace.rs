@@ -64,8 +64,7 @@ pub struct Trace {
 impl Trace {
     /// Reads all events of a history.
     pub fn read(events: impl Iterator<Item = Result<Event, ReadError>>) -> Result<Self, ReadError> {
-        let mut builder =
-            Builder { trace: Self { has_times: true, ..Self::default() }, ..Builder::default() };
+        let mut builder = Builder::new();
         for event in events {
             builder.push(&event?);
         }
@@ -85,8 +84,9 @@ struct Moment {
     time: i64,
 }
 
+/// Builds a trace event by event.
 #[derive(Default)]
-struct Builder {
+pub(crate) struct Builder {
     trace: Trace,
     position: u32,
     /// Positions of the completions; `None` for pending operations.
@@ -101,7 +101,11 @@ struct Builder {
 }
 
 impl Builder {
-    fn push(&mut self, event: &Event) {
+    pub(crate) fn new() -> Self {
+        Self { trace: Trace { has_times: true, ..Trace::default() }, ..Self::default() }
+    }
+
+    pub(crate) fn push(&mut self, event: &Event) {
         self.position += 1;
         self.trace.has_times &= event.time.is_some();
         let time = event.time.unwrap_or(0);
@@ -218,7 +222,7 @@ impl Builder {
         number
     }
 
-    fn finish(self) -> Trace {
+    pub(crate) fn finish(self) -> Trace {
         let mut trace = self.trace;
         if !trace.has_times {
             trace.end = i64::from(self.position);

@@ -50,6 +50,9 @@ pub struct VerdictFile {
     as_expected: Option<bool>,
     #[serde(serialize_with = "in_verdict")]
     pub(crate) evidence: Evidence,
+    /// The numbers of faults that were not seen to take effect, by kind.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    unconfirmed_faults: BTreeMap<String, u64>,
     final_reads: Json,
     recovery: Json,
     pub(crate) breach: Option<Counterexample>,
@@ -230,6 +233,7 @@ impl VerdictFile {
             expected: Some(workload.expect.name().to_owned()),
             as_expected: result.headline.met(),
             evidence: result.evidence.clone(),
+            unconfirmed_faults: converted(&timing.service.unconfirmed),
             final_reads: json!(result.final_reads),
             recovery: json!(result.recovery),
             breach: result.breach.as_ref().map(Into::into),

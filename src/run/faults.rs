@@ -15,8 +15,19 @@ pub struct FaultWindow {
     pub to: Nanos,
     /// The nodes that were down, or may have been. Empty unless the fault is a crash, a wipe or a full disk.
     pub down: NodeSet,
-    /// Whether an operation was in progress at some time of it.
+    /// Whether an operation that was not refused was in progress at some time of it.
     pub is_met: bool,
+}
+
+/// A fault that was injected.
+#[derive(Debug, Clone, Copy)]
+struct Injected {
+    /// It ends at [`Nanos::MAX`] while it is active.
+    window: FaultWindow,
+    /// The number of changes that the world had got before.
+    number: usize,
+    /// Whether clients saw its effect.
+    is_felt: bool,
 }
 
 /// An active fault.
@@ -24,46 +35,49 @@ pub struct FaultWindow {
 struct Active {
     /// The fault that heals it.
     undo: Fault,
-    from: Nanos,
-    /// When the first operation was in progress during the fault.
-    met_at: Option<Nanos>,
-}
-
-impl Active {
-    fn until(&self, to: Nanos) -> FaultWindow {
-        let Self { ref undo, from, met_at } = *self;
-        let down = undo.change.down().iter().copied().collect();
-        let is_met = met_at.is_some_and(|met_at| met_at < to);
-        FaultWindow { kind: undo.kind, from, to, down, is_met }
-    }
+    injected: Injected,
 }
 
 /// All faults so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Faults {
     on: Vec<Active>,
-    over: Vec<FaultWindow>,
+    /// In the order of their ends.
+    over: Vec<Injected>,
 }
 
 impl Faults {
-    /// Records an injected or healed fault.
-    pub(super) fn change(&mut self, fault: &Fault, now: Nanos, is_operation_in_progress: bool) {
+    /// Records an injected or healed fault. `number` counts the changes that the world has got before.
+    pub(super) fn change(&mut self, fault: &Fault, now: Nanos, number: usize) {
         if let Some(undo) = fault.undo() {
-            self.on.push(Active {
-                undo,
-                from: now,
-                met_at: is_operation_in_progress.then_some(now),
-            });
-        } else if let Some(place) = self.on.iter().position(|active| active.undo == *fault) {
-            self.over.push(self.on.remove(place).until(now));
+            let down = undo.change.down().iter().copied().collect();
+            let window =
+                FaultWindow { kind: undo.kind, from: now, to: Nanos::MAX, down, is_met: false };
+            self.on.push(Active { undo, injected: Injected { window, number, is_felt: false } });
+        } else if let Some(index) = self.on.iter().position(|active| active.undo == *fault) {
+            let mut injected = self.on.remove(index).injected;
+            injected.window.to = now;
+            self.over.push(injected);
         }
     }
 
-    /// Records that an operation begins.
-    pub(super) fn meet(&mut self, now: Nanos) {
-        for active in &mut self.on {
-            active.met_at.get_or_insert(now);
+    /// Records the completion of an operation that was not refused.
+    pub(super) fn meet(&mut self, begun: Nanos, now: Nanos) {
+        let recent = self.over.iter_mut().rev().take_while(|one| one.window.to > begun);
+        for one in self.on.iter_mut().map(|active| &mut active.injected).chain(recent) {
+            one.window.is_met |= one.window.from < now;
         }
+    }
+
+    /// Blames an outage that began at `since` on the fault that `end` is about to heal, if it had begun by then, and no
+    /// fault of another kind was active from `margin` before it.
+    pub(super) fn blame(&mut self, end: &Fault, since: Nanos, margin: Nanos) {
+        let Some(index) = self.on.iter().position(|active| active.undo == *end) else { return };
+        let from = self.on[index].injected.window.from;
+        let mut all = self.on.iter().map(|active| &active.injected).chain(&self.over);
+        let is_alone = all
+            .all(|one| one.window.kind == end.kind || one.window.to.saturating_add(margin) < from);
+        self.on[index].injected.is_felt |= is_alone && since >= from;
     }
 
     /// The end of the active fault that `change` undoes.
@@ -86,10 +100,19 @@ impl Faults {
         })
     }
 
-    /// All fault windows. Active faults end with the run.
-    pub(super) fn windows(self, end: Nanos) -> Vec<FaultWindow> {
-        let mut windows = self.over;
-        windows.extend(self.on.iter().map(|active| active.until(end)));
-        windows
+    /// The windows of the faults that took effect, and of the others: those with these numbers, unless clients saw
+    /// their effect. Active faults end with the run.
+    pub(super) fn windows(
+        self,
+        end: Nanos,
+        unconfirmed: &[usize],
+    ) -> (Vec<FaultWindow>, Vec<FaultWindow>) {
+        let (mut confirmed, mut others) = (Vec::new(), Vec::new());
+        for one in self.over.into_iter().chain(self.on.into_iter().map(|active| active.injected)) {
+            let is_confirmed = one.is_felt || !unconfirmed.contains(&one.number);
+            let windows = if is_confirmed { &mut confirmed } else { &mut others };
+            windows.push(FaultWindow { to: one.window.to.min(end), ..one.window });
+        }
+        (confirmed, others)
     }
 }

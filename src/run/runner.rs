@@ -1,8 +1,11 @@
 //! The main loop of a run.
 
+mod durability;
 mod ending;
 mod finish;
 mod locks;
+mod outages;
+mod pacing;
 mod phase;
 mod reading;
 mod recovery;
@@ -18,7 +21,10 @@ use std::ops::{ControlFlow, DerefMut};
 
 use quorate_checker::{EventKind, Verdict};
 
+use self::durability::WrittenOnce;
 use self::locks::Locks;
+use self::outages::{AFTERMATH, Outages};
+use self::pacing::Pacing;
 use super::faults::Faults;
 use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
 use crate::client::{Action, LockAction, Operation, Response, Version, classify};
@@ -52,6 +58,8 @@ struct Worker {
     operation: Operation,
     /// When the operation was scheduled to begin.
     due: Nanos,
+    /// When it did.
+    begun: Nanos,
 }
 
 /// A run in progress, in a world that it borrows or owns.
@@ -69,6 +77,12 @@ pub(super) struct Runner<'w, 'f, W> {
     /// Pausing workers, and the end of each pause.
     resting: BTreeSet<(Nanos, u32)>,
     faults: Faults,
+    /// The number of changes that the world has got.
+    applied: usize,
+    /// These are `None` unless the nodes are those of a real system.
+    pacing: Option<Pacing>,
+    outages: Option<Outages>,
+    written_once: Option<WrittenOnce>,
     ops: u64,
     /// The run stops after this many messages.
     messages_most: u64,
@@ -111,7 +125,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             node: NodeAssignment::home(process, n),
             operation: Operation { key: 0, action: Action::Read },
             due: 0,
+            begun: 0,
         };
+        let mut timing = Timing::default();
+        timing.service.split(0);
         Self {
             workload,
             world,
@@ -123,9 +140,13 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             free: (0..clients.count).collect(),
             resting: BTreeSet::new(),
             faults: Faults::default(),
+            applied: 0,
+            pacing: Pacing::new(workload),
+            outages: workload.system.map(|_| Outages::default()),
+            written_once: WrittenOnce::new(workload),
             ops: 0,
             messages_most: u64::MAX,
-            timing: Timing::default(),
+            timing,
             seen: ResponseCounts::default(),
             served: NodeSet::EMPTY,
             keys: BTreeSet::new(),
@@ -147,12 +168,20 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     /// Heals all faults, and runs the phases after them.
     fn end(mut self, watch: Watch<'_>) -> Result<(Run, W), RunError> {
         self.world.await_message(None);
+        let now = self.world.now();
+        self.timing.service.ended_at = now;
+        self.timing.service.split(now);
         for fault in self.nemesis.stop() {
             self.apply(&fault)?;
         }
+        self.await_changes()?;
         let (final_reads, recovery) = self.finish(watch)?;
         self.drain()?;
         let duration = self.world.now();
+        let (faults, unconfirmed) = self.faults.windows(duration, &self.world.unconfirmed());
+        for window in unconfirmed {
+            *self.timing.service.unconfirmed.entry(window.kind.name).or_default() += 1;
+        }
         let verdict = self.recorder.verdict();
         let (history, events) = self.recorder.finish();
         let run = Run {
@@ -164,7 +193,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                 nodes: self.workload.config.n,
                 elsewhere: self.elsewhere,
             },
-            faults: self.faults.windows(duration),
+            faults,
             duration,
             traffic: self.world.traffic(),
             traffic_timeline: self
@@ -190,6 +219,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             if let Some(link) = self.world.take_awaited() {
                 self.nemesis.message_arrived(now, link);
             }
+            if self.hold_back(now) {
+                continue;
+            }
             if self.nemesis.next_at().is_some_and(|at| at <= now) {
                 if let Some(kind) = self.nemesis.message_to_await(self.world.message_kinds()) {
                     self.world.await_message(Some(kind));
@@ -207,6 +239,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                     }
                     if let Some(locks) = &mut self.locks {
                         operation = locks.take_due(worker).unwrap_or(operation);
+                    }
+                    let once = self.written_once.as_mut();
+                    if once.is_some_and(|once| once.takes(worker, operation.action, now)) {
+                        operation.key = self.generator.take_key();
                     }
                     let due = self.generator.was_due().map_or(now, |due| due.min(now));
                     let node = self.workers[worker as usize].node;
@@ -319,6 +355,15 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         Ok(())
     }
 
+    /// Waits until the world has carried out all changes, and checked their effect.
+    fn await_changes(&mut self) -> Result<(), RunError> {
+        while self.world.is_applying() {
+            self.save_history(self.world.now())?;
+            self.wait(Nanos::MAX)?;
+        }
+        Ok(())
+    }
+
     fn ask(&mut self, now: Nanos) -> Next {
         let free = self.free.make_contiguous();
         let context = Context { now, free, workers: self.workers.len() as u32 };
@@ -341,13 +386,13 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             self.replace_process(worker);
         }
         let process = self.workers[worker as usize].process;
-        self.workers[worker as usize] = Worker { process, node, operation, due };
+        let begun = self.world.now();
+        self.workers[worker as usize] = Worker { process, node, operation, due, begun };
         self.keys.insert(operation.key);
         if let Action::Transact(transaction) = operation.action {
             self.keys.extend(transaction.other_keys());
         }
-        self.faults.meet(self.world.now());
-        self.recorder.invoke(self.world.now(), process, &operation)?;
+        self.recorder.invoke(begun, process, &operation)?;
         let request = self.locks.as_ref().map_or(operation, |locks| locks.request(operation));
         self.world.invoke(process, node, request);
         self.ops += 1;
@@ -372,6 +417,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let classified = classify(&operation, response);
         self.recorder.complete(now, process, &operation, &classified)?;
         self.seen.add(operation.action, response);
+        self.note(worker, now, classified.kind, response);
         match classified.kind {
             EventKind::Ok => {
                 self.timing.add(operation.action, now - due);
@@ -401,6 +447,30 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         Ok(classified.kind)
     }
 
+    /// Counts a completion as evidence of what the cluster served, and of the faults.
+    fn note(&mut self, worker: u32, now: Nanos, kind: EventKind, response: &Response) {
+        let Worker { operation: Operation { action, .. }, begun, node, .. } =
+            self.workers[worker as usize];
+        let (is_ok, (reads, writes)) = (kind == EventKind::Ok, action.reads_and_writes());
+        // These show the state of an object, like a read.
+        let is_rejected =
+            matches!(response, Response::Differs(_)) || *response == Response::REJECTED;
+        let counts = (reads, writes && !is_rejected);
+        self.timing.service.add(begun, node, counts, is_ok || is_rejected);
+        if kind != EventKind::Fail || is_rejected {
+            self.faults.meet(begun, now);
+        }
+        if let Some(pacing) = self.pacing.as_mut().filter(|_| is_ok || is_rejected) {
+            pacing.serve(begun, now, counts);
+        }
+        if let Some(outages) = &mut self.outages {
+            outages.add(node, writes, now, is_ok || is_rejected);
+        }
+        if let Some(once) = &mut self.written_once {
+            once.complete(worker, action, is_ok);
+        }
+    }
+
     /// Frees a worker. With a fixed pace, workers are ordered by the scheduled times of their operations, so that slow
     /// ones keep their share.
     fn release(&mut self, worker: u32) {
@@ -419,10 +489,20 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let now = self.world.now();
         self.recorder.fault(now, fault, &self.workload.node_names, changed)?;
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");
-        if changed || fault.is_end {
-            let is_busy = self.free.len() + self.resting.len() < self.workers.len();
-            self.faults.change(fault, now, is_busy);
+        if fault.is_end {
+            if let Some(since) = self.outages.as_ref().and_then(Outages::since) {
+                self.faults.blame(fault, since, AFTERMATH);
+            }
+            self.pacing.iter_mut().for_each(|pacing| pacing.heal(now));
+            if changed {
+                self.timing.service.healed_at = Some(now);
+            }
         }
+        if changed || fault.is_end {
+            self.faults.change(fault, now, self.applied);
+            self.timing.service.split(now);
+        }
+        self.applied += 1;
         Ok(())
     }
 

@@ -8,6 +8,7 @@ use super::{NodeAssignment, ResponseCounts, Run};
 use crate::client::{Operation, classify};
 use crate::nemesis::{Fault, FaultAction, FaultKind, Targets};
 use crate::record::{RecordError, Recorder};
+use crate::time::Nanos;
 use crate::timing::Timing;
 use crate::workload::Workload;
 use crate::world::Completion;
@@ -22,23 +23,23 @@ pub(super) fn perform(
 ) -> Result<Run, RecordError> {
     let script_run = script.perform(&Arc::new(workload.config.clone()));
     let script_run = script_run.expect("resolving a workload checks its script");
-    let mut under_way: BTreeMap<u32, Operation> = BTreeMap::new();
+    let mut under_way: BTreeMap<u32, (Operation, Nanos)> = BTreeMap::new();
     let (mut faults, mut asked) = (Faults::default(), BTreeMap::new());
     for TakenStep { at, step, completions } in &script_run.steps {
         if let Step::Begin { process, operation, node } | Step::Ask { process, operation, node } =
             step
         {
-            under_way.insert(*process, *operation);
-            faults.meet(*at);
+            under_way.insert(*process, (*operation, *at));
             recorder.invoke(*at, *process, operation)?;
             asked.insert(recorder.position(), *node);
         }
         if let Some(fault) = fault_of(step, &faults) {
             recorder.fault(*at, &fault, &workload.node_names, true)?;
-            faults.change(&fault, *at, !under_way.is_empty());
+            faults.change(&fault, *at, 0);
         }
         for Completion { process, response } in completions {
-            let operation = under_way.remove(process).expect("it has begun");
+            let (operation, begun) = under_way.remove(process).expect("it has begun");
+            faults.meet(begun, *at);
             recorder.complete(*at, *process, &operation, &classify(&operation, response))?;
         }
     }
@@ -49,7 +50,7 @@ pub(super) fn perform(
         history,
         events,
         asked: NodeAssignment::EachTime(asked),
-        faults: faults.windows(script_run.duration),
+        faults: faults.windows(script_run.duration, &[]).0,
         duration: script_run.duration,
         traffic: script_run.traffic,
         traffic_timeline: None,

@@ -1,6 +1,7 @@
 //! Ready-made commands that inject faults into clusters that already run.
 //!
-//! Links are cut by nftables: a table for each peer in the network of the node drops what the peer sends.
+//! Links are cut by nftables: a table for each peer in the network of the node drops what the peer sends, and
+//! counts it.
 
 use std::collections::BTreeMap;
 
@@ -48,11 +49,15 @@ const CONTAINERS: &[(&str, &str)] = &[
     ("resume", r#"docker unpause "$NODE""#),
     (
         "cut",
-        r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-$PEER_IP { chain input { type filter hook input priority -10; ip saddr $PEER_IP drop; }; }" | nsenter -n -t "$pid" nft -f -"#,
+        r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-$PEER_IP { chain input { type filter hook input priority -10; ip saddr $PEER_IP counter drop; }; }" | nsenter -n -t "$pid" nft -f -"#,
     ),
     (
         "heal",
         r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-$PEER_IP; delete table inet quorate-$PEER_IP" | nsenter -n -t "$pid" nft -f -"#,
+    ),
+    (
+        "verify",
+        r#"nsenter -n -t "$(docker inspect -f '{{.State.Pid}}' "$NODE")" nft list table inet "quorate-$PEER_IP" 2> /dev/null | grep -q 'packets [1-9]'"#,
     ),
 ];
 
@@ -67,11 +72,15 @@ const SERVICES: &[(&str, &str)] = &[
     ("resume", r#"ssh "root@$NODE" "systemctl kill --signal=CONT ${UNIT:-$SYSTEM}""#),
     (
         "cut",
-        r#"echo "table inet quorate-$PEER_IP { chain input { type filter hook input priority -10; ip saddr $PEER_IP drop; }; }" | ssh "root@$NODE" nft -f -"#,
+        r#"echo "table inet quorate-$PEER_IP { chain input { type filter hook input priority -10; ip saddr $PEER_IP counter drop; }; }" | ssh "root@$NODE" nft -f -"#,
     ),
     (
         "heal",
         r#"echo "table inet quorate-$PEER_IP; delete table inet quorate-$PEER_IP" | ssh "root@$NODE" nft -f -"#,
+    ),
+    (
+        "verify",
+        r#"ssh "root@$NODE" "nft list table inet quorate-$PEER_IP" 2> /dev/null | grep -q 'packets [1-9]'"#,
     ),
 ];
 
@@ -92,6 +101,10 @@ const PODS: &[(&str, &str)] = &[
     (
         "heal",
         r#"kubectl --namespace "${NAMESPACE:-default}" delete networkchaos "quorate-cut-$PEER-$NODE" --ignore-not-found"#,
+    ),
+    (
+        "verify",
+        r#"kubectl --namespace "${NAMESPACE:-default}" get networkchaos "quorate-cut-$PEER-$NODE" --ignore-not-found -o 'jsonpath={.status.conditions[?(@.status=="True")].type}' | grep Selected | grep -q AllInjected"#,
     ),
 ];
 

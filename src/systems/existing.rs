@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::env;
 use std::fs;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use percent_encoding::percent_decode_str;
@@ -82,6 +83,9 @@ pub const COMMANDS: [(&FaultKind, &str, &str); 3] = [
     (&FaultKind::PARTITION, "cut", "heal"),
 ];
 
+/// The name of the optional command that succeeds while a link is cut.
+pub const VERIFY: &str = "verify";
+
 impl Existing {
     /// Parses a URL such as `etcd://user:password@10.0.0.1,10.0.0.2,10.0.0.3:2379`. A node can have a name of its own, as
     /// in `redis://redis1=localhost:6379`. The password can also be in the variable [`PASSWORD`], or in the file that
@@ -150,12 +154,41 @@ impl Existing {
             ));
         };
         if [begin, end].into_iter().all(|command| self.commands.contains_key(command)) {
-            return Ok(());
+            return if *fault.kind == FaultKind::PARTITION {
+                self.check_addresses()
+            } else {
+                Ok(())
+            };
         }
         Err(format!(
             "\"{name}\" needs commands; expected --commands docker or similar, or `{begin}` and `{end}` in the table \
              `system`"
         ))
+    }
+
+    /// Checks that the addresses of the nodes tell their traffic apart, if links are cut by address.
+    fn check_addresses(&self) -> Result<(), String> {
+        let cut = self.commands.get("cut").map_or("", String::as_str);
+        if !cut.contains("PEER_IP") {
+            return Ok(());
+        }
+        // Connections between processes on one machine come from 127.0.0.1, wherever those listen.
+        let is_by_source = ["saddr", "-s ", "--source"].iter().any(|word| cut.contains(word));
+        let address = |node: &Address| match node.host.as_str() {
+            "localhost" => "127.0.0.1".to_owned(),
+            host => host.to_owned(),
+        };
+        let is_ambiguous = |node: &&Address| {
+            is_by_source && address(node).parse().is_ok_and(|ip: Ipv4Addr| ip.is_loopback())
+                || self.nodes.iter().any(|other| other != *node && address(other) == address(node))
+        };
+        self.nodes.iter().find(is_ambiguous).map_or(Ok(()), |Address { name, host, .. }| {
+            Err(format!(
+                "`cut` blocks $PEER_IP, but {host} does not tell the traffic of {name} from that of other nodes; \
+                 expected the addresses that the nodes use among themselves, not published ports, or a `cut` that \
+                 uses $PEER"
+            ))
+        })
     }
 }
 
@@ -227,6 +260,23 @@ mod tests {
             ("db-3", "db-3", Some(1)),
         ];
         assert!(nodes.eq(expected));
+    }
+
+    #[test]
+    fn cuts_by_address_need_addresses_that_separate_the_nodes() {
+        let is_accepted = |nodes: &str, cut: &str| {
+            let mut existing = Existing::parse(&format!("etcd://{nodes}")).expect("it is valid");
+            existing.commands.insert("cut", cut.to_owned());
+            existing.check_addresses().is_ok()
+        };
+        let by_source = "nft add rule inet t c ip saddr $PEER_IP drop";
+        assert!(is_accepted("10.0.0.1,10.0.0.2", by_source));
+        for nodes in
+            ["a=localhost:1,b=127.0.0.1:2", "a=10.0.0.1:1,b=10.0.0.1:2", "127.0.0.2,127.0.0.3"]
+        {
+            assert!(!is_accepted(nodes, by_source), "{nodes}");
+            assert!(is_accepted(nodes, "./cut $NODE $PEER"), "{nodes}");
+        }
     }
 
     #[test]

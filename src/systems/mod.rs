@@ -32,7 +32,7 @@ mod zookeeper;
 
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
-pub use existing::{Address, COMMANDS, Existing, PASSWORD, PASSWORD_FILE, TestData};
+pub use existing::{Address, COMMANDS, Existing, PASSWORD, PASSWORD_FILE, TestData, VERIFY};
 pub use facts::{IsolationMode, Mode, Program, SystemInfo};
 pub use find::{Found, NotFound};
 pub use install::{Download, InstallError, Source};

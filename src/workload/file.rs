@@ -13,7 +13,7 @@ use super::vocabulary::{DatabaseConfig, Translation};
 use crate::compat;
 use crate::latency::Latency;
 use crate::protocol::{Durability, Protocol, in_plain_words, typed};
-use crate::systems::{COMMANDS, STATEMENTS};
+use crate::systems::{COMMANDS, STATEMENTS, VERIFY};
 use crate::time::{Nanos, exact_duration, parse_duration};
 
 /// A workload file that is parsed but not resolved.
@@ -265,7 +265,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
                 "write",
                 "isolation",
             ];
-            own.into_iter().chain(commands).collect()
+            own.into_iter().chain(commands).chain([VERIFY]).collect()
         }
         "sql" => STATEMENTS.map(|(name, _)| name).into(),
         "maelstrom" => vec!["start", "workload", "stop", "kill", "promise"],

@@ -98,7 +98,8 @@ pub struct Clients {
     pub final_reads: bool,
     /// Whether the resource that a lease protects rejects writes with old tokens.
     pub fencing: bool,
-    /// The time for nodes to respond again after the last fault, before the final reads start anyway.
+    /// The time for nodes to respond again after the last fault, before the final reads start anyway. On real systems,
+    /// also the longest time that a fault waits for the cluster to serve clients again.
     pub restart_timeout: Nanos,
     /// The quiet period before the final reads.
     pub settle: Nanos,

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::Isolation;
-
 use super::file::{Field, File};
 use super::resolve::{Kind, NodeTraits, one_of};
 use super::{Clients, WorkloadError};
@@ -30,7 +28,7 @@ pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, Workloa
             format!("{} has no {}; expected {}", traits.name, object.name(), list(&names));
         return Err(source.error(&field.place, "clients.object", problem));
     }
-    if matches!(object, Object::AdyaG2 | Object::CausalReverse)
+    if object.kind().reads_by_predicate
         && let Some((name, place)) = file.first(["sql.read", "sql.write"])
     {
         let problem = format!(
@@ -39,12 +37,9 @@ pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, Workloa
         );
         return Err(source.error(place, name, problem));
     }
-    let strange: &[&str] = match object {
-        Object::Register => &[],
-        Object::Counter => &["clients.writers"],
-        _ => &["clients.writers", "clients.values"],
-    };
-    match file.first(strange.iter().copied()) {
+    let foreign = [("writers", "clients.writers"), ("values", "clients.values")];
+    let foreign = foreign.into_iter().filter(|(field, _)| !object.kind().fields.contains(field));
+    match file.first(foreign.map(|(_, name)| name)) {
         None => Ok(object),
         Some((name, place)) => {
             let problem =
@@ -66,7 +61,7 @@ fn supported(traits: &NodeTraits) -> Vec<Object> {
 pub(super) fn fencing(file: &File, object: Object) -> Result<bool, WorkloadError> {
     const NAME: &str = "clients.fencing";
     match file.place(NAME) {
-        Some(place) if object != Object::Lease => {
+        Some(place) if !object.kind().fields.contains(&"fencing") => {
             let problem = "has no effect without leases; expected object = \"lease\" as well";
             Err(file.source.error(place, NAME, problem))
         }
@@ -77,39 +72,25 @@ pub(super) fn fencing(file: &File, object: Object) -> Result<bool, WorkloadError
 /// The guarantee for the objects of these clients, given that of the store.
 pub(super) fn promise(clients: &Clients, store: Promise) -> Promise {
     let object = clients.registers.object;
-    let needed = match object {
-        Object::Lease if !clients.fencing => {
-            return Promise {
-                condition: Condition::WrittenValues,
-                because: "fencing = false: the resource ignores tokens".into(),
-                rule: None,
-                reason: "A client that stalls while its lease expires overwrites what the next holder wrote.".into(),
-                remedy: "fencing = true".into(),
-                source: "Burrows, \"The Chubby lock service for loosely-coupled distributed systems\", 2006",
-            };
-        }
-        // A stale read only makes the compare-and-set fail.
-        Object::FencedMutex => Condition::Sequential,
-        Object::Lease | Object::CausalReverse => Condition::Linearizable,
-        // Systems only promise this level if their reads are linearizable, so snapshots are also recent.
-        Object::Bank | Object::Monotonic | Object::LongFork => {
-            Condition::Isolated(Isolation::SnapshotIsolation)
-        }
-        Object::AdyaG2 => Condition::Isolated(Isolation::Serializable),
-        _ => return store,
-    };
-    if store.condition.implies(needed) {
-        let because = match object {
-            Object::LongFork => return store,
-            Object::FencedMutex => "compare-and-set is atomic".into(),
-            _ => store.because,
-        };
+    let kind = object.kind();
+    if !clients.fencing && kind.fields.contains(&"fencing") {
         return Promise {
-            condition: Condition::strongest(object),
-            because,
-            remedy: String::new(),
-            ..store
+            condition: Condition::WrittenValues,
+            because: "fencing = false: the resource ignores tokens".into(),
+            rule: None,
+            reason: "A client that stalls while its lease expires overwrites what the next holder wrote.".into(),
+            remedy: "fencing = true".into(),
+            source: "Burrows, \"The Chubby lock service for loosely-coupled distributed systems\", 2006",
         };
+    }
+    let Some(needed) = kind.relies_on else { return store };
+    if store.condition.implies(needed) {
+        // Without an invariant of their own, transactions have the level of the store.
+        if !object.has_invariant() {
+            return store;
+        }
+        let because = kind.because.map_or(store.because, str::to_owned);
+        return Promise { condition: kind.strongest, because, remedy: String::new(), ..store };
     }
     let reason =
         format!("{} The {} workload relies on {}.", store.reason, object.name(), needed.name());
@@ -119,23 +100,10 @@ pub(super) fn promise(clients: &Clients, store: Promise) -> Promise {
 /// The functions of an object and their weights, reads before writes.
 pub(super) fn weights(object: Object, mix: Mix) -> impl Iterator<Item = (&'static str, u32)> {
     let Mix { read, write, cas } = mix;
-    let weights = match object {
-        Object::Register => vec![("read", read), ("write", write), ("cas", cas)],
-        Object::Counter | Object::Set | Object::CausalReverse => {
-            vec![("read", read), ("add", write)]
-        }
-        Object::Queue => vec![("dequeue", read), ("enqueue", write)],
-        Object::Log => vec![("poll", read), ("send", write)],
-        Object::List => vec![("read", read), ("append", write)],
-        Object::Bank => vec![("read", read), ("transfer", write)],
-        Object::Monotonic => vec![("read", read), ("inc", write)],
-        Object::AdyaG2 => vec![("insert", write)],
-        Object::RwRegister | Object::LongFork => vec![("read", read), ("write", write)],
-        Object::IdGenerator => vec![("generate", write)],
-        Object::Echo => vec![("echo", write)],
-        Object::Mutex | Object::FencedMutex | Object::Lease => vec![("acquire", write)],
-    };
-    weights.into_iter()
+    let functions = object.kind().functions;
+    // A single function is one that writes.
+    let weights = [read, write, cas].into_iter().skip(usize::from(functions.len() == 1));
+    functions.iter().copied().zip(weights)
 }
 
 /// The weights of the functions.

@@ -10,6 +10,7 @@ use super::{
     schedule, system, tls,
 };
 use crate::client::Action;
+use crate::compat;
 use crate::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
 use crate::latency::Latency;
 use crate::nemesis::Targets;
@@ -31,14 +32,6 @@ pub(super) type Resolved<T> = Result<T, WorkloadError>;
 mod default {
     pub(super) const NODES: i64 = 3;
     pub(super) const CLIENTS: i64 = 10;
-    pub(super) const KEYS: i64 = 5;
-    pub(super) const OPS_PER_COUNTER: u32 = 200;
-    /// Nodes return whole lists.
-    pub(super) const OPS_PER_LIST: u32 = 100;
-    /// After an operation of unknown outcome, a lock may stay held forever.
-    pub(super) const OPS_PER_LOCK: u32 = 100;
-    /// Only the first few inserts can race.
-    pub(super) const OPS_PER_PREDICATE: u32 = 8;
     /// The largest amount that a program must add to its only counter.
     pub(super) const AMOUNT: u32 = 5;
     /// Operations per second on the only counter of a program: every read is compared with every add.
@@ -268,6 +261,12 @@ fn cluster(file: &File, existing: Option<&Existing>) -> Resolved<(Configuration,
         }
     }
     data_centres::choose(file, &names, &mut config)?;
+    let expects_violation = file.get::<String>("expect")?.is_some_and(|Field { value, place }| {
+        let is_named = |expect: Expectation| expect.is_found() && expect.name() == value;
+        matches!(place, Place::File(_)) && Expectation::all().any(is_named)
+    });
+    let has = |name: &str| file.place(name).is_some();
+    let config = compat::workload::keep_query(&config, has, expects_violation).unwrap_or(config);
     promise::check(&config).map_err(|Impossible { field, problem }| {
         let name = format!("cluster.{field}");
         let given = file.first([name.as_str(), "cluster.read_quorums"]);
@@ -356,15 +355,10 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         let problem = format!("does not apply to {}, which has a single object", workload.name());
         return Err(source.error(place, name, &problem));
     }
-    let ops_per_key = match (file.place("clients.ops_per_key"), object) {
+    let ops_per_key = match file.place("clients.ops_per_key") {
         _ if traits.only_object.is_some() => None,
-        // Checking the linearizability of a counter takes a search, so its histories must be short.
-        (None, Object::Counter) => Some(default::OPS_PER_COUNTER),
-        (None, Object::List) => Some(default::OPS_PER_LIST),
-        (None, Object::Mutex | Object::FencedMutex) => Some(default::OPS_PER_LOCK),
-        (None, Object::AdyaG2) => Some(default::OPS_PER_PREDICATE),
-        (None, _) => None,
-        _ => Some(number("clients.ops_per_key", 0, i64::from(u32::MAX))? as u32),
+        None => object.kind().ops_per_key,
+        Some(_) => Some(number("clients.ops_per_key", 0, i64::from(u32::MAX))? as u32),
     };
     let is_only_counter = traits.only_object.is_some() && object == Object::Counter;
     let sizes = |size| match traits.only_object {
@@ -400,8 +394,6 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         }
         _ => traits.time_limit,
     };
-    // These objects are soon replaced, and until then all clients should compete for them.
-    let keys = if matches!(object, Object::AdyaG2 | Object::LongFork) { 1 } else { default::KEYS };
     Ok(Clients {
         count: number("clients.count", default::CLIENTS, 100_000)? as u32,
         registers: RegisterSettings {
@@ -409,7 +401,7 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
             mix: objects::mix(file, traits, object)?,
             keys: match traits.only_object {
                 Some(_) => 1,
-                None => number("clients.keys", keys, 10_000_000)? as u32,
+                None => number("clients.keys", object.kind().keys.into(), 10_000_000)? as u32,
             },
             ops_per_key,
             values,

@@ -8,7 +8,7 @@ use crate::endpoint::TlsFiles;
 use crate::protocol::{Object, list};
 use crate::systems::{
     COMMAND_SETS, COMMANDS, Existing, IsolationMode, Mode, Modes, STATEMENTS, SYSTEMS, Statements,
-    System, SystemInfo, SystemWithModes,
+    System, SystemInfo, SystemWithModes, VERIFY,
 };
 
 /// The system that the workload selects, if any.
@@ -71,10 +71,10 @@ fn isolation(
 /// The cluster that already runs, if the workload names one, with the commands for its faults.
 pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
     let source = &file.source;
-    let fields =
-        COMMANDS.map(|(_, begin, end)| [begin, end].map(|name| (name, format!("system.{name}"))));
+    let names = COMMANDS.into_iter().flat_map(|(_, begin, end)| [begin, end]).chain([VERIFY]);
+    let fields: Vec<_> = names.map(|name| (name, format!("system.{name}"))).collect();
     let Some(url) = file.get::<String>("system.url")? else {
-        let commands = fields.iter().flatten().map(|(_, field)| field.as_str());
+        let commands = fields.iter().map(|(_, field)| field.as_str());
         let sql = STATEMENTS.map(|(name, _)| format!("sql.{name}"));
         let others = ["system.commands", "system.tls_ca", "system.tls_cert", "system.tls_key"];
         let given = file.first(commands.chain(others).chain(sql.iter().map(String::as_str)));
@@ -99,7 +99,7 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
     }
     existing.tls = tls(file)?;
     existing.statements = statements(file, existing.system)?;
-    for (name, field) in fields.iter().flatten() {
+    for (name, field) in &fields {
         if let Some(Field { value, .. }) = file.get(field)? {
             existing.commands.insert(name, value);
         }

@@ -9,7 +9,7 @@ use crate::endpoint::TlsFiles;
 use crate::generator::{Pace, Values};
 use crate::nemesis::{FaultSchedule, SettingUnit};
 use crate::program::{Interface, Program};
-use crate::protocol::{Levels, Object, Setting};
+use crate::protocol::{Levels, Setting};
 use crate::quorum::Zone;
 use crate::systems::SystemWithModes;
 use crate::time::{Nanos, SECOND, exact_duration};
@@ -185,18 +185,17 @@ impl Workload {
             .map(|(name, weight)| format!("{name} = {weight}"))
             .collect();
         writeln!(out, "mix = {{ {} }}", weights.join(", "))?;
-        if registers.object == Object::Register {
+        let has = |field| registers.object.kind().fields.contains(&field);
+        if has("writers") {
             writeln!(out, "writers = \"{}\"", registers.writers.name())?;
         }
-        if registers.object == Object::Lease {
+        if has("fencing") {
             writeln!(out, "fencing = {}", clients.fencing)?;
         }
-        match (registers.values, registers.object) {
-            (Values::Unique, Object::Register | Object::Counter) => {
-                writeln!(out, "values = \"unique\"")?;
-            }
-            (Values::Unique, _) => {}
-            (Values::Domain(size) | Values::Increments(size), _) => {
+        match registers.values {
+            Values::Unique if has("values") => writeln!(out, "values = \"unique\"")?,
+            Values::Unique => {}
+            Values::Domain(size) | Values::Increments(size) => {
                 writeln!(out, "values = {size}")?;
             }
         }

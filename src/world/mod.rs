@@ -30,6 +30,16 @@ pub trait World {
     /// Injects a part of a fault, or ends it. False if that changed nothing, or if this world does not support it.
     fn apply(&mut self, change: &FaultAction) -> bool;
 
+    /// Whether changes are still being carried out or checked. Only worlds in real time may say so.
+    fn is_applying(&self) -> bool {
+        false
+    }
+
+    /// The calls of [`apply`](Self::apply), counted from 0, that injected a fault which was not seen to take effect.
+    fn unconfirmed(&self) -> Vec<usize> {
+        Vec::new()
+    }
+
     /// The next completion and its time, waiting until `until` at most. `None` at that time, or if the world has
     /// failed.
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)>;

@@ -1,10 +1,12 @@
 //! Checks a history key by key.
 
 use pyo3::prelude::*;
-use quorate_checker::{Budget, Cancel, Certificate, Decision, Examined, Staleness, Until, Verdict};
+use quorate_checker::{
+    Assessment, Budget, Cancel, Certificate, Decision, Examined, Property, Staleness, Until,
+    Verdict,
+};
 use serde_json::{Map, Value, json};
 
-use crate::caveats::Caveats;
 use crate::key::KeyResult;
 use crate::options::{Condition, Options};
 use crate::refused;
@@ -25,6 +27,7 @@ pub(crate) fn examine(loaded: &Loaded, options: &Options, cancel: Cancel) -> PyR
     let mut keys = Vec::with_capacity(recorded.key_count);
     let (budget, all) = (Budget { cancel, ..options.budget }, options.condition == Condition::All);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let mut assessment = Assessment::default();
     for Examined { result, more } in
         recorded.examine(budget, Until::AllDecided, all, threads, &mut || ())
     {
@@ -45,6 +48,7 @@ pub(crate) fn examine(loaded: &Loaded, options: &Options, cancel: Cancel) -> PyR
                 Err(why) => json!({ "why": why }),
             };
         }
+        assessment = assessment.merge(Assessment::of_results(std::slice::from_ref(&result)));
         keys.push(KeyResult { verdict: result.verdict(), document });
         certificate.keys.push(result.certificate());
     }
@@ -53,7 +57,7 @@ pub(crate) fn examine(loaded: &Loaded, options: &Options, cancel: Cancel) -> PyR
         events: u64::from(recorded.event_count),
         operations: recorded.op_count as u64,
         truncated_at_line: loaded.truncated,
-        caveats: Caveats::of(loaded),
+        assessment: loaded.assess(assessment, Property::Specification),
     };
     Ok(Checked { summary, keys, certificate })
 }

@@ -1,6 +1,5 @@
 //! Python bindings for the checker. The interface is documented in `quorate.pyi`.
 
-mod caveats;
 mod compat;
 mod examine;
 mod interruptible;
@@ -13,9 +12,8 @@ mod source;
 use pyo3::create_exception;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use quorate_checker::Certificate;
+use quorate_checker::{Assessment, Certificate, Property};
 
-use caveats::Caveats;
 use examine::examine;
 use interruptible::interruptible;
 use key::KeyResult;
@@ -92,8 +90,10 @@ fn verify(py: Python<'_>, source: &Bound<'_, PyAny>, certificate: &str) -> PyRes
     interruptible(py, move |_| {
         let loaded = source.load(&reading)?;
         let verified = loaded.recorded.verify(&certificate);
+        let property = certificate.isolation.map_or(Property::Specification, Property::Isolation);
+        let assessment = loaded.assess(Assessment::of_certificate(&certificate), property);
         verified
-            .map(|verdict| Caveats::of(&loaded).leave(verdict).name())
+            .map(|_| assessment.conclusion().verdict().name())
             .map_err(|rejection| refused(format_args!("the certificate is rejected: {rejection}")))
     })?
 }

@@ -5,11 +5,10 @@ use std::collections::HashSet;
 
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
-use quorate_checker::{Certificate, Object, Verdict};
+use quorate_checker::{Assessment, Certificate, Conclusion, Object, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::caveats::Caveats;
 use crate::examine::Checked;
 use crate::key::{KeyResult, is_valid, plain};
 use crate::{compat, refused};
@@ -30,7 +29,7 @@ pub(crate) struct Summary {
     pub(crate) events: u64,
     pub(crate) operations: u64,
     pub(crate) truncated_at_line: Option<u64>,
-    pub(crate) caveats: Caveats,
+    pub(crate) assessment: Assessment,
 }
 
 /// The pickled form of a result.
@@ -57,10 +56,10 @@ impl CheckResult {
         let (mut names, mut keys) = (HashSet::new(), Vec::new());
         let mut model: Option<Object> = None;
         let (mut events, mut operations, mut truncated_at_line) = (0, 0, None);
-        let mut caveats = Caveats::default();
+        let mut assessment = Assessment::default();
         for part in parts {
             let summary = &part.summary;
-            caveats = caveats.merge(summary.caveats.clone());
+            assessment = assessment.merge(summary.assessment.clone());
             events += summary.events;
             operations += summary.operations;
             truncated_at_line = truncated_at_line.or(summary.truncated_at_line);
@@ -79,7 +78,7 @@ impl CheckResult {
             keys.extend(part.keys.iter().map(|key| key.clone_ref(py)));
         }
         let model = model.unwrap_or(Object::Register);
-        let summary = Summary { model, events, operations, truncated_at_line, caveats };
+        let summary = Summary { model, events, operations, truncated_at_line, assessment };
         Ok(Self { summary, keys, certificate: None })
     }
 
@@ -88,8 +87,14 @@ impl CheckResult {
     }
 
     fn worst(&self) -> Verdict {
-        let worst = self.results().map(|key| key.verdict).max();
-        self.summary.caveats.leave(worst.unwrap_or(Verdict::Valid))
+        self.summary.assessment.conclusion().verdict()
+    }
+
+    /// What remains of the verdict on one key and one model, given the gaps of the history.
+    fn despite_gaps(&self, verdict: Verdict) -> Verdict {
+        let mut key = Assessment::default().with(self.summary.assessment.gaps().to_vec());
+        key.add_keys((verdict == Verdict::Valid).into(), (verdict == Verdict::Invalid).into());
+        key.conclusion().verdict()
     }
 
     /// The worst verdict of all keys for each consistency model; None unless all models were checked.
@@ -100,7 +105,7 @@ impl CheckResult {
             let Some(conditions) = key.document["conditions"].as_object() else { return Ok(None) };
             for (name, standing) in conditions {
                 let entry = worst.get_or_insert_default().entry(name).or_insert(json!("valid"));
-                let verdict = self.summary.caveats.leave(read(&standing["verdict"])?);
+                let verdict = self.despite_gaps(read(&standing["verdict"])?);
                 *entry = json!(read(entry)?.max(verdict));
             }
         }
@@ -147,7 +152,10 @@ impl CheckResult {
     /// Why the history could not have shown every violation, if so.
     #[getter]
     fn caveat(&self) -> Option<String> {
-        self.summary.caveats.worst().as_ref().map(ToString::to_string)
+        match self.summary.assessment.conclusion() {
+            Conclusion::Inconclusive(gap) => Some(gap.to_string()),
+            _ => self.summary.assessment.gaps().first().map(ToString::to_string),
+        }
     }
 
     /// One result per key, in the order of the history.

@@ -1,12 +1,14 @@
 //! Sources of histories: files and tables.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
 use pyo3::exceptions::PyOSError;
 use pyo3::prelude::*;
-use quorate_checker::{HistoryOptions, LoadedHistory, ReadError, Reader};
+use quorate_checker::{
+    Assessment, Gap, HistoryOptions, LoadedHistory, Property, ReadError, Reader, StoredGaps,
+};
 
 use crate::refused;
 use crate::rows::Rows;
@@ -22,6 +24,15 @@ pub(crate) struct Loaded {
     pub(crate) recorded: LoadedHistory,
     /// The line of the event within which the file ends, if any.
     pub(crate) truncated: Option<u64>,
+    /// The gaps of the run that recorded it.
+    of_run: Vec<Gap>,
+}
+
+impl Loaded {
+    /// Completes the results for its keys by everything that is known about its evidence.
+    pub(crate) fn assess(&self, keys: Assessment, property: Property) -> Assessment {
+        keys.on(&self.recorded, property).with(self.of_run.clone())
+    }
 }
 
 impl Source {
@@ -40,17 +51,21 @@ impl Source {
 
     pub(crate) fn load(self, reading: &HistoryOptions) -> PyResult<Loaded> {
         match self {
-            Self::File { path, file } => read_file(file, reading)
+            Self::File { path, file } => read_file(&path, file, reading)
                 .map_err(|error| in_source(&path.display().to_string(), &error)),
-            Self::Table(recorded) => Ok(Loaded { recorded, truncated: None }),
+            Self::Table(recorded) => Ok(Loaded { recorded, truncated: None, of_run: Vec::new() }),
         }
     }
 }
 
-fn read_file(file: File, reading: &HistoryOptions) -> Result<Loaded, ReadError> {
+fn read_file(path: &Path, file: File, reading: &HistoryOptions) -> Result<Loaded, ReadError> {
     let mut reader = Reader::new(BufReader::with_capacity(1 << 18, file), None)?;
-    let recorded = LoadedHistory::read(&mut reader, reading)?;
-    Ok(Loaded { recorded, truncated: reader.truncated() })
+    let mut recorded = LoadedHistory::read(&mut reader, reading)?;
+    recorded.add_gaps(reader.truncated().map(|_| Gap::Truncated));
+    let stored = path.ends_with("history.jsonl").then(|| path.with_file_name(StoredGaps::FILE));
+    let stored = stored.and_then(|path| fs::read(path).ok());
+    let of_run = stored.map(|content| StoredGaps::parse(&content)).unwrap_or_default();
+    Ok(Loaded { recorded, truncated: reader.truncated(), of_run })
 }
 
 fn in_source(name: &str, error: &ReadError) -> PyErr {

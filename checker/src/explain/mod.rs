@@ -322,9 +322,14 @@ impl Explainer<'_> {
             ),
         });
         if anomaly == Anomaly::LostWrite {
-            story.push(format!(
-                "Another read missed it too, and none ever returned {new} again: {m} is lost."
-            ));
+            story.push(match read.item.action {
+                Action::Cas(..) => format!(
+                    "{r} built on the older value, and no later operation found {new}: {m} is lost."
+                ),
+                _ => format!(
+                    "All final reads missed it, though nothing had overwritten it: {m} is lost."
+                ),
+            });
         }
         story
     }

@@ -78,8 +78,10 @@ impl Fields {
     }
 
     pub(super) fn gap(&self) -> Option<Gap> {
-        let ignored =
-            |found: &str, expected| Gap::IgnoredField { found: found.to_owned(), expected };
+        let ignored = |found: &str, expected: &str| Gap::IgnoredField {
+            found: found.to_owned(),
+            expected: expected.to_owned(),
+        };
         let key = self.key.as_ref().filter(|(.., differs)| *differs && !self.has_key);
         let mut without =
             [&self.writes, &self.reads].into_iter().filter(|values| !values.has_value);
@@ -91,9 +93,11 @@ impl Fields {
 
 /// The first unknown field of an event that has one of these names and is not null.
 fn named<'a>(event: &'a Event, names: &[&str]) -> Option<&'a (Box<str>, Datum)> {
-    event.extra.iter().find(|(name, value)| {
-        let letters =
-            || name.bytes().filter(u8::is_ascii_alphanumeric).map(|b| b.to_ascii_lowercase());
-        *value != Datum::Nil && names.iter().any(|known| letters().eq(known.bytes()))
-    })
+    event.extra.iter().find(|(name, value)| *value != Datum::Nil && is_among(name, names))
+}
+
+/// Whether a field has one of these names, whatever its case and separators.
+pub(super) fn is_among(name: &str, names: &[&str]) -> bool {
+    let letters = || name.bytes().filter(u8::is_ascii_alphanumeric).map(|b| b.to_ascii_lowercase());
+    names.iter().any(|known| letters().eq(known.bytes()))
 }

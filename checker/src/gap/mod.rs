@@ -2,17 +2,25 @@
 
 mod clock;
 mod fields;
+mod stored;
+mod unlisted;
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::caveat::Caveat;
+use crate::event::{EventKind, Process};
 use crate::hierarchy::Consistency;
 use crate::plain::Entry;
 use clock::Clock;
 use fields::Fields;
+pub use stored::StoredGaps;
+use unlisted::Unlisted;
 
 /// A gap in the evidence, displayed as a clause.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", content = "details", rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Gap {
     /// The history has no operations.
@@ -49,10 +57,80 @@ pub enum Gap {
         /// The field that was ignored.
         found: String,
         /// The field that is missing: `key` or `value`.
-        expected: &'static str,
+        expected: String,
     },
     /// No write has a value.
     NoValues,
+    /// Hardly any operation succeeded.
+    MostlyFailed {
+        /// The number of successful operations.
+        ok: u64,
+        /// The number of all that completed.
+        all: u64,
+    },
+    /// No operation of this kind succeeded in a run, such as `read`.
+    NoSuccess(String),
+    /// A run has too few successful operations of a kind.
+    TooFew {
+        /// Their kind, in the plural.
+        operations: String,
+        /// Their number.
+        ok: u64,
+        /// The number that a pass needs.
+        least: u64,
+    },
+    /// The run has not ended, or was killed.
+    Unfinished,
+    /// The run was stopped early.
+    Stopped {
+        /// Whether a violation stopped it, rather than an interrupt.
+        by_violation: bool,
+        /// The number of operations until then.
+        operations: u64,
+    },
+    /// Nodes did not come back after the last fault.
+    NoResponse {
+        /// Their names.
+        nodes: Vec<String>,
+        /// How long clients waited, with its unit.
+        within: String,
+    },
+    /// No read with this function succeeded after the last fault.
+    NoReadAfterFaults(String),
+    /// The final reads did not reach all objects.
+    Unread {
+        /// The number of objects that were not read.
+        left: u64,
+        /// The number of all.
+        all: u64,
+        /// What one of them is called.
+        object: String,
+    },
+    /// No write was acknowledged once the first fault had begun.
+    NoWriteAfterFirstFault,
+    /// The cluster did not serve writes and reads again after most faults.
+    NoProgress {
+        /// The number of faults after which it did.
+        served: u64,
+        /// The number of faults after which it had time for that.
+        faults: u64,
+    },
+    /// No operation met a fault of this kind, which the workload has.
+    FaultMissed(String),
+    /// No fault of a kind was seen to take effect.
+    FaultUnconfirmed {
+        /// The kind of fault.
+        fault: String,
+        /// What the user can do about it, as a clause.
+        remedy: String,
+    },
+    /// A part of a larger test has a gap.
+    In {
+        /// The part, such as a data centre.
+        part: String,
+        /// Its gap.
+        gap: Box<Gap>,
+    },
     /// The model of the object, or whoever recorded the history, misses something else for a pass.
     Untested(String),
     /// Whoever read the history doubts that it was understood.
@@ -71,6 +149,19 @@ impl Gap {
     /// Whether events are missing, so that a value without a write proves nothing.
     pub fn lacks_events(&self) -> bool {
         matches!(self, Self::Truncated | Self::PartlyRead)
+    }
+
+    /// The gap itself, without the parts that it is [in](Self::In).
+    pub fn innermost(&self) -> &Self {
+        if let Self::In { gap, .. } = self { gap.innermost() } else { self }
+    }
+
+    /// Whether it only says that some operation is missing, which another key of the same history may have.
+    pub(crate) fn is_closed_by_any_key(&self) -> bool {
+        matches!(
+            self,
+            Self::NoOperations | Self::NothingRead | Self::NoRead | Self::Unconstrained(_)
+        )
     }
 
     /// Gaps with a lower rank are reported first.
@@ -118,6 +209,38 @@ impl fmt::Display for Gap {
             Self::NoValues => {
                 f.write_str("no write has a value; expected one in the field `value`")
             }
+            Self::MostlyFailed { ok, all } => write!(f, "only {ok} of {all} operations succeeded"),
+            Self::NoSuccess(operation) => write!(f, "no {operation} succeeded"),
+            Self::TooFew { operations, ok, least } => {
+                write!(f, "too few {operations} succeeded: {ok}, and a pass needs {least}")
+            }
+            Self::Unfinished => f.write_str("the run was killed, or has not ended"),
+            Self::Stopped { by_violation, operations } => {
+                let why =
+                    if *by_violation { "stopped at the first violation" } else { "interrupted" };
+                write!(f, "{why} after {operations} operations")
+            }
+            Self::NoResponse { nodes, within } => {
+                let nodes = nodes.join(", ");
+                write!(f, "no valid response from {nodes} within {within} after the last fault")
+            }
+            Self::NoReadAfterFaults(read) => write!(f, "no {read} succeeded after the last fault"),
+            Self::Unread { left, all, object } => {
+                write!(f, "{left} of {all} {object}s could not be read at the end")
+            }
+            Self::NoWriteAfterFirstFault => {
+                f.write_str("no write succeeded after the first fault; a longer run may help")
+            }
+            Self::NoProgress { served, faults } => write!(
+                f,
+                "writes and reads succeeded after only {served} of {faults} faults; a longer run, or longer \
+                 intervals between faults, may help"
+            ),
+            Self::FaultMissed(kind) => write!(f, "no operation overlapped a fault of kind {kind}"),
+            Self::FaultUnconfirmed { fault, remedy } => {
+                write!(f, "no {fault} was seen to take effect: {remedy}")
+            }
+            Self::In { part, gap } => write!(f, "in {part} {gap}"),
             Self::Untested(why) | Self::Misread(why) => f.write_str(why),
         }
     }
@@ -145,7 +268,14 @@ impl From<&Caveat> for Gap {
 pub(crate) struct Inspector {
     clock: Clock,
     fields: Fields,
+    unlisted: Unlisted,
+    /// The numbers of operations that succeeded, and of those that completed.
+    ok: u64,
+    completed: u64,
 }
+
+/// So few successful operations are a gap if they are less than one in as many.
+const OK_FEW: u64 = 10;
 
 impl Inspector {
     /// Processes the next event.
@@ -153,9 +283,19 @@ impl Inspector {
     pub(crate) fn see(&mut self, entry: &Entry) {
         self.clock.see(entry);
         self.fields.see(entry);
+        self.unlisted.see(entry);
+        if self.ok < OK_FEW && entry.process() != Process::Nemesis {
+            self.ok += u64::from(entry.kind() == EventKind::Ok);
+            self.completed += u64::from(entry.kind() != EventKind::Invoke);
+        }
     }
 
     pub(crate) fn gaps(&self) -> impl Iterator<Item = Gap> + use<> {
-        [self.fields.gap(), self.clock.gap()].into_iter().flatten()
+        let Self { ok, completed: all, .. } = *self;
+        let failed = (1..OK_FEW).contains(&ok) && ok * OK_FEW < all;
+        let fields = self.fields.gap().or_else(|| self.unlisted.gap());
+        [fields, self.clock.gap(), failed.then_some(Gap::MostlyFailed { ok, all })]
+            .into_iter()
+            .flatten()
     }
 }

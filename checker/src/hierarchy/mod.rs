@@ -38,7 +38,7 @@ use crate::clusters::{Clusters, Unclear};
 use crate::effort::{Effort, Exhausted};
 use crate::history::KeyHistory;
 use crate::linear::{InternedRules, RegisterOptions};
-use crate::named::named;
+use crate::named::{converted_by_name, named};
 use crate::value::{ValueId, Values};
 use crate::verdict::{Budget, Verdict};
 use steps::Sessions;
@@ -47,6 +47,8 @@ pub(crate) use tested::could_violate;
 named! {
     /// A consistency model, applied to each register separately.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    #[serde(into = "&'static str", try_from = "String")]
     pub enum Consistency {
         /// One order of all operations, in real time (Herlihy and Wing, 1990).
         Linearizable = "linearizable",
@@ -83,6 +85,8 @@ named! {
         Convergence = "convergence",
     }
 }
+
+converted_by_name!(Consistency, "consistency model");
 
 impl Consistency {
     /// Whether a store satisfies this model if each of its registers does (Herlihy and Wing call this locality).

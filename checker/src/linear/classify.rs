@@ -12,7 +12,8 @@ use crate::history::Op;
 use crate::value::ValueId;
 use crate::verdict::Cited;
 
-/// Determines the anomaly of a counterexample, complete at `until`, of the register with these operations.
+/// Determines the anomaly of a counterexample, complete at `until`, of the register with these operations. That a
+/// stale read shows a [lost](super::lost) write only follows from the rest of the history.
 pub(super) fn classify(
     ops: &[Op],
     interned: InternedRules,
@@ -34,9 +35,8 @@ pub(super) fn classify(
         return Anomaly::LostCas;
     }
     let among = stale::Index::new(part.iter().copied());
-    if let Some(read) = part.iter().find(|item| among.stale(item).is_some()) {
-        let is_lost = stale::Index::new(interned.items(ops)).is_lost(read, effort);
-        return if is_lost { Anomaly::LostWrite } else { Anomaly::StaleRead };
+    if part.iter().any(|item| among.stale(item).is_some()) {
+        return Anomaly::StaleRead;
     }
     if has_inversion(&part, interned.initial, effort) {
         Anomaly::NewOldInversion

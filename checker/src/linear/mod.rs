@@ -4,6 +4,7 @@
 mod classify;
 mod decide;
 mod item;
+mod lost;
 mod minimise;
 mod place;
 mod register;
@@ -15,6 +16,7 @@ pub(crate) use classify::failed_writer;
 pub(crate) use item::{Action, InternedRules, Item};
 pub use item::{FailedCas, NilRead, RegisterOptions};
 
+use crate::anomaly::Anomaly;
 use crate::effort::Effort;
 use crate::history::{History, KeyHistory, Op};
 use crate::value::Values;
@@ -22,6 +24,7 @@ use crate::verdict::{Budget, KeyReport, Proof, Report};
 
 use decide::{Culprits, Decider, Decision, Found};
 use minimise::Minimiser;
+use stale::Stale;
 
 /// Checks every register of a history.
 ///
@@ -40,7 +43,9 @@ pub fn check_keys<'h>(
 ) -> impl Iterator<Item = KeyReport> + 'h {
     let interned = InternedRules::new(rules, &history.values);
     let mut decider = Decider::new(interned, InternedRules::value_count(&history.values), budget);
-    keys.into_iter().map(move |number| check_key(&mut decider, &history.keys[number], budget))
+    let has_settled = history.settled.is_some();
+    keys.into_iter()
+        .map(move |number| check_key(&mut decider, &history.keys[number], has_settled, budget))
 }
 
 /// Whether the operations of one register are linearizable, without a proof. `None` if the budget ran out.
@@ -56,7 +61,12 @@ pub(crate) fn is_linearizable(
     is_illegal.map(|is_illegal| !is_illegal)
 }
 
-fn check_key(decider: &mut Decider, key: &KeyHistory, budget: Budget) -> KeyReport {
+fn check_key(
+    decider: &mut Decider,
+    key: &KeyHistory,
+    has_settled: bool,
+    budget: Budget,
+) -> KeyReport {
     decider.budget = budget;
     let Decision { found, engine, why, steps } = decider.decide(&key.ops);
     let proof = match found {
@@ -64,8 +74,14 @@ fn check_key(decider: &mut Decider, key: &KeyHistory, budget: Budget) -> KeyRepo
         Found::GaveUp(gave_up) => Proof::GaveUp(gave_up),
         Found::Counterexample(culprits) => {
             let effort = Effort::after(steps, budget);
-            let culprits = better_culprits(decider.interned, &key.ops, culprits, &effort);
-            Proof::Counterexample(Minimiser::new(decider, &key.ops, effort).minimise(&culprits))
+            let lost = lost::find(&key.ops, decider.interned, has_settled);
+            let culprits = better_culprits(decider.interned, &key.ops, culprits, lost);
+            let mut found = Minimiser::new(decider, &key.ops, effort).minimise(&culprits);
+            let is_cited = |lost: Stale| found.ops.iter().any(|cited| cited.op == lost.read);
+            if found.anomaly == Anomaly::StaleRead && lost.is_some_and(is_cited) {
+                found.anomaly = Anomaly::LostWrite;
+            }
+            Proof::Counterexample(found)
         }
     };
     KeyReport { key: key.key.clone(), op_count: key.ops.len(), engine, why, proof }
@@ -77,13 +93,13 @@ fn better_culprits(
     interned: InternedRules,
     ops: &[Op],
     culprits: Culprits,
-    effort: &Effort,
+    lost: Option<Stale>,
 ) -> Culprits {
     let items = interned.items(ops);
     if let Some(read) = stale::find_sourceless(items.clone(), interned.initial) {
         return Culprits::Ops(vec![read]);
     }
-    match stale::find(items, effort) {
+    match lost.or_else(|| stale::find(items)) {
         Some(stale) => Culprits::Ops(vec![stale.read, stale.missed]),
         None => culprits,
     }

@@ -9,7 +9,6 @@ use std::collections::hash_map::Entry;
 use rustc_hash::FxHashMap;
 
 use super::item::{Action, Item};
-use crate::effort::Effort;
 use crate::value::ValueId;
 
 /// A read, and an acknowledged write that it missed.
@@ -19,19 +18,10 @@ pub(crate) struct Stale {
     pub(crate) missed: u32,
 }
 
-/// Finds the first lost write, as far as the effort allows, or otherwise the first stale read, of a register.
-pub(crate) fn find(items: impl Iterator<Item = Item> + Clone, effort: &Effort) -> Option<Stale> {
+/// Finds the first stale read of a register.
+pub(crate) fn find(mut items: impl Iterator<Item = Item> + Clone) -> Option<Stale> {
     let index = Index::new(items.clone());
-    let mut first = None;
-    for item in items {
-        if let Some(stale) = index.stale(&item) {
-            if index.is_lost(&item, effort) {
-                return Some(stale);
-            }
-            first = first.or(Some(stale));
-        }
-    }
-    first
+    items.find_map(|item| index.stale(&item))
 }
 
 /// Finds the first observer that ended before any write of its value began.
@@ -76,44 +66,20 @@ pub(crate) struct Index {
     writers: FxHashMap<ValueId, Vec<(u32, u32)>>,
     /// Acknowledged writes by return, with the latest call so far, its operation and value.
     acknowledged: Vec<(u32, (u32, u32, ValueId))>,
-    /// Writes that took effect, by call.
-    effective: Vec<Effect>,
     /// The latest call of an observer of each value.
     observed: FxHashMap<ValueId, u32>,
-    /// Calls, returns and values of all reads, by call.
-    reads: Vec<(u32, u32, ValueId)>,
-}
-
-/// A write that took effect.
-struct Effect {
-    call: u32,
-    /// The event by which it had certainly taken effect: its return or, if its outcome is unknown, the first return
-    /// of an observer.
-    end: u32,
-    /// The latest end so far.
-    latest: u32,
-    value: ValueId,
 }
 
 impl Index {
     pub(crate) fn new(items: impl Iterator<Item = Item> + Clone) -> Self {
         let mut observed: FxHashMap<ValueId, u32> = FxHashMap::default();
-        let mut first_seen: FxHashMap<ValueId, u32> = FxHashMap::default();
         for item in items.clone().filter(|item| !item.is_optional()) {
             if let Some(value) = item.action.observes() {
                 let call = observed.entry(value).or_default();
                 *call = (*call).max(item.call);
-                let ret = first_seen.entry(value).or_insert(item.ret);
-                *ret = (*ret).min(item.ret);
             }
         }
-        let read = |item: Item| match item.action {
-            Action::Read(value) => Some((item.call, item.ret, value)),
-            _ => None,
-        };
-        let reads = items.clone().filter_map(read).collect();
         let mut writers: FxHashMap<ValueId, Vec<(u32, u32)>> = FxHashMap::default();
-        let mut effective: Vec<Effect> = Vec::new();
         let mut acknowledged = Vec::new();
         for item in items {
             let Some(value) = item.action.leaves() else { continue };
@@ -127,17 +93,12 @@ impl Index {
             if !item.is_optional() {
                 acknowledged.push((item.ret, (item.call, item.op, value)));
             }
-            let seen = first_seen.get(&value).copied();
-            if let Some(end) = if item.is_optional() { seen } else { Some(item.ret) } {
-                let latest = effective.last().map_or(end, |last| last.latest.max(end));
-                effective.push(Effect { call: item.call, end, latest, value });
-            }
         }
         acknowledged.sort_unstable_by_key(|(ret, _)| *ret);
         for i in 1..acknowledged.len() {
             acknowledged[i].1 = acknowledged[i].1.max(acknowledged[i - 1].1);
         }
-        Self { writers, acknowledged, effective, observed, reads }
+        Self { writers, acknowledged, observed }
     }
 
     /// The acknowledged write that this read missed, if any.
@@ -162,47 +123,8 @@ impl Index {
         (latest_return <= missed_call).then_some(missed)
     }
 
-    /// Whether the write that this read missed is lost: another read missed it too, and neither it nor a write that may
-    /// have replaced it was ever read again. False if the effort is used up.
-    pub(crate) fn is_lost(&self, read: &Item, effort: &Effort) -> bool {
-        let Some((ret, (call, _, value))) = self.missed(read) else { return false };
-        let is_gone = |until: u32| self.is_gone(call, read.call, until, effort);
-        !self.is_seen_after(value, read.call)
-            && is_gone(read.ret)
-            && self.is_missed_twice(value, ret, read.call, is_gone)
-    }
-
     /// Whether a value is observed by an operation that begins after `position`.
-    fn is_seen_after(&self, value: ValueId, position: u32) -> bool {
+    pub(crate) fn is_seen_after(&self, value: ValueId, position: u32) -> bool {
         self.observed.get(&value).is_some_and(|call| *call > position)
-    }
-
-    /// Whether a write called at `call` and missed by a read called at `read` is gone until `until`: every write that
-    /// may have replaced it had also ended before that read, and was never read again.
-    fn is_gone(&self, call: u32, read: u32, until: u32, effort: &Effort) -> bool {
-        let count = self.effective.partition_point(|effect| effect.call < until);
-        let recent = self.effective[..count].iter().rev();
-        let mut others = recent.take_while(|effect| effect.latest > call);
-        others.all(|effect| {
-            effort.look_at(1).is_ok()
-                && (effect.end < call
-                    || effect.end < read && !self.is_seen_after(effect.value, read))
-        })
-    }
-
-    /// Whether at least two reads around `position` begin after `written`, do not return `value`, and return while
-    /// `fits` holds.
-    fn is_missed_twice(
-        &self,
-        value: ValueId,
-        written: u32,
-        position: u32,
-        fits: impl Fn(u32) -> bool,
-    ) -> bool {
-        const LOOKED_AT: usize = 8;
-        let first = |from: u32| self.reads.partition_point(|(call, ..)| *call < from);
-        let from = first(written).max(first(position).saturating_sub(LOOKED_AT));
-        let around = self.reads[from..].iter().take(2 * LOOKED_AT);
-        around.filter(|(_, ret, found)| *found != value && fits(*ret)).count() >= 2
     }
 }

@@ -9,6 +9,7 @@
 //! ([`processes`]).
 
 mod binary;
+mod blocks;
 mod collection;
 mod decoded;
 mod edn;
@@ -28,6 +29,8 @@ use crate::error::ReadError;
 use crate::event::Event;
 use crate::named::named;
 use crate::plain::Entry;
+
+pub use blocks::{Batch, Blocks};
 use collection::Nesting;
 pub use decoded::Decoded;
 use keyed::Keyed;

@@ -5,11 +5,12 @@
 //! Memory holds the open operations, the values that they may still observe, and writes of unknown outcome, which
 //! may take effect at any later time.
 //!
-//! [`Stream`] does everything on one thread. To use several cores, let a [`StreamRouter`] process the events, and pass
-//! the resulting events to [`StreamRegisters`] on other threads.
+//! [`Stream`] does everything on one thread. [`check_in_parallel`] lets a [`StreamRouter`] process the events, and
+//! passes the resulting events to [`StreamRegisters`] on other threads.
 
 mod act;
 mod only;
+mod parallel;
 mod register;
 mod route;
 
@@ -22,6 +23,7 @@ use crate::verdict::Verdict;
 
 pub use act::RegisterEvent;
 pub use only::KeyFilter;
+pub use parallel::check_in_parallel;
 use register::Register;
 pub use register::StreamResult;
 pub use route::StreamRouter;

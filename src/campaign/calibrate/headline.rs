@@ -26,6 +26,7 @@ fn is_tested(caught: &DetectionRate) -> bool {
 }
 
 /// The headline: every mutant must be caught by a workload, and no workload may fail without one.
+#[expect(clippy::disallowed_methods, reason = "each mutant was caught with a counterexample")]
 pub fn headline(all: &[DetectionRate]) -> Headline {
     if let Some(alarm) = false_alarms(all).next() {
         let DetectionRate { workload, caught, runs, .. } = alarm;

@@ -54,7 +54,10 @@ pub fn rates(subjects: &[Subject], rows: &[Row], runs: u64) -> Vec<DetectionRate
     let rate = |(place, Subject { workload, origin, bug }): (usize, &Subject)| {
         let rows: Vec<&Row> = rows.iter().filter(|row| row.workload == place).collect();
         let is_expected = |found: &String| {
-            found != NODE_FAILURE && found != UNAVAILABLE && workload.expect.is_shown_by(found)
+            found != NODE_FAILURE
+                && found != UNAVAILABLE
+                && (workload.expect.is_shown_by(found)
+                    || crate::compat::workload::was_shown_by(workload.expect, found))
         };
         let finds = |row: &&&Row| {
             if wants_violation(workload) {

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use hdrhistogram::Histogram;
-use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Outcome};
+use quorate_checker::{
+    Anomaly, Assessment, Budget, Cancel, Conclusion, Function, Gap, Op, Outcome, Tolerance,
+};
 
 use super::missed::missed;
 use crate::campaign::statistics::Estimate;
-use crate::judge::{Judgement, summarize};
+use crate::judge::{Judgement, Summary, summarize_with_grounds};
 use crate::quorum::Zone;
 use crate::run::Run;
 use crate::time::{Nanos, SECOND};
@@ -155,6 +157,10 @@ pub struct Measurements {
     pub judgement: Option<Judgement>,
     /// The anomalies found.
     pub anomalies: BTreeSet<Anomaly>,
+    /// The assessment of the guarantee in each run.
+    assessments: Vec<Assessment>,
+    /// That of a run with final reads, if only such a run can decide the guarantee.
+    settled: Option<Assessment>,
 }
 
 impl Measurements {
@@ -165,6 +171,23 @@ impl Measurements {
     /// Number of runs.
     pub fn runs(&self) -> usize {
         self.throughput.len()
+    }
+
+    /// The assessment of the guarantee over all runs.
+    pub fn assessment(&self) -> Assessment {
+        let counts = |run: &Conclusion<'_>| self.settled.is_none() || *run == Conclusion::Violation;
+        let measured = self.assessments.iter().map(Assessment::conclusion).filter(counts);
+        let runs = measured.chain(self.settled.iter().map(Assessment::conclusion));
+        Assessment::of_tests(runs.map(|run| (run, 1)), Tolerance::Half)
+    }
+
+    /// Adds the result of a run with final reads, which was not measured.
+    pub(super) fn add_settled(&mut self, summary: Summary, assessment: Assessment) {
+        if summary.judgement == Judgement::Broken {
+            self.judgement = Some(Judgement::Broken);
+            self.anomalies.extend(summary.anomalies);
+        }
+        self.settled = Some(assessment);
     }
 
     /// Successful operations per second.
@@ -216,6 +239,7 @@ impl Measurements {
             self.judgement.map_or(sample.judgement, |before| worse(before, sample.judgement));
         self.judgement = Some(worst);
         self.anomalies.extend(sample.anomalies);
+        self.assessments.push(sample.assessment);
     }
 }
 
@@ -267,6 +291,7 @@ pub(super) struct Sample {
     behind: u32,
     judgement: Judgement,
     anomalies: Vec<Anomaly>,
+    assessment: Assessment,
 }
 
 /// Measures a run whose clients are in these zones.
@@ -302,7 +327,8 @@ pub(super) fn sample(workload: &Workload, zones: &[Zone], run: Run, cancel: Canc
     let of_each = |sum: u64| sum as f64 / all.operations.max(1) as f64;
     let throughput = all.ok as f64 / (run.duration as f64 / SECOND as f64);
     let (messages, bytes) = (of_each(run.traffic.messages), of_each(run.traffic.bytes));
-    let glance = summarize(workload, run, Budget { cancel, ..Budget::GENEROUS });
+    let (summary, assessment) =
+        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
     Sample {
         all,
         zones: groups,
@@ -311,7 +337,9 @@ pub(super) fn sample(workload: &Workload, zones: &[Zone], run: Run, cancel: Canc
         bytes,
         ages,
         behind,
-        judgement: glance.judgement,
-        anomalies: glance.anomalies,
+        judgement: summary.judgement,
+        anomalies: summary.anomalies,
+        // Final reads would distort the measurements, so a run may end during a partition, which loses no data.
+        assessment: assessment.excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_))),
     }
 }

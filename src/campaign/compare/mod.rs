@@ -7,6 +7,7 @@
 mod advice;
 mod backend;
 mod condition;
+mod convergence;
 mod measure;
 mod missed;
 mod pace;
@@ -129,6 +130,9 @@ pub fn compare(
     let zones: Vec<&[Zone]> =
         cells.iter().map(|cell| question.zones[cell.candidate].as_slice()).collect();
     let measure = |place: usize, run| sample(&workloads[place], zones[place], run, cancel);
+    if has_pace {
+        convergence::test(backend, &workloads, question.seed, cancel, &mut cells)?;
+    }
     while has_pace && rounds < question.rounds && !is_tight {
         let seed = Seed(question.seed.0.wrapping_add(rounds.into()));
         let Some(samples) = backend.round(&workloads, seed, rounds, cancel, &go_on, &measure)?

@@ -20,6 +20,8 @@ mod state;
 
 use std::collections::BTreeSet;
 
+use quorate_checker::{Assessment, Gap};
+
 use crate::client::Action;
 pub use crate::compat::api::paths::prove::*;
 use crate::promise::{Hazards, Promise, promise};
@@ -211,4 +213,22 @@ impl ExplorationPlan {
 
     /// Maximum number of operations.
     pub const OPS_MAX: usize = 32;
+}
+
+impl ExplorationResult {
+    /// The assessment of what was asked for, in all interleavings within the bounds.
+    pub fn assessment(&self) -> Assessment {
+        let why = "no read begins after a completed write within these bounds (see --timers)";
+        let is_tested = self.tests_writes || matches!(self.end, End::Exhausted(Some(_)));
+        let mut assessment =
+            Assessment::default().with((!is_tested).then(|| Gap::Untested(why.to_owned())));
+        match self.end {
+            End::Exhausted(_) => assessment.add_keys(1, 0),
+            End::Found(_) => assessment.add_keys(0, 1),
+            End::OutOf(_) | End::Stopped => {
+                assessment.add_undecided("the exploration was ended early");
+            }
+        }
+        assessment
+    }
 }

@@ -12,13 +12,14 @@ mod unavailable;
 
 use std::sync::Arc;
 
-use quorate_checker::{Anomaly, Budget, Cancel, Proof, RegisterOptions, check};
+use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Proof, RegisterOptions, check};
 
+use crate::compat;
 use crate::judge::most_telling;
 use crate::rng::Seed;
 use crate::run::{Run, simulate_recording};
 use crate::time::Nanos;
-use crate::workload::{NeedsRegisters, Workload};
+use crate::workload::{Expectation, NeedsRegisters, Workload};
 use crate::world::scheduler::{Script, ScriptLine};
 use crate::world::trace::Recording;
 
@@ -113,6 +114,9 @@ pub fn shrink(
     };
     let (run, recording) = shortest_run(&smaller, its_seed, anomaly, cancel);
     let (setting, moves) = up_to_violation(&smaller, &run, &recording, anomaly, cancel);
+    // A script does not mark final reads, so it may only show the stale ones among them.
+    let is_stale = anomaly == Anomaly::LostWrite && setting.shown_by(&moves, anomaly).is_none();
+    let anomaly = if is_stale { Anomaly::StaleRead } else { anomaly };
     go_on()?;
     let mut is_over = false;
     let mut go_on_at = |size: Size| {
@@ -140,8 +144,15 @@ fn what_to_show(
     let mut found: Vec<Anomaly> = anomalies(&run.history, cancel).collect();
     found.sort_by_key(|anomaly| most_telling(workload.expect, *anomaly));
     found.dedup();
+    let was_called_lost = |wanted: Anomaly| {
+        let today = compat::workload::expectation(Expectation::Anomaly(wanted), &run.history);
+        today == Expectation::Anomaly(Anomaly::StaleRead) && found.contains(&Anomaly::StaleRead)
+    };
     let anomaly = match (wanted, found.first()) {
         (_, None) => return Err(Unshrinkable::NoViolation),
+        (Some(wanted), _) if !found.contains(&wanted) && was_called_lost(wanted) => {
+            Anomaly::StaleRead
+        }
         (Some(wanted), _) if !found.contains(&wanted) => {
             return Err(Unshrinkable::Another { wanted, found });
         }
@@ -192,7 +203,15 @@ fn up_to_violation(
     let completed = report.keys.iter().zip(&run.history.keys).filter_map(|(key, history)| {
         let Proof::Counterexample(counterexample) = &key.proof else { return None };
         let last = history.ops.iter().find(|op| op.ret == counterexample.until)?;
-        (counterexample.anomaly == anomaly).then_some(last.ret_time as Nanos)
+        // A loss shows in all reads up to the next write.
+        let is_next_write = |op: &&Op| op.function() != Function::Read && op.call > last.ret;
+        let until = match anomaly {
+            Anomaly::LostWrite if last.function() == Function::Read => {
+                history.ops.iter().find(is_next_write).map_or(i64::MAX, |write| write.call_time - 1)
+            }
+            _ => last.ret_time,
+        };
+        (counterexample.anomaly == anomaly).then_some(until as Nanos)
     });
     let until = completed.min().unwrap_or(Nanos::MAX);
     let shown = setting.shown_by(&setting.moves(recording, until), anomaly);

@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::trial::{Row, wants_violation};
 use crate::campaign::guided::NearMiss;
+use crate::compat;
 use crate::judge::Judgement;
 use crate::rng::Seed;
 use crate::workload::Workload;
@@ -56,6 +57,9 @@ pub struct Inconclusive {
     /// Number of the first one.
     #[serde(skip)]
     trial: u64,
+    /// Whether they may hide a violation, rather than having tested too little.
+    #[serde(skip)]
+    pub(super) is_undecided: bool,
 }
 
 /// The running result of a campaign.
@@ -111,7 +115,10 @@ impl Tally {
             self.add_inconclusive(row, workload, why);
         }
         if let Some(shown) = self.shown.get_mut(&workload.name) {
-            *shown |= row.found.iter().any(|found| workload.expect.is_shown_by(found));
+            *shown |= row.found.iter().any(|found| {
+                workload.expect.is_shown_by(found)
+                    || compat::workload::was_shown_by(workload.expect, found)
+            });
         }
         if let Some(finding) = row.finding().or(row.is_failure().then_some("unexpected")) {
             self.add_finding(row, workload, finding);
@@ -119,6 +126,8 @@ impl Tally {
     }
 
     fn add_inconclusive(&mut self, row: &Row, workload: &Workload, why: &str) {
+        let is_undecided = row.judgement.as_deref() == Some(Judgement::Undecided.name())
+            || compat::campaign::may_hide_violation(why, workload.is_real());
         let is_alike =
             |other: &&mut Inconclusive| other.workload_index == row.workload && other.why == why;
         let Some(alike) = self.inconclusive.iter_mut().find(is_alike) else {
@@ -129,10 +138,12 @@ impl Tally {
                 count: 1,
                 seed: row.seed,
                 trial: row.trial,
+                is_undecided,
             });
             return;
         };
         alike.count += 1;
+        alike.is_undecided |= is_undecided;
         if row.trial < alike.trial {
             (alike.seed, alike.trial) = (row.seed, row.trial);
         }

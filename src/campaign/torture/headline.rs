@@ -1,10 +1,12 @@
 //! The headline of a campaign. A violation outranks everything else; an incomplete campaign, or one that tested
 //! nothing, is inconclusive.
 
+use quorate_checker::{Assessment, Conclusion, Gap, Pass, Tolerance};
+
 use super::findings::Inconclusive;
-use super::{Group, Tally, UNDECIDED};
+use super::{Group, Tally};
 use crate::campaign::listed;
-use crate::judge::{Headline, NO_RESPONSE};
+use crate::judge::Headline;
 use crate::promise::{Condition, data_centre_guarantees};
 use crate::workload::{Expectation, Workload};
 
@@ -19,7 +21,15 @@ impl Tally {
         }
         let worst = of_each.into_iter().filter(|one| one.exit_code() != 0);
         // An inconclusive workload may hide something worse than one that did not show its expected anomaly.
-        worst.max_by_key(Headline::exit_code).unwrap_or_else(|| as_expected(self.trials))
+        worst.max_by_key(Headline::exit_code).unwrap_or_else(|| {
+            let each: Vec<Assessment> =
+                (0..workloads.len()).map(|index| self.assessment(index)).collect();
+            let conclusions = each.iter().map(|workload| (workload.conclusion(), 1));
+            match Assessment::of_tests(conclusions, Tolerance::None).conclusion() {
+                Conclusion::Pass(pass) => as_expected(pass, self.trials),
+                _ => Headline::inconclusive("there are no workloads"),
+            }
+        })
     }
 
     /// The headline for the workload at index `place`.
@@ -51,37 +61,47 @@ impl Tally {
         {
             return Headline::inconclusive(format!("nothing is guaranteed by {name}"));
         }
-        if let Some(why) = self.doubt(place, workload.is_real()) {
-            return Headline::inconclusive(why);
-        }
+        let pass = match self.assessment(place).conclusion() {
+            Conclusion::Pass(pass) => pass,
+            Conclusion::Violation => return violated(&failures, runs),
+            Conclusion::Undecided(why) => return Headline::inconclusive(why),
+            Conclusion::Inconclusive(gap) => return Headline::inconclusive(gap),
+        };
         if self.shown.get(name) == Some(&false) {
             let expected = workloads[place].expect;
             let text = format!("Not as expected: none of {} of {name} shows", shown(runs));
             return Headline::violated(format!("{text} the expected {expected}"), false);
         }
-        as_expected(runs)
+        as_expected(pass, runs)
     }
 
-    /// Why the runs of a workload are inconclusive: some may hide a violation, or most tested nothing.
-    fn doubt(&self, place: usize, is_real: bool) -> Option<String> {
-        let runs = self.runs[place];
-        let of_it = || self.inconclusive.iter().filter(|alike| alike.workload_index == place);
-        let told = |alike: &Inconclusive, count: u64| {
-            format!("{} of {} of {}: {}", grouped(count), shown(runs), alike.workload, alike.why)
-        };
-        // Only simulated runs always check recovery. A real node that never returns may have lost its data.
-        let may_hide = |why: &str| why == UNDECIDED || is_real && why.starts_with(NO_RESPONSE);
-        if let Some(undecided) = of_it().find(|alike| may_hide(&alike.why)) {
-            return Some(told(undecided, undecided.count));
+    /// The assessment of the runs of a workload without failures: some may hide a violation, or most tested nothing.
+    fn assessment(&self, index: usize) -> Assessment {
+        let runs = self.runs[index];
+        let inconclusive = self.inconclusive.iter().filter(|alike| alike.workload_index == index);
+        let mut groups: Vec<(Assessment, usize)> = Vec::new();
+        for Inconclusive { count, workload, why, is_undecided, .. } in inconclusive {
+            let why = format!("{} of {} of {workload}: {why}", grouped(*count), shown(runs));
+            let mut run = Assessment::default();
+            if *is_undecided {
+                run.add_undecided(why);
+            } else {
+                run = run.with([Gap::Untested(why)]);
+            }
+            groups.push((run, *count as usize));
         }
-        let untested: u64 = of_it().map(|alike| alike.count).sum();
-        let most = of_it().max_by_key(|alike| alike.count)?;
-        (2 * untested > runs).then(|| told(most, most.count))
+        let mut passed = Assessment::default();
+        passed.add_keys(1, 0);
+        groups.push((passed, runs as usize - groups.iter().map(|(_, count)| count).sum::<usize>()));
+        Assessment::of_tests(
+            groups.iter().map(|(run, count)| (run.conclusion(), *count)),
+            Tolerance::Half,
+        )
     }
 }
 
-fn as_expected(runs: u64) -> Headline {
-    Headline::holds(format!("As expected in {}", shown(runs)))
+fn as_expected(pass: Pass, runs: u64) -> Headline {
+    Headline::passed(pass, format!("As expected in {}", shown(runs)))
 }
 
 fn violated(failures: &[&Group], runs: u64) -> Headline {

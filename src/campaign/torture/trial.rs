@@ -37,7 +37,7 @@ pub struct Row {
     /// Number of short runs of the guided search, each branch counted as one.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub branches: u64,
-    /// The judgement, omitted if the history is valid.
+    /// The judgement, omitted if the history is valid. It is `undecided` if the run may hide a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub judgement: Option<String>,
     /// Findings: names of anomalies, `unavailable` and `message-flood`.
@@ -127,6 +127,7 @@ pub(in crate::campaign) fn run(
     if let Some(guided) = guided {
         if guided.is_undecided && !done.row.is_failure() {
             done.row.inconclusive = Some(UNDECIDED.to_owned());
+            done.row.judgement = Some(Judgement::Undecided.name().to_owned());
         }
         done.row.branches = guided.branches;
         done.covered.extend(guided.covered);

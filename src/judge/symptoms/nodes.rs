@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::{Op, Outcome, ValueId};
 
-use super::super::evidence::Span;
 use super::register::{Register, leaves, returned};
+use crate::object::Span;
 use crate::protocol::NodeId;
 use crate::run::{FaultWindow, NodeAssignment};
 

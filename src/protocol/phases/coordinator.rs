@@ -3,6 +3,7 @@
 use super::message::{Message, OpId, Question};
 use super::participants::{self, Need, Participants};
 use super::{LATE, Pending, Phases, SUSPICION_SHARE};
+use crate::protocol::abd::queries_read_quorum;
 use crate::protocol::phases::MIXES_PHASES;
 use crate::protocol::prelude::*;
 
@@ -44,7 +45,12 @@ impl<P: Phased> Phases<P> {
         }
         // With consistency levels, blocking read repair waits for the replicas that the read has contacted.
         let has_level = cx.config().levels.is_some();
-        let is_read = !pending.is_write && (has_level || phase.question() != Question::Store);
+        let is_query = phase.question() != Question::Store;
+        let is_read = if pending.is_write {
+            is_query && queries_read_quorum(cx.config())
+        } else {
+            is_query || has_level
+        };
         gathered.need = if is_read { Need::Read } else { Need::Write };
         gathered.participants =
             participants::choose(cx.config(), cx.id(), pending.request, gathered.need, suspects);

@@ -78,8 +78,7 @@ pub(super) struct Gathered<H> {
 }
 
 impl<H> Gathered<H> {
-    /// Whether these answers suffice: a read quorum for the query of a read, otherwise a write quorum, unless the
-    /// configuration has another rule.
+    /// Whether these answers suffice: the quorum that the phase needs, unless the configuration has another rule.
     pub(super) fn is_enough(&self, config: &Configuration) -> bool {
         participants::is_enough(config, self.need, self.participants, self.nodes)
     }

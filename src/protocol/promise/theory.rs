@@ -49,21 +49,6 @@ pub enum Condition {
 }
 
 impl Condition {
-    /// The strongest condition that applies to these objects. For queues and logs it is that nothing is lost.
-    pub fn strongest(object: Object) -> Self {
-        match object {
-            Object::Register | Object::Counter | Object::Set => Self::Linearizable,
-            Object::Mutex | Object::FencedMutex | Object::Lease => Self::Linearizable,
-            Object::Monotonic | Object::CausalReverse => Self::Linearizable,
-            Object::Queue => Self::AtLeastOnce,
-            Object::Log => Self::Durable,
-            Object::List | Object::RwRegister | Object::LongFork => {
-                Self::Isolated(Isolation::StrictSerializable)
-            }
-            Object::IdGenerator | Object::Echo | Object::Bank | Object::AdyaG2 => Self::Correct,
-        }
-    }
-
     /// The consistency models that every register, or other object, must satisfy.
     pub fn consistencies(self) -> &'static [Consistency] {
         match self {

@@ -35,9 +35,10 @@ mod tests {
             queries: false,
         };
         let queried = Weaknesses { queries: true, ..none };
-        for protocol in [Protocol::Abd, Protocol::Gifford, Protocol::CasPaxos, Protocol::Raft] {
+        for protocol in [Protocol::Gifford, Protocol::CasPaxos, Protocol::Raft] {
             assert_eq!(of(protocol), queried, "{protocol:?}");
         }
+        assert_eq!(of(Protocol::Abd), none);
         let lww = of(Protocol::Lww);
         assert_eq!(lww, Weaknesses { no_write_back: true, clocks: true, ..none });
         let written_back =

@@ -1,12 +1,12 @@
 //! The headline of a comparison, and its recommendation.
 
-use quorate_checker::Anomaly;
+use quorate_checker::{Anomaly, Assessment, Conclusion, Tolerance};
 
 use super::{millis, percent};
 use crate::campaign::compare::{
-    Advice, Cell, ClientStats, Comparison, ComparisonPlan, Times, promised,
+    Advice, Cell, ClientStats, Comparison, ComparisonPlan, FaultScenario, Times, promised,
 };
-use crate::judge::{Headline, Judgement};
+use crate::judge::{Headline, Judgement, NO_FAULTS};
 use crate::promise::Condition;
 use crate::report::{configuration, counted};
 use crate::time::Nanos;
@@ -54,15 +54,39 @@ pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -
         })
     };
     let without = (0..all).filter(guarantees_nothing).count();
-    match (all - without, without) {
-        (0, _) => Headline::inconclusive("nothing is guaranteed"),
-        (1, 0) => Headline::holds("The configuration kept its guarantee"),
-        (_, 0) => Headline::holds(format!("All {all} configurations kept their guarantees")),
-        (kept, _) => Headline::holds(format!(
+    if without == all {
+        return Headline::inconclusive("nothing is guaranteed");
+    }
+    let cells = comparison.cells.iter().filter(|cell| !guarantees_nothing(&cell.candidate));
+    let cells: Vec<(&Cell, Assessment)> =
+        cells.map(|cell| (cell, cell.measured.assessment())).collect();
+    let conclusions = cells.iter().map(|(_, assessment)| (assessment.conclusion(), 1));
+    let pass = match Assessment::of_tests(conclusions, Tolerance::None).conclusion() {
+        Conclusion::Pass(pass) => pass,
+        Conclusion::Violation => return Headline::violated("BUG: a guarantee was violated", false),
+        Conclusion::Undecided(why) => return Headline::inconclusive(why),
+        Conclusion::Inconclusive(gap) => {
+            let cell = cells.iter().find(|(_, assessment)| assessment.gaps().first() == Some(gap));
+            let name = cell.map(|(cell, _)| {
+                let name = configuration(&question.candidates[cell.candidate].config);
+                format!("{name}, {}: ", cell.condition.name())
+            });
+            return Headline::inconclusive(format!(
+                "{}{gap} (see --ops)",
+                name.unwrap_or_default()
+            ));
+        }
+    };
+    let text = match (all - without, without) {
+        (1, 0) => "The configuration kept its guarantee".to_owned(),
+        (_, 0) => format!("All {all} configurations kept their guarantees"),
+        (kept, _) => format!(
             "{} kept their guarantees, and {without} guarantee nothing",
             counted(kept as u64, "configuration")
-        )),
-    }
+        ),
+    };
+    let end = if question.conditions == [FaultScenario::Healthy] { NO_FAULTS } else { "" };
+    Headline::passed(pass, text + end)
 }
 
 /// The recommended configuration, why, and what it costs; `None` if there is only one.

@@ -12,7 +12,8 @@ use super::reading::Reading;
 use super::waiting::Waiting;
 use super::{Recovery, RunError, Runner, Stage, Watch};
 use crate::client::Action;
-use crate::protocol::{Key, NodeId, NodeSet, Object};
+use crate::object::ReadAtTheEnd;
+use crate::protocol::{Key, NodeId, NodeSet};
 use crate::time::{MILLISECOND, Nanos};
 use crate::world::World;
 
@@ -49,7 +50,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         watch: Watch<'_>,
     ) -> Result<(Option<FinalReads>, Option<Recovery>), RunError> {
         let clients = &self.workload.clients;
-        let has_end = matches!(clients.registers.object, Object::Queue | Object::Log);
+        let has_end = clients.registers.object.kind().final_reads == ReadAtTheEnd::ToTheEnd;
         let is_read = clients.final_reads || has_end;
         if self.stopped_at.is_some() || !is_read && clients.recovery.is_none() {
             return Ok((None, None));
@@ -105,9 +106,19 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             return Ok(false);
         };
         self.apply(&crash)?;
+        self.await_changes()?;
         self.be_quiet(DOWN, watch)?;
         self.apply(&restart)?;
+        self.await_changes()?;
         Ok(true)
+    }
+
+    /// Marks the beginning of final reads.
+    fn settle(&mut self) -> Result<(), RunError> {
+        let now = self.world.now();
+        self.timing.service.split(now);
+        self.timing.service.settled_at = Some(now);
+        Ok(self.recorder.settled(now)?)
     }
 
     fn name(&self, node: NodeId) -> String {
@@ -158,9 +169,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             self.workload.promise().condition.consistencies().contains(&Consistency::Convergence);
         let limit = clients.time_limit.max(clients.restart_timeout);
         let counts = (clients.count as usize, usize::from(self.workload.config.n));
-        // These have few operations each, but must be read through all nodes, of which only one may serve clients.
-        let is_short_lived = object.has_invariant() || object == Object::LongFork;
-        let reads_least = if is_short_lived { (self.keys.len() * counts.1) as u64 } else { 0 };
+        let is_by_all = object.kind().final_reads == ReadAtTheEnd::ThroughEveryNode;
+        let reads_least = if is_by_all { (self.keys.len() * counts.1) as u64 } else { 0 };
         reads.quiet = 0;
         loop {
             let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
@@ -169,7 +179,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 break;
             }
             reads.quiet += quiet;
-            self.recorder.settled(self.world.now())?;
+            self.settle()?;
             let keys: Vec<Key> = self.keys.iter().copied().collect();
             let ops = self.ops.max(reads_least);
             let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, ops);
@@ -193,7 +203,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let clients = &self.workload.clients;
         reads.quiet = clients.settle;
         self.be_quiet(clients.settle, watch)?;
-        self.recorder.settled(self.world.now())?;
+        self.settle()?;
         let keys: Vec<Key> = self.keys.iter().copied().collect();
         let (object, n) = (clients.registers.object, self.workload.config.n);
         let mut ending = Ending::new(object, &keys, clients.count, n);

@@ -7,15 +7,12 @@ use quorate_checker::EventKind;
 use super::phase::Phase;
 use super::{RunError, Runner, Watch};
 use crate::client::{Action, Operation, Procedure, Response, Transaction};
-use crate::generator::{SET_SIZE, Writers};
+use crate::generator::Writers;
 use crate::nemesis::{Fault, FaultAction, FaultKind, Targets};
-use crate::protocol::{Key, NodeId, Object, Value};
+use crate::protocol::{Key, NodeId, Value};
 use crate::run::NodeAssignment;
 use crate::time::Nanos;
 use crate::world::World;
-
-/// Writes of the recovery check use values from here on, which other operations do not reach.
-const VALUE_LEAST: Value = 1_000_000_000;
 
 /// Whether the cluster recovered after the last fault.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
@@ -49,6 +46,8 @@ struct Recovering {
     /// The remaining operations of each client, last first.
     left: Vec<Vec<Operation>>,
     attempts: Value,
+    /// Writes use values from here on.
+    least: Value,
 }
 
 /// Whether an action both reads and writes, and succeeds only once on an object.
@@ -67,7 +66,7 @@ impl Phase for Recovering {
         }
         if let Action::Transact(Transaction { first: Some(_), .. }) = operation.action {
             self.attempts += 1;
-            operation.action = Action::Transact(Transaction::write(VALUE_LEAST + self.attempts));
+            operation.action = Action::Transact(Transaction::write(self.least + self.attempts));
         }
         Some((NodeAssignment::home(worker, self.nodes), operation))
     }
@@ -99,7 +98,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let begun = self.world.now();
         let until = begun.saturating_add(within.saturating_sub(waited));
         let nodes = self.workload.config.n;
-        let mut recovering = Recovering { nodes, left: self.to_recover(), attempts: 0 };
+        let least = self.workload.clients.registers.object.kind().recovery_value;
+        let mut recovering = Recovering { nodes, left: self.to_recover(), attempts: 0, least };
         self.carry_out(&mut recovering, until, watch)?;
         let names = &self.workload.node_names;
         let behind = (0..).zip(&recovering.left).filter(|(_, left)| !left.is_empty());
@@ -145,18 +145,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let registers = self.workload.clients.registers;
         let keys: Vec<Key> = self.keys.iter().rev().copied().collect();
         let look = Action::read_of(registers.object);
-        let change = Action::write_of(
-            registers.object,
-            match registers.object {
-                Object::Register | Object::Queue | Object::Log => VALUE_LEAST,
-                Object::List | Object::RwRegister | Object::LongFork | Object::Echo => VALUE_LEAST,
-                Object::Counter | Object::IdGenerator => 1,
-                Object::Mutex | Object::FencedMutex | Object::Lease => 0,
-                Object::Bank | Object::AdyaG2 | Object::Monotonic | Object::CausalReverse => 1,
-                // A new element; adding it twice has no further effect.
-                Object::Set => SET_SIZE,
-            },
-        );
+        let change = Action::write_of(registers.object, registers.object.kind().recovery_value);
         let task = |worker: u32| {
             let node = NodeAssignment::home(worker, self.workload.config.n);
             if self.workload.clients.recovery_without.contains(&node) {

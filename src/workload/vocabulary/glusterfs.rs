@@ -27,7 +27,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
         "A client reads from one brick, so reads that overlap a write may go backwards.";
     const FSYNC: &str = "A write counts as acknowledged once the application's fsync returns.";
     let n = choice.n();
-    let cluster = Cluster::new("abd", n).set("write_back", false);
+    let cluster = Cluster::new("abd", n).set("write_back", false).mode("query", "write-quorum");
     Ok(match choice.of(&QUORUM) {
         Value::Word("none") => cluster.set("r", 1).set("w", 1).because(&[SPLIT, FSYNC]),
         Value::Word(_) => {

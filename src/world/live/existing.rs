@@ -1,7 +1,9 @@
 //! Nodes of a cluster that already runs. Commands of the user inject faults. If the harness dies, a watchdog for each
 //! fault ends it, and another one removes the registers.
 
-use std::collections::BTreeMap;
+mod probes;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -9,6 +11,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -16,6 +19,7 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
 use super::background::Background;
 use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
@@ -26,17 +30,13 @@ use crate::nemesis::Link;
 use crate::process::Process;
 use crate::protocol::{NodeId, Object, Value};
 use crate::systems::{
-    Address, AnyClient, COMMANDS, Cluster, Existing, Member, Modes, PASSWORD, PASSWORD_FILE,
-    Pending, SystemWithModes, TestData,
+    Address, AnyClient, Cluster, Existing, Member, Modes, PASSWORD, PASSWORD_FILE, Pending,
+    SystemWithModes, TestData, VERIFY,
 };
 use crate::time::Nanos;
 
 /// The time limit for connecting to a node.
 const MAX_WAIT: Duration = Duration::from_secs(2);
-/// How long a node may still answer after it was killed or paused.
-const STILL_UP: Duration = Duration::from_secs(2);
-/// A node that does not answer within this time is silent.
-const SILENCE: Duration = Duration::from_millis(500);
 /// The time limit for creating or removing the registers.
 const CHANGE: Duration = Duration::from_secs(20);
 /// The time limit of a command.
@@ -55,6 +55,8 @@ struct Order {
     target: Target,
     /// The watchdog of the fault that this ends.
     watchdog: Option<Watchdog>,
+    /// The number of the check of its fault.
+    check: Option<usize>,
 }
 
 impl Order {
@@ -65,13 +67,22 @@ impl Order {
     }
 }
 
-/// Checks that a node which was killed or paused does not answer.
+/// The check of a fault's effect.
 #[derive(Debug)]
-struct Probe {
-    fault: (&'static str, Target),
-    begin: Instant,
-    /// Receives whether it answers; disconnected if it does not in time.
-    answers: Option<Receiver<bool>>,
+struct Check {
+    /// The number of the change that injected it.
+    number: usize,
+    probe: Probe,
+    stage: Stage,
+}
+
+#[derive(Debug)]
+enum Stage {
+    /// The commands wait for this look at the cluster.
+    Before(Receiver<Baseline>),
+    Commands(Baseline),
+    /// The commands that end the fault wait for this result.
+    During(Receiver<Observed>),
 }
 
 /// A cluster that already runs, with the registers of this run.
@@ -82,12 +93,18 @@ pub(super) struct ExistingNodes {
     cluster: Arc<Cluster>,
     requests: Background,
     log: PathBuf,
-    /// The active faults by the name of their command, each with the watchdog that ends it if the harness dies.
-    faults: BTreeMap<(&'static str, Target), Watchdog>,
+    /// The active faults, each with the watchdog that ends it if the harness dies.
+    faults: BTreeMap<(Effect, Target), Watchdog>,
+    /// Those that the last change has begun.
+    new: Vec<(Effect, Target)>,
     /// Commands that wait for others on the same node, in order.
     waiting: Vec<Order>,
     running: Vec<(Order, Process, Instant)>,
-    probes: Vec<Probe>,
+    checks: Vec<Check>,
+    /// The numbers of the faults that were not seen to take effect.
+    unconfirmed: Vec<usize>,
+    /// The effects that were seen.
+    confirmed: BTreeSet<Effect>,
     failure: Option<LiveError>,
     /// Removes the registers if the harness dies.
     cleaner: Option<Watchdog>,
@@ -218,7 +235,10 @@ impl ExistingNodes {
             faults: BTreeMap::new(),
             waiting: Vec::new(),
             running: Vec::new(),
-            probes: Vec::new(),
+            new: Vec::new(),
+            checks: Vec::new(),
+            unconfirmed: Vec::new(),
+            confirmed: BTreeSet::new(),
             failure: None,
             cleaner: Some(cleaner),
         };
@@ -237,40 +257,53 @@ impl ExistingNodes {
         self.choice.system.client(&self.cluster)
     }
 
-    /// Begins a fault for each target that does not have it. True if any changed.
-    fn begin(&mut self, name: &'static str, undo: &str, targets: &[Target]) -> bool {
-        let new = targets.iter().filter(|target| !self.faults.contains_key(&(name, **target)));
+    /// Begins a fault for each target that does not have it, once it is [watched](Hosts::watch). True if any changed.
+    fn begin(&mut self, effect: Effect, targets: &[Target]) -> bool {
+        let new = targets.iter().filter(|target| !self.faults.contains_key(&(effect, **target)));
         let new: Vec<Target> = new.copied().collect();
+        let undo = self.existing.commands.get(effect.commands()[1]).map_or("", String::as_str);
         for target in &new {
-            let undo = self.existing.commands.get(undo).map_or("", String::as_str);
             // It must be there before the fault.
-            match Watchdog::start(&self.log, undo, &[], &self.variables(*target)) {
-                Ok(watchdog) => drop(self.faults.insert((name, *target), watchdog)),
+            let variables = variables(self.choice, &self.cluster, *target);
+            match Watchdog::start(&self.log, undo, &[], &variables) {
+                Ok(watchdog) => drop(self.faults.insert((effect, *target), watchdog)),
                 Err(error) => {
                     self.failure.get_or_insert(error);
                     return false;
                 }
             }
+            self.new.push((effect, *target));
         }
-        for target in &new {
-            self.waiting.push(Order { name, target: *target, watchdog: None });
-        }
-        self.poll();
         !new.is_empty()
     }
 
     /// Ends a fault for each target that has it. True if any changed.
-    fn end(&mut self, name: &'static str, undo: &'static str, targets: &[Target]) -> bool {
+    fn end(&mut self, effect: Effect, targets: &[Target]) -> bool {
         let mut has_changed = false;
         for target in targets {
-            if let Some(watchdog) = self.faults.remove(&(name, *target)) {
-                let watchdog = Some(watchdog);
-                self.waiting.push(Order { name: undo, target: *target, watchdog });
+            if let Some(watchdog) = self.faults.remove(&(effect, *target)) {
+                let is_its = |check: &&Check| {
+                    check.probe.effect == effect && check.probe.targets.contains(target)
+                };
+                let check = self.checks.iter().rev().find(is_its);
+                if let Some(Check { probe, .. }) = check {
+                    probe.is_ending.store(true, Ordering::Relaxed);
+                }
+                let (name, check) = (effect.commands()[1], check.map(|check| check.number));
+                self.waiting.push(Order { name, target: *target, watchdog: Some(watchdog), check });
                 has_changed = true;
             }
         }
         self.poll();
         has_changed
+    }
+
+    /// Whether a command has to wait for the check of its fault: for the look before it, or to end it, for the result.
+    fn is_checked_first(&self, order: &Order) -> bool {
+        let check = self.checks.iter().find(|check| Some(check.number) == order.check);
+        check.is_some_and(|check| {
+            order.watchdog.is_some() || matches!(check.stage, Stage::Before(_))
+        })
     }
 
     /// Starts the commands that need not wait, and checks those that run. Never blocks, since clients go on meanwhile.
@@ -284,10 +317,6 @@ impl ExistingNodes {
                 }
                 None => format!("took longer than {COMMAND:?}"),
                 Some(status) if status.success() => {
-                    if ["kill", "pause"].contains(&order.name) {
-                        let fault = (order.name, order.target);
-                        self.probes.push(Probe { fault, begin: Instant::now(), answers: None });
-                    }
                     order.watchdog.into_iter().for_each(Watchdog::dismiss);
                     continue;
                 }
@@ -303,12 +332,15 @@ impl ExistingNodes {
         let mut blocked: Vec<Order> = Vec::new();
         for order in std::mem::take(&mut self.waiting) {
             let mut before = self.running.iter().map(|(other, ..)| other).chain(&blocked);
-            if before.any(|other| order.excludes(other)) {
+            if self.is_checked_first(&order) || before.any(|other| order.excludes(other)) {
                 blocked.push(order);
                 continue;
             }
             let Some(command) = self.existing.commands.get(order.name) else { continue };
-            match start(shell(command, &self.variables(order.target)), &self.log) {
+            match start(
+                shell(command, &variables(self.choice, &self.cluster, order.target)),
+                &self.log,
+            ) {
                 Ok(process) => self.running.push((order, process, Instant::now())),
                 Err(error) => {
                     let node = self.cluster.node(order.target.0).name.clone();
@@ -317,65 +349,68 @@ impl ExistingNodes {
             }
         }
         self.waiting = blocked;
-        for probe in std::mem::take(&mut self.probes) {
-            self.check(probe);
+        for check in std::mem::take(&mut self.checks) {
+            self.advance(check);
         }
     }
 
-    /// Checks a probe, and keeps it unless the node is silent or the fault has ended. Fails if the node still answers after a
-    /// while, as the run would then test less than it says.
-    fn check(&mut self, mut probe: Probe) {
-        let (name, (id, _)) = probe.fault;
-        if !self.faults.contains_key(&probe.fault) {
-            return;
-        }
-        let node = self.cluster.node(id);
-        let address = node.at(test_data(self.choice).port());
-        let answers = probe.answers.take().unwrap_or_else(|| {
-            let exists = test_data(self.choice).exists(&self.cluster, id);
-            let is_killed = name == "kill";
-            let answers = async move {
-                if is_killed {
-                    TcpStream::connect(address).await.is_ok()
-                } else {
-                    exists.await.is_ok()
-                }
-            };
-            self.requests.answer(answers, SILENCE)
-        });
-        match answers.try_recv() {
-            Err(TryRecvError::Empty) => probe.answers = Some(answers),
-            // It is silent.
-            Err(TryRecvError::Disconnected) | Ok(false) => return,
-            Ok(true) if probe.begin.elapsed() > STILL_UP => {
-                let problem = format!(
-                    "still answers at {address} {STILL_UP:?} after the command `{name}`; expected it to be silent \
-                     until the fault ends"
-                );
-                let error = LiveError::node(&node.name, problem, None);
-                return self.fail(error);
+    /// Advances a check, and keeps it until it has a result. Fails if a node goes on answering, as the commands are
+    /// wrong then.
+    fn advance(&mut self, Check { number, probe, stage }: Check) {
+        let mut orders = self.running.iter().map(|(order, ..)| order).chain(&self.waiting);
+        let has_run = !orders.any(|order| order.check == Some(number) && order.watchdog.is_none());
+        let stage = match stage {
+            Stage::Before(baseline) => match baseline.try_recv() {
+                Err(TryRecvError::Empty) => Stage::Before(baseline),
+                baseline => Stage::Commands(baseline.unwrap_or_default()),
+            },
+            Stage::Commands(baseline) if has_run => {
+                Stage::During(self.requests.answer(probe.clone().during(baseline), COMMAND))
             }
-            Ok(true) => {}
+            commands @ Stage::Commands(_) => commands,
+            Stage::During(observed) => match observed.try_recv() {
+                Err(TryRecvError::Empty) => Stage::During(observed),
+                observed => return self.conclude(number, &probe, observed.unwrap_or_default()),
+            },
+        };
+        self.checks.push(Check { number, probe, stage });
+    }
+
+    fn conclude(&mut self, number: usize, probe: &Probe, observed: Observed) {
+        if observed.is_confirmed {
+            self.unconfirmed.retain(|other| *other != number);
+            self.confirmed.insert(probe.effect);
         }
-        self.probes.push(probe);
+        if let Some(node) = observed.still_up.map(|id| self.cluster.node(id)) {
+            let (address, [name, _]) =
+                (node.at(test_data(self.choice).port()), probe.effect.commands());
+            let problem =
+                format!("still answers at {address} {STILL_UP:?} after the command `{name}`");
+            let log = "expected it to be silent until the fault ends".to_owned();
+            self.fail(LiveError::Node { node: node.name.clone(), problem, log });
+        }
     }
 
     fn fail(&mut self, error: LiveError) {
         tracing::error!(%error, "the cluster may need help");
         self.failure.get_or_insert(error);
     }
+}
 
-    /// The variables of a command.
-    fn variables(&self, (node, peer): Target) -> Vec<(&'static str, String)> {
-        let of = |id: NodeId, [name, ip]: [&'static str; 2]| {
-            let member = self.cluster.node(id);
-            [(name, member.name.clone()), (ip, member.ip.to_string())]
-        };
-        let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
-        variables.push(("SYSTEM", self.choice.system.facts().name.to_owned()));
-        variables.extend(peer.into_iter().flat_map(|peer| of(peer, ["PEER", "PEER_IP"])));
-        variables
-    }
+/// The variables of a command.
+fn variables(
+    choice: SystemWithModes,
+    cluster: &Cluster,
+    (node, peer): Target,
+) -> Vec<(&'static str, String)> {
+    let of = |id: NodeId, [name, ip]: [&'static str; 2]| {
+        let member = cluster.node(id);
+        [(name, member.name.clone()), (ip, member.ip.to_string())]
+    };
+    let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
+    variables.push(("SYSTEM", choice.system.facts().name.to_owned()));
+    variables.extend(peer.into_iter().flat_map(|peer| of(peer, ["PEER", "PEER_IP"])));
+    variables
 }
 
 fn test_data(choice: SystemWithModes) -> &'static dyn TestData {
@@ -552,17 +587,53 @@ fn from_any<T: Send + 'static>(
 }
 
 impl Hosts for ExistingNodes {
+    fn watch(&mut self, number: usize) {
+        let Some(&(effect, _)) = self.new.first() else { return };
+        let targets: Vec<Target> = self.new.drain(..).map(|(_, target)| target).collect();
+        let (name, check) = (effect.commands()[0], Some(number));
+        self.waiting.extend(targets.iter().map(|target| Order {
+            name,
+            target: *target,
+            watchdog: None,
+            check,
+        }));
+        let probe = Probe {
+            choice: self.choice,
+            cluster: Arc::clone(&self.cluster),
+            verify: self.existing.commands.get(VERIFY).cloned(),
+            log: self.log.clone(),
+            effect,
+            targets,
+            is_ending: Arc::default(),
+            is_first: !self.confirmed.contains(&effect),
+        };
+        let stage = Stage::Before(self.requests.answer(probe.clone().before(), COMMAND));
+        self.checks.push(Check { number, probe, stage });
+        self.unconfirmed.push(number);
+    }
+
+    fn is_applying(&self) -> bool {
+        !(self.checks.is_empty() && self.waiting.is_empty() && self.running.is_empty())
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.unconfirmed.clone()
+    }
+
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
-        let is_new = self.end("kill", "start", &[(id, None)]);
+        let is_new = self.end(Effect::Kill, &[(id, None)]);
         if is_new {
             // A container that was down has lost the rules that cut its links.
-            let cuts = self.faults.keys().filter(|(name, target)| *name == "cut" && target.0 == id);
+            let cuts = self
+                .faults
+                .keys()
+                .filter(|(effect, target)| *effect == Effect::Cut && target.0 == id);
             let cuts: Vec<Target> = cuts.map(|(_, target)| *target).collect();
             for (name, target) in ["heal", "cut"]
                 .into_iter()
                 .flat_map(|name| cuts.iter().map(move |cut| (name, *cut)))
             {
-                self.waiting.push(Order { name, target, watchdog: None });
+                self.waiting.push(Order { name, target, watchdog: None, check: None });
             }
         }
         Ok(is_new)
@@ -570,7 +641,7 @@ impl Hosts for ExistingNodes {
 
     fn kill(&mut self, id: NodeId, _lose_unsynced: bool) -> bool {
         self.resume(id);
-        self.begin("kill", "start", &[(id, None)])
+        self.begin(Effect::Kill, &[(id, None)])
     }
 
     fn wipe(&mut self, _id: NodeId) -> Result<(), LiveError> {
@@ -578,17 +649,17 @@ impl Hosts for ExistingNodes {
     }
 
     fn pause(&mut self, id: NodeId) -> bool {
-        let is_down = self.faults.contains_key(&("kill", (id, None)));
-        !is_down && self.begin("pause", "resume", &[(id, None)])
+        let is_down = self.faults.contains_key(&(Effect::Kill, (id, None)));
+        !is_down && self.begin(Effect::Pause, &[(id, None)])
     }
 
     fn resume(&mut self, id: NodeId) -> bool {
-        self.end("pause", "resume", &[(id, None)])
+        self.end(Effect::Pause, &[(id, None)])
     }
 
     fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
         let links: Vec<Target> = links.iter().map(|(from, to)| (*to, Some(*from))).collect();
-        Ok(if is_cut { self.begin("cut", "heal", &links) } else { self.end("cut", "heal", &links) })
+        Ok(if is_cut { self.begin(Effect::Cut, &links) } else { self.end(Effect::Cut, &links) })
     }
 
     fn failure(&mut self) -> Option<LiveError> {
@@ -611,10 +682,10 @@ impl Hosts for ExistingNodes {
 
 impl Drop for ExistingNodes {
     fn drop(&mut self) {
-        for (_, begin, end) in COMMANDS {
-            let targets = self.faults.keys().filter(|(name, _)| *name == begin);
-            let targets: Vec<Target> = targets.map(|(_, target)| *target).collect();
-            self.end(begin, end, &targets);
+        // Nobody waits for their results any more.
+        self.checks.clear();
+        for (effect, target) in self.faults.keys().copied().collect::<Vec<_>>() {
+            self.end(effect, &[target]);
         }
         while !self.running.is_empty() || !self.waiting.is_empty() {
             thread::sleep(Duration::from_millis(5));

@@ -78,7 +78,7 @@ impl Filter {
             .to_owned();
         for packets in directions {
             if !cut.is_empty() {
-                rules += &format!("ip saddr {{ {} }} {packets}drop\n", cut.join(", "));
+                rules += &format!("ip saddr {{ {} }} {packets}counter drop\n", cut.join(", "));
             }
             if self.loss > 0 {
                 let from = format!("ip saddr {{ {} }}", peers.join(", "));

@@ -49,6 +49,19 @@ pub(super) trait Hosts: Debug {
         }
     }
 
+    /// Begins to check the effect of the change that was just applied, which has this number.
+    fn watch(&mut self, _number: usize) {}
+
+    /// Whether changes are still being carried out or checked.
+    fn is_applying(&self) -> bool {
+        false
+    }
+
+    /// The numbers of the faults that were not seen to take effect.
+    fn unconfirmed(&self) -> Vec<usize> {
+        Vec::new()
+    }
+
     /// Starts a node that is down. Returns before it is ready.
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError>;
 

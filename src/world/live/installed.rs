@@ -1,5 +1,6 @@
 //! Nodes of an installed system, each one or more programs in its own network namespace.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -51,6 +52,12 @@ pub(super) struct Installed {
     fake_time: Option<FakeTime>,
     /// The disks of the nodes, if power failures can happen; otherwise empty.
     disks: Vec<Disk>,
+    /// The links that the last change has cut.
+    new_cut: Option<Vec<Link>>,
+    /// The active partitions that have not dropped a packet yet, by number.
+    cuts: Vec<(usize, Vec<Link>)>,
+    /// The numbers of all partitions that have not.
+    unconfirmed: Vec<usize>,
 }
 
 /// One node; down if it has no running programs.
@@ -112,6 +119,9 @@ impl Installed {
             netns,
             fake_time,
             disks,
+            new_cut: None,
+            cuts: Vec::new(),
+            unconfirmed: Vec::new(),
         };
         installed.start_all()?;
         Ok(installed)
@@ -298,7 +308,29 @@ impl Hosts for Installed {
     }
 
     fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
+        // New rules count from zero.
+        for (number, cut) in std::mem::take(&mut self.cuts) {
+            let receivers: BTreeSet<NodeId> = cut.iter().map(|(_, to)| *to).collect();
+            let mut dropped = receivers.into_iter().map(|node| self.netns.has_dropped(node));
+            if dropped.find(|dropped| !matches!(dropped, Ok(false))).transpose()?.is_some() {
+                self.unconfirmed.retain(|other| *other != number);
+            } else if is_cut || cut != links {
+                self.cuts.push((number, cut));
+            }
+        }
+        self.new_cut = is_cut.then(|| links.to_vec());
         self.netns.set_cuts(links, is_cut)
+    }
+
+    fn watch(&mut self, number: usize) {
+        if let Some(cut) = self.new_cut.take() {
+            self.cuts.push((number, cut));
+            self.unconfirmed.push(number);
+        }
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.unconfirmed.clone()
     }
 
     fn set_clock_offset(&mut self, id: NodeId, offset: i64) -> bool {

@@ -176,6 +176,8 @@ pub struct Live {
     /// The nodes' data, removed after the nodes have stopped.
     _disks: TempDir,
     events: Receiver<Event>,
+    /// The number of changes so far.
+    applied: usize,
     /// When the nodes were last checked for unexpected exits.
     looked_at: Nanos,
     failure: Option<LiveError>,
@@ -265,6 +267,7 @@ impl Live {
             hosts,
             _disks: disks,
             events,
+            applied: 0,
             looked_at: 0,
             failure: None,
             message_kinds: Vec::new(),
@@ -310,10 +313,21 @@ impl World for Live {
     }
 
     fn apply(&mut self, change: &FaultAction) -> bool {
-        self.hosts.apply(change).unwrap_or_else(|error| {
+        let changed = self.hosts.apply(change).unwrap_or_else(|error| {
             self.failure.get_or_insert(error);
             false
-        })
+        });
+        self.hosts.watch(self.applied);
+        self.applied += 1;
+        changed
+    }
+
+    fn is_applying(&self) -> bool {
+        self.hosts.is_applying()
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.hosts.unconfirmed()
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {

@@ -102,6 +102,13 @@ impl Netns {
         self.filter.set_cuts(links, is_cut, |id, rules| install(&self.prefix, id, rules))
     }
 
+    /// Whether cut links have kept a packet from a node since its links last changed.
+    pub(super) fn has_dropped(&self, id: NodeId) -> io::Result<bool> {
+        let rules =
+            ip(&["netns", "exec", &self.node(id), "nft", "list", "table", "inet", "quorate"])?;
+        Ok(rules.split("counter packets ").skip(1).any(|count| !count.starts_with('0')))
+    }
+
     fn name(&self, of: &str) -> String {
         format!("{}{of}", self.prefix)
     }

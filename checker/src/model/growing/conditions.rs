@@ -196,3 +196,19 @@ pub(super) fn is_from_nowhere<M: Growing>(
     let Ok(parts) = Parts::new(model, calls, None, effort) else { return false };
     matches!(parts.each_read(|_, _| false), ModelResult::Violated(_))
 }
+
+/// Whether the last reads of all processes miss an acknowledged add. If one of them has it, other replicas only lag.
+pub(super) fn is_lost<M: Growing>(
+    model: &M,
+    calls: &[Call<M::Op>],
+    add: u32,
+    effort: &Effort,
+) -> bool {
+    let Ok(parts) = Parts::new(model, calls, None, effort) else { return false };
+    let last = parts.last_reads().unwrap_or_default();
+    let misses =
+        |read: &u32| parts.explained(*read, |_, other| other.call == parts.call(add).call).is_err();
+    // A count does not say which add it lacks.
+    last.iter().all(misses)
+        || last.iter().all(|read| parts.call(*read).op == parts.call(last[0]).op)
+}

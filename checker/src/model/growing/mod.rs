@@ -81,7 +81,11 @@ pub(super) fn anomaly<M: Growing>(model: &M, calls: &[Call<M::Op>], effort: &Eff
         breaks(Consistency::WeaklyRegular),
         breaks(Consistency::MonotonicReads),
     ) {
-        (Some(Violation::Stale { .. }), ..) => Anomaly::LostWrite,
+        (Some(Violation::Stale { missed, .. }), ..)
+            if conditions::is_lost(model, calls, *missed, effort) =>
+        {
+            Anomaly::LostWrite
+        }
         (_, Some(Violation::Stale { .. }), _) => Anomaly::StaleRead,
         (_, None, Some(_)) => Anomaly::NewOldInversion,
         _ => Anomaly::Contradiction,

@@ -14,7 +14,7 @@ use std::sync::mpsc::channel;
 use std::thread;
 
 use anyhow::{Context, Result};
-use quorate_checker::{Budget, Cancel, Verdict};
+use quorate_checker::{Budget, Cancel, Gap, Verdict};
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
@@ -22,7 +22,7 @@ pub use near::NearMisses;
 
 use super::trial::{ends_with_violation, overlaps, row};
 use super::{CampaignStore, Group, Plan, Row, Tally, wants_violation};
-use crate::judge::summarize;
+use crate::judge::{Judgement, summarize_with_grounds};
 use crate::record::Recorder;
 use crate::rng::Seed;
 use crate::run::{RunError, run_in, start_live};
@@ -178,8 +178,15 @@ impl LiveCampaign {
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
         // A violation outranks an interruption: this run cannot be repeated.
         let cancel = if run.verdict == Some(Verdict::Invalid) { Cancel::NEVER } else { cancel };
-        let summary = summarize(workload, run, Budget { cancel, ..Budget::GENEROUS });
+        let (summary, assessment) =
+            summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let mut row = row(&summary, 0, seed, 0, ops);
+        // Only simulated runs always check recovery. A real node that never returns may have lost its data.
+        let has_silent_nodes =
+            assessment.gaps().iter().any(|gap| matches!(gap, Gap::NoResponse { .. }));
+        if has_silent_nodes && row.inconclusive.is_some() {
+            row.judgement = Some(Judgement::Undecided.name().to_owned());
+        }
         if wants_violation(workload) {
             let expected = workload.expect.name().to_owned();
             if summary.symptoms.has(&expected) && !row.found.contains(&expected) {

@@ -159,6 +159,14 @@ impl<W: World> World for Measured<W> {
         has_changed
     }
 
+    fn is_applying(&self) -> bool {
+        self.world.is_applying()
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.world.unconfirmed()
+    }
+
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
         self.world.next(until).inspect(|(at, completion)| self.complete(*at, completion))
     }

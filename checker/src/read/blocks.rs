@@ -6,7 +6,10 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use quorate_checker::{Entry, Format, IndexOrder, MAGIC, ReadError, Reader, next_block};
+use super::{Format, IndexOrder, Reader};
+use crate::binary::{MAGIC, next_block};
+use crate::error::ReadError;
+use crate::plain::Entry;
 
 const BLOCK_BYTES: usize = 1 << 17;
 /// Binary blocks are combined until they contain this many events.
@@ -16,17 +19,18 @@ const LINE_BYTES_MAX: u64 = 32 << 20;
 
 /// Consecutive events, up to the first error or the end of the file.
 #[derive(Default)]
-pub(super) struct Batch {
-    pub(super) events: Vec<Entry>,
+pub struct Batch {
+    /// The events.
+    pub events: Vec<Entry>,
     /// The error after these events.
-    pub(super) error: Option<ReadError>,
+    pub error: Option<ReadError>,
     /// The line of a truncated event at the end of the file.
     truncated: Option<u64>,
 }
 
 impl Batch {
     /// Reads about `count_max` events, reusing the memory of `events`.
-    pub(super) fn read(
+    pub fn read(
         reader: &mut Reader<impl BufRead>,
         mut events: Vec<Entry>,
         count_max: usize,
@@ -38,7 +42,7 @@ impl Batch {
     }
 
     /// Whether there is neither an event nor an error: at the end of the file, or in a block of blank lines.
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.events.is_empty() && self.error.is_none()
     }
 
@@ -76,7 +80,7 @@ struct Job {
 type Spent = Arc<Mutex<Vec<Vec<Entry>>>>;
 
 /// The events of a file, block by block.
-pub(super) struct Blocks {
+pub struct Blocks {
     parsed: Receiver<Receiver<Batch>>,
     spent: Spent,
     order: IndexOrder,
@@ -85,7 +89,7 @@ pub(super) struct Blocks {
 
 impl Blocks {
     /// Starts to read and parse in the background.
-    pub(super) fn new(input: impl BufRead + Send + 'static, format: Format) -> Self {
+    pub fn new(input: impl BufRead + Send + 'static, format: Format) -> Self {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         let (jobs, queue) = sync_channel(2 * cores);
         let (results, parsed) = sync_channel(2 * cores);
@@ -100,7 +104,7 @@ impl Blocks {
     }
 
     /// Returns a buffer for reuse. The next thread that uses it frees the events.
-    pub(super) fn give_back(&mut self, events: Vec<Entry>) {
+    pub fn give_back(&mut self, events: Vec<Entry>) {
         if events.capacity() > 0
             && let Ok(mut spent) = self.spent.lock()
         {
@@ -109,7 +113,7 @@ impl Blocks {
     }
 
     /// The line of a truncated event at the end of the file, once that has been reached.
-    pub(super) fn truncated(&self) -> Option<u64> {
+    pub fn truncated(&self) -> Option<u64> {
         self.truncated
     }
 }

@@ -1,0 +1,149 @@
+//! Evidence that an acknowledged write is gone, and was not only missed by replicas that lag.
+
+use super::item::{Action, InternedRules, Item};
+use super::stale::{Index, Stale};
+use crate::function::Function;
+use crate::history::Op;
+use crate::value::ValueId;
+
+/// The first operation on a register that shows a lost write, with that write. `has_settled` says whether the history
+/// marks its final reads.
+pub(super) fn find(ops: &[Op], interned: InternedRules, has_settled: bool) -> Option<Stale> {
+    let items: Vec<Item> = interned.items(ops).collect();
+    let register = Register { ops, interned, index: Index::new(items.iter().copied()) };
+    let mut found: Vec<Stale> = items.iter().filter_map(|item| register.built_on(item)).collect();
+    if has_settled {
+        let is_read = |item: &Item| ops[item.op as usize].function() == Function::Read;
+        for reads in items.split(|item| !is_read(item)) {
+            let first = reads.iter().position(|read| ops[read.op as usize].is_final_read());
+            found.extend(first.into_iter().flat_map(|first| register.missed_by(&reads[first..])));
+        }
+    } else {
+        found.extend(register.missed_at_the_end(&items));
+    }
+    found.into_iter().min_by_key(|stale| stale.read)
+}
+
+struct Register<'a> {
+    ops: &'a [Op],
+    interned: InternedRules,
+    index: Index,
+}
+
+impl Register<'_> {
+    /// The write that a successful compare-and-set skipped, if no later operation saw it either.
+    fn built_on(&self, item: &Item) -> Option<Stale> {
+        let stale = self.index.stale(item).filter(|_| matches!(item.action, Action::Cas(..)))?;
+        (!self.is_seen_after(stale, item.ret)).then_some(stale)
+    }
+
+    /// These reads, if they are several, all are stale, and no later operation saw what they missed.
+    fn missed_by(&self, reads: &[Item]) -> Vec<Stale> {
+        let all: Option<Vec<Stale>> = reads.iter().map(|read| self.index.stale(read)).collect();
+        let is_gone = |all: &Vec<Stale>| {
+            all.len() > 1 && all.iter().all(|stale| !self.is_seen_after(*stale, reads[0].call))
+        };
+        all.filter(is_gone).unwrap_or_default()
+    }
+
+    /// The last reads of a history without marked final reads, if they show a loss.
+    fn missed_at_the_end(&self, items: &[Item]) -> Vec<Stale> {
+        let is_stale_read =
+            |item: &&Item| item.action.leaves().is_none() && self.index.stale(item).is_some();
+        // Writes of unknown outcome that nobody saw do not explain an older value.
+        let certain = items.iter().rev().filter(|item| !item.is_optional());
+        let mut reads: Vec<Item> = certain.take_while(is_stale_read).copied().collect();
+        reads.reverse();
+        let Some(last) = reads.last() else { return Vec::new() };
+        let process = |item: &Item| self.ops[item.op as usize].process();
+        let missed = self.missed_by(&reads);
+        // A history that was stopped at its first violation ends with the reads that were in progress.
+        let is_repeated = reads.iter().any(|read| read.ret < last.call);
+        // The only client that misses what others have seen may be using a replica that lags.
+        let may_lag = missed.first().is_some_and(|stale| {
+            let value = self.value(*stale);
+            let has_seen = |item: &&Item| item.action.observes() == value;
+            let mut seen_by = items.iter().filter(has_seen).map(process).peekable();
+            reads.iter().all(|read| process(read) == process(last))
+                && seen_by.peek().is_some()
+                && seen_by.all(|other| other != process(last))
+        });
+        if is_repeated && !may_lag { missed } else { Vec::new() }
+    }
+
+    fn value(&self, stale: Stale) -> Option<ValueId> {
+        let write = stale.missed as usize;
+        self.interned.item(write, &self.ops[write])?.action.leaves()
+    }
+
+    fn is_seen_after(&self, stale: Stale, position: u32) -> bool {
+        self.value(stale).is_some_and(|value| self.index.is_seen_after(value, position))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Anomaly, Budget, Builder, Proof, Reader, RegisterOptions, check};
+
+    /// The anomaly of operations in a row after `w1` and `w2`: `PROCESS` followed by `wVALUE`, `rVALUE` or `cFROM,TO`; or
+    /// `settled`.
+    fn anomaly(operations: &str) -> Anomaly {
+        let mut text = String::new();
+        for operation in ["0w1", "0w2"].into_iter().chain(operations.split(' ')) {
+            if operation == "settled" {
+                text += "{\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"settled\"}\n";
+                continue;
+            }
+            let (process, value) = (&operation[..1], &operation[2..]);
+            let (f, value) = match &operation[1..2] {
+                "w" => ("write", value.to_owned()),
+                "r" => ("read", value.to_owned()),
+                _ => ("cas", format!("[{value}]")),
+            };
+            for kind in ["invoke", "ok"] {
+                text += &format!(
+                    "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n"
+                );
+            }
+        }
+        let mut builder = Builder::default();
+        for event in Reader::new(text.as_bytes(), None).unwrap() {
+            builder.push(&event.unwrap()).unwrap();
+        }
+        let report = check(&builder.finish(), &RegisterOptions::default(), Budget::GENEROUS);
+        let Proof::Counterexample(found) = &report.keys[0].proof else { panic!("{operations}") };
+        found.anomaly
+    }
+
+    #[test]
+    fn a_write_is_lost_if_the_history_shows_that_it_is_gone() {
+        for operations in [
+            "1r1 2r1",
+            "1r1 1r1",
+            "1r2 1r1 1r1",
+            "1r2 2r1 3r1",
+            "1c1,3 2r3",
+            "1r2 settled 1r1 2r1",
+            "settled 1r1 2r1 0w3 settled 1r3 2r3",
+        ] {
+            assert_eq!(anomaly(operations), Anomaly::LostWrite, "{operations}");
+        }
+    }
+
+    #[test]
+    fn otherwise_reads_of_old_values_are_stale() {
+        for operations in [
+            "1r1",
+            "1r1 2r1 1r2",
+            "1r1 2r1 0w3 1r3",
+            "1r1 2r1 0w3",
+            "1r2 2r1 2r1",
+            "1c1,3 2r2",
+            "1r1 2r1 settled",
+            "settled 1r2 2r1 3r1",
+            "settled 1r1 2r1 settled 1r2 2r2",
+        ] {
+            assert_eq!(anomaly(operations), Anomaly::StaleRead, "{operations}");
+        }
+    }
+}

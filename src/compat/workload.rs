@@ -1,0 +1,64 @@
+//! Workloads that were written for the defaults and definitions of earlier releases.
+
+use quorate_checker::compat::was_called_lost;
+use quorate_checker::{Anomaly, History};
+
+use crate::promise::{reads_meet_writes, writes_meet_writes};
+use crate::protocol::{Configuration, Contact};
+use crate::workload::Expectation;
+
+/// The setting that releases before 0.2.0 lack.
+const QUERY: &str = "cluster.query";
+
+/// Fields that every release writes into a stored workload, and that people hardly ever give together.
+const OF_STORED: [&str; 6] = [
+    "cluster.write_back",
+    "cluster.missing_value",
+    "cluster.digests",
+    "clients.settle",
+    "network.duplication",
+    "disk.fsync",
+];
+
+/// The configuration with the ABD of releases before 0.2.0, whose writes query a write quorum; `None` for other
+/// protocols.
+pub(crate) fn with_earlier_query(config: &Configuration) -> Option<Configuration> {
+    config.clone().with("query", "write-quorum").ok()
+}
+
+/// The configuration that a file without `query` stands for, if that is not the default. Stored workloads keep their
+/// variant, and so do scripts, whose steps depend on it, and files that expect what only this variant shows. `has`
+/// tells which fields the file has.
+pub(crate) fn keep_query(
+    config: &Configuration,
+    has: impl Fn(&str) -> bool,
+    expects_violation: bool,
+) -> Option<Configuration> {
+    let is_same = config.r == config.w
+        && config.system.is_none()
+        && config.mutant.is_none()
+        && config.contact != Contact::RandomQuorum;
+    let needs_it = || expects_violation && reads_meet_writes(config) && !writes_meet_writes(config);
+    let is_earlier = || has("script") || OF_STORED.into_iter().all(&has) || needs_it();
+    (!has(QUERY) && !is_same && is_earlier()).then(|| with_earlier_query(config))?
+}
+
+/// Whether the text of a stored workload is from a release before 0.2.0.
+pub(crate) fn lacks_query(text: &str) -> bool {
+    !text.lines().any(|line| line.starts_with("query = "))
+}
+
+/// The expectation of a run in today's names. Releases before 0.2.0 called a write lost if two reads missed it, and
+/// none returned it later. Expecting a stale read includes lost writes.
+pub(crate) fn expectation(expect: Expectation, history: &History) -> Expectation {
+    if expect == Expectation::Anomaly(Anomaly::LostWrite) && was_called_lost(history) {
+        return Expectation::Anomaly(Anomaly::StaleRead);
+    }
+    expect
+}
+
+/// Whether a finding among many runs meets an expectation as releases before 0.2.0 named it. They called most stale
+/// reads lost writes.
+pub(crate) fn was_shown_by(expect: Expectation, finding: &str) -> bool {
+    expect == Expectation::Anomaly(Anomaly::LostWrite) && finding == Anomaly::StaleRead.name()
+}
