@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use quorate_checker::Isolation;
+
 use super::{Shell, project};
 
 /// A history from lines of `TIME PROCESS TYPE F FIELDS`, where the fields are part of a JSON object.
@@ -68,6 +70,8 @@ fn on_histories_of_registers() {
         r#"2 0 ok write "Key":"a","value":1"#,
         r#"3 0 invoke read "Key":"b","value":null"#,
         r#"4 0 ok read "Key":"b","value":null"#,
+        r#"5 0 invoke read "Key":"a","value":null"#,
+        r#"6 0 ok read "Key":"a","value":1"#,
     ]);
     let cases = [
         (valid.clone(), 0, "Linearizable"),
@@ -85,7 +89,9 @@ fn on_histories_of_registers() {
         (stale.replace("\"value\"", "\"val\""), 2, "`val` was ignored"),
         (stale.replace("\"value\"", "\"payload\""), 2, "no write has a value"),
         (valid.replace("\"read\",\"value\"", "\"read\",\"result\""), 2, "`result` was ignored"),
+        (two_keys.replace("Key", "account"), 2, "`account` was ignored"),
         (two_keys, 2, "`Key` was ignored"),
+        (valid.replace("\"read\",\"value\"", "\"read\",\"got\""), 2, "`got` was ignored"),
         (stale.replace("\"value\"", "\"node\":\"n1\",\"value\""), 1, "stale-read"),
     ];
     for (text, code, why) in cases {
@@ -93,6 +99,81 @@ fn on_histories_of_registers() {
         shell.write("history.jsonl", &text);
         let headline = assert_conclusion(&shell, "history.jsonl", true, code);
         assert!(headline.contains(why), "{headline}\n{text}");
+    }
+}
+
+/// A recorded history as it is, truncated, and followed by another log that begins anew.
+fn whole_truncated_and_joined(path: &str) -> [String; 3] {
+    let text = fs::read_to_string(project(&format!("histories/{path}"))).unwrap();
+    let joined = text.clone()
+        + &history(&[
+            r#"1 99 invoke txn "value":[["r",99,null]]"#,
+            r#"2 99 ok txn "value":[["r",99,null]]"#,
+        ]);
+    [text.clone(), text.clone() + &text[..12], joined]
+}
+
+#[test]
+fn on_logs_and_transactions() {
+    for (path, codes) in [
+        ("log/linearizable/polled-in-order.edn", [0, 2]),
+        ("log/not-linearizable/lost-write.edn", [1, 1]),
+        ("list-append/linearizable/one-at-a-time.jsonl", [0, 2]),
+        ("list-append/not-linearizable/write-skew.jsonl", [1, 1]),
+        ("multi-register/linearizable/one-at-a-time.jsonl", [0, 2]),
+    ] {
+        let [whole, truncated, joined] = whole_truncated_and_joined(path);
+        let name = path.rsplit('/').next().unwrap();
+        for (text, code) in [(whole, codes[0]), (truncated, codes[1])] {
+            let shell = Shell::new();
+            shell.write(name, text);
+            assert_conclusion(&shell, name, false, code);
+        }
+        if path.contains("one-at-a-time") {
+            let shell = Shell::new();
+            shell.write(name, joined);
+            assert!(assert_conclusion(&shell, name, false, 2).contains("time goes back"));
+        }
+    }
+}
+
+#[test]
+fn on_transactions_at_each_level() {
+    let shell = Shell::new();
+    let path = "list-append/linearizable/one-at-a-time.jsonl";
+    let [whole, truncated, joined] = whole_truncated_and_joined(path);
+    let unread = history(&[
+        r#"1 0 invoke txn "value":[["append",0,1]]"#,
+        r#"2 0 ok txn "value":[["append",0,1]]"#,
+    ]);
+    let unwritten = history(&[
+        r#"1 0 invoke txn "value":[["append",0,1]]"#,
+        r#"2 0 ok txn "value":[["append",0,1]]"#,
+        r#"3 1 invoke txn "value":[["r",0,null]]"#,
+        r#"4 1 ok txn "value":[["r",0,[1,7]]]"#,
+    ]);
+    for (text, code) in [(whole, 0), (unwritten, 1), (unread, 2), (truncated, 2), (joined, 2)] {
+        shell.write("history.jsonl", text);
+        for level in Isolation::ALL {
+            let level = level.to_string().replace(' ', "-");
+            shell.quorate(&format!("check history.jsonl --condition {level}")).ends(code);
+        }
+    }
+}
+
+#[test]
+fn on_workloads_in_single_runs_and_campaigns() {
+    let bug = "[cluster]\nmutant = \"reuses-version\"\n";
+    for (workload, ops, code) in [("", 300, 0), (bug, 1000, 1), ("", 4, 2)] {
+        let shell = Shell::new();
+        shell.write("w.toml", workload);
+        for command in [
+            "run --seed 1",
+            "torture --runs 4",
+            "compare --rounds 2 --conditions healthy,partitioned",
+        ] {
+            shell.quorate(&format!("{command} w.toml --ops {ops}")).ends(code);
+        }
     }
 }
 

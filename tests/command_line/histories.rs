@@ -245,7 +245,7 @@ fn invalid_histories_are_rejected_with_a_reason() {
 #[test]
 fn histories_can_be_read_from_a_directory_or_standard_input() {
     let shell = Shell::new();
-    shell.quorate("run --ops 50 --seed 1 --quiet").ends(0);
+    shell.quorate("run --ops 200 --seed 1 --quiet").ends(0);
     let run = shell.only_run();
     let (whole, file) = (shell.quorate(&format!("check {run}")), format!("{run}/history.jsonl"));
     let summary = |out: &str| out.split_once(": ").expect("a path").1.to_owned();

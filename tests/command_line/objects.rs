@@ -340,7 +340,7 @@ fn runs_with_sets_report_elements_instead_of_registers() {
         evidence     360 operations on 5 sets in 344.05ms: 357 ok, 3 fail, 0 info; 3.7
                      messages per operation
                      119 of 219 ok reads overlapped an add to the same set
-                     partition: 1 fault, which overlapped 159 operations
+                     partition: 1 fault, which overlapped 156 operations
                      5 of 5 sets read after the last fault
 
         contradiction on key 2: no order of these operations explains what they returned

@@ -112,7 +112,7 @@ fn a_run_directory_is_enough_to_reproduce_and_verify_the_run() {
 #[test]
 fn replay_reports_the_first_line_that_differs() {
     let shell = Shell::new();
-    shell.quorate("run --ops 100 --seed 7").ends(0);
+    shell.quorate("run --ops 300 --seed 7").ends(0);
     let run = shell.only_run();
     let path = format!("{run}/history.jsonl");
     let history = fs::read_to_string(shell.path(&path)).expect("there is a history");

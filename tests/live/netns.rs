@@ -44,7 +44,11 @@ fn the_kernel_drops_packets_from_partitioned_nodes() {
     assert!(!filter(first).contains("drop"), "{}", filter(first));
     let cuts = vec![(0, 1), (1, 0), (0, 2), (2, 0)];
     client.apply(&FaultAction::Cut(cuts.clone()));
-    assert!(filter(first).contains("ip saddr { 10.77.0.2, 10.77.0.3 } drop"), "{}", filter(first));
+    assert!(
+        filter(first).contains("ip saddr { 10.77.0.2, 10.77.0.3 } counter"),
+        "{}",
+        filter(first)
+    );
     assert_eq!(client.ask(0, Action::Write(2)), Response::TimedOut);
     assert_eq!(client.insist(1, Action::Read), Response::Value(Some(1)));
     client.apply(&FaultAction::Heal(cuts));

@@ -11,7 +11,8 @@ fn counters_and_sets_survive_crashes_and_partitions() {
             "expect = \"promise\"\n[cluster]\nprotocol = \"crdt\"\nanti_entropy = true\n\
              [clients]\nobject = \"{object}\"\nops_per_key = 100\nops = 2_000\nrate = 1_000.0\n\
              time_limit = \"20s\"\nrecovery = \"10s\"\nsettle = \"1s\"\n\
-             [[nemesis]]\nfault = \"partition\"\n[[nemesis]]\nfault = \"crash\"\n"
+             [[nemesis]]\nfault = \"partition\"\ninterval = \"600ms\"\nduration = \"100ms\"\n\
+             [[nemesis]]\nfault = \"crash\"\ntargets = [\"one\"]\ninterval = \"600ms\"\nduration = \"100ms\"\n"
         );
         shell.write("objects.toml", workload);
         let run =

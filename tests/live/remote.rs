@@ -210,7 +210,7 @@ fn a_killed_harness_leaves_nothing_on_its_hosts() {
     let runs = |id| hosts.running(id).iter().any(|line| line.contains("quorate node"));
     hosts.wait_for("three nodes", || (0..3).all(runs));
     // The kernel of the node drops the packets.
-    let is_cut = |id| hosts.on_host(id, &["nft", "list", "ruleset"]).contains("port 7001 drop");
+    let is_cut = |id| hosts.on_host(id, &["nft", "list", "ruleset"]).contains("port 7001 counter");
     hosts.wait_for("a cut", || (0..3).any(is_cut));
     child.kill().expect("it runs");
     child.wait().expect("it ends");

@@ -31,7 +31,7 @@ const RAFT: &str = "protocol = \"raft\"";
 
 #[test]
 fn locks_are_exclusive_if_compare_and_set_is_atomic() {
-    let faults = "recovery = \"5s\"\n[[nemesis]]\nfault = \"partition\"";
+    let faults = "recovery = \"5s\"\n[[nemesis]]\nfault = \"partition\"\ninterval = \"100ms\"\nduration = \"30ms\"";
     for cluster in [RAFT, "protocol = \"raft\"\nreads = \"any\"", "protocol = \"caspaxos\""] {
         let headline = of_locks(cluster, faults);
         assert!(headline.starts_with("✓ Linearizable"), "{cluster}: {headline}");

@@ -35,7 +35,7 @@ fn answer(judged: &Judged) -> (String, u8) {
 fn each_judgement_has_its_headline() {
     let strict = judged(STRICT, 1);
     assert_eq!((strict.verdict, strict.judgement), (Verdict::Valid, Judgement::Kept));
-    let headline = "✓ Linearizable, as R + W > N and 2W > N guarantee";
+    let headline = "✓ Linearizable, as R + W > N guarantees; no faults were injected";
     assert_eq!(answer(&strict), (headline.to_owned(), 0));
 
     let loose = judged(LOOSE, 1);
@@ -44,7 +44,7 @@ fn each_judgement_has_its_headline() {
     assert!(headline.ends_with("R + W <= N does not guarantee linearizability"), "{headline}");
     assert_eq!(code, 1);
 
-    let lucky = judged(&LOOSE.replace("ops = 1000", "ops = 10\nkeys = 10"), 1);
+    let lucky = judged(&LOOSE.replace("ops = 1000", "ops = 40\nkeys = 40"), 1);
     assert_eq!((lucky.verdict, lucky.judgement), (Verdict::Valid, Judgement::NotShown));
     let headline = "? Inconclusive: linearizable so far, but R + W <= N does not guarantee it";
     assert_eq!(answer(&lucky), (headline.to_owned(), 2));
@@ -172,6 +172,7 @@ fn evidence_agrees_with_an_independent_count() {
         });
         let contended = contended.count() as u64;
         let ok = ops.iter().filter(|op| op.outcome() == Outcome::Ok).count() as u64;
+        let ops: Vec<&Op> = ops.into_iter().filter(|op| op.outcome() != Outcome::Fail).collect();
         let mut by_kind = Vec::new();
         for kind in [&FaultKind::CRASH, &FaultKind::PARTITION] {
             let windows = run.faults.iter().filter(|window| window.kind == kind);
@@ -194,4 +195,34 @@ fn evidence_agrees_with_an_independent_count() {
         assert_eq!(vec![of(&FaultKind::CRASH), of(&FaultKind::PARTITION)], by_kind);
         assert!(by_kind[1].1 < by_kind[1].0, "every partition met an operation: {by_kind:?}");
     }
+}
+
+#[test]
+fn the_default_protocol_needs_only_that_reads_and_writes_intersect() {
+    let cluster =
+        "[clients]\nops = 600\nkeys = 1\nops_per_key = 8\n[cluster]\nnodes = 3\nr = 3\nw = 1\n";
+    let verdicts = |text: &str| [1, 2, 3].map(|seed| judged(text, seed).judgement);
+    assert_eq!(verdicts(cluster), [Judgement::Kept; 3]);
+    let variant = format!("{cluster}query = \"write-quorum\"\n");
+    assert_eq!(verdicts(&variant), [Judgement::WeakerByDesign; 3]);
+    // A file that expects what only the variant shows was written for it.
+    let old = judged(&format!("expect = \"lost-write\"\n{cluster}"), 1);
+    assert_eq!((old.judgement, answer(&old).1), (Judgement::WeakerByDesign, 0));
+}
+
+#[test]
+fn a_pass_needs_service_between_the_faults() {
+    let gap = |text: &str| judged(text, 1).evidence.vacuous;
+    assert!(gap("[clients]\nops = 8\n").starts_with("too few writes succeeded"));
+    let crashes = |interval: &str, duration: &str| {
+        gap(&format!(
+            "[clients]\nops = 100_000\nrate = 500\ntime_limit = \"2s\"\n\n[[nemesis]]\nfault = \"crash\"\n\
+             targets = [\"all\"]\ninterval = \"{interval}\"\nduration = \"{duration}\"\n"
+        ))
+    };
+    assert_eq!(crashes("200ms", "50ms"), "");
+    let never_back = crashes("200ms", "1h");
+    assert!(never_back.contains("first fault"), "{never_back}");
+    let hardly_back = crashes("3ms", "50ms");
+    assert!(hardly_back.contains("succeeded after only"), "{hardly_back}");
 }

@@ -219,7 +219,8 @@ fn disjoint_read_and_write_quorums_miss_a_completed_write() {
 
 #[test]
 fn disjoint_write_quorums_lose_the_later_write() {
-    let mut script = Script::new(Configuration::new(Protocol::Abd, 4, 3, 2));
+    let config = Configuration::new(Protocol::Abd, 4, 3, 2).with("query", "write-quorum");
+    let mut script = Script::new(config.expect("abd has this setting"));
     let first = script.write(A, 2, 1);
     script.talk(&[A, B]);
     script.assert_written(first);

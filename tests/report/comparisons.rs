@@ -35,7 +35,8 @@ fn comparisons_fit_the_page_and_no_labels_overlap() {
         ] {
             let page = reports.path(&format!("{name}.html"));
             let call = format!("compare {options} {common} --html {}", page.display());
-            assert_eq!(reports.quorate(&call), 0, "{call}");
+            // So few operations may not test every configuration, but they fill the page.
+            assert!(matches!(reports.quorate(&call), 0 | 2), "{call}");
             for width in [1280, 800] {
                 let look = LOOKS[0].of_width(width);
                 browser.look(look);

@@ -295,7 +295,7 @@ fn services_are_killed_and_partitioned_over_ssh() {
     let expected = "kill --signal=KILL etcd\nstop etcd\nstart etcd\nkill --signal=STOP etcd\n\
                     kill --signal=CONT etcd\n\
                     table inet quorate-10.0.0.2 { chain input { type filter hook input priority -10; \
-                    ip saddr 10.0.0.2 drop; }; }\n\
+                    ip saddr 10.0.0.2 counter drop; }; }\n\
                     table inet quorate-10.0.0.2; delete table inet quorate-10.0.0.2\n";
     assert_eq!(calls, expected);
 }

@@ -56,6 +56,14 @@ impl Run {
     fn shows_anomaly(&self, called: Called) -> Attempt {
         called.shows(0)?;
         assert_eq!(self.verdict["judgement"], "weaker-by-design", "{:#}", self.verdict);
+        // Lag is no loss, and a workload for a loss must have evidence of it.
+        let violations = self.verdict["violations"].as_array().expect("it is a list");
+        let has_loss = violations.iter().any(|violation| violation["anomaly"] == "lost-write");
+        match self.verdict["expected"].as_str() {
+            Some("stale-read") => assert!(!has_loss, "{:#}", self.verdict),
+            Some("lost-write") => or_miss(has_loss, "no write is shown to be lost")?,
+            _ => {}
+        }
         or_miss(self.has_evidence(), &self.verdict["evidence"])
     }
 

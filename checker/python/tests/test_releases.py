@@ -121,8 +121,8 @@ def test_a_pickle_of_a_newer_version_is_refused():
     result = quorate.check(written_and_read(1))
     for each in (result, result.keys[0]):
         stored = pickle.dumps(each)
-        assert stored.count(b'{"version":2,') == 1
-        with pytest.raises(quorate.QuorateError, match=r"newer version of quorate: it has format 3.*upgrade"):
-            pickle.loads(stored.replace(b'{"version":2,', b'{"version":3,'))
-        with pytest.raises(quorate.QuorateError, match="has format 0; expected 1 to 2"):
-            pickle.loads(stored.replace(b'{"version":2,', b'{"version":0,'))
+        assert stored.count(b'{"version":3,') == 1
+        with pytest.raises(quorate.QuorateError, match=r"newer version of quorate: it has format 4.*upgrade"):
+            pickle.loads(stored.replace(b'{"version":3,', b'{"version":4,'))
+        with pytest.raises(quorate.QuorateError, match="has format 0; expected 1 to 3"):
+            pickle.loads(stored.replace(b'{"version":3,', b'{"version":0,'))

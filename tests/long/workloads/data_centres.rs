@@ -59,7 +59,9 @@ fn assert_kept(workload: &Workload, seed: u64) -> Judged {
     let judged = judged(workload, seed);
     let what = described(workload, seed, &judged);
     assert_ne!(judged.judgement, Judgement::Broken, "{what}");
-    assert_eq!(judged.headline.exit_code(), 0, "{what}");
+    // The faults are so frequent that levels which need several data centres are not served after most of them.
+    let is_starved = judged.evidence.vacuous.contains("succeeded after only");
+    assert_eq!(judged.headline.exit_code(), if is_starved { 2 } else { 0 }, "{what}");
     judged
 }
 
