@@ -6,17 +6,24 @@ use crate::function::Function;
 use crate::history::Op;
 use crate::value::ValueId;
 
-/// The first operation on a register that shows a lost write, with that write. `has_settled` says whether the history
-/// marks its final reads.
-pub(super) fn find(ops: &[Op], interned: InternedRules, has_settled: bool) -> Option<Stale> {
+/// The first operation on a register that shows a lost write, with that write. `settled` is the position after which
+/// the last final reads begin, if the history marks them.
+pub(super) fn find(ops: &[Op], interned: InternedRules, settled: Option<u32>) -> Option<Stale> {
     let items: Vec<Item> = interned.items(ops).collect();
     let register = Register { ops, interned, index: Index::new(items.iter().copied()) };
     let mut found: Vec<Stale> = items.iter().filter_map(|item| register.built_on(item)).collect();
-    if has_settled {
+    if let Some(settled) = settled {
         let is_read = |item: &Item| ops[item.op as usize].function() == Function::Read;
         for reads in items.split(|item| !is_read(item)) {
             let first = reads.iter().position(|read| ops[read.op as usize].is_final_read());
             found.extend(first.into_iter().flat_map(|first| register.missed_by(&reads[first..])));
+            // An earlier round may still have reached a deposed primary, which discards its writes later.
+            let is_last = |read: &Item| {
+                let op = &ops[read.op as usize];
+                op.is_final_read() && op.call > settled
+            };
+            let last = reads.iter().position(is_last);
+            found.extend(last.into_iter().flat_map(|last| register.missed_by(&reads[last..])));
         }
     } else {
         found.extend(register.missed_at_the_end(&items));
@@ -124,6 +131,7 @@ mod tests {
             "1r2 2r1 3r1",
             "1c1,3 2r3",
             "1r2 settled 1r1 2r1",
+            "settled 1r2 2r1 settled 1r1 2r1",
             "settled 1r1 2r1 0w3 settled 1r3 2r3",
         ] {
             assert_eq!(anomaly(operations), Anomaly::LostWrite, "{operations}");

@@ -43,9 +43,9 @@ pub fn check_keys<'h>(
 ) -> impl Iterator<Item = KeyReport> + 'h {
     let interned = InternedRules::new(rules, &history.values);
     let mut decider = Decider::new(interned, InternedRules::value_count(&history.values), budget);
-    let has_settled = history.settled.is_some();
+    let settled = history.settled;
     keys.into_iter()
-        .map(move |number| check_key(&mut decider, &history.keys[number], has_settled, budget))
+        .map(move |number| check_key(&mut decider, &history.keys[number], settled, budget))
 }
 
 /// Whether the operations of one register are linearizable, without a proof. `None` if the budget ran out.
@@ -64,7 +64,7 @@ pub(crate) fn is_linearizable(
 fn check_key(
     decider: &mut Decider,
     key: &KeyHistory,
-    has_settled: bool,
+    settled: Option<u32>,
     budget: Budget,
 ) -> KeyReport {
     decider.budget = budget;
@@ -74,7 +74,7 @@ fn check_key(
         Found::GaveUp(gave_up) => Proof::GaveUp(gave_up),
         Found::Counterexample(culprits) => {
             let effort = Effort::after(steps, budget);
-            let lost = lost::find(&key.ops, decider.interned, has_settled);
+            let lost = lost::find(&key.ops, decider.interned, settled);
             let culprits = better_culprits(decider.interned, &key.ops, culprits, lost);
             let mut found = Minimiser::new(decider, &key.ops, effort).minimise(&culprits);
             let is_cited = |lost: Stale| found.ops.iter().any(|cited| cited.op == lost.read);
