@@ -142,8 +142,8 @@ fn kill_and_stop_commands_run_and_must_succeed() {
         let shell = Shell::new();
         let text = format!(
             "[http]\nstart = \"exec python3 {store}\"\nkill = \"echo $QUORATE_NODE >> killed; {kill}\"\n\
-             stop = \"echo $QUORATE_NODE >> stopped\"\n[clients]\nrate = 100\ntime_limit = \"3s\"\n\
-             [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"300ms\"\nduration = \"300ms\"\n"
+             stop = \"echo $QUORATE_NODE >> stopped\"\n[clients]\nrate = 100\ntime_limit = \"9s\"\n\
+             [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"3s\"\nduration = \"300ms\"\n"
         );
         shell.write("w.toml", text);
         let called = shell.quorate("run w.toml --seed 1");

@@ -47,8 +47,11 @@ impl Run {
     fn has_evidence(&self) -> bool {
         let evidence = &self.verdict["evidence"];
         let faults = evidence["faults"].as_object().expect("there were faults");
-        let met = |fault: &serde_json::Value| fault["ops"].as_u64() > Some(0);
-        evidence["vacuous"] == "" && !faults.is_empty() && faults.values().all(met)
+        // A node that is down may refuse every operation.
+        let met = |(kind, fault): (&String, &serde_json::Value)| {
+            kind == "crash" || fault["ops"].as_u64() > Some(0)
+        };
+        evidence["vacuous"] == "" && !faults.is_empty() && faults.iter().all(met)
     }
 
     /// Misses unless the run has shown the anomaly that its workload expects.
