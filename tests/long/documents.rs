@@ -32,7 +32,9 @@ fn output(command: &str, dir: &Path) -> String {
         .current_dir(dir)
         .output()
         .expect("it starts");
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{command}");
+    // On a busy machine, a command takes long enough to print its progress.
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(errors.lines().find(|line| !line.ends_with('%')), None, "{command}");
     let text = String::from_utf8(output.stdout).expect("it is text");
     let parts = text.split("store/").enumerate().map(|(place, part)| {
         let is_time = place > 0 && part.get(8..9) == Some("T") && part.len() > BEGAN.len();
