@@ -160,7 +160,7 @@ pub enum Response {
 /// error has always failed.
 #[derive(Debug, PartialEq, Eq)]
 pub struct KnownError {
-    /// The text that identifies the error message.
+    /// The code of the error, or the text that identifies it if the system has no codes.
     pub pattern: &'static str,
     /// The name used in histories.
     pub name: &'static str,
@@ -189,6 +189,11 @@ impl KnownError {
     /// An error after which the operation may have taken effect.
     pub const fn info(pattern: &'static str, name: &'static str, reason: &'static str) -> Self {
         Self { pattern, name, is_definite: false, reason }
+    }
+
+    /// The entry whose pattern is this code, or [`Self::UNKNOWN`].
+    pub fn with_code(table: &'static [Self], code: &str) -> &'static Self {
+        table.iter().find(|error| error.pattern == code).unwrap_or(&Self::UNKNOWN)
     }
 
     /// The first entry whose pattern occurs in the message, or [`Self::UNKNOWN`].

@@ -3,9 +3,10 @@
 #[cfg(feature = "tls")]
 mod tls;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -14,6 +15,8 @@ use tokio::net::TcpStream;
 
 #[cfg(feature = "tls")]
 use tls::Tls;
+
+use crate::setup::Setup;
 
 /// A server, and how clients get access to it.
 #[derive(Debug, Clone)]
@@ -30,6 +33,14 @@ pub struct Access {
     /// The user and the password.
     pub login: Option<Login>,
     tls: Option<Tls>,
+    /// The path of the URL, such as a database; empty if there is none.
+    pub(crate) path: String,
+    /// The options of the URL.
+    pub(crate) options: BTreeMap<&'static str, String>,
+    /// The address of a server that has none in IPv4.
+    pub(crate) ipv6: Option<Ipv6Addr>,
+    /// The setup of its cluster. It is here because programs construct clusters and members field by field.
+    pub(crate) setup: Option<&'static Setup>,
 }
 
 /// A user and the password. Neither [`fmt::Debug`] nor anything else prints the password.
@@ -65,7 +76,7 @@ enum Tls {}
 
 #[cfg(not(feature = "tls"))]
 impl Tls {
-    fn new(_files: &TlsFiles, _host: &str) -> io::Result<Self> {
+    fn new(_files: &TlsFiles, _host: &str, _checks_hostname: bool) -> io::Result<Self> {
         Err(io::Error::other(crate::feature::MissingFeature("tls")))
     }
 
@@ -87,8 +98,28 @@ impl Access {
     /// # Errors
     /// If a file cannot be used.
     pub fn new(login: Option<Login>, files: Option<&TlsFiles>, host: &str) -> io::Result<Self> {
-        let tls = files.map(|files| Tls::new(files, host)).transpose()?;
-        Ok(Self { login, tls })
+        Self::with_tls(login, files, host, true)
+    }
+
+    /// The same, where the certificate may have any name unless `checks_hostname`.
+    pub(crate) fn with_tls(
+        login: Option<Login>,
+        files: Option<&TlsFiles>,
+        host: &str,
+        checks_hostname: bool,
+    ) -> io::Result<Self> {
+        let tls = files.map(|files| Tls::new(files, host, checks_hostname)).transpose()?;
+        Ok(Self { login, tls, ..Self::default() })
+    }
+
+    /// The access to the nodes of a cluster that Quorate starts.
+    pub(crate) fn of_setup(setup: &'static Setup) -> Self {
+        Self { setup: Some(setup), ..Self::default() }
+    }
+
+    /// The value of an option of the URL.
+    pub fn option(&self, name: &str) -> Option<&str> {
+        self.options.get(name).map(String::as_str)
     }
 }
 

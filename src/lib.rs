@@ -14,6 +14,7 @@
 //! | [`latency`] | distributions of latencies | |
 //! | [`quorum`] | quorum systems and their properties | know protocols |
 //! | [`topology`] | nodes, racks, regions and the placement of replicas; which failures a rule tolerates | know any system |
+//! | [`setup`] | the setup of a real cluster: what the user chose, and what its nodes report | ask them |
 //! | [`protocol`] | replication protocols, sans-I/O, and what each guarantees | use threads, sockets, clocks or randomness |
 //! | [`client`] | the operations of clients, and whether a response means ok, fail or info | |
 //! | [`object`] | the kinds of objects: their operations, defaults, models, guarantees and requirements | know workloads or worlds |
@@ -69,6 +70,7 @@ pub mod report;
 pub mod rng;
 pub mod run;
 pub mod serve;
+pub mod setup;
 pub mod store;
 pub mod systems;
 pub mod time;

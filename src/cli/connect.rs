@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use clap::Args;
 
 use crate::endpoint::TlsFiles;
-use crate::systems::Existing;
+use crate::systems::{Existing, HOSTNAME};
+use crate::world::live::{Members, discover};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct TlsArgs {
@@ -25,14 +26,43 @@ pub(super) struct TlsArgs {
     /// PEM file with the private key of that certificate.
     #[arg(id = "tls_key", long = "tls-key", value_name = "FILE", requires = "tls_cert")]
     pub(super) key: Option<PathBuf>,
+    /// Accept the certificates of these authorities whichever host they name.
+    #[arg(id = "tls_skip_hostname", long = "tls-skip-hostname")]
+    pub(super) skips_hostname: bool,
 }
 
 impl TlsArgs {
     /// The cluster with this URL.
     pub(super) fn cluster(&self, url: &str) -> Result<Existing> {
-        let existing = Existing::parse(url).map_err(|problem| anyhow!("--connect: {problem}"))?;
+        let mut existing =
+            Existing::parse(url).map_err(|problem| anyhow!("--connect: {problem}"))?;
         let identity = self.cert.clone().zip(self.key.clone());
-        let tls = self.ca.clone().map(|ca| TlsFiles { ca, identity });
-        Ok(Existing { tls, ..existing })
+        existing.tls = self.ca.clone().map(|ca| TlsFiles { ca, identity }).or(existing.tls);
+        if self.skips_hostname {
+            if existing.tls.is_none() {
+                bail!("--tls-skip-hostname has no effect without TLS; expected --tls-ca as well");
+            }
+            existing.set_option(HOSTNAME, "skip").map_err(anyhow::Error::msg)?;
+        }
+        Ok(existing)
     }
+
+    /// Fails if any of these options was given, because there is no cluster to connect to.
+    pub(super) fn refuse(&self) -> Result<()> {
+        if self.ca.is_some() || self.skips_hostname {
+            bail!(
+                "the options for TLS apply to a cluster that already runs; expected --connect as well"
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Discovers the nodes to test, and warns of the members that are not among them.
+pub(super) fn discover_for_test(existing: &Existing) -> Result<Existing> {
+    let existing = discover(existing, Members::Usual)?;
+    for (name, why) in existing.system.setup().discovered.iter().flat_map(|all| &all.left_out) {
+        tracing::warn!("the member {name} is not tested: {why}");
+    }
+    Ok(existing)
 }

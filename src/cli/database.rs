@@ -1,5 +1,6 @@
 //! Options that describe a cluster of a database: its settings, such as Cassandra's consistency levels, and its nodes.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{Context, Error, Result, bail};
@@ -8,7 +9,8 @@ use clap::Args;
 use crate::deployment::{Deployment, Options};
 use crate::promise::Hazards;
 use crate::report::{assumed, wrap};
-use crate::workload::{DatabaseConfig, File, Replication, SYSTEMS};
+use crate::systems::Existing;
+use crate::workload::{DatabaseConfig, File, Replication, SYSTEMS, System};
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
@@ -128,7 +130,29 @@ impl DatabaseArgs {
         system: Option<&str>,
         counts: Vec<String>,
     ) -> Result<Deployment> {
-        let options = Options {
+        self.options(system, counts)?.deployment().map_err(Error::msg)
+    }
+
+    /// The cluster that has reported this, as changed by these options.
+    pub(super) fn discovered(&self, existing: &Existing) -> Result<Deployment> {
+        let view = existing.system.setup().view().context("the cluster has reported nothing")?;
+        let discovered = Deployment::of_view(view).map_err(Error::msg)?;
+        let mut options =
+            Options { discovered: Some(discovered), ..self.options(None, Vec::new())? };
+        if let Some(system) = view.rule.and_then(System::named) {
+            let in_url =
+                existing.settings().into_iter().map(|(name, value)| (name.to_owned(), value));
+            let is_new =
+                |one: &_| !options.settings.iter().any(|given| system.is_same_setting(one, given));
+            let in_url: Vec<_> = in_url.filter(is_new).collect();
+            options.settings.extend(in_url);
+        }
+        options.deployment().map_err(Error::msg)
+    }
+
+    fn options(&self, system: Option<&str>, counts: Vec<String>) -> Result<Options> {
+        Ok(Options {
+            discovered: None,
             system: system.map(str::to_owned),
             files: self.from.iter().map(read).collect::<Result<_>>()?,
             only: self.only.clone(),
@@ -140,8 +164,7 @@ impl DatabaseArgs {
             nodes: self.node.clone(),
             controllers: self.controllers.clone(),
             down: self.down.clone(),
-        };
-        options.deployment().map_err(Error::msg)
+        })
     }
 
     /// Whether `like` or a file names a database.
@@ -217,14 +240,24 @@ impl DatabaseArgs {
         }
     }
 
-    /// Fails if any option but `--read` and `--write` was given: installed databases support no others.
-    pub(super) fn refuse_all_but_levels(&self) -> Result<()> {
-        match (Self { read: None, write: None, ..self.clone() }).given() {
-            None => Ok(()),
-            Some(name) => bail!(
-                "{name} does not apply to an installed database; expected only --n, --read and --write"
-            ),
+    /// Gives a real system these options, except for the levels. Fails if one only describes a deployment.
+    pub(super) fn set_up(&self, file: &mut File) -> Result<()> {
+        let (set, node) = (Vec::new(), Vec::new());
+        let others =
+            Self { read: None, write: None, rf: None, min_insync: None, set, node, ..self.clone() };
+        if let Some(name) = others.given() {
+            bail!(
+                "{name} does not apply to a real database; expected only --n, --read, --write, --rf, --node and --set"
+            );
         }
+        file.set_of_system("rf", "--rf", self.rf.as_ref().map(ToString::to_string));
+        file.set_of_system("node", "--node", Some(self.node.clone()).filter(|all| !all.is_empty()));
+        let min_insync =
+            self.min_insync.iter().map(|count| ("min.insync.replicas".to_owned(), count.clone()));
+        let settings: BTreeMap<String, String> = min_insync.chain(self.set.clone()).collect();
+        let option = if self.set.is_empty() { "--min-insync" } else { "--set" };
+        file.set_of_system("settings", option, Some(settings).filter(|all| !all.is_empty()));
+        Ok(())
     }
 }
 

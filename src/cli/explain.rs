@@ -9,6 +9,7 @@ use clap::{Args, ValueEnum};
 use serde_json::Value;
 
 use super::Exit;
+use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::output::{OutputArgs, write_file};
@@ -26,6 +27,7 @@ use crate::report::{
 };
 use crate::time::{Nanos, parse_duration};
 use crate::workload::{BuiltIn, DatabaseConfig, File, Overrides, System, Workload};
+use crate::world::live::{Members, discover};
 
 const EXAMPLES: &str = "Examples:
   quorate explain cassandra --rf 3 --read ONE --write QUORUM \\
@@ -70,6 +72,11 @@ pub(super) struct ExplainArgs {
     /// A workload file, a deployment, or a database such as cassandra, mongodb, postgresql, etcd, redis or kafka.
     #[arg(conflicts_with = "search")]
     configuration: Option<String>,
+    /// Ask a cluster that runs for its members, their state and its settings, such as etcd://HOST. Changes nothing there.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
+    connect: Option<String>,
+    #[command(flatten)]
+    tls: TlsArgs,
     #[command(flatten)]
     database: DatabaseArgs,
     /// Faults to assume, instead of the workload's. Only clock-skew, crash (a power failure) and wipe affect the
@@ -441,6 +448,12 @@ impl ExplainArgs {
                  quorum system"
             );
         }
+        if let Some(url) = &self.connect {
+            self.system.refuse_quorums("the cluster")?;
+            let existing = discover(&self.tls.cluster(url)?, Members::Answering)?;
+            return Ok(Configured::Database(self.database.discovered(&existing)?));
+        }
+        self.tls.refuse()?;
         let Some(name) = self.configuration.as_deref() else {
             if self.database.is_named(None) {
                 return self.deployment(None, &self.database);

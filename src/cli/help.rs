@@ -19,9 +19,12 @@ const TASKS: [(&str, &[&str]); 5] = [
 const SUBJECTS: [(&str, &str); 17] = [
     (
         "Cluster",
-        "n r w protocol system maelstrom maelstrom_workload f reads writes nodes quorums zone",
+        "n r w protocol system program maelstrom maelstrom_workload f reads writes nodes quorums zone",
     ),
-    ("Cluster that already runs", "connect dry_run commands tls_ca tls_cert tls_key from samples"),
+    (
+        "Cluster that already runs",
+        "connect dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples",
+    ),
     (
         "Requirements",
         "consistency may_lose_writes failures lose_rack lose_data_centre max_latency percentile max_stale \

@@ -61,7 +61,7 @@ pub(super) fn prepare(
         }
         reject_unsupported(workload, world_of(None, workload)?)?;
         if let Some(choice) = &workload.system {
-            choice.system.facts().find()?;
+            choice.find()?;
             if workload.hazards().lost_unsynced {
                 enter_own_mounts().context("power failures need root, and a mount namespace")?;
             }

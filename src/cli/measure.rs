@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::Exit;
-use super::connect::TlsArgs;
+use super::connect::{TlsArgs, discover_for_test};
 use super::interrupt::Interrupt;
 use super::number::number_in;
 use super::output::OutputArgs;
@@ -153,6 +153,13 @@ fn quantiles(times: &[Nanos]) -> [Option<Nanos>; 2] {
 
 pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     let existing = args.tls.cluster(&args.connect)?;
+    if existing.nodes.len() > 1 {
+        args.zones(&existing)?;
+    }
+    if existing.system.test_data().is_some_and(|data| data.variants().is_empty()) {
+        args.choice(&existing)?;
+    }
+    let existing = discover_for_test(&existing)?;
     let choice = args.choice(&existing)?;
     let (from, zones) = args.zones(&existing)?;
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;

@@ -9,7 +9,7 @@ use quorate_checker::{Budget, Cancel, Event, Gap, Verdict};
 use rand::TryRng as _;
 
 use super::budget::BudgetArgs;
-use super::connect::TlsArgs;
+use super::connect::{TlsArgs, discover_for_test};
 use super::database::{DatabaseArgs, Modelled};
 use super::interrupt::Interrupt;
 use super::number::{number, rate};
@@ -56,7 +56,7 @@ const EXAMPLES: &str = "Examples:
       the same with real processes, which are killed and partitioned
   quorate run --world remote --hosts root@db1,root@db2,root@db3
       nodes on three hosts that are accessed by ssh and partitioned by nftables
-  quorate run --connect etcd://10.0.0.1,10.0.0.2,10.0.0.3 --dry-run
+  quorate run --connect etcd://10.0.0.1 --dry-run
       a cluster that already runs; without --dry-run, it is tested
   quorate run --maelstrom 'python3 raft.py' --nodes 5 --nemesis partition,pause
       a program in any language that speaks Maelstrom's protocol
@@ -74,11 +74,14 @@ pub(super) struct RunArgs {
 
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Test an installed database instead of Quorate's own nodes: etcd, …; `quorate systems` lists all.
+    /// Test an installed database instead of Quorate's own nodes: etcd, etcd@3.7, …; `quorate systems` lists all.
     #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["like", "protocol", "r", "w"])]
     system: Option<String>,
-    /// Test a cluster that already runs: etcd://HOST,HOST,HOST, or cassandra, consul, kafka, mysql, nats, postgres, redis
-    /// or zookeeper. Quorate only touches data of its own, which it removes, and injects no faults unless asked.
+    /// With --system: the program of the server, or a folder with the programs, instead of the installed ones.
+    #[arg(long, value_name = "PATH")]
+    program: Option<PathBuf>,
+    /// Test a cluster that already runs: etcd://HOST, or cassandra, consul, kafka, mongodb, mysql, nats, postgres, redis,
+    /// valkey or zookeeper. The other members are discovered. Quorate only touches data of its own, which it removes, and injects no faults unless asked.
     #[arg(long, value_name = "URL", conflicts_with_all = ["like", "protocol", "r", "w", "system"])]
     connect: Option<String>,
     /// With --connect: print what would be done, and do nothing.
@@ -256,11 +259,6 @@ impl RunArgs {
         Some(faults.iter().map(ToString::to_string).collect())
     }
 
-    /// The rate at which a cluster that others may use is tested by default.
-    fn gentle_rate(&self) -> Option<f64> {
-        (self.connect.is_some() && self.workload.is_none()).then_some(100.0)
-    }
-
     /// The hosts of remote nodes, if any.
     fn remote(&self) -> Option<RemoteSettings> {
         let (hosts, config) = (self.hosts.clone(), self.ssh_config.clone());
@@ -280,7 +278,7 @@ impl RunArgs {
         };
         let has_system = self.system.is_some() || self.connect.is_some() || file.has_system();
         let modelled = match self.like.as_deref() {
-            None if has_system => self.database.refuse_all_but_levels().map(|()| None)?,
+            None if has_system => self.database.set_up(&mut file).map(|()| None)?,
             None if self.maelstrom.is_some() => self.database.refuse().map(|()| None)?,
             like => self.database.simulate(like, self.cluster.counts(), &mut file)?,
         };
@@ -310,11 +308,28 @@ impl RunArgs {
             keys: self.keys,
             ops: self.ops,
             time_limit: self.time_limit,
-            rate: self.rate.or(self.gentle_rate()),
+            rate: self.rate,
             nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults()), faults)?,
             expect: self.expect.clone(),
             ..self.cluster.overrides(modelled.is_some())?
         });
+        file.set_of_system(
+            "program",
+            "--program",
+            self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
+        );
+        file.set_of_system(
+            "tls_skip_hostname",
+            "--tls-skip-hostname",
+            self.tls.skips_hostname.then_some(true),
+        );
+        // Whatever is wrong without the cluster is found before it is contacted.
+        let workload = file.resolve_to_run()?;
+        let Some(existing) = workload.existing.as_ref().filter(|_| !self.dry_run) else {
+            return Ok((workload, modelled));
+        };
+        reject_unsupported(&workload, world_of(self.world, &workload)?)?;
+        file.set_discovered(discover_for_test(existing)?);
         Ok((file.resolve_to_run()?, modelled))
     }
 }
@@ -348,7 +363,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         return plan(&workload);
     }
     if let (Some(choice), None) = (&workload.system, &workload.existing) {
-        choice.system.facts().find()?;
+        choice.find()?;
     }
     if world != WorldKind::Sim {
         reject_unsupported(&workload, world)?;
@@ -404,8 +419,11 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
             text.push('\n');
             entry(&mut text, "took", &format!("{}.", timing.text()));
         }
-        let path = dir.path().display();
-        text += &format!("\nrun          {path}\nreproduce    {}\n", again(&dir, &info));
+        let (path, mut again) = (dir.path().display(), again(&dir, &info));
+        if workload.existing.is_some() {
+            again = again.replace(" --world processes", "");
+        }
+        text += &format!("\nrun          {path}\nreproduce    {again}\n");
         text
     };
     args.output.print(|| &verdict, text)?;
@@ -419,6 +437,8 @@ fn plan(workload: &Workload) -> Result<Exit> {
     };
     let mut text = String::new();
     entry(&mut text, "connect", &format!("to {}", existing.url));
+    let members = if existing.nodes.len() == 1 { ", and test all members" } else { "" };
+    entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
     let home = existing.system.test_data().map_or("", |test_data| test_data.home());
     entry(&mut text, "create", &format!("{home}; remove this at the end, and touch no other data"));
     if let Some(choice) = &workload.system {

@@ -1,13 +1,18 @@
 //! `quorate systems`.
 
+use std::path::PathBuf;
+
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
 use super::Exit;
 use super::output::OutputArgs;
+use crate::protocol::NODE_COUNT_MAX;
 use crate::report::entry;
-use crate::systems::{Mode, Modes, SYSTEMS, System, SystemWithModes, named};
+use crate::systems::{
+    BuildError, Mode, Modes, Release, SYSTEMS, System, SystemInfo, SystemWithModes, named,
+};
 
 const EXAMPLES: &str = "Examples:
   quorate systems
@@ -37,15 +42,17 @@ pub(super) struct SystemsArgs {
 enum Action {
     /// Install databases, from Debian packages or into the cache of the user.
     Install {
-        /// The databases; without any, all that are missing.
+        /// The databases, or releases such as etcd@3.7, postgresql@18 or valkey@9; without any, all that are missing.
         systems: Vec<String>,
+        #[command(flatten)]
+        output: OutputArgs,
     },
 }
 
 /// Lists the databases that can be tested, or installs some.
 pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
-    if let Some(Action::Install { systems }) = &args.action {
-        return install(systems);
+    if let Some(Action::Install { systems, output }) = &args.action {
+        return install(systems, *output);
     }
     let chosen =
         |system: &&dyn System| args.system.as_ref().is_none_or(|name| *name == system.facts().name);
@@ -65,36 +72,79 @@ fn unknown(name: &str) -> anyhow::Error {
 }
 
 /// Installs databases one after the other. One that fails does not keep the others from being installed.
-fn install(names: &[String]) -> Result<Exit> {
-    let found = |name: &String| named(name).ok_or_else(|| unknown(name));
+fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
+    let found = |name: &String| match (named(name), Release::parse(name)) {
+        (Some(system), _) => Ok(Package::Usual(system.facts())),
+        (None, Ok(release)) => Ok(Package::Release(release)),
+        (None, Err(problem)) if name.contains('@') => Err(anyhow::anyhow!("{name}: {problem}")),
+        (None, Err(_)) => Err(unknown(name)),
+    };
     let mut chosen = names.iter().map(found).collect::<Result<Vec<_>>>()?;
     if chosen.is_empty() {
-        chosen.extend(SYSTEMS.iter().filter(|system| system.facts().find().is_err()));
+        let all = SYSTEMS.iter().map(|system| system.facts());
+        chosen.extend(all.filter(|facts| facts.find().is_err()).map(Package::Usual));
     }
-    let mut exit = Exit::AsExpected;
-    for system in chosen {
-        let facts = system.facts();
-        if facts.find().is_err() {
-            eprintln!("installing {}: {}, about {} MB", facts.name, facts.licence, facts.megabytes);
-        }
-        match facts.install() {
-            Ok(found) => println!("{} {} is installed", facts.name, found.version),
+    let (mut exit, mut all) = (Exit::AsExpected, Vec::new());
+    for package in chosen {
+        match package.install() {
+            Ok((name, version, home)) if output.json => {
+                all.push(json!({ "name": name, "version": version, "home": home }))
+            }
+            Ok((name, version, _)) => {
+                println!("{} {version} is installed", name.split('@').next().unwrap_or_default())
+            }
             Err(error) => {
                 eprintln!("error: {error}");
                 exit = Exit::Unknown;
             }
         }
     }
+    output.print(|| all, String::new)?;
     Ok(exit)
+}
+
+/// What can be installed.
+enum Package {
+    Usual(&'static SystemInfo),
+    Release(Release),
+}
+
+impl Package {
+    /// Returns its name, its version, and the folder of its download, if any.
+    fn install(&self) -> Result<(String, String, Option<PathBuf>), BuildError> {
+        match self {
+            Self::Usual(facts) => {
+                if facts.find().is_err() {
+                    eprintln!(
+                        "installing {}: {}, about {} MB",
+                        facts.name, facts.licence, facts.megabytes
+                    );
+                }
+                let version = facts.install()?.version;
+                Ok((
+                    facts.name.to_owned(),
+                    version,
+                    Some(facts.home()).filter(|home| home.exists()),
+                ))
+            }
+            Self::Release(release) => {
+                if release.find().is_err() {
+                    eprintln!("installing {release} into {}", release.home().display());
+                }
+                Ok((release.to_string(), release.install()?.version, Some(release.home())))
+            }
+        }
+    }
 }
 
 /// Every pair of modes.
 fn all_modes(system: &dyn System) -> impl Iterator<Item = (&'static Mode, &'static Mode, Modes)> {
     let facts = system.facts();
-    facts.writes.iter().flat_map(|write| {
+    let all = facts.writes.iter().flat_map(|write| {
         let modes = |read: &Mode| Modes { read: read.name, write: write.name, isolation: None };
         facts.reads.iter().map(move |read| (read, write, modes(read)))
-    })
+    });
+    all.filter(move |(.., modes)| system.check(*modes, system.setup(), NODE_COUNT_MAX).is_ok())
 }
 
 fn as_text(system: &'static dyn System, with_errors: bool) -> String {
@@ -110,6 +160,10 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
         for mode in modes {
             entry(&mut text, what, &format!("{}: {}", mode.name, mode.about));
         }
+    }
+    for setting in system.settings() {
+        let option = if setting.has_option() { "--" } else { "--set " };
+        entry(&mut text, "setting", &format!("{option}{}: {}", setting.name, setting.about));
     }
     for (read, write, modes) in all_modes(system) {
         let promise = system.promise(modes);

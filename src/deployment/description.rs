@@ -9,6 +9,8 @@ use crate::workload::Replication;
 pub struct Deployment {
     /// The name of the system, such as `kafka`.
     pub system: String,
+    /// The product and the version that the cluster has reported; empty if it was not asked.
+    pub product: String,
     /// Its nodes. If there are none, each replica gets one.
     pub topology: Topology,
     /// What it stores. If there is nothing, it stores one dataset with the default settings.

@@ -76,7 +76,7 @@ pub(super) fn read(path: &str, text: &str) -> Result<Deployment, String> {
     if datasets.is_empty() {
         datasets.push(common);
     }
-    Ok(Deployment { system: file.system, topology, datasets, notes: Vec::new() })
+    Ok(Deployment { system: file.system, topology, datasets, ..Deployment::default() })
 }
 
 /// A value as it would be typed in an option.

@@ -14,6 +14,7 @@
 mod answer;
 mod change;
 mod description;
+mod discovered;
 mod file;
 mod native;
 mod nodes;

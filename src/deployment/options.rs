@@ -12,6 +12,8 @@ pub struct Options {
     pub system: Option<String>,
     /// The path and the text of a deployment, or of the system's own files.
     pub files: Vec<(String, String)>,
+    /// What a cluster has reported, instead of files.
+    pub discovered: Option<Deployment>,
     /// The datasets to keep; all if empty.
     pub only: Vec<String>,
     /// The number of replicas.
@@ -82,6 +84,9 @@ impl Options {
     }
 
     fn read(&self) -> Result<Deployment, String> {
+        if let Some(discovered) = &self.discovered {
+            return Ok(discovered.clone());
+        }
         match (&self.files[..], self.files.iter().find(|(_, text)| file::is_deployment(text))) {
             ([], _) if self.system.is_none() => {
                 Err("expected a database, or its files after --from".to_owned())

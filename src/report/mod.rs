@@ -18,6 +18,7 @@ mod recommend;
 mod run_gaps;
 mod spacetime;
 mod staleness;
+mod tested;
 mod text;
 mod trace;
 mod verdict;

@@ -8,6 +8,7 @@ use quorate_checker::{Anomaly, Decision, Explanation, Isolation, Verdict};
 
 use super::data_centres::held;
 use super::staleness::{seen_in_short, stale_reads};
+use super::tested::Tested;
 use crate::client::Action;
 use crate::judge::{Evidence, FaultEvidence, Hierarchy, Judged, Judgement, Outcomes};
 use crate::promise::Condition;
@@ -101,6 +102,9 @@ pub(crate) fn judged_with_timing(
         entry(&mut out, "clients saw", &symptoms.join(", "));
     }
     evidence(&mut out, result, duration, traffic);
+    if let Some(choice) = &workload.system {
+        Tested::of(choice.system).write(&mut out);
+    }
     untested(&mut out, workload, timing, result);
     counterexamples(&mut out, result);
     out

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use super::tested::Tested;
 use super::trace::Trace;
 use crate::compat;
 use crate::compat::format::Format;
@@ -97,6 +98,8 @@ enum Subject {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         isolation: Option<String>,
         n: u16,
+        #[serde(flatten)]
+        tested: Box<Tested>,
     },
     /// An external program.
     Program { interface: String, start: String, n: u16 },
@@ -327,6 +330,7 @@ impl Subject {
                 write: choice.modes.write.to_owned(),
                 isolation: choice.modes.isolation.map(|isolation| isolation.name.to_owned()),
                 n,
+                tested: Box::new(Tested::of(choice.system)),
             },
             (None, Some(program)) => Self::Program {
                 interface: program.interface.name().to_owned(),

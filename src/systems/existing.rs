@@ -2,22 +2,43 @@
 //! commands of the user inject the faults.
 
 use std::collections::BTreeMap;
-use std::env;
-use std::fs;
-use std::net::Ipv4Addr;
+use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use percent_encoding::percent_decode_str;
-
-use super::{Cluster, Pending, SYSTEMS, Statements, System};
+use super::url::{Dialect, Url};
+use super::{Cluster, Pending, Statements, System};
 use crate::endpoint::{Login, TlsFiles};
 use crate::nemesis::{FaultKind, FaultSchedule};
-use crate::protocol::{NODE_COUNT_MAX, NodeId, list};
+use crate::protocol::{NodeId, list};
+use crate::setup::{Discovered, View};
 
-/// How a system separates the registers of a test from the other data of a cluster.
+/// How a cluster of a system is reached and discovered, and how the registers of a test stay apart from its other data.
 pub trait TestData: Sync {
     /// The port of clients, unless the URL has another one.
     fn port(&self) -> u16;
+
+    /// What its URLs may have.
+    fn dialect(&self) -> &'static Dialect {
+        &Dialect::PLAIN
+    }
+
+    /// The other systems that such a URL may lead to, which [`View::variant`] names.
+    fn variants(&self) -> &'static [&'static dyn System] {
+        &[]
+    }
+
+    /// What a node reports about itself and its cluster. Changes nothing, and asks no other node. What the user may not
+    /// read becomes a note. The kinds of errors `PermissionDenied`, `Unsupported`, `InvalidInput` and `InvalidData`
+    /// mean that asking again cannot help.
+    fn describe(&self, _cluster: &Arc<Cluster>, _node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(std::future::ready(Ok(View::default())))
+    }
+
+    /// Completes the merged view with what only the views of all nodes show. An error refuses the cluster.
+    fn conclude(&self, _discovered: &mut Discovered) -> Result<(), String> {
+        Ok(())
+    }
 
     /// What contains the registers, such as "keyspace `quorate`".
     fn home(&self) -> &'static str;
@@ -28,6 +49,16 @@ pub trait TestData: Sync {
     /// Creates it. By default, writing a register does.
     fn create(&self, _cluster: &Arc<Cluster>, _node: NodeId) -> Pending<Result<(), String>> {
         Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// How it is replicated, as a phrase from what the cluster reports; `None` if every member has all data. Fails unless
+    /// that is what the run assumes.
+    fn replication(
+        &self,
+        _cluster: &Arc<Cluster>,
+        _node: NodeId,
+    ) -> Pending<Result<Option<String>, String>> {
+        Box::pin(std::future::ready(Ok(None)))
     }
 
     /// Removes it.
@@ -91,55 +122,43 @@ impl Existing {
     /// in `redis://redis1=localhost:6379`. The password can also be in the variable [`PASSWORD`], or in the file that
     /// [`PASSWORD_FILE`] names. The error says what would be right.
     pub fn parse(url: &str) -> Result<Self, String> {
-        let guests = || SYSTEMS.iter().filter(|system| system.test_data().is_some());
-        let expected = || {
-            let schemes: Vec<String> =
-                guests().map(|system| format!("{}://", system.facts().name)).collect();
-            format!("expected a URL that starts with {}", schemes.join(", "))
-        };
-        let (scheme, rest) = url.split_once("://").ok_or_else(|| {
-            // What precedes it may be a password.
-            let shown = url.rsplit('@').next().unwrap_or_default();
-            format!("found \"{shown}\"; {}", expected())
-        })?;
-        let name = match scheme {
-            "postgres" => "postgresql",
-            "mysql" | "mariadb" => "galera",
-            name => name,
-        };
-        let system = guests().find(|system| system.facts().name == name);
-        let system = system.ok_or_else(|| format!("found \"{scheme}://\"; {}", expected()))?;
-        let (user, nodes) = match rest.rsplit_once('@') {
-            Some((user, nodes)) => (Some(user), nodes),
-            None => (None, rest),
-        };
-        if user.is_some_and(|user| user.contains(['@', '/'])) {
-            return Err("found `@` or `/` in the user or the password; expected %40 or %2F, and one login before \
-                        the first node"
-                .to_owned());
-        }
-        let login = log_in(user)?;
-        let nodes = nodes.trim_end_matches('/');
-        // The URL is recorded with the run.
-        let user = user.and_then(|user| user.split(':').next()).filter(|user| !user.is_empty());
-        let user = user.map(|user| format!("{user}@")).unwrap_or_default();
-        let url = format!("{scheme}://{user}{nodes}");
-        let nodes: Vec<Address> = nodes.split(',').map(Address::parse).collect::<Result<_, _>>()?;
-        if nodes.len() > NODE_COUNT_MAX {
-            return Err(format!("found {} nodes; expected at most {NODE_COUNT_MAX}", nodes.len()));
-        }
-        let twice = |(place, node): &(usize, &Address)| {
-            nodes[..*place].iter().any(|other| other.name == node.name)
-        };
-        if let Some((_, node)) = nodes.iter().enumerate().find(twice) {
-            return Err(format!(
-                "found two nodes called \"{0}\"; expected different names, such as a={0},b={0}",
-                node.name
-            ));
-        }
-        let (system, commands) = (*system, BTreeMap::new());
-        let statements = Statements::default();
-        Ok(Self { system, url, login, tls: None, nodes, statements, commands })
+        let (mut url, password) = Url::parse(url)?;
+        let login = url.complete(password)?;
+        let (commands, statements) = (BTreeMap::new(), Statements::default());
+        Ok(Self {
+            system: url.system,
+            url: url.to_string(),
+            login,
+            tls: url.tls()?,
+            nodes: url.nodes,
+            statements,
+            commands,
+        })
+    }
+
+    /// The parts of its URL.
+    pub(crate) fn parsed(&self) -> Url {
+        let mut url =
+            Url::parse(&self.url).map_or_else(|_| Url::plain(self.system), |(url, _)| url);
+        url.nodes.clone_from(&self.nodes);
+        url
+    }
+
+    /// Sets an option of its URL.
+    pub(crate) fn set_option(&mut self, name: &str, value: &str) -> Result<(), String> {
+        let mut url = self.parsed();
+        url.set(name, value)?;
+        self.url = url.to_string();
+        Ok(())
+    }
+
+    /// The modes and settings that the options of its URL stand for.
+    pub(crate) fn settings(&self) -> Vec<(&'static str, String)> {
+        let url = self.parsed();
+        let options = url.dialect.options.iter().filter(|option| !option.sets.is_empty());
+        options
+            .filter_map(|option| Some((option.sets, url.option(&[option.name])?.to_owned())))
+            .collect()
     }
 
     /// Checks that there are commands for a fault. The error says what is missing.
@@ -179,7 +198,7 @@ impl Existing {
             host => host.to_owned(),
         };
         let is_ambiguous = |node: &&Address| {
-            is_by_source && address(node).parse().is_ok_and(|ip: Ipv4Addr| ip.is_loopback())
+            is_by_source && address(node).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
                 || self.nodes.iter().any(|other| other != *node && address(other) == address(node))
         };
         self.nodes.iter().find(is_ambiguous).map_or(Ok(()), |Address { name, host, .. }| {
@@ -189,58 +208,6 @@ impl Existing {
                  uses $PEER"
             ))
         })
-    }
-}
-
-/// The login with this part of a URL, `user` or `user:password`; `None` if there is neither a user nor a password.
-fn log_in(user: Option<&str>) -> Result<Option<Login>, String> {
-    let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-    let (user, password) = match user.map(|user| user.split_once(':').ok_or(user)) {
-        None => (None, secret()?),
-        Some(Err(user)) => (Some(user), secret()?),
-        Some(Ok((user, password))) => (Some(user), Some(decoded(password))),
-    };
-    if user.is_none() && password.is_none() {
-        return Ok(None);
-    }
-    let user = decoded(user.unwrap_or_default());
-    Ok(Some(Login { user, password: password.unwrap_or_default() }))
-}
-
-/// The password in the environment, or in the file that it names.
-fn secret() -> Result<Option<String>, String> {
-    let trimmed = |text: String| text.trim_end_matches(['\r', '\n']).to_owned();
-    if let Ok(password) = env::var(PASSWORD) {
-        return Ok(Some(trimmed(password)));
-    }
-    let Some(path) = env::var_os(PASSWORD_FILE) else { return Ok(None) };
-    let text = fs::read_to_string(&path);
-    let text = text.map_err(|error| format!("{PASSWORD_FILE}={}: {error}", path.display()))?;
-    Ok(Some(trimmed(text)))
-}
-
-impl Address {
-    fn parse(text: &str) -> Result<Self, String> {
-        let wrong = || {
-            // What follows a question mark may be a password.
-            let shown = text.split('?').next().unwrap_or_default();
-            format!("found node \"{shown}\"; expected HOST, HOST:PORT or NAME=HOST:PORT")
-        };
-        let (name, address) = match text.split_once('=') {
-            Some((name, address)) => (Some(name), address),
-            None => (None, text),
-        };
-        let (host, port) = match address.split_once(':') {
-            Some((host, port)) => (host, Some(port.parse().map_err(|_| wrong())?)),
-            None => (address, None),
-        };
-        let name = name.unwrap_or(host);
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-        let is_valid = |text: &str| !text.is_empty() && text.chars().all(is_plain);
-        if !is_valid(host) || !is_valid(name) || port == Some(0) {
-            return Err(wrong());
-        }
-        Ok(Self { name: name.to_owned(), host: host.to_owned(), port })
     }
 }
 
@@ -294,7 +261,7 @@ mod tests {
     fn invalid_urls_are_rejected_with_an_alternative() {
         for (url, problem) in [
             ("10.0.0.1:2379", "expected a URL that starts with cassandra://, "),
-            ("mongodb://a", "found \"mongodb://\"; expected a URL that starts with "),
+            ("couchdb://a", "found \"couchdb://\"; expected a URL that starts with "),
             ("hdfs://a", "found \"hdfs://\""),
             ("etcd://", "found node \"\"; expected HOST"),
             ("etcd://a,,b", "found node \"\""),
@@ -306,8 +273,8 @@ mod tests {
             ("redis://user:secret@a b", "found node \"a b\""),
             ("redis://user:sec@ret@a", "found `@`"),
             ("redis://user:secret@a,user:secret@b", "found `@`"),
-            ("redis://a?password=secret", "found node \"a\""),
-            ("etcd://localhost:1,localhost:2", "found two nodes called \"localhost\""),
+            ("redis://a?password=secret", "found the option `password`"),
+            ("etcd://localhost,localhost", "found two nodes called \"localhost\""),
         ] {
             let error = Existing::parse(url).expect_err(url);
             assert!(error.contains(problem), "{url}: {error}");

@@ -3,9 +3,10 @@
 use quorate_checker::Isolation;
 
 use super::install::Download;
+use super::release::Release;
 use crate::client::KnownError;
 use crate::promise::{Condition, Promise};
-use crate::protocol::Object;
+use crate::protocol::{Object, list};
 
 /// Static facts about a system.
 #[derive(Debug)]
@@ -47,6 +48,55 @@ pub struct Mode {
     pub name: &'static str,
     /// What happens in this mode, in a sentence.
     pub about: &'static str,
+}
+
+/// A setting of a system besides its modes, for `--set NAME=VALUE`.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Setting {
+    /// Its name in the system.
+    pub name: &'static str,
+    /// Its values; empty if it takes a number.
+    pub values: &'static [&'static str],
+    /// What it does, and its default.
+    pub about: &'static str,
+}
+
+impl Setting {
+    /// The name that stands for `--rf`.
+    pub const REPLICAS: &'static str = "rf";
+    /// The name that stands for `--node`.
+    pub const NODE: &'static str = "node";
+
+    /// A setting with these values.
+    pub const fn new(
+        name: &'static str,
+        values: &'static [&'static str],
+        about: &'static str,
+    ) -> Self {
+        Self { name, values, about }
+    }
+
+    /// Whether it has an option of its own.
+    pub fn has_option(&self) -> bool {
+        [Self::REPLICAS, Self::NODE].contains(&self.name)
+    }
+
+    /// A value as the table writes it.
+    pub(crate) fn parse(&self, text: &str) -> Result<String, String> {
+        let (value, expected) = match self.values {
+            [] => {
+                (text.parse::<u32>().ok().map(|number| number.to_string()), "a number".to_owned())
+            }
+            all => (
+                all.iter()
+                    .find(|value| value.eq_ignore_ascii_case(text))
+                    .map(|value| (*value).to_owned()),
+                list(all),
+            ),
+        };
+        value.ok_or_else(|| format!("found {}={text}; expected {expected}", self.name))
+    }
 }
 
 /// An isolation level of transactions.
@@ -95,8 +145,8 @@ impl SystemInfo {
     /// The command that installs the system.
     pub fn how_to_install(&self) -> String {
         match self.download {
-            Some(_) => format!("quorate systems install {}", self.name),
-            None => apt_get(self.packages),
+            None if Release::usual(self.name).is_none() => apt_get(self.packages),
+            _ => format!("quorate systems install {}", self.name),
         }
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::facts::{Program, SystemInfo};
+use super::release::Release;
 
 /// An installed system.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,6 +61,9 @@ impl SystemInfo {
     pub fn find(&self) -> Result<Found, NotFound> {
         let missing = self.programs.iter().find(|program| program.path().is_none());
         if let Some(program) = missing {
+            if let Some(found) = Release::usual(self.name).and_then(|release| release.find().ok()) {
+                return Ok(found);
+            }
             return Err(NotFound::Missing {
                 system: self.name,
                 program: program.name,
@@ -79,6 +83,11 @@ impl SystemInfo {
         let asked = self.programs.iter().chain(installed);
         let asked = asked.into_iter().find(|program| !program.version.is_empty());
         let version = asked.map_or_else(|| Ok(String::new()), version)?;
+        self.supported(version)
+    }
+
+    /// Checks that a version is not too old.
+    pub(super) fn supported(&self, version: String) -> Result<Found, NotFound> {
         if number(&version).is_some_and(|number| number < self.oldest) {
             let (system, oldest, tried) = (self.name, self.oldest, self.tried);
             return Err(NotFound::Old { system, version, oldest, tried });
@@ -116,8 +125,11 @@ fn find(name: &OsStr, dirs: &OsStr) -> Option<PathBuf> {
 
 /// Runs a program to get its version.
 fn version(program: &Program) -> Result<String, NotFound> {
-    let mut command = Command::new(program.name);
-    let output = command.args(program.version).stdin(Stdio::null()).output();
+    version_of(program.name.as_ref(), program.version)
+}
+
+pub(super) fn version_of(program: &OsStr, arguments: &[&str]) -> Result<String, NotFound> {
+    let output = Command::new(program).args(arguments).stdin(Stdio::null()).output();
     let said = match output {
         Ok(output) => [output.stdout, output.stderr].concat(),
         Err(error) => error.to_string().into_bytes(),
@@ -128,7 +140,7 @@ fn version(program: &Program) -> Result<String, NotFound> {
         .find(|word| number(word).is_some())
         .map(str::to_owned)
         .ok_or_else(|| NotFound::Garbage {
-            command: format!("{} {}", program.name, program.version.join(" ")),
+            command: format!("{} {}", program.display(), arguments.join(" ")),
             said: said.lines().next().unwrap_or("(no output)").to_owned(),
         })
 }

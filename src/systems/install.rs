@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 
 use super::facts::{Program, SystemInfo, apt_get};
 use super::find::{Found, NotFound};
+use super::release::Release;
 
 /// The packages that networks of nodes need.
 const NETWORK: [(&str, &str); 2] = [("ip", "iproute2"), ("nft", "nftables")];
@@ -74,12 +75,8 @@ pub enum InstallError {
 impl SystemInfo {
     /// The folder into which the system is downloaded: in `$QUORATE_SYSTEMS`, or in the user's cache.
     pub fn home(&self) -> PathBuf {
-        let folder = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-        let cache = || folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")));
-        let systems = folder("QUORATE_SYSTEMS")
-            .unwrap_or_else(|| cache().unwrap_or_else(env::temp_dir).join("quorate/systems"));
         let version = self.download.as_ref().map_or("", |download| download.version);
-        systems.join(format!("{}-{version}", self.name))
+        folder().join(format!("{}-{version}", self.name))
     }
 
     /// Installs what is missing of the system and of the tools that run its nodes. Tools print to the standard error.
@@ -95,6 +92,11 @@ impl SystemInfo {
         }
         if !missing.is_empty() {
             self.install_packages(&missing)?;
+        }
+        if let Some(release) = Release::usual(self.name).filter(|_| self.find().is_err()) {
+            let failed =
+                |error| InstallError::Io { system: self.name, error: io::Error::other(error) };
+            release.install().map_err(failed)?;
         }
         if let Some(download) = &self.download
             && !self.home().exists()
@@ -137,13 +139,7 @@ impl SystemInfo {
         }
         fs::create_dir_all(&partial).map_err(cannot)?;
         match source {
-            Source::Maven(artifacts) => {
-                fs::write(partial.join("pom.xml"), pom(artifacts)).map_err(cannot)?;
-                let mut maven = Command::new("mvn");
-                maven.args(["--batch-mode", "--quiet", "dependency:copy-dependencies"]);
-                maven.args(["-DoutputDirectory=lib", "-DincludeScope=runtime"]);
-                self.run(maven.current_dir(&partial))?;
-            }
+            Source::Maven(artifacts) => fetch_archives(self.name, artifacts, &partial)?,
             Source::Go(files) => {
                 for (name, text) in *files {
                     let path = partial.join(name);
@@ -170,18 +166,45 @@ impl SystemInfo {
         fs::rename(&partial, &home).map_err(cannot)
     }
 
-    /// Runs a tool, whose output goes to the standard error.
     fn run(&self, tool: &mut Command) -> Result<(), InstallError> {
-        let ended = tool.stdin(Stdio::null()).stdout(io::stderr()).status();
-        let how = match ended {
-            Ok(status) if status.success() => return Ok(()),
-            Ok(status) => format!("ended with {status}"),
-            Err(error) => format!("does not start: {error}"),
-        };
-        let words = std::iter::once(tool.get_program()).chain(tool.get_args());
-        let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
-        Err(InstallError::Failed { system: self.name, command: words.join(" "), how })
+        run(self.name, tool)
     }
+}
+
+/// The folder of all downloads: `$QUORATE_SYSTEMS`, or one in the user's cache.
+pub(super) fn folder() -> PathBuf {
+    let folder = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let cache = || folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")));
+    let folder = folder("QUORATE_SYSTEMS")
+        .unwrap_or_else(|| cache().unwrap_or_else(env::temp_dir).join("quorate/systems"));
+    std::path::absolute(&folder).unwrap_or(folder)
+}
+
+/// Runs a tool, whose output goes to the standard error.
+pub(super) fn run(system: &'static str, tool: &mut Command) -> Result<(), InstallError> {
+    let ended = tool.stdin(Stdio::null()).stdout(io::stderr()).status();
+    let how = match ended {
+        Ok(status) if status.success() => return Ok(()),
+        Ok(status) => format!("ended with {status}"),
+        Err(error) => format!("does not start: {error}"),
+    };
+    let words = std::iter::once(tool.get_program()).chain(tool.get_args());
+    let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
+    Err(InstallError::Failed { system, command: words.join(" "), how })
+}
+
+/// Downloads Java archives with their dependencies into the folder `lib` of a directory.
+pub(super) fn fetch_archives(
+    system: &'static str,
+    artifacts: &[&str],
+    dir: &Path,
+) -> Result<(), InstallError> {
+    fs::write(dir.join("pom.xml"), pom(artifacts))
+        .map_err(|error| InstallError::Io { system, error })?;
+    let mut maven = Command::new("mvn");
+    maven.args(["--batch-mode", "--quiet", "dependency:copy-dependencies"]);
+    maven.args(["-DoutputDirectory=lib", "-DincludeScope=runtime"]);
+    run(system, maven.current_dir(dir))
 }
 
 /// A project of Maven that only has dependencies.

@@ -10,6 +10,7 @@ mod cassandra;
 mod ceph;
 mod client;
 mod commands;
+mod configured;
 mod consul;
 mod etcd;
 mod existing;
@@ -27,21 +28,28 @@ mod ovsdb;
 mod postgresql;
 mod rabbitmq;
 mod redis;
+mod release;
 mod sql;
+mod url;
 mod zookeeper;
 
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
+pub use configured::configured;
 pub use existing::{Address, COMMANDS, Existing, PASSWORD, PASSWORD_FILE, TestData, VERIFY};
-pub use facts::{IsolationMode, Mode, Program, SystemInfo};
+pub use facts::{IsolationMode, Mode, Program, Setting, SystemInfo};
 pub use find::{Found, NotFound};
 pub use install::{Download, InstallError, Source};
+pub(crate) use release::Build;
+pub use release::{BuildError, Release};
 pub use sql::{STATEMENTS, Statements};
+pub use url::{Dialect, UrlOption};
+pub(crate) use url::{HOSTNAME, MEMBERS};
 
 use std::fmt;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::process::Command;
 use std::sync::Arc;
@@ -50,6 +58,7 @@ pub use crate::compat::api::paths::systems::*;
 use crate::endpoint::{Access, Endpoint};
 use crate::promise::{Condition, Hazards, Promise};
 use crate::protocol::NodeId;
+use crate::setup::Setup;
 
 /// All supported systems.
 pub const SYSTEMS: &[&dyn System] = &[
@@ -84,6 +93,22 @@ pub trait System: fmt::Debug + Sync {
     /// Static facts about the system.
     fn facts(&self) -> &'static SystemInfo;
 
+    /// Its setup; the usual one unless it is [`configured`].
+    fn setup(&self) -> &'static Setup {
+        Setup::usual()
+    }
+
+    /// The settings that a user can choose besides the modes.
+    fn settings(&self) -> &'static [Setting] {
+        &[]
+    }
+
+    /// Checks that these modes can be tested on so many nodes with this setup. The error says what would be right. A
+    /// cluster that already runs is checked before and after it is discovered.
+    fn check(&self, _modes: Modes, _setup: &Setup, _nodes: usize) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Why the clocks of its nodes cannot be skewed; `None` if libfaketime works.
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         None
@@ -92,9 +117,19 @@ pub trait System: fmt::Debug + Sync {
     /// What the system guarantees in these modes.
     fn promise(&self, modes: Modes) -> Promise;
 
+    /// The same with a setup, which has the settings of the user and those that the cluster reports.
+    fn promise_in(&self, modes: Modes, _setup: &Setup) -> Promise {
+        self.promise(modes)
+    }
+
     /// Why a power failure loses acknowledged writes; `None` if they are synced before they are acknowledged.
     fn unsynced(&self, _modes: Modes) -> Option<DataLossHazard> {
         None
+    }
+
+    /// The same with a setup.
+    fn unsynced_in(&self, modes: Modes, _setup: &Setup) -> Option<DataLossHazard> {
+        self.unsynced(modes)
     }
 
     /// Why acknowledged writes can be lost with the disk of a single node; `None` if they cannot.
@@ -212,7 +247,9 @@ pub struct SystemWithModes {
 
 impl PartialEq for SystemWithModes {
     fn eq(&self, other: &Self) -> bool {
-        self.system.facts().name == other.system.facts().name && self.modes == other.modes
+        self.system.facts().name == other.system.facts().name
+            && self.modes == other.modes
+            && self.system.setup() == other.system.setup()
     }
 }
 
@@ -281,7 +318,7 @@ pub struct Cluster {
 pub struct Member {
     /// The name of the node and its host.
     pub name: String,
-    /// The IP address of the host.
+    /// The IPv4 address of the host; unspecified if it has none. See [`Member::address`].
     pub ip: Ipv4Addr,
     /// The absolute path of its directory; empty if the node is not started here.
     pub dir: PathBuf,
@@ -302,6 +339,23 @@ impl Cluster {
         &self.nodes[usize::from(id)]
     }
 
+    /// Its setup.
+    pub fn setup(&self) -> &'static Setup {
+        self.nodes.first().and_then(|node| node.access.setup).unwrap_or_else(Setup::usual)
+    }
+
+    /// The program to run in place of a usual one of this system, which is the same unless the setup selects a build.
+    fn program(&self, facts: &SystemInfo, usual: impl AsRef<Path>) -> PathBuf {
+        let build = Build::of(facts, self.setup()).ok().flatten();
+        let own = build.and_then(|build| build.program(facts.name, usual.as_ref()));
+        own.unwrap_or_else(|| usual.as_ref().to_owned())
+    }
+
+    /// The folder with the programs or archives of the build that the setup selects; `None` for the usual ones.
+    fn build(&self, facts: &SystemInfo) -> Option<PathBuf> {
+        Some(Build::of(facts, self.setup()).ok()??.folder().to_owned())
+    }
+
     /// The size of the smallest majority.
     pub fn majority(&self) -> usize {
         self.nodes.len() / 2 + 1
@@ -309,9 +363,14 @@ impl Cluster {
 }
 
 impl Member {
+    /// The IP address of the host, in either version.
+    pub fn address(&self) -> IpAddr {
+        self.access.ipv6.map_or(self.ip.into(), IpAddr::from)
+    }
+
     /// The address of a port on this node. For a node that is not started here, only the port of clients is known.
     pub fn at(&self, port: u16) -> SocketAddr {
-        (self.ip, self.port.unwrap_or(port)).into()
+        (self.address(), self.port.unwrap_or(port)).into()
     }
 
     /// The server at a port, with the access that it requires.

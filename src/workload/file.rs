@@ -13,7 +13,7 @@ use super::vocabulary::{DatabaseConfig, Translation};
 use crate::compat;
 use crate::latency::Latency;
 use crate::protocol::{Durability, Protocol, in_plain_words, typed};
-use crate::systems::{COMMANDS, STATEMENTS, VERIFY};
+use crate::systems::{COMMANDS, Existing, STATEMENTS, VERIFY};
 use crate::time::{Nanos, exact_duration, parse_duration};
 
 /// A workload file that is parsed but not resolved.
@@ -25,6 +25,8 @@ pub struct File {
     pub(super) nemesis: Vec<RawFault>,
     /// The configuration of a real system that the cluster models, if any.
     pub(super) terms: Option<DatabaseConfig>,
+    /// The cluster of the URL, once it has been discovered.
+    pub(super) discovered: Option<Existing>,
 }
 
 /// The path and text of a workload file, to locate errors.
@@ -93,7 +95,7 @@ impl File {
                 );
             }
         }
-        Ok(Self { source, fields, nemesis, terms: None })
+        Ok(Self { source, fields, nemesis, terms: None, discovered: None })
     }
 
     /// Replaces the cluster by the translation of a real system's configuration, and returns caveats about it.
@@ -190,6 +192,26 @@ impl File {
         self.first(["system.name", "system.url"]).is_some()
     }
 
+    /// Replaces the cluster of the URL by what was discovered from it.
+    pub fn set_discovered(&mut self, existing: Existing) {
+        self.discovered = Some(existing);
+    }
+
+    /// Sets a field of the table `system` from a command line option. Tables are merged.
+    pub(crate) fn set_of_system(
+        &mut self,
+        name: &str,
+        option: &'static str,
+        value: Option<impl Into<toml::Value>>,
+    ) {
+        let (name, mut value) = (format!("system.{name}"), value.map(Into::into));
+        let old = self.fields.get(&name).and_then(|field| field.value.as_table());
+        if let (Some(old), Some(toml::Value::Table(new))) = (old, &mut value) {
+            *new = old.clone().into_iter().chain(new.clone()).collect();
+        }
+        self.set(&name, Place::Option(option), value);
+    }
+
     /// Applies command line options, which take precedence over the file. If the protocol changes, settings that have
     /// no effect with the new one are dropped.
     pub fn apply_overrides(&mut self, overrides: Overrides) {
@@ -261,11 +283,12 @@ fn fields_of(table: &str) -> Vec<&'static str> {
                 "tls_ca",
                 "tls_cert",
                 "tls_key",
+                "tls_skip_hostname",
                 "read",
                 "write",
                 "isolation",
             ];
-            own.into_iter().chain(commands).chain([VERIFY]).collect()
+            own.into_iter().chain(super::setup::FIELDS).chain(commands).chain([VERIFY]).collect()
         }
         "sql" => STATEMENTS.map(|(name, _)| name).into(),
         "maelstrom" => vec!["start", "workload", "stop", "kill", "promise"],
@@ -419,6 +442,11 @@ impl Source {
         let lines = self.text[span.start..].split_inclusive('\n').take(line + skipped);
         let start = span.start + lines.map(str::len).sum::<usize>();
         self.error(&Place::File(start..span.end.max(start)), name, problem)
+    }
+
+    /// An error that no single field is to blame for.
+    pub(super) fn problem(&self, problem: String) -> WorkloadError {
+        WorkloadError { place: self.place(None), problem }
     }
 
     /// The name of the file without its extension.

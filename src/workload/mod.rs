@@ -13,6 +13,7 @@ mod program;
 mod quorums;
 mod resolve;
 mod schedule;
+mod setup;
 mod standard;
 mod symptom;
 mod system;

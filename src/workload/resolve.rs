@@ -7,7 +7,7 @@ use super::faults::fault;
 use super::file::{Duration, Field, File, Nodes, Place, Source, is_foreign};
 use super::{
     Clients, Expectation, Workload, WorkloadError, data_centres, name, objects, program, quorums,
-    schedule, system, tls,
+    schedule, setup, system, tls,
 };
 use crate::client::Action;
 use crate::compat;
@@ -34,7 +34,8 @@ mod default {
     pub(super) const CLIENTS: i64 = 10;
     /// The largest amount that a program must add to its only counter.
     pub(super) const AMOUNT: u32 = 5;
-    /// Operations per second on the only counter of a program: every read is compared with every add.
+    /// Operations per second on a cluster that others may use, and on the only counter of a program, where every read
+    /// is compared with every add.
     pub(super) const RATE: f64 = 100.0;
     pub(super) const RESTART_TIMEOUT: super::Nanos = 60 * super::SECOND;
 }
@@ -148,9 +149,16 @@ impl File {
     /// Like [`File::resolve`], but for a run, which may use an installed system or an external program.
     pub fn resolve_to_run(&self) -> Resolved<Workload> {
         let source = &self.source;
-        let existing = system::existing(self)?;
+        let mut existing = system::existing(self)?;
         let system = system::choice(self, existing.as_ref())?;
-        let (config, node_names) = cluster(self, existing.as_ref())?;
+        let needed = system.as_ref().and_then(|(_, setup)| setup::node_count(setup));
+        let (mut config, node_names) = cluster(self, existing.as_ref(), needed)?;
+        let system =
+            system.map(|choice| system::configure(self, choice, &node_names)).transpose()?;
+        if let Some(choice) = system {
+            setup::add_regions(choice.system.setup(), &mut config);
+            existing = existing.map(|existing| Existing { system: choice.system, ..existing });
+        }
         let program = program::program(self)?;
         let traits = match (&system, &program) {
             (Some(choice), _) => NodeTraits::installed(choice.system),
@@ -168,7 +176,8 @@ impl File {
         let timeout = time(self, "clients.timeout", traits.timeout)?;
         let script = script(self, &config, &node_names)?;
         let network = network(self, &config, &node_names)?;
-        let has_data_centres = config.data_centres.len() > 1;
+        let is_undiscovered = existing.is_some() && self.discovered.is_none();
+        let has_data_centres = config.data_centres.len() > 1 || is_undiscovered;
         let mut workload = Workload {
             name: name::name(self, system.as_ref(), program.as_ref(), &config),
             about: self.get_or("about", String::new())?,
@@ -214,7 +223,12 @@ impl File {
     }
 }
 
-fn cluster(file: &File, existing: Option<&Existing>) -> Resolved<(Configuration, Vec<String>)> {
+/// `needed` is the number of nodes unless the workload has another.
+fn cluster(
+    file: &File,
+    existing: Option<&Existing>,
+    needed: Option<usize>,
+) -> Resolved<(Configuration, Vec<String>)> {
     let source = &file.source;
     let named = match existing {
         Some(existing) => Some(existing.nodes.iter().map(|node| node.name.clone()).collect()),
@@ -224,7 +238,7 @@ fn cluster(file: &File, existing: Option<&Existing>) -> Resolved<(Configuration,
     let names = match (named, &system) {
         (Some(names), _) => names,
         (None, Some(system)) => system.names.iter().map(str::to_owned).collect(),
-        (None, None) => numbered(default::NODES),
+        (None, None) => numbered(needed.map_or(default::NODES, |count| count as i64)),
     };
     let protocol = match file.get("cluster.protocol")? {
         None => Protocol::Abd,
@@ -384,7 +398,8 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         None => Writers::All,
         Some(field) => one_of(source, &field, "clients.writers", Writers::ALL, Writers::name)?,
     };
-    let usual_pace = is_only_counter.then(|| Pace::Poisson(interval_of_rate(default::RATE)));
+    let usual_pace = (is_only_counter || file.place("system.url").is_some())
+        .then(|| Pace::Poisson(interval_of_rate(default::RATE)));
     let pace = pace(file)?.or(usual_pace);
     let ops = number("clients.ops", traits.ops, 1_000_000_000)? as u64;
     let time_limit = match (pace, file.place("clients.ops")) {

@@ -2,30 +2,31 @@
 
 use std::path::PathBuf;
 
-use super::WorkloadError;
-use super::file::{Field, File, Source};
+use super::file::{Field, File, Place, Source};
+use super::{WorkloadError, setup};
 use crate::endpoint::TlsFiles;
 use crate::protocol::{Object, list};
+use crate::setup::Setup;
 use crate::systems::{
-    COMMAND_SETS, COMMANDS, Existing, IsolationMode, Mode, Modes, STATEMENTS, SYSTEMS, Statements,
-    System, SystemInfo, SystemWithModes, VERIFY,
+    COMMAND_SETS, COMMANDS, Existing, HOSTNAME, IsolationMode, Mode, Modes, STATEMENTS, SYSTEMS,
+    Statements, System, SystemInfo, SystemWithModes, VERIFY, configured,
 };
 
-/// The system that the workload selects, if any.
+/// The system that the workload selects, if any, and its setup apart from the nodes that it starts.
 pub(super) fn choice(
     file: &File,
     existing: Option<&Existing>,
-) -> Result<Option<SystemWithModes>, WorkloadError> {
+) -> Result<Option<(SystemWithModes, Setup)>, WorkloadError> {
     let source = &file.source;
-    let system = match (file.get("system.name")?, existing) {
-        (None, Some(existing)) => existing.system,
+    let (system, release) = match (file.get("system.name")?, existing) {
+        (None, Some(existing)) => (existing.system, None),
         (Some(name), None) => find(source, &name)?,
         (Some(Field { place, .. }), Some(_)) => {
             let problem = "conflicts with `url`, which names the system; expected one of the two";
             return Err(source.error(&place, "system.name", problem));
         }
         (None, None) => {
-            return file.first(["system.read", "system.write", "system.isolation"]).map_or(
+            return file.given().find(|(name, _)| name.starts_with("system.")).map_or(
                 Ok(None),
                 |(name, place)| {
                     let problem = "has no effect without a system; expected a field `name` as well";
@@ -34,12 +35,55 @@ pub(super) fn choice(
             );
         }
     };
-    let facts = system.facts();
-    besides_nodes(file, facts.name)?;
-    let read = mode(file, facts, "system.read", facts.reads)?;
-    let write = mode(file, facts, "system.write", facts.writes)?;
-    let isolation = isolation(file, system)?;
-    Ok(Some(SystemWithModes { system, modes: Modes { read, write, isolation } }))
+    let with = |system: &'static dyn System| {
+        let (facts, mut setup) = (system.facts(), system.setup().clone());
+        besides_nodes(file, facts.name)?;
+        setup.release.clone_from(&release);
+        setup::read(file, system, existing, &mut setup)?;
+        let in_url = existing.map(Existing::settings).unwrap_or_default();
+        let usual = |what: &str, reported: Option<&'static str>| {
+            let given = in_url.iter().find(|(name, _)| *name == what);
+            given.map(|(_, value)| value.as_str()).or(reported).map(str::to_owned)
+        };
+        let view = setup.view();
+        let read = mode(
+            file,
+            facts,
+            "system.read",
+            facts.reads,
+            usual("read", view.and_then(|view| view.read)),
+        )?;
+        let write = mode(
+            file,
+            facts,
+            "system.write",
+            facts.writes,
+            usual("write", view.and_then(|view| view.write)),
+        )?;
+        let isolation = isolation(file, system)?;
+        Ok(Some((SystemWithModes { system, modes: Modes { read, write, isolation } }, setup)))
+    };
+    // Which system a URL leads to only shows once the cluster is discovered.
+    let data = system.test_data().filter(|_| existing.is_some() && file.discovered.is_none());
+    let variants = data.map_or(&[][..], |data| data.variants());
+    with(system)
+        .or_else(|error| variants.iter().find_map(|variant| with(*variant).ok()).ok_or(error))
+}
+
+/// Gives the system its complete setup, and checks that.
+pub(super) fn configure(
+    file: &File,
+    (choice, mut setup): (SystemWithModes, Setup),
+    names: &[String],
+) -> Result<SystemWithModes, WorkloadError> {
+    if file.place("system.url").is_none() {
+        setup::place_nodes(file, names, &mut setup)?;
+    }
+    choice
+        .system
+        .check(choice.modes, &setup, names.len())
+        .map_err(|problem| file.source.problem(problem))?;
+    Ok(SystemWithModes { system: configured(choice.system, setup), ..choice })
 }
 
 /// The selected isolation level, or the default, if clients use transactions.
@@ -76,15 +120,22 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
     let Some(url) = file.get::<String>("system.url")? else {
         let commands = fields.iter().map(|(_, field)| field.as_str());
         let sql = STATEMENTS.map(|(name, _)| format!("sql.{name}"));
-        let others = ["system.commands", "system.tls_ca", "system.tls_cert", "system.tls_key"];
+        let others = [
+            "system.commands",
+            "system.tls_ca",
+            "system.tls_cert",
+            "system.tls_key",
+            "system.tls_skip_hostname",
+        ];
         let given = file.first(commands.chain(others).chain(sql.iter().map(String::as_str)));
         return given.map_or(Ok(None), |(name, place)| {
             let problem = "applies to a cluster that already runs; expected a field `url` as well";
             Err(source.error(place, name, problem))
         });
     };
-    let mut existing = Existing::parse(&url.value)
-        .map_err(|problem| source.error(&url.place, "system.url", problem))?;
+    let wrong = |problem| source.error(&url.place, "system.url", problem);
+    let mut existing =
+        file.discovered.clone().map_or_else(|| Existing::parse(&url.value), Ok).map_err(wrong)?;
     if let Some(place) = file.place("cluster.nodes") {
         let problem = "conflicts with the URL of the cluster, which names its nodes";
         return Err(source.error(place, "cluster.nodes", problem));
@@ -97,7 +148,17 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
         };
         existing.commands = set.commands();
     }
-    existing.tls = tls(file)?;
+    existing.tls = tls(file)?.or(existing.tls);
+    if let Some(Field { value: true, place }) = file.get("system.tls_skip_hostname")? {
+        if existing.tls.is_none() {
+            return Err(source.error(
+                &place,
+                "system.tls_skip_hostname",
+                "has no effect without TLS; expected `tls_ca` as well",
+            ));
+        }
+        existing.set_option(HOSTNAME, "skip").map_err(wrong)?;
+    }
     existing.statements = statements(file, existing.system)?;
     for (name, field) in &fields {
         if let Some(Field { value, .. }) = file.get(field)? {
@@ -109,7 +170,7 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
 
 /// SQL statements that replace those of Quorate.
 fn statements(file: &File, system: &dyn System) -> Result<Statements, WorkloadError> {
-    const SYSTEMS: [&str; 2] = ["postgresql", "galera"];
+    const SYSTEMS: [&str; 3] = ["postgresql", "galera", "mysql"];
     let mut statements = Statements::default();
     for (name, _) in STATEMENTS {
         let field = format!("sql.{name}");
@@ -154,8 +215,12 @@ pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
     })
 }
 
-fn find(source: &Source, name: &Field<String>) -> Result<&'static dyn System, WorkloadError> {
-    let system = SYSTEMS.iter().copied().find(|system| system.facts().name == name.value);
+fn find(
+    source: &Source,
+    name: &Field<String>,
+) -> Result<(&'static dyn System, Option<String>), WorkloadError> {
+    let system = setup::release(&name.value)
+        .map_err(|problem| source.error(&name.place, "system.name", problem))?;
     system.ok_or_else(|| {
         let names: Vec<&str> = SYSTEMS.iter().map(|system| system.facts().name).collect();
         let problem = format!("found \"{}\"; expected one of {}", name.value, names.join(", "));
@@ -163,20 +228,30 @@ fn find(source: &Source, name: &Field<String>) -> Result<&'static dyn System, Wo
     })
 }
 
-/// The selected mode of reads or writes, or the default.
+/// The selected mode of reads or writes; otherwise the `usual` one of this cluster, or the default.
 fn mode(
     file: &File,
     facts: &SystemInfo,
     what: &str,
     modes: &'static [Mode],
+    usual: Option<String>,
 ) -> Result<&'static str, WorkloadError> {
-    let Some(field) = file.get::<String>(what)? else { return Ok(modes[0].name) };
-    modes.iter().map(|mode| mode.name).find(|name| *name == field.value).ok_or_else(|| {
-        let names: Vec<&str> = modes.iter().map(|mode| mode.name).collect();
-        let (system, names) = (facts.name, names.join(", "));
-        let problem = format!("found \"{}\"; expected one of {names} for {system}", field.value);
-        file.source.error(&field.place, what, problem)
-    })
+    let usual = usual.map(|value| Field {
+        value,
+        place: file.place("system.url").cloned().unwrap_or(Place::Default),
+    });
+    let Some(field) = file.get::<String>(what)?.or(usual) else { return Ok(modes[0].name) };
+    modes
+        .iter()
+        .map(|mode| mode.name)
+        .find(|name| name.eq_ignore_ascii_case(&field.value))
+        .ok_or_else(|| {
+            let names: Vec<&str> = modes.iter().map(|mode| mode.name).collect();
+            let (system, names) = (facts.name, names.join(", "));
+            let problem =
+                format!("found \"{}\"; expected one of {names} for {system}", field.value);
+            file.source.error(&field.place, what, problem)
+        })
 }
 
 /// Rejects fields that apply only to embedded nodes.

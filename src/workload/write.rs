@@ -4,7 +4,7 @@
 use std::fmt::{self, Display, Write};
 
 use super::program::word;
-use super::{Workload, data_centres, objects, slug};
+use super::{Workload, data_centres, objects, setup, slug};
 use crate::endpoint::TlsFiles;
 use crate::generator::{Pace, Values};
 use crate::nemesis::{FaultSchedule, SettingUnit};
@@ -38,7 +38,7 @@ impl Workload {
         }
         if let Some(SystemWithModes { system, modes }) = &self.system {
             match &self.existing {
-                None => writeln!(out, "\n[system]\nname = \"{}\"", system.facts().name)?,
+                None => writeln!(out, "\n[system]\nname = \"{}\"", setup::name(*system))?,
                 Some(existing) => writeln!(out, "\n[system]\nurl = {}", quoted(&existing.url))?,
             }
             if let Some(TlsFiles { ca, identity }) =
@@ -50,6 +50,7 @@ impl Workload {
                     writeln!(out, "tls_key = {}", quoted(&key.to_string_lossy()))?;
                 }
             }
+            setup::write(system.setup(), self.existing.is_none(), out)?;
             for (name, command) in self.existing.iter().flat_map(|one| &one.commands) {
                 writeln!(out, "{name} = {}", quoted(command))?;
             }
@@ -128,7 +129,7 @@ impl Workload {
         if self.existing.is_none() {
             writeln!(out, "nodes = {}", texts(&self.node_names))?;
         }
-        if !self.config.data_centres.is_empty() {
+        if !self.config.data_centres.is_empty() && self.system.is_none() {
             let centre = |Zone { name, nodes }: &Zone| {
                 let nodes = texts(nodes.iter().map(|node| &self.node_names[node]));
                 format!("{} = {nodes}", quoted(name))

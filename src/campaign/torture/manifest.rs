@@ -131,7 +131,7 @@ impl CampaignManifest {
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
 fn software(workload: &Workload) -> Option<String> {
     if let Some(choice) = &workload.system {
-        return choice.system.facts().find().ok().map(|found| found.version);
+        return choice.find().ok().map(|found| found.version);
     }
     // Files after `>` are output.
     let words = workload.program.as_ref()?.start.split('>').next()?.split([' ', '\'', '"']);

@@ -81,10 +81,16 @@ impl Explained<'_> {
             |(name, problem): &(String, String)| json!({ "dataset": name, "problem": problem });
         let ([may_stop, needed], now) = (self.stoppable(), self.review.now());
         let nodes = self.deployment.topology.nodes.iter();
+        let member = |node: &crate::topology::Node| {
+            let roles: Vec<&str> = node.roles.iter().map(|role| role.name()).collect();
+            json!({ "name": node.name, "region": node.region, "rack": node.rack, "roles": roles, "down": node.is_down })
+        };
         let all = json!({
             "summary": self.headline(),
             "headline": self.verdict(),
             "system": self.deployment.system,
+            "product": Some(&self.deployment.product).filter(|product| !product.is_empty()),
+            "members": nodes.clone().map(member).collect::<Vec<_>>(),
             "now": service(now),
             "survives": survives(self.survived()),
             "down": nodes.filter(|node| node.is_down).map(|node| &node.name).collect::<Vec<_>>(),

@@ -193,6 +193,10 @@ impl System for Galera {
 }
 
 impl TestData for Galera {
+    fn dialect(&self) -> &'static super::Dialect {
+        &super::Dialect { schemes: &["mysql", "mariadb"], ..super::Dialect::PLAIN }
+    }
+
     fn port(&self) -> u16 {
         PORT
     }

@@ -232,6 +232,10 @@ impl System for PostgreSql {
 }
 
 impl TestData for PostgreSql {
+    fn dialect(&self) -> &'static super::Dialect {
+        &super::Dialect { schemes: &["postgres"], ..super::Dialect::PLAIN }
+    }
+
     fn port(&self) -> u16 {
         PORT
     }

@@ -1,13 +1,18 @@
 //! Nodes of a cluster that already runs. Commands of the user inject faults. If the harness dies, a watchdog for each
 //! fault ends it, and another one removes the registers.
 
+mod discovery;
 mod probes;
+mod reach;
+
+pub use discovery::{Members, discover};
+pub use reach::remove_registers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -20,18 +25,18 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
+use self::reach::{connect, exists_at_any, from_any, remove_from_all, repeat};
 use super::background::Background;
 use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
 use super::{LiveError, LiveSettings, RunPaths};
 use crate::client::{Action, Client as _, Operation, Request, Response};
-use crate::endpoint::{Access, TlsFiles};
+use crate::endpoint::TlsFiles;
 use crate::nemesis::Link;
 use crate::process::Process;
 use crate::protocol::{NodeId, Object, Value};
 use crate::systems::{
-    Address, AnyClient, Cluster, Existing, Member, Modes, PASSWORD, PASSWORD_FILE, Pending,
-    SystemWithModes, TestData, VERIFY,
+    AnyClient, Cluster, Existing, PASSWORD, PASSWORD_FILE, SystemWithModes, TestData, VERIFY,
 };
 use crate::time::Nanos;
 
@@ -108,19 +113,6 @@ pub(super) struct ExistingNodes {
     failure: Option<LiveError>,
     /// Removes the registers if the harness dies.
     cleaner: Option<Watchdog>,
-}
-
-/// Removes the registers of a killed run. Returns what contained them; `None` if there are none.
-pub fn remove_registers(existing: &Existing) -> Result<Option<&'static str>, LiveError> {
-    let facts = existing.system.facts();
-    let modes = Modes { read: facts.reads[0].name, write: facts.writes[0].name, isolation: None };
-    let choice = SystemWithModes { system: existing.system, modes };
-    let (cluster, requests) = connect(choice, existing)?;
-    let has_any = exists_at_any(&requests, &cluster, test_data(choice))?;
-    if has_any {
-        remove_from_all(&requests, &cluster, test_data(choice))?;
-    }
-    Ok(has_any.then(|| test_data(choice).home()))
 }
 
 /// The latencies of a node, as a client on this machine sees them, in nanoseconds.
@@ -209,6 +201,11 @@ impl ExistingNodes {
     ) -> Result<Self, LiveError> {
         make_dir(&place.dir.join(LOGS))?;
         let log = place.dir.join(LOGS).join("commands.log");
+        let existing = &match existing.system.setup().discovered {
+            Some(_) => existing.clone(),
+            None => discover(existing, Members::Listed)?,
+        };
+        let choice = SystemWithModes { system: existing.system, ..choice };
         let (cluster, requests) = connect(choice, existing)?;
         let (test_data, url) = (test_data(choice), &existing.url);
         if exists_at_any(&requests, &cluster, test_data)? {
@@ -250,7 +247,14 @@ impl ExistingNodes {
         let test_data = test_data(self.choice);
         let create = |node| test_data.create(&self.cluster, node);
         let max_wait = live.start_timeout().min(CHANGE);
-        repeat(max_wait, || from_any(&self.requests, &self.cluster, &create))
+        repeat(max_wait, || from_any(&self.requests, &self.cluster, &create))?;
+        let read_back = |node| test_data.replication(&self.cluster, node);
+        if let Some(replication) =
+            repeat(max_wait, || from_any(&self.requests, &self.cluster, &read_back))?
+        {
+            let _ = self.cluster.setup().replication.set(replication);
+        }
+        Ok(())
     }
 
     pub(super) fn client(&self) -> AnyClient {
@@ -405,7 +409,7 @@ fn variables(
 ) -> Vec<(&'static str, String)> {
     let of = |id: NodeId, [name, ip]: [&'static str; 2]| {
         let member = cluster.node(id);
-        [(name, member.name.clone()), (ip, member.ip.to_string())]
+        [(name, member.name.clone()), (ip, member.address().to_string())]
     };
     let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
     variables.push(("SYSTEM", choice.system.facts().name.to_owned()));
@@ -436,6 +440,12 @@ impl Watchdog {
             .map_err(|error| LiveError::SetUp { what: "the watchdog of a fault", error })
     }
 
+    /// Makes the process execute its command, and lets it outlive the harness.
+    fn release(mut self) {
+        drop(self.0.child().stdin.take());
+        std::mem::forget(self);
+    }
+
     /// Ends the process without executing its command.
     fn dismiss(mut self) {
         if let Some(mut input) = self.0.child().stdin.take() {
@@ -459,131 +469,6 @@ fn shell(command: &str, variables: &[(&'static str, String)]) -> Command {
 fn start(mut command: Command, log: &Path) -> io::Result<Process> {
     command.stdout(File::options().append(true).create(true).open(log)?);
     Process::start(command, log)
-}
-
-/// How long nodes may refuse connections: their containers may only just have been started.
-const START_MAX: Duration = Duration::from_secs(5);
-
-/// Resolves the names of all nodes, and connects to each once.
-fn connect(
-    choice: SystemWithModes,
-    existing: &Existing,
-) -> Result<(Arc<Cluster>, Background), LiveError> {
-    let port = test_data(choice).port();
-    let member = |address: &Address| {
-        let Address { name, host, port } = address;
-        let ip = resolve(host).map_err(|error| LiveError::Unreachable {
-            node: name.clone(),
-            at: host.clone(),
-            error,
-        })?;
-        let access = Access::new(existing.login.clone(), existing.tls.as_ref(), host)
-            .map_err(|error| LiveError::SetUp { what: "TLS", error })?;
-        let access = Arc::new(access);
-        Ok(Member { name: name.clone(), ip, dir: PathBuf::new(), port: *port, access })
-    };
-    let nodes = existing.nodes.iter().map(member).collect::<Result<_, LiveError>>()?;
-    let statements = existing.statements.clone();
-    let cluster = Arc::new(Cluster { modes: choice.modes, nodes, statements });
-    let requests = Background::start("requests", None)
-        .map_err(|error| LiveError::SetUp { what: "the health checks", error })?;
-    let begun = Instant::now();
-    for (place, node) in cluster.nodes.iter().enumerate() {
-        let address = node.at(port);
-        if let Some(other) = cluster.nodes[..place].iter().find(|other| other.at(port) == address) {
-            return Err(LiveError::SameNode {
-                node: node.name.clone(),
-                other: other.name.clone(),
-                at: address,
-            });
-        }
-        let connected = loop {
-            let connected = requests.answer(TcpStream::connect(address), MAX_WAIT).recv();
-            let timed_out = |_| Err(io::Error::from(io::ErrorKind::TimedOut));
-            let connected = connected.unwrap_or_else(timed_out);
-            let refused = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-            if begun.elapsed() > START_MAX || !connected.as_ref().is_err_and(refused) {
-                break connected;
-            }
-            thread::sleep(Duration::from_millis(100));
-        };
-        connected.map_err(|error| LiveError::Unreachable {
-            node: node.name.clone(),
-            at: address.to_string(),
-            error,
-        })?;
-    }
-    Ok((cluster, requests))
-}
-
-fn resolve(host: &str) -> io::Result<Ipv4Addr> {
-    let addresses = (host, 0).to_socket_addrs()?;
-    let ip = addresses.map(|address| address.ip()).find_map(|ip| match ip {
-        IpAddr::V4(ip) => Some(ip),
-        IpAddr::V6(_) => None,
-    });
-    ip.ok_or_else(|| io::Error::other("it has no IPv4 address"))
-}
-
-/// Whether any node has test data. Nodes that do not answer are ignored unless none does.
-fn exists_at_any(
-    requests: &Background,
-    cluster: &Arc<Cluster>,
-    test_data: &dyn TestData,
-) -> Result<bool, LiveError> {
-    let mut has_any = from_any(requests, cluster, &|node| test_data.exists(cluster, node))?;
-    for node in cluster.ids() {
-        let answered = requests.answer(test_data.exists(cluster, node), MAX_WAIT).recv();
-        has_any |= answered == Ok(Ok(true));
-    }
-    Ok(has_any)
-}
-
-/// Removes the test data, also from nodes that are not replicas of the first one that can remove it.
-fn remove_from_all(
-    requests: &Background,
-    cluster: &Arc<Cluster>,
-    test_data: &dyn TestData,
-) -> Result<(), LiveError> {
-    from_any(requests, cluster, &|node| test_data.remove(cluster, node))?;
-    for node in cluster.ids() {
-        if requests.answer(test_data.exists(cluster, node), MAX_WAIT).recv() == Ok(Ok(true)) {
-            // Replicas refuse this, and will soon have no data either.
-            let _ = requests.answer(test_data.remove(cluster, node), CHANGE).recv();
-        }
-    }
-    Ok(())
-}
-
-/// Repeats an attempt until it succeeds, or for this time.
-fn repeat<T>(
-    max_wait: Duration,
-    mut attempt: impl FnMut() -> Result<T, LiveError>,
-) -> Result<T, LiveError> {
-    let deadline = Instant::now() + max_wait;
-    loop {
-        match attempt() {
-            Err(_) if Instant::now() < deadline => thread::sleep(Duration::from_millis(200)),
-            result => return result,
-        }
-    }
-}
-
-/// Sends a request to each node in turn until one succeeds. The error has those of all nodes.
-fn from_any<T: Send + 'static>(
-    requests: &Background,
-    cluster: &Cluster,
-    request: &dyn Fn(NodeId) -> Pending<Result<T, String>>,
-) -> Result<T, LiveError> {
-    let mut failures = Vec::new();
-    for node in cluster.ids() {
-        let answered = requests.answer(request(node), CHANGE).recv();
-        match answered.unwrap_or_else(|_| Err(format!("no answer after {CHANGE:?}"))) {
-            Ok(answer) => return Ok(answer),
-            Err(error) => failures.push(format!("{}: {error}", cluster.node(node).name)),
-        }
-    }
-    Err(LiveError::SetUp { what: "the registers", error: io::Error::other(failures.join("; ")) })
 }
 
 impl Hosts for ExistingNodes {
@@ -695,8 +580,8 @@ impl Drop for ExistingNodes {
         // A node that was killed may still be starting.
         match repeat(CHANGE, || remove_from_all(&self.requests, &self.cluster, test_data)) {
             Ok(()) => self.cleaner.take().into_iter().for_each(Watchdog::dismiss),
-            // The cleaner starts as if the harness had died.
             Err(error) => {
+                self.cleaner.take().into_iter().for_each(Watchdog::release);
                 let (home, url) = (test_data.home(), &self.existing.url);
                 tracing::error!(
                     %error,

@@ -16,12 +16,15 @@ use super::hosts::{Hosts, LOGS, file_name, make_dir, remove_dir};
 use super::netns::Netns;
 use super::power::Disk;
 use super::{DISKS, LiveError, LiveSettings, RunPaths};
+use crate::endpoint::Access;
 use crate::nemesis::Link;
 use crate::process::{Process, Supervisor};
 use crate::promise::Hazards;
 use crate::protocol::NodeId;
+use crate::setup::Setup;
 use crate::systems::{
-    AnyClient, Cluster, Member, Pending, Role, Service, Start, Statements, System, SystemWithModes,
+    AnyClient, Build, BuildError, Cluster, Member, Pending, Role, Service, Start, Statements,
+    System, SystemWithModes,
 };
 use crate::world::each;
 
@@ -83,7 +86,13 @@ impl Installed {
         hazards: Hazards,
     ) -> Result<Self, LiveError> {
         let SystemWithModes { system, modes } = choice;
-        let found = system.facts().find()?;
+        let found = choice.find().map_err(|error| match error {
+            BuildError::NotFound(error) => LiveError::NotFound(error),
+            error => LiveError::SetUp { what: "the programs", error: io::Error::other(error) },
+        })?;
+        if !std::ptr::eq(system.setup(), Setup::usual()) {
+            let _ = system.setup().version.set(found.version.clone());
+        }
         tracing::info!(system = system.facts().name, version = found.version, "found");
         make_dir(&place.dir.join(LOGS))?;
         let no_dir = |error| LiveError::Dir { dir: place.dir.clone(), error };
@@ -93,7 +102,13 @@ impl Installed {
         let member = |id| {
             let name = file_name(names, id);
             let dir = dir.join(DISKS).join(&name);
-            Member { name, ip: netns.address(id), dir, port: None, access: Arc::default() }
+            Member {
+                name,
+                ip: netns.address(id),
+                dir,
+                port: None,
+                access: Arc::new(Access::of_setup(system.setup())),
+            }
         };
         let nodes = (0..names.len() as NodeId).map(member).collect();
         let cluster = Arc::new(Cluster { modes, nodes, statements: Statements::default() });
@@ -155,6 +170,9 @@ impl Installed {
             let log = self.dir.join(LOGS).join(log);
             let mut inside = self.netns.inside(id, name, &hosts(&self.dir));
             inside.arg(command.get_program()).args(command.get_args());
+            if let Ok(Some(build)) = Build::of(self.system.facts(), self.system.setup()) {
+                inside.env("PATH", build.search_path());
+            }
             inside.envs(command.get_envs().filter_map(|(key, value)| Some((key, value?))));
             inside.current_dir(&self.cluster.node(id).dir);
             if let Some(fake_time) = &self.fake_time {

@@ -33,7 +33,7 @@ use std::time::{Duration, Instant};
 
 pub use clients::Clients;
 pub use error::LiveError;
-pub use existing::{NodeLatencies, measure, remove_registers};
+pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
 pub use external_store::ExternalStore;
 pub use links::{Cut, Links};
 pub use power::enter_own_mounts;
