@@ -246,7 +246,7 @@ impl Url {
                 "user" | "path" => {}
                 name if self.options.contains_key(name) => {}
                 name => {
-                    self.set(name, &value).map_err(|problem| format!("{variable}: {problem}"))?
+                    self.set(name, &value).map_err(|problem| format!("{variable}: {problem}"))?;
                 }
             }
         }
