@@ -29,6 +29,7 @@ mod postgresql;
 mod rabbitmq;
 mod redis;
 mod release;
+mod scram;
 mod sql;
 mod url;
 mod zookeeper;
