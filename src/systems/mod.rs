@@ -23,6 +23,7 @@ mod hbase;
 mod hdfs;
 mod install;
 mod kafka;
+mod mysql;
 mod nats;
 mod ovsdb;
 mod postgresql;
