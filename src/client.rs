@@ -196,6 +196,15 @@ impl KnownError {
         table.iter().find(|error| error.pattern == code).unwrap_or(&Self::UNKNOWN)
     }
 
+    /// For systems whose errors have no codes: the entry whose pattern is the whole message, or else one in doubt whose
+    /// pattern occurs in it. A message that only quotes a definite error may be about a later step.
+    pub fn with_message(table: &'static [Self], message: &str) -> &'static Self {
+        let is_it = |error: &&Self| {
+            error.pattern == message || !error.is_definite && message.contains(error.pattern)
+        };
+        table.iter().find(is_it).unwrap_or(&Self::UNKNOWN)
+    }
+
     /// The first entry whose pattern occurs in the message, or [`Self::UNKNOWN`].
     pub fn find(table: &'static [Self], message: &str) -> &'static Self {
         table.iter().find(|error| message.contains(error.pattern)).unwrap_or(&Self::UNKNOWN)

@@ -142,6 +142,18 @@ impl Endpoint {
         Ok(stream)
     }
 
+    /// The error for a server that accepts connections, but closes them without an answer.
+    pub(crate) fn silent(&self) -> io::Error {
+        let needs = if self.is_encrypted() {
+            "a client certificate (--tls-cert)"
+        } else {
+            "TLS (--tls-ca)"
+        };
+        io::Error::other(format!(
+            "the connection ends without an answer; the server may require {needs}"
+        ))
+    }
+
     /// Whether the server requires TLS.
     pub fn is_encrypted(&self) -> bool {
         self.access.tls.is_some()

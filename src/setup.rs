@@ -48,6 +48,8 @@ pub struct View {
     pub members: Vec<Peer>,
     /// Whether it hides members from this user.
     pub is_partial: bool,
+    /// Why this user cannot create the test data, if that shows beforehand.
+    pub unwritable: Option<String>,
     /// The mode of reads that the cluster is configured with, if any.
     pub read: Option<&'static str>,
     /// The same for writes.

@@ -1,9 +1,11 @@
 //! Ready-made commands that inject faults into clusters that already run.
 //!
 //! Links are cut by nftables: a table for each peer in the network of the node drops what the peer sends, and
-//! counts it.
+//! counts it. For a peer in IPv6, `PEER_ID` has its address without colons, and `PEER_FAMILY` is `ip6`.
 
 use std::collections::BTreeMap;
+
+use super::System;
 
 /// Commands for the faults that a platform can inject.
 #[derive(Debug)]
@@ -49,54 +51,106 @@ const CONTAINERS: &[(&str, &str)] = &[
     ("resume", r#"docker unpause "$NODE""#),
     (
         "cut",
-        r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-$PEER_IP { chain input { type filter hook input priority -10; ip saddr $PEER_IP counter drop; }; }" | nsenter -n -t "$pid" nft -f -"#,
+        r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-${PEER_ID:-$PEER_IP} { chain input { type filter hook input priority -10; ${PEER_FAMILY:-ip} saddr $PEER_IP counter drop; }; }" | nsenter -n -t "$pid" nft -f -"#,
     ),
     (
         "heal",
-        r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-$PEER_IP; delete table inet quorate-$PEER_IP" | nsenter -n -t "$pid" nft -f -"#,
+        r#"pid=$(docker inspect -f '{{.State.Pid}}' "$NODE") && [ "$pid" = 0 ] || echo "table inet quorate-${PEER_ID:-$PEER_IP}; delete table inet quorate-${PEER_ID:-$PEER_IP}" | nsenter -n -t "$pid" nft -f -"#,
     ),
     (
         "verify",
-        r#"nsenter -n -t "$(docker inspect -f '{{.State.Pid}}' "$NODE")" nft list table inet "quorate-$PEER_IP" 2> /dev/null | grep -q 'packets [1-9]'"#,
+        r#"nsenter -n -t "$(docker inspect -f '{{.State.Pid}}' "$NODE")" nft list table inet "quorate-${PEER_ID:-$PEER_IP}" 2> /dev/null | grep -q 'packets [1-9]'"#,
     ),
 ];
 
-/// A unit that is killed may restart by itself, so it is also stopped.
+/// Runs a script on the host of a node, with `$unit` set: to `$UNIT`, or the first of `$UNITS` that the host has.
+macro_rules! with_unit {
+    ($script:literal) => {
+        concat!(
+            r#"ssh "root@$NODE" "for unit in ${UNIT:-${UNITS:-$SYSTEM}}"'; do [ "$(systemctl show --value -p LoadState "$unit")" = loaded ] && break; done; "#,
+            $script,
+            "'"
+        )
+    };
+}
+
+/// A unit that is killed may restart by itself, so it is also stopped. One without a process, such as Debian's
+/// `postgresql`, would shut the server down cleanly.
 const SERVICES: &[(&str, &str)] = &[
     (
         "kill",
-        r#"ssh "root@$NODE" "systemctl kill --signal=KILL ${UNIT:-$SYSTEM}; systemctl stop ${UNIT:-$SYSTEM}""#,
+        with_unit!(
+            r#"[ "$(systemctl show --value -p MainPID "$unit")" != 0 ] || { echo "$unit has no process; expected the unit of the server in the variable UNIT"; exit 1; }; systemctl kill --signal=KILL "$unit" && systemctl stop "$unit""#
+        ),
     ),
-    ("start", r#"ssh "root@$NODE" "systemctl start ${UNIT:-$SYSTEM}""#),
-    ("pause", r#"ssh "root@$NODE" "systemctl kill --signal=STOP ${UNIT:-$SYSTEM}""#),
-    ("resume", r#"ssh "root@$NODE" "systemctl kill --signal=CONT ${UNIT:-$SYSTEM}""#),
+    ("start", with_unit!(r#"systemctl start "$unit""#)),
+    ("pause", with_unit!(r#"systemctl kill --signal=STOP "$unit""#)),
+    ("resume", with_unit!(r#"systemctl kill --signal=CONT "$unit""#)),
     (
         "cut",
-        r#"echo "table inet quorate-$PEER_IP { chain input { type filter hook input priority -10; ip saddr $PEER_IP counter drop; }; }" | ssh "root@$NODE" nft -f -"#,
+        r#"echo "table inet quorate-${PEER_ID:-$PEER_IP} { chain input { type filter hook input priority -10; ${PEER_FAMILY:-ip} saddr $PEER_IP counter drop; }; }" | ssh "root@$NODE" nft -f -"#,
     ),
     (
         "heal",
-        r#"echo "table inet quorate-$PEER_IP; delete table inet quorate-$PEER_IP" | ssh "root@$NODE" nft -f -"#,
+        r#"echo "table inet quorate-${PEER_ID:-$PEER_IP}; delete table inet quorate-${PEER_ID:-$PEER_IP}" | ssh "root@$NODE" nft -f -"#,
     ),
     (
         "verify",
-        r#"ssh "root@$NODE" "nft list table inet quorate-$PEER_IP" 2> /dev/null | grep -q 'packets [1-9]'"#,
+        r#"ssh "root@$NODE" "nft list table inet quorate-${PEER_ID:-$PEER_IP}" 2> /dev/null | grep -q 'packets [1-9]'"#,
     ),
 ];
 
-/// `pod-failure` replaces the containers of a pod, which keeps its address and volumes.
+/// Applies a resource of Chaos Mesh, and waits until its fault is injected.
+macro_rules! inject {
+    ($kind:literal, $name:literal, $spec:literal) => {
+        concat!(
+            r#"echo '{"apiVersion":"chaos-mesh.org/v1alpha1","kind":""#,
+            $kind,
+            r#"","metadata":{"name":"'""#,
+            $name,
+            r#""'"},"spec":{"mode":"all","#,
+            $spec,
+            r#"}}' | kubectl --namespace "${NAMESPACE:-default}" apply -f - && "#,
+            r#"kubectl --namespace "${NAMESPACE:-default}" wait "#,
+            $kind,
+            r#" ""#,
+            $name,
+            r#"" --for=condition=AllInjected --timeout=12s"#
+        )
+    };
+}
+
+/// `container-kill` is the crash. `pod-failure` then keeps the pod down, with its address and volumes; alone, it would
+/// stop the containers gracefully.
 const PODS: &[(&str, &str)] = &[
     (
         "kill",
-        r#"echo '{"apiVersion":"chaos-mesh.org/v1alpha1","kind":"PodChaos","metadata":{"name":"quorate-kill-'"$NODE"'"},"spec":{"action":"pod-failure","mode":"all","selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$NODE"'"]}}}}' | kubectl --namespace "${NAMESPACE:-default}" apply -f -"#,
+        concat!(
+            r#"containers=$(kubectl --namespace "${NAMESPACE:-default}" get pod "$NODE" -o 'jsonpath={.spec.containers[*].name}' | sed 's/ /","/g') && "#,
+            inject!(
+                "PodChaos",
+                "quorate-crash-$NODE",
+                r#""action":"container-kill","containerNames":["'"$containers"'"],"selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$NODE"'"]}}"#
+            ),
+            " && ",
+            inject!(
+                "PodChaos",
+                "quorate-kill-$NODE",
+                r#""action":"pod-failure","selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$NODE"'"]}}"#
+            )
+        ),
     ),
     (
         "start",
-        r#"kubectl --namespace "${NAMESPACE:-default}" delete podchaos "quorate-kill-$NODE" --ignore-not-found"#,
+        r#"kubectl --namespace "${NAMESPACE:-default}" delete podchaos "quorate-crash-$NODE" "quorate-kill-$NODE" --ignore-not-found"#,
     ),
     (
         "cut",
-        r#"echo '{"apiVersion":"chaos-mesh.org/v1alpha1","kind":"NetworkChaos","metadata":{"name":"quorate-cut-'"$PEER-$NODE"'"},"spec":{"action":"partition","mode":"all","direction":"to","selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$PEER"'"]}},"target":{"mode":"all","selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$NODE"'"]}}}}}' | kubectl --namespace "${NAMESPACE:-default}" apply -f -"#,
+        inject!(
+            "NetworkChaos",
+            "quorate-cut-$PEER-$NODE",
+            r#""action":"partition","direction":"to","selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$PEER"'"]}},"target":{"mode":"all","selector":{"pods":{"'"${NAMESPACE:-default}"'":["'"$NODE"'"]}}}"#
+        ),
     ),
     (
         "heal",
@@ -107,6 +161,27 @@ const PODS: &[(&str, &str)] = &[
         r#"kubectl --namespace "${NAMESPACE:-default}" get networkchaos "quorate-cut-$PEER-$NODE" --ignore-not-found -o 'jsonpath={.status.conditions[?(@.status=="True")].type}' | grep Selected | grep -q AllInjected"#,
     ),
 ];
+
+/// The names that packages give the unit of a system's server, the most specific first, separated by spaces.
+pub(crate) fn usual_units(system: &dyn System) -> String {
+    let (name, view) = (system.facts().name, system.setup().view());
+    let major = view.and_then(|view| view.version.split('.').next()?.parse::<u32>().ok());
+    let units = match (name, major) {
+        ("postgresql", Some(major)) => {
+            return format!("postgresql@{major}-main postgresql-{major} {name}");
+        }
+        ("galera" | "mysql", _) => "mariadb mysql mysqld galera",
+        ("redis" | "redis-cluster", _) if view.is_some_and(|view| view.product == "Valkey") => {
+            "valkey-server valkey redis"
+        }
+        ("redis" | "redis-cluster", _) => "redis-server redis",
+        ("mongodb", _) => "mongod mongodb",
+        ("nats", _) => "nats nats-server",
+        ("cassandra", _) => "cassandra scylla-server",
+        _ => name,
+    };
+    units.to_owned()
+}
 
 impl CommandSet {
     /// The commands by the name of their field.

@@ -7,11 +7,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::url::{Dialect, Url};
-use super::{Cluster, Pending, Statements, System};
+use super::{Cluster, Modes, Pending, Statements, System};
 use crate::endpoint::{Login, TlsFiles};
 use crate::nemesis::{FaultKind, FaultSchedule};
 use crate::protocol::{NodeId, list};
-use crate::setup::{Discovered, View};
+use crate::setup::{Discovered, Setup, Stored, View};
 
 /// How a cluster of a system is reached and discovered, and how the registers of a test stay apart from its other data.
 pub trait TestData: Sync {
@@ -59,6 +59,17 @@ pub trait TestData: Sync {
         _node: NodeId,
     ) -> Pending<Result<Option<String>, String>> {
         Box::pin(std::future::ready(Ok(None)))
+    }
+
+    /// Its replicas and settings as `quorate explain` takes them, if plain reads and writes of registers have the guarantee
+    /// of that rule whatever the clocks of the nodes say.
+    fn dataset(&self, _modes: Modes, _setup: &Setup, _nodes: usize) -> Option<Stored> {
+        None
+    }
+
+    /// Whether even a node that is only killed loses acknowledged writes, as [`System::unsynced_in`] explains.
+    fn is_buffered(&self, _modes: Modes, _setup: &Setup) -> bool {
+        false
     }
 
     /// Removes it.

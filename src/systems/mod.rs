@@ -36,6 +36,7 @@ mod url;
 mod zookeeper;
 
 pub use client::AnyClient;
+pub(crate) use commands::usual_units;
 pub use commands::{COMMAND_SETS, CommandSet};
 pub use configured::configured;
 pub use existing::{Address, COMMANDS, Existing, PASSWORD, PASSWORD_FILE, TestData, VERIFY};

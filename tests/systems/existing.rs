@@ -232,8 +232,12 @@ fn kubectl_gets_complete_documents_and_deletes_them_again() {
     const KUBECTL: &str = r#"#!/bin/sh
 [ "$1 $2" = "--namespace test" ] || exit 1
 case "$3" in
-    apply) [ "$4 $5" = "-f -" ] && cat > applied.json ;;
-    delete) [ "$6" = "--ignore-not-found" ] && grep -qi "\"$4\"" applied.json && grep -q "\"$5\"" applied.json && rm applied.json ;;
+    get) echo server sidecar ;;
+    apply) [ "$4 $5" = "-f -" ] && cat > new && mv new "$(grep -o 'quorate-[a-z0-9-]*' new).json" ;;
+    wait) [ "$6" = --for=condition=AllInjected ] && grep -q "\"$4\"" "$5.json" && echo "$5" >> injected ;;
+    delete)
+        kind=$4; shift 4
+        while [ "$1" != --ignore-not-found ]; do grep -qi "\"$kind\"" "$1.json" && rm "$1.json" || exit; shift; done ;;
     *) exit 1 ;;
 esac
 "#;
@@ -253,13 +257,16 @@ esac
         assert!(output.status.success(), "{command}: {output:?}");
     };
     run("kill");
-    let pod = shell.json("applied.json");
+    let crash = &shell.json("quorate-crash-db-1.json")["spec"];
+    assert_eq!(crash["action"], "container-kill");
+    assert_eq!(crash["containerNames"], serde_json::json!(["server", "sidecar"]));
+    let pod = shell.json("quorate-kill-db-1.json");
     assert_eq!((&pod["kind"], &pod["spec"]["action"]), (&"PodChaos".into(), &"pod-failure".into()));
     assert_eq!(pod["spec"]["selector"]["pods"]["test"][0], "db-1");
     run("start");
-    assert!(!shell.path("applied.json").exists());
+    assert!(!shell.path("quorate-kill-db-1.json").exists());
     run("cut");
-    let link = shell.json("applied.json");
+    let link = shell.json("quorate-cut-db-2-db-1.json");
     assert_eq!(
         (&link["kind"], &link["spec"]["action"]),
         (&"NetworkChaos".into(), &"partition".into())
@@ -269,15 +276,26 @@ esac
     assert_eq!(link["spec"]["selector"]["pods"]["test"][0], "db-2");
     assert_eq!(link["spec"]["target"]["selector"]["pods"]["test"][0], "db-1");
     run("heal");
-    assert!(!shell.path("applied.json").exists());
+    assert!(!shell.path("quorate-cut-db-2-db-1.json").exists());
+    let injected = fs::read_to_string(shell.path("injected")).expect("it has waited");
+    assert_eq!(injected, "quorate-crash-db-1\nquorate-kill-db-1\nquorate-cut-db-2-db-1\n");
 }
 
 /// The commands for hosts work in a shell, here of this machine.
 #[test]
 fn services_are_killed_and_partitioned_over_ssh() {
+    /// The unit `etcd` has a process, and `group` has none.
+    const SYSTEMCTL: &str = r#"#!/bin/sh
+case "$1 $4 $5" in
+    "show LoadState etcd" | "show LoadState group") echo loaded ;;
+    "show MainPID etcd") echo 7 ;;
+    show*) echo 0 ;;
+    *) echo "$@" >> calls ;;
+esac
+"#;
     let shell = Shell::new();
     shell.write("ssh", "#!/bin/sh\n[ \"$1\" = root@db1 ] || exit 1\nshift\nexec sh -c \"$*\"\n");
-    shell.write("systemctl", "#!/bin/sh\necho \"$@\" >> calls\n");
+    shell.write("systemctl", SYSTEMCTL);
     shell.write("nft", "#!/bin/sh\ncat >> calls\n");
     let set = COMMAND_SETS.iter().find(|set| set.name == "systemd").expect("it exists");
     let path =
@@ -288,7 +306,7 @@ fn services_are_killed_and_partitioned_over_ssh() {
     }
     let mut sh = Command::new("sh");
     sh.args(["-c", &script]).current_dir(shell.path("")).env("PATH", path).env_remove("UNIT");
-    let variables = [("NODE", "db1"), ("PEER_IP", "10.0.0.2"), ("SYSTEM", "etcd")];
+    let variables = [("NODE", "db1"), ("PEER_IP", "10.0.0.2"), ("UNITS", "absent etcd group")];
     let output = sh.envs(variables).output().expect("there is a shell");
     assert!(output.status.success(), "{output:?}");
     let calls = fs::read_to_string(shell.path("calls")).expect("there are calls");
@@ -298,6 +316,14 @@ fn services_are_killed_and_partitioned_over_ssh() {
                     ip saddr 10.0.0.2 counter drop; }; }\n\
                     table inet quorate-10.0.0.2; delete table inet quorate-10.0.0.2\n";
     assert_eq!(calls, expected);
+    let output = sh.env("UNIT", "group").output().expect("there is a shell");
+    assert!(String::from_utf8_lossy(&output.stdout).contains("group has no process"), "{output:?}");
+    assert!(!output.status.success());
+    assert_eq!(
+        fs::read_to_string(shell.path("calls")).expect("there are calls"),
+        expected,
+        "nothing is stopped"
+    );
 }
 
 /// Starts three nodes of a system in containers. Returns the URL of the cluster.

@@ -1,5 +1,7 @@
 //! Consul: a key-value store on Raft, accessed over HTTP. A server forwards requests to the leader.
 
+mod discovery;
+
 use std::io;
 use std::process::Command;
 use std::sync::Arc;
@@ -12,12 +14,13 @@ use serde_json::json;
 use super::client::AnyClient;
 use super::facts::{Mode, Program, SystemInfo};
 use super::install::{Download, Source};
-use super::{Cluster, Modes, Pending, Role, Service, Start, System, TestData};
+use super::{Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData};
 use crate::client::{Action, Client, KnownError, Request, Response, Version};
 use crate::endpoint::Endpoint;
 use crate::http::{Answer, Http, NoAnswer};
 use crate::promise::{Condition, Promise};
 use crate::protocol::{Key, NodeId, Object, Value};
+use crate::setup::{View, host_and_port};
 
 const CLIENTS: u16 = 8500;
 
@@ -30,6 +33,9 @@ const STALE: &str = "stale";
 
 /// The message for a compare-and-set that found another value.
 const NOT_AS_EXPECTED: &str = "compare-and-set: not as expected";
+
+/// The message of status 403.
+const DENIED: &str = "Permission denied";
 
 const FACTS: SystemInfo = SystemInfo {
     name: "consul",
@@ -69,7 +75,7 @@ const FACTS: SystemInfo = SystemInfo {
             "no-leader",
             "the server knew of no leader, and did not forward it",
         ),
-        KnownError::fail("Permission denied", "denied", "the token may not do this"),
+        KnownError::fail(DENIED, "denied", "the token may not do this"),
         KnownError::fail("node is not the leader", "not-leader", "refused before it was proposed"),
         KnownError::fail(
             NOT_AS_EXPECTED,
@@ -157,14 +163,13 @@ impl System for Consul {
             "autopilot": { "cleanup_dead_servers": false },
         });
         let file = own.write("consul.json", &settings.to_string())?;
-        let mut command = match FACTS.installed_program() {
-            Some(program) => {
-                let mut command = Command::new(program.name);
-                command.arg("agent");
-                command
-            }
-            None => Command::new(FACTS.home().join("server")),
-        };
+        let is_whole = cluster.build(&FACTS).is_some() || FACTS.installed_program().is_some();
+        let mut command = Command::new(if is_whole {
+            cluster.program(&FACTS, "consul")
+        } else {
+            FACTS.home().join("server")
+        });
+        command.args(is_whole.then_some("agent"));
         command.arg("-config-file").arg(file);
         Ok(vec![Service { name: "consul", command }])
     }
@@ -178,9 +183,9 @@ impl System for Consul {
             let answer = log_in(&server).send(server, request, String::new()).await;
             let answer = answer.map_err(|error| error.to_string())?;
             let leader = answer.json().and_then(|json| Some(json.as_str()?.to_owned()));
-            match leader.as_deref().and_then(|leader| leader.split_once(':')) {
+            match leader.as_deref().filter(|leader| !leader.is_empty()).and_then(host_and_port) {
                 None => Err(format!("the server knows of no leader: {}", answer.text())),
-                Some((ip, _)) if ip == own.ip.to_string() => Ok(Role::Leader),
+                Some((ip, _)) if ip == own.address().to_string() => Ok(Role::Leader),
                 Some(_) => Ok(Role::Follower),
             }
         })
@@ -199,6 +204,23 @@ impl System for Consul {
 impl TestData for Consul {
     fn port(&self) -> u16 {
         CLIENTS
+    }
+
+    fn dialect(&self) -> &'static Dialect {
+        &Dialect {
+            variables: &[
+                ("CONSUL_HTTP_TOKEN", "password"),
+                ("CONSUL_CACERT", "sslrootcert"),
+                ("CONSUL_CLIENT_CERT", "sslcert"),
+                ("CONSUL_CLIENT_KEY", "sslkey"),
+            ],
+            has_tokens: true,
+            ..Dialect::PLAIN
+        }
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(discovery::describe(cluster.node(node).endpoint(CLIENTS)))
     }
 
     fn home(&self) -> &'static str {
@@ -331,11 +353,22 @@ fn written(answer: &Answer) -> Response {
 }
 
 fn differs() -> Response {
-    Response::Error(KnownError::find(FACTS.errors, NOT_AS_EXPECTED))
+    Response::Error(KnownError::with_code(FACTS.errors, NOT_AS_EXPECTED))
 }
 
 fn error(answer: &Answer) -> Response {
-    Response::Error(KnownError::find(FACTS.errors, &String::from_utf8_lossy(&answer.body)))
+    let said = String::from_utf8_lossy(&answer.body);
+    // The errors of Raft come with the prefixes of the server that forwards and of the leader.
+    let said = match said
+        .trim()
+        .trim_start_matches("rpc error making call: ")
+        .trim_start_matches("raft apply failed: ")
+    {
+        _ if answer.status == 403 => DENIED,
+        definite if FACTS.errors.iter().any(|error| error.pattern == definite) => definite,
+        _ => said.trim(),
+    };
+    Response::Error(KnownError::with_message(FACTS.errors, said))
 }
 
 #[cfg(test)]
@@ -365,7 +398,7 @@ mod tests {
         let lost = "raft apply failed: leadership lost while committing log";
         assert_eq!(means(lost), ("leadership-lost", false));
         assert_eq!(means("rpc error making call: EOF"), ("forwarding-failed", false));
-        for garbage in ["", "[]", "disk on fire"] {
+        for garbage in ["retried: No cluster leader", "", "[]", "disk on fire"] {
             assert_eq!(means(garbage), ("unknown-error", false));
         }
     }

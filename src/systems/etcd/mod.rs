@@ -1,5 +1,6 @@
 //! etcd: a key-value store on Raft, accessed through its JSON gateway.
 
+mod discovery;
 mod lease;
 
 use std::io;
@@ -13,12 +14,13 @@ use serde_json::{Value as Json, json};
 
 use super::client::AnyClient;
 use super::facts::{Mode, Program, SystemInfo};
-use super::{Cluster, Modes, Pending, Role, Service, Start, System, TestData};
+use super::{Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData};
 use crate::client::{Action, Client, KnownError, Request, Response, Version};
 use crate::endpoint::{Endpoint, Login};
 use crate::http::{Answer, Http, NoAnswer};
 use crate::promise::{Condition, Promise};
 use crate::protocol::{Key, NodeId, Object, Value};
+use crate::setup::View;
 
 const CLIENTS: u16 = 2379;
 const PEERS: u16 = 2380;
@@ -67,12 +69,12 @@ const FACTS: SystemInfo = SystemInfo {
             "the node knew of no leader, and did not forward it",
         ),
         KnownError::fail(
-            "etcdserver: too many requests",
+            "too many requests",
             "too-many-requests",
             "refused before it was proposed",
         ),
         KnownError::info(
-            "etcdserver: request timed out",
+            "request timed out",
             "request-timed-out",
             "it was proposed and may still be committed",
         ),
@@ -82,15 +84,11 @@ const FACTS: SystemInfo = SystemInfo {
             "the gateway stopped waiting for its node, which may still propose it",
         ),
         KnownError::info(
-            "etcdserver: leader changed",
+            "leader changed",
             "leader-changed",
             "the new leader may have received it from the old one",
         ),
-        KnownError::info(
-            "etcdserver: server stopped",
-            "server-stopped",
-            "it may already have been proposed",
-        ),
+        KnownError::info("server stopped", "server-stopped", "it may already have been proposed"),
         KnownError::info(
             "transport",
             "gateway-lost-node",
@@ -142,7 +140,7 @@ impl System for Etcd {
         let url = |port| format!("http://{}", own.at(port));
         let all = cluster.nodes.iter();
         let all = all.map(|node| format!("{}=http://{}", node.name, node.at(PEERS)));
-        let mut command = Command::new("etcd");
+        let mut command = Command::new(cluster.program(&FACTS, "etcd"));
         command.args(["--name", &own.name]).arg("--data-dir").arg(own.file("etcd"));
         command.args(["--listen-peer-urls", &url(PEERS)]);
         command.args(["--initial-advertise-peer-urls", &url(PEERS)]);
@@ -193,6 +191,22 @@ impl TestData for Etcd {
         CLIENTS
     }
 
+    fn dialect(&self) -> &'static Dialect {
+        &Dialect {
+            variables: &[
+                ("ETCDCTL_PASSWORD", "password"),
+                ("ETCDCTL_CACERT", "sslrootcert"),
+                ("ETCDCTL_CERT", "sslcert"),
+                ("ETCDCTL_KEY", "sslkey"),
+            ],
+            ..Dialect::PLAIN
+        }
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(discovery::describe(cluster.node(node).endpoint(CLIENTS)))
+    }
+
     fn home(&self) -> &'static str {
         "keys that start with `quorate/`"
     }
@@ -227,21 +241,21 @@ async fn status(cluster: &Cluster, node: NodeId) -> Result<(String, Option<Strin
 /// Sends a request to query or change the cluster itself.
 async fn call(cluster: &Cluster, node: NodeId, path: &str, ask: &Json) -> Result<Json, String> {
     let server = cluster.node(node).endpoint(CLIENTS);
-    let mut http = log_in(&server).await?;
+    let mut http = log_in(&server).await.map_err(|error| error.to_string())?;
     let answer = http.post(server, path, ask).await.map_err(|error| error.to_string())?;
-    let json = answer.json().filter(|_| answer.status == 200);
-    json.ok_or_else(|| format!("expected JSON, found {}", answer.text()))
+    discovery::document(&answer).map_err(|error| error.to_string())
 }
 
 /// An HTTP client that has logged in, if the cluster has users.
-async fn log_in(server: &Endpoint) -> Result<Http, String> {
+async fn log_in(server: &Endpoint) -> io::Result<Http> {
     let mut http = Http::default();
     if let Some(Login { user, password }) = &server.access.login {
         let login = json!({ "name": user, "password": password });
         let answer = http.post(server.clone(), "/v3/auth/authenticate", &login).await;
-        let answer = answer.map_err(|error| error.to_string())?;
-        let token = answer.json().and_then(|json| Some(json["token"].as_str()?.to_owned()));
-        http.authorize(&token.ok_or_else(|| format!("expected a token, found {}", answer.text()))?);
+        let answer = discovery::document(&answer.map_err(io::Error::other)?)?;
+        http.authorize(
+            answer["token"].as_str().ok_or_else(|| io::Error::other("expected a token"))?,
+        );
     }
     Ok(http)
 }
@@ -366,8 +380,10 @@ fn compare_and_set(key: Key, expected: Option<Value>, new: Value) -> Json {
 fn successful(answer: &Answer) -> Result<Json, Response> {
     let json = answer.json().unwrap_or_default();
     if answer.status != 200 || !json["header"].is_object() {
-        let said = String::from_utf8_lossy(&answer.body);
-        return Err(Response::Error(KnownError::find(FACTS.errors, &said)));
+        // Several errors share a code of gRPC, so etcd's own client tells them apart by their whole messages, too.
+        let said = json["message"].as_str().or(json["error"].as_str()).unwrap_or_default();
+        let said = said.trim_start_matches("etcdserver: ");
+        return Err(Response::Error(KnownError::with_message(FACTS.errors, said)));
     }
     Ok(json)
 }
@@ -450,7 +466,8 @@ mod tests {
         let timed_out = r#"{"error":"etcdserver: request timed out","code":14}"#;
         assert_eq!(name(503, timed_out), ("request-timed-out", false));
         assert_eq!(name(500, r#"{"error":"raft proposal dropped"}"#), ("proposal-dropped", true));
-        for garbage in ["", "<html>", "[]", r#"{"error":"disk on fire"}"#] {
+        let quoted = r#"{"message":"gave up after: raft proposal dropped"}"#;
+        for garbage in [quoted, "", "<html>", "[]", r#"{"error":"disk on fire"}"#] {
             assert_eq!(name(200, garbage), ("unknown-error", false));
         }
     }

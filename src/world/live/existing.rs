@@ -37,6 +37,7 @@ use crate::process::Process;
 use crate::protocol::{NodeId, Object, Value};
 use crate::systems::{
     AnyClient, Cluster, Existing, PASSWORD, PASSWORD_FILE, SystemWithModes, TestData, VERIFY,
+    usual_units,
 };
 use crate::time::Nanos;
 
@@ -206,6 +207,9 @@ impl ExistingNodes {
             None => discover(existing, Members::Listed)?,
         };
         let choice = SystemWithModes { system: existing.system, ..choice };
+        if let Some(why) = existing.system.setup().view().and_then(|view| view.unwritable.clone()) {
+            return Err(LiveError::SetUp { what: "the registers", error: io::Error::other(why) });
+        }
         let (cluster, requests) = connect(choice, existing)?;
         let (test_data, url) = (test_data(choice), &existing.url);
         if exists_at_any(&requests, &cluster, test_data)? {
@@ -413,7 +417,14 @@ fn variables(
     };
     let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
     variables.push(("SYSTEM", choice.system.facts().name.to_owned()));
+    variables.push(("UNITS", usual_units(choice.system)));
     variables.extend(peer.into_iter().flat_map(|peer| of(peer, ["PEER", "PEER_IP"])));
+    if let Some(ip) = peer.and_then(|peer| cluster.node(peer).access.ipv6) {
+        variables.extend([
+            ("PEER_ID", ip.to_string().replace(':', "-")),
+            ("PEER_FAMILY", "ip6".to_owned()),
+        ]);
+    }
     variables
 }
 

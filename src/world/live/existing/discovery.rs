@@ -345,7 +345,9 @@ impl Search<'_> {
         }
         // A node that tells nothing about itself is still a member.
         for (place, asked) in self.listed().iter().enumerate() {
-            if !places.contains(&Some(place)) && (asked.view.is_ok() || merged.is_partial) {
+            if !places.contains(&Some(place))
+                && asked.view().map_or(merged.is_partial, |view| view.members.is_empty())
+            {
                 merged.members.push(Peer::new("", &asked.address.name, &asked.address.host));
                 places.push(Some(place));
             }
@@ -412,16 +414,14 @@ impl Search<'_> {
         };
         let answers = |place: &usize| self.asked[*place].view.is_ok();
         let mut tested: Vec<usize> = (0..listed).collect();
-        if is_extended {
+        let answering =
+            places.iter().flatten().filter(|place| answers(place) && node_at(**place).has_data());
+        // Otherwise the URL leads to a node that only forwards, such as an agent of Consul.
+        if is_extended && answering.clone().next().is_some() {
             tested.retain(|place| members != Members::Answering && !answers(place));
-            tested.extend(
-                places
-                    .iter()
-                    .flatten()
-                    .filter(|place| answers(place) && node_at(**place).has_data()),
-            );
-        } else if members == Members::Answering {
-            tested.retain(answers);
+            tested.extend(answering);
+        } else if is_extended || members == Members::Answering {
+            tested.retain(|place| answers(place) && node_at(*place).has_data());
         }
         if tested.is_empty() {
             return Err(refused(
