@@ -156,6 +156,17 @@ impl Peer {
         let node = Node::new(if name.is_empty() { host } else { name });
         Self { id: id.to_owned(), node, host: host.to_owned(), port, is_up: None }
     }
+
+    /// An address at which to ask for a member, which may have several. It is no member itself, and follows them all in
+    /// a view.
+    pub(crate) fn lead(address: &str) -> Self {
+        Self { node: Node::new(""), ..Self::new("", "", address) }
+    }
+
+    /// Whether it is only a [lead](Self::lead).
+    pub(crate) fn is_lead(&self) -> bool {
+        self.id.is_empty() && self.node.name.is_empty()
+    }
 }
 
 /// Splits `HOST`, `HOST:PORT`, `[IPV6]`, `[IPV6]:PORT` or `IPV6`; `None` if the port is no number.

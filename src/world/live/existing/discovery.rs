@@ -324,9 +324,10 @@ impl Search<'_> {
         };
         let best = views().rev().max_by_key(|view| (leads(view), view.members.len()));
         let mut merged = best.cloned().unwrap_or_default();
+        merged.members.retain(|peer| !peer.is_lead());
         let mut places: Vec<Option<usize>> =
             merged.members.iter().map(|peer| self.place_of(peer)).collect();
-        for peer in views().flat_map(|view| &view.members) {
+        for peer in views().flat_map(|view| &view.members).filter(|peer| !peer.is_lead()) {
             let place = self.place_of(peer);
             let is_same = |(other, at): (&Peer, &Option<usize>)| {
                 place.is_some() && place == *at
