@@ -157,7 +157,8 @@ class Hosts:
         return ["nsenter", *enter, "env", "-C", str(self.dir), *self._on(words, node, user)]
 
     def _on(self, words: Sequence[Word], node: str, user: str) -> list[str]:
-        on = ["ip", "netns", "exec", node, "unshare", "--uts"]
+        # What a killed server leaves in shared memory ends with its namespace.
+        on = ["ip", "netns", "exec", node, "unshare", "--uts", "--ipc"]
         on += ["sh", "-c", 'hostname "$0" && exec "$@"', node]
         # Programs that refuse root get another user, who can still read what root has installed.
         keep = ["--inh-caps=+dac_override", "--ambient-caps=+dac_override", "--securebits=+no_setuid_fixup"]
