@@ -1,31 +1,35 @@
 //! MariaDB Galera Cluster: every node accepts writes, which all apply in the same order.
 
-mod session;
+mod discovery;
+
+pub(super) use discovery::{conclude, describe};
 
 use std::io;
-use std::ops::Range;
 use std::process::Command;
 use std::sync::Arc;
 
 use quorate_checker::Isolation;
 
-use self::session::{Answer, Session};
-use super::client::{self, AnyClient, Broken, SessionClient};
+use super::client::{AnyClient, SessionClient};
 use super::facts::{IsolationMode, Mode, Program, SystemInfo};
-use super::sql::{OBJECTS, Transactional, call, transact};
-use super::{Cluster, Modes, Pending, Role, Service, Start, System, TestData};
-use crate::client::{Action, KnownError, Operation, Request, Response};
-use crate::endpoint::Endpoint;
+use super::mysql::{self, Connection, ERRORS, FLUSH, LOCAL, Registers, Session, Variables};
+use super::sql::OBJECTS;
+use super::{Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, System, TestData};
 use crate::promise::{Condition, Promise};
-use crate::protocol::{Key, NodeId, Value};
-
-const PORT: u16 = 3306;
+use crate::protocol::NodeId;
+use crate::setup::Setup;
 
 /// Read mode: the node first applies all commits that others have acknowledged.
 const SYNC: &str = "sync";
 
-/// The message for a compare-and-set that found another value.
-const NOT_AS_EXPECTED: &str = "compare-and-set: not as expected";
+/// The setting with which a node without a quorum answers reads.
+const DIRTY_READS: &str = "wsrep_dirty_reads";
+
+/// The options of the provider with which it even accepts writes.
+const SPLIT_BRAIN: [&str; 2] = ["pc.ignore_sb", "pc.ignore_quorum"];
+
+const SOURCE: &str =
+    "Galera Cluster documentation, \"Certification-Based Replication\" and wsrep_sync_wait";
 
 /// The user that the transfer of data to new nodes expects.
 const AS_MYSQL: [&str; 4] = ["--user", "--map-user=mysql", "--map-group=mysql", "--ipc"];
@@ -59,7 +63,7 @@ const FACTS: SystemInfo = SystemInfo {
     objects: OBJECTS,
     reads: &[
         Mode {
-            name: "local",
+            name: LOCAL,
             about: "the node answers from what it has applied (wsrep_sync_wait=0)",
         },
         Mode {
@@ -71,13 +75,7 @@ const FACTS: SystemInfo = SystemInfo {
         name: "commit",
         about: "acknowledged once all nodes have received it and none has changed the row before",
     }],
-    errors: &[
-        KnownError::fail("1047 ", "not-prepared", "a node without a majority refuses statements"),
-        KnownError::fail("1213 ", "conflict", "another commit has changed the row first"),
-        KnownError::fail("1205 ", "lock-timeout", "the row was locked, and nothing was written"),
-        KnownError::fail("1290 ", "read-only", "a read-only server refuses to write"),
-        KnownError::fail(NOT_AS_EXPECTED, "not-as-expected", "nothing was written"),
-    ],
+    errors: ERRORS,
 };
 
 #[derive(Debug)]
@@ -88,9 +86,11 @@ impl System for Galera {
         &FACTS
     }
 
+    fn check(&self, _modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
+        mysql::check(setup)
+    }
+
     fn promise(&self, modes: Modes) -> Promise {
-        const SOURCE: &str =
-            "Galera Cluster documentation, \"Certification-Based Replication\" and wsrep_sync_wait";
         if modes.read != SYNC {
             return Promise {
                 condition: Condition::Eventual,
@@ -115,6 +115,40 @@ impl System for Galera {
         }
     }
 
+    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
+        let lossy = |because: String, reason: &str, remedy: String| Promise {
+            condition: Condition::WrittenValues,
+            because,
+            rule: None,
+            reason: reason.into(),
+            remedy,
+            source: SOURCE,
+        };
+        if let Some(name) = SPLIT_BRAIN.into_iter().find(|name| setup.reported(name).is_some()) {
+            return lossy(
+                format!("{name} = true: nodes accept writes without a quorum"),
+                "Both sides of a partition commit, and their data diverges.",
+                format!("{name} = false"),
+            );
+        }
+        if setup.reported(FLUSH) == Some("0") {
+            return lossy(
+                format!("{FLUSH} = 0: a commit is acknowledged before it is in the log"),
+                "If all nodes crash at once, the commits of the last second are lost.",
+                format!("{FLUSH} = 1"),
+            );
+        }
+        self.promise(modes)
+    }
+
+    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        matches!(setup.reported(FLUSH), Some("0" | "2")).then_some(DataLossHazard {
+            reason: "A commit is acknowledged before it is on any disk.",
+            remedy: "innodb_flush_log_at_trx_commit = 1",
+            source: SOURCE,
+        })
+    }
+
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let file = cluster.node(node).write("galera.cnf", &settings(cluster, node))?;
         let mut command = Command::new("unshare");
@@ -128,17 +162,18 @@ impl System for Galera {
     /// There is no leader.
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         const READY: &str = "SHOW STATUS LIKE 'wsrep_ready'";
-        let server = cluster.node(node).endpoint(PORT);
+        let cluster = Arc::clone(cluster);
         Box::pin(async move {
-            match ask_once(server, READY).await?.get(1) {
-                Some(Some(ready)) if ready == "ON" => Ok(Role::Follower),
+            let status = async |to: &mut Connection| Variables::of(to, READY).await;
+            match mysql::once(&cluster, node, status).await?.get("wsrep_ready") {
+                "ON" => Ok(Role::Follower),
                 found => Err(format!("wsrep_ready is {found:?}")),
             }
         })
     }
 
     fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
-        self.create(cluster, 0)
+        Registers.create(cluster, 0)
     }
 
     /// A node joins by copying the data of another one, which must be ready.
@@ -184,7 +219,7 @@ impl System for Galera {
     }
 
     fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Galera)
+        Some(&Registers)
     }
 
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
@@ -192,39 +227,13 @@ impl System for Galera {
     }
 }
 
-impl TestData for Galera {
-    fn dialect(&self) -> &'static super::Dialect {
-        &super::Dialect { schemes: &["mysql", "mariadb"], ..super::Dialect::PLAIN }
-    }
-
-    fn port(&self) -> u16 {
-        PORT
-    }
-
-    fn home(&self) -> &'static str {
-        "database `quorate`"
-    }
-
-    fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        let found = ask_once(cluster.node(node).endpoint(PORT), "SHOW DATABASES LIKE 'quorate'");
-        Box::pin(async move { Ok(!found.await?.is_empty()) })
-    }
-
-    fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        const TABLE: &str =
-            "CREATE TABLE quorate.registers (k int PRIMARY KEY, v bigint NOT NULL) ENGINE=InnoDB";
-        let server = cluster.node(node).endpoint(PORT);
-        let table = cluster.statements.get("create").unwrap_or(TABLE).to_owned();
-        Box::pin(async move {
-            ask_once(server.clone(), "CREATE DATABASE IF NOT EXISTS quorate").await?;
-            ask_once(server, &table).await.map(|_| ())
-        })
-    }
-
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let removed =
-            ask_once(cluster.node(node).endpoint(PORT), "DROP DATABASE IF EXISTS quorate");
-        Box::pin(async move { removed.await.map(|_| ()) })
+/// The statement that selects the read mode for a session, whatever the defaults of the server are.
+pub(super) fn session_statement(modes: Modes) -> &'static str {
+    if modes.read == SYNC {
+        // The other bits make other statements wait. With dirty reads, MariaDB does not wait at all.
+        "SET SESSION wsrep_sync_wait = @@session.wsrep_sync_wait | 1, wsrep_dirty_reads = OFF"
+    } else {
+        "SET SESSION wsrep_sync_wait = 0"
     }
 }
 
@@ -263,147 +272,4 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
         name = own.name,
         all = all.join(","),
     )
-}
-
-/// Executes a statement in a session of its own. Returns the last row.
-async fn ask_once(server: Endpoint, statement: &str) -> Result<Vec<Option<String>>, String> {
-    let statement = statement.to_owned();
-    let answered = async { Session::open(server).await?.query(&statement).await };
-    match answered.await.map_err(|error: io::Error| error.to_string())? {
-        Answer::Row(row) => Ok(row),
-        Answer::Changed(_) => Ok(Vec::new()),
-        Answer::Error(error) => Err(error),
-    }
-}
-
-impl client::Session for Session {
-    async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
-        let mut session = Self::open(cluster.node(node).endpoint(PORT)).await?;
-        if cluster.modes.read == SYNC {
-            session.query("SET SESSION wsrep_sync_wait = 1").await?;
-        }
-        if let Some(statement) = cluster.statements.get("session")
-            && let Answer::Error(error) = session.query(statement).await?
-        {
-            return Err(io::Error::other(error));
-        }
-        if let Some(isolation) = cluster.modes.isolation {
-            let level = format!("SET SESSION TRANSACTION ISOLATION LEVEL {}", isolation.sql);
-            if let Answer::Error(error) = session.query(&level).await? {
-                return Err(io::Error::other(error));
-            }
-        }
-        Ok(session)
-    }
-
-    async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
-        let Operation { key, action } = request.operation;
-        match action {
-            Action::Transact(transaction) => transact(self, cluster, key, transaction).await,
-            Action::Call(procedure) => call(self, cluster, key, procedure).await,
-            _ => self.execute(cluster, request.operation).await,
-        }
-    }
-
-    async fn ended(&mut self) {
-        self.ended().await;
-    }
-}
-
-impl Transactional for Session {
-    async fn execute(
-        &mut self,
-        cluster: &Cluster,
-        operation: Operation,
-    ) -> Result<Response, Broken> {
-        let own = cluster.statements.of(operation);
-        let Some(statement) = own.or_else(|| statement(operation)) else {
-            return Ok(Response::Unavailable);
-        };
-        Ok(parse_response(operation.action, &self.query(&statement).await?))
-    }
-
-    async fn sum(&mut self, _: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {
-        let Range { start, end } = rows;
-        let statement = format!(
-            "SELECT sum(v) FROM quorate.registers WHERE k >= {start} AND k < {end} AND v > 0"
-        );
-        Ok(parse_response(Action::Read, &self.query(&statement).await?))
-    }
-
-    async fn control(&mut self, statement: &str) -> Result<Option<Response>, Broken> {
-        Ok(match self.query(statement).await? {
-            Answer::Error(said) => Some(Response::Error(KnownError::find(FACTS.errors, &said))),
-            _ => None,
-        })
-    }
-}
-
-/// The statement for an operation. Each is a transaction of its own.
-fn statement(Operation { key, action }: Operation) -> Option<String> {
-    Some(match action {
-        Action::Read => format!("SELECT v FROM quorate.registers WHERE k = {key}"),
-        Action::Write(value) => format!(
-            "INSERT INTO quorate.registers VALUES ({key}, {value}) ON DUPLICATE KEY UPDATE v = {value}"
-        ),
-        Action::Cas { expected: None, new } => {
-            format!("INSERT IGNORE INTO quorate.registers VALUES ({key}, {new})")
-        }
-        Action::Cas { expected: Some(expected), new } => {
-            format!("UPDATE quorate.registers SET v = {new} WHERE k = {key} AND v = {expected}")
-        }
-        _ => return None,
-    })
-}
-
-fn parse_response(action: Action, answer: &Answer) -> Response {
-    let error = |said: &str| Response::Error(KnownError::find(FACTS.errors, said));
-    match (action, answer) {
-        (_, Answer::Error(said)) => error(said),
-        (Action::Read, Answer::Row(row)) => match row.first() {
-            None | Some(None) => Response::Value(None),
-            Some(Some(value)) => value
-                .parse::<Value>()
-                .map_or_else(|_| error(value), |value| Response::Value(Some(value))),
-        },
-        (Action::Write(_) | Action::Cas { .. }, Answer::Changed(rows)) => {
-            if *rows > 0 {
-                Response::Written
-            } else {
-                error(NOT_AS_EXPECTED)
-            }
-        }
-        _ => error(""),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const CAS: Action = Action::Cas { expected: Some(1), new: 2 };
-
-    #[test]
-    fn results_are_understood() {
-        let row = |value: Option<&str>| Answer::Row(vec![value.map(str::to_owned)]);
-        assert_eq!(parse_response(Action::Read, &row(Some("12"))), Response::Value(Some(12)));
-        assert_eq!(parse_response(Action::Read, &Answer::Row(Vec::new())), Response::Value(None));
-        assert_eq!(parse_response(CAS, &Answer::Changed(1)), Response::Written);
-        assert_eq!(parse_response(Action::Write(1), &Answer::Changed(2)), Response::Written);
-        let differs = Response::Error(KnownError::find(FACTS.errors, NOT_AS_EXPECTED));
-        assert_eq!(parse_response(CAS, &Answer::Changed(0)), differs);
-        assert_eq!(parse_response(Action::Write(1), &Answer::Changed(0)), differs);
-    }
-
-    #[test]
-    fn errors_are_in_doubt_unless_the_table_is_sure() {
-        let means = |said: &str| match parse_response(CAS, &Answer::Error(said.to_owned())) {
-            Response::Error(error) => (error.name, error.is_definite),
-            other => panic!("{other:?}"),
-        };
-        let refused = "1047 WSREP has not yet prepared node for application use";
-        assert_eq!(means(refused), ("not-prepared", true));
-        assert_eq!(means("1213 Deadlock found when trying to get lock"), ("conflict", true));
-        assert!(!means("1180 Got error 5 during COMMIT").1);
-    }
 }
