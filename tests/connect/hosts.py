@@ -22,10 +22,7 @@ QUORATE = str(Path(os.environ.get("QUORATE", PROJECT / "target/debug/quorate")).
 Word = str | int | Path
 
 # The first process reaps the servers that are killed, and exits with its input.
-INIT = (
-    "import signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); "
-    "print(flush=True); sys.stdin.read()"
-)
+INIT = "import signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); print(flush=True); sys.stdin.read()"
 
 # The commands of faults find a node by its address, since its name may come from the cluster.
 FAULT = """#!/bin/sh
@@ -187,13 +184,13 @@ class Hosts:
             check=False,
         )
         called = Called(done.returncode, done.stdout, done.stderr)
+        if check and called.code == 127:
+            raise FileNotFoundError(called.err)
         if check and called.code != 0:
             raise AssertionError(f"{shlex.join(map(str, words))}: {called!r}")
         return called
 
-    def start(
-        self, node: str, words: Sequence[Word], *, user: str = "", env: Mapping[str, str] | None = None
-    ) -> None:
+    def start(self, node: str, words: Sequence[Word], *, user: str = "", env: Mapping[str, str] | None = None) -> None:
         """Starts a server of a node, which may have several. They start again after a crash."""
         variables = [f"{name}={value}" for name, value in (env or {}).items()]
         command = shlex.join(["setsid", "env", *variables, *self._on(words, node, user)])
