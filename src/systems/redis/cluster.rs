@@ -1,7 +1,7 @@
 //! Redis Cluster: each process serves a shard or replicates one. The primaries agree by majority that a primary has
 //! failed, and its replica replaces it.
 //!
-//! A node runs two processes: a primary, and a replica of the previous node's primary.
+//! A node that Quorate starts runs two processes: a primary, and a replica of the previous node's primary.
 //!
 //! ```text
 //!        n1           n2           n3
@@ -9,27 +9,33 @@
 //! 6380   follows n3   follows n1   follows n2
 //! ```
 //!
-//! A client contacts only the two processes of its node. If neither serves the key, the operation fails.
+//! A client contacts only the two processes of its node. If neither serves the key, the operation fails. In a
+//! cluster that already runs, each process is a node.
 
 use std::io;
 use std::net::SocketAddr;
 use std::process::Command;
 use std::sync::Arc;
 
+use super::describe::CLUSTER;
+use super::existing;
 use super::server::{
-    ANY, ASYNC, CommandOptions, LOADING, Line, PRIMARY, PRIMARY_DOWN, RIGHT_CLOCKS, UNBLOCKED,
-    WAIT_ONE, WAIT_TOO_FEW, eventual, expect_replication, look, replication, settings,
+    ANY, ASYNC, BUSY, CANNOT_SAVE, CommandOptions, LOADING, Line, NO_MEMORY, NO_PERMISSION,
+    NO_REPLICAS, PRIMARY, PRIMARY_DOWN, RIGHT_CLOCKS, SERVER, UNBLOCKED, WAIT_FAILED, WAIT_ONE,
+    WAIT_TOO_FEW, endpoints, eventual, expect_replication, leads, look, settings,
 };
 use super::wire::command;
 use crate::client::{Client, KnownError, Request, Response};
 use crate::promise::Promise;
 use crate::protocol::{NodeId, Object};
+use crate::setup::Setup;
 use crate::systems::{
     AnyClient, Cluster, Mode, Modes, Pending, Program, Role, Service, Start, System, SystemInfo,
+    TestData,
 };
 
 /// The ports and log names of a node's two processes, initially a primary and a replica.
-const SERVERS: [(u16, &str); 2] = [(6379, "6379"), (6380, "6380")];
+const SERVERS: [(u16, &str); 2] = [(SERVER, "6379"), (SERVER + 1, "6380")];
 /// The offset from a client port to the port of the cluster bus.
 const BUS: u16 = 10_000;
 /// The number of hash slots.
@@ -40,11 +46,11 @@ const NODE_TIMEOUT_MS: u32 = 2000;
 const MOVED: KnownError = KnownError::fail(
     "MOVED",
     "moved",
-    "neither process of the node serves the key, and both refused the command",
+    "no process of the node serves the key, and each refused the command",
 );
 
 const FACTS: SystemInfo = SystemInfo {
-    name: "redis-cluster",
+    name: CLUSTER,
     about: "sharded primaries with asynchronous replicas and automatic failover",
     programs: &[Program { name: "redis-server", version: &["--version"] }],
     packages: &["redis-server"],
@@ -85,8 +91,14 @@ const FACTS: SystemInfo = SystemInfo {
         ),
         LOADING,
         PRIMARY_DOWN,
+        NO_REPLICAS,
+        NO_MEMORY,
+        CANNOT_SAVE,
+        BUSY,
+        NO_PERMISSION,
         WAIT_TOO_FEW,
         UNBLOCKED,
+        WAIT_FAILED,
     ],
 };
 
@@ -96,6 +108,10 @@ pub(in crate::systems) struct RedisCluster;
 impl System for RedisCluster {
     fn facts(&self) -> &'static SystemInfo {
         &FACTS
+    }
+
+    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
+        existing::check_shards(modes, setup)
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
@@ -115,6 +131,10 @@ impl System for RedisCluster {
         )
     }
 
+    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
+        existing::promise(self.promise(modes), setup)
+    }
+
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let service = |server: (u16, &'static str)| {
@@ -125,7 +145,7 @@ impl System for RedisCluster {
                 own.write(&config, &server_file(cluster, node, server))?;
                 own.write(&list, &nodes_file(cluster, node, port))?;
             }
-            let mut command = Command::new("redis-server");
+            let mut command = Command::new(cluster.program(&FACTS, "redis-server"));
             command.arg(own.file(&config));
             Ok(Service { name, command })
         };
@@ -133,10 +153,10 @@ impl System for RedisCluster {
     }
 
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let addresses = addresses(cluster, node);
+        let servers = endpoints(cluster, node);
         Box::pin(async move {
-            for address in addresses {
-                if replication(address).await?.contains("role:master") {
+            for server in servers {
+                if leads(server).await? {
                     return Ok(Role::Leader);
                 }
             }
@@ -145,7 +165,7 @@ impl System for RedisCluster {
     }
 
     fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let [primary, replica] = addresses(cluster, node);
+        let [primary, replica] = SERVERS.map(|(port, _)| cluster.node(node).at(port));
         Box::pin(async move {
             expect_replication(primary, "connected_slaves:1").await?;
             expect_replication(replica, "master_link_status:up").await?;
@@ -154,21 +174,25 @@ impl System for RedisCluster {
         })
     }
 
+    fn test_data(&self) -> Option<&'static dyn TestData> {
+        Some(&RedisCluster)
+    }
+
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
-        let options = CommandOptions {
-            greeting: (cluster.modes.read == ANY).then_some("READONLY"),
-            reads_like_writes: false,
-            replicas: usize::from(cluster.modes.write == WAIT_ONE),
-            errors: FACTS.errors,
-        };
+        let options = options(cluster);
         let lines = [Line::default(), Line::default()];
         AnyClient::new(ClusterClient { cluster: Arc::clone(cluster), options, lines })
     }
 }
 
-/// The addresses of a node's two processes.
-fn addresses(cluster: &Cluster, node: NodeId) -> [SocketAddr; 2] {
-    SERVERS.map(|(port, _)| cluster.node(node).at(port))
+/// How the clients of a cluster send commands.
+pub(super) fn options(cluster: &Cluster) -> CommandOptions {
+    CommandOptions {
+        greeting: (cluster.modes.read == ANY).then_some("READONLY"),
+        reads_like_writes: false,
+        replicas: usize::from(cluster.modes.write == WAIT_ONE),
+        errors: FACTS.errors,
+    }
 }
 
 fn server_file(cluster: &Cluster, node: NodeId, (port, name): (u16, &str)) -> String {
@@ -221,8 +245,8 @@ impl Client for ClusterClient {
     /// Asks the processes of the node in turn, until one does not redirect.
     async fn invoke(&mut self, request: Request) -> Response {
         let mut answer = Response::Unavailable;
-        for (line, address) in self.lines.iter_mut().zip(addresses(&self.cluster, request.node)) {
-            answer = line.ask(address, self.options, request.operation).await;
+        for (line, server) in self.lines.iter_mut().zip(endpoints(&self.cluster, request.node)) {
+            answer = line.ask(server, self.options, request.operation).await;
             if answer != Response::Error(&MOVED) {
                 break;
             }

@@ -1,8 +1,14 @@
-//! Redis: a primary that replicates asynchronously, with automatic failover by Sentinel or Redis Cluster.
+//! Redis and Valkey: a primary that replicates asynchronously, with automatic failover by Sentinel or Redis Cluster.
 
 mod cluster;
+mod describe;
+mod existing;
+mod keys;
+mod merge;
 mod sentinel;
 mod server;
+mod shards;
+mod watchers;
 mod wire;
 
 pub(super) use cluster::RedisCluster;

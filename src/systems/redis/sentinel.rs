@@ -6,25 +6,23 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::existing;
 use super::server::{
-    ANY, ASYNC, CommandOptions, LOADING, Line, PRIMARY, PRIMARY_DOWN, RIGHT_CLOCKS, UNBLOCKED,
-    WAIT_ONE, WAIT_TOO_FEW, eventual, expect_replication, look, registers, remove_registers,
-    replication, settings,
+    ANY, ASYNC, BUSY, CANNOT_SAVE, CommandOptions, LOADING, Line, NO_MEMORY, NO_PERMISSION,
+    NO_REPLICAS, PRIMARY, PRIMARY_DOWN, RIGHT_CLOCKS, SERVER, UNBLOCKED, WAIT_FAILED,
+    WAIT_MAJORITY, WAIT_ONE, WAIT_TOO_FEW, eventual, expect_replication, leads, look, settings,
 };
-use super::wire::{Reply, command};
+use super::wire::{Fields, command};
 use crate::client::{Client, KnownError, Request, Response};
 use crate::promise::Promise;
 use crate::protocol::{NodeId, Object};
+use crate::setup::Setup;
 use crate::systems::{
     AnyClient, Cluster, Mode, Modes, Pending, Program, Role, Service, Start, System, SystemInfo,
     TestData,
 };
 
-const SERVER: u16 = 6379;
 const SENTINEL: u16 = 26379;
-
-/// Write mode: acknowledged by a majority.
-const WAIT_MAJORITY: &str = "wait-majority";
 
 /// The monitoring settings of each Sentinel.
 const WATCH: [(&str, u32); 3] =
@@ -58,8 +56,14 @@ const FACTS: SystemInfo = SystemInfo {
         KnownError::fail("READONLY", "read-only", "a replica refuses commands that may write"),
         LOADING,
         PRIMARY_DOWN,
+        NO_REPLICAS,
+        NO_MEMORY,
+        CANNOT_SAVE,
+        BUSY,
+        NO_PERMISSION,
         WAIT_TOO_FEW,
         UNBLOCKED,
+        WAIT_FAILED,
     ],
 };
 
@@ -69,6 +73,10 @@ pub(in crate::systems) struct Redis;
 impl System for Redis {
     fn facts(&self) -> &'static SystemInfo {
         &FACTS
+    }
+
+    fn check(&self, modes: Modes, setup: &Setup, nodes: usize) -> Result<(), String> {
+        existing::check(modes, setup, nodes)
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
@@ -89,6 +97,10 @@ impl System for Redis {
         )
     }
 
+    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
+        existing::promise(self.promise(modes), setup)
+    }
+
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         // Both processes update these files, and must find their own versions when they restart.
@@ -101,9 +113,10 @@ impl System for Redis {
             }
             own.write("sentinel.conf", &sentinel)?;
         }
-        let mut server = Command::new("redis-server");
+        let program = cluster.program(&FACTS, "redis-server");
+        let mut server = Command::new(&program);
         server.arg(own.file("redis.conf"));
-        let mut sentinel = Command::new("redis-server");
+        let mut sentinel = Command::new(program);
         sentinel.arg(own.file("sentinel.conf")).arg("--sentinel");
         Ok(vec![
             Service { name: "redis", command: server },
@@ -112,12 +125,8 @@ impl System for Redis {
     }
 
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            let about = replication(cluster.node(node).endpoint(SERVER)).await?;
-            let leads = about.contains("role:master");
-            Ok(if leads { Role::Leader } else { Role::Follower })
-        })
+        let leads = leads(cluster.node(node).endpoint(SERVER));
+        Box::pin(async move { Ok(if leads.await? { Role::Leader } else { Role::Follower }) })
     }
 
     fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
@@ -135,37 +144,18 @@ impl System for Redis {
     }
 
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
-        let replicas = match cluster.modes.write {
-            WAIT_ONE => 1,
-            WAIT_MAJORITY => cluster.majority() - 1,
-            _ => 0,
-        };
-        let options = CommandOptions {
-            greeting: None,
-            reads_like_writes: cluster.modes.read != ANY,
-            replicas,
-            errors: FACTS.errors,
-        };
+        let options = options(cluster);
         AnyClient::new(RedisClient { cluster: Arc::clone(cluster), options, line: Line::default() })
     }
 }
 
-impl TestData for Redis {
-    fn port(&self) -> u16 {
-        SERVER
-    }
-
-    fn home(&self) -> &'static str {
-        "keys that start with `quorate:`"
-    }
-
-    fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        let found = registers(cluster.node(node).endpoint(SERVER));
-        Box::pin(async move { Ok(!found.await?.is_empty()) })
-    }
-
-    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        Box::pin(remove_registers(cluster.node(node).endpoint(SERVER)))
+/// How the clients of a cluster send commands.
+pub(super) fn options(cluster: &Cluster) -> CommandOptions {
+    CommandOptions {
+        greeting: None,
+        reads_like_writes: cluster.modes.read != ANY,
+        replicas: existing::awaited(cluster.modes, cluster.setup(), cluster.nodes.len()),
+        errors: FACTS.errors,
     }
 }
 
@@ -234,16 +224,9 @@ async fn watch(cluster: &Cluster) -> Result<(), String> {
 async fn knows_all(cluster: &Cluster, node: NodeId) -> Result<bool, String> {
     let mut sentinel = look(cluster.node(node).at(SENTINEL)).await?;
     let about = sentinel.call(&command("SENTINEL MASTER cluster")).await;
-    let Reply::Array(fields) = about.map_err(|error| error.to_string())? else {
-        return Err("expected the fields of the primary".to_owned());
-    };
-    // Names and values alternate.
-    let value = |name| {
-        let field = fields.chunks(2).find(|field| field[0] == Reply::Text(String::from(name)));
-        field.and_then(|field| field.get(1)?.number())
-    };
-    let others = Some(cluster.nodes.len() as i64 - 1);
-    Ok(["num-slaves", "num-other-sentinels"].into_iter().all(|name| value(name) == others))
+    let about = Fields::of_pairs(&about.map_err(|error| error.to_string())?);
+    let others = (cluster.nodes.len() - 1).to_string();
+    Ok(["num-slaves", "num-other-sentinels"].into_iter().all(|name| about.get(name) == others))
 }
 
 struct RedisClient {

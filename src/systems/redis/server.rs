@@ -4,12 +4,16 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use super::wire::{Command, CommandError, Connection, Reply, command};
+use super::keys::hash_of;
+use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::client::{Action, KnownError, Operation, Response};
 use crate::endpoint::Endpoint;
 use crate::promise::{Condition, Promise};
-use crate::protocol::{Key, Value};
-use crate::systems::Member;
+use crate::protocol::{Key, NodeId, Value};
+use crate::systems::{Cluster, Member};
+
+/// The usual port of a server.
+pub(super) const SERVER: u16 = 6379;
 
 /// Read mode: only a server that considers itself the primary answers.
 pub(super) const PRIMARY: &str = "primary";
@@ -19,6 +23,8 @@ pub(super) const ANY: &str = "any";
 pub(super) const ASYNC: &str = "async";
 /// Write mode: acknowledged by the primary and one replica.
 pub(super) const WAIT_ONE: &str = "wait-one";
+/// Write mode: acknowledged by a majority.
+pub(super) const WAIT_MAJORITY: &str = "wait-majority";
 
 /// Why clocks cannot be skewed.
 pub(super) const RIGHT_CLOCKS: &str = "its allocator reads the clock before libfaketime is ready";
@@ -37,18 +43,15 @@ pub(super) fn eventual(because: &str, reason: &str, source: &'static str) -> Pro
 
 /// The timeout of WAIT in milliseconds, shorter than that of clients.
 const WAIT_MS: u32 = 500;
-/// The time limit for connecting to a server to query its state.
-const MAX_WAIT: Duration = Duration::from_millis(400);
-
-/// The message for a WAIT that counted too few replicas.
-const TOO_FEW: &str = "WAIT: too few replicas";
+/// The time limit for connecting to a server to query its state, which includes TLS and the login.
+const MAX_WAIT: Duration = Duration::from_secs(5);
 
 // A script may write unless it declares otherwise, so replicas refuse it.
-const GET: &str = "#!lua\nreturn redis.call('GET', KEYS[1])";
+const GET: &str = "#!lua\nreturn redis.call('HGET', KEYS[1], ARGV[1])";
 const COMPARE_AND_SET: &str = "#!lua
-local found = redis.call('GET', KEYS[1])
-if (found or '') == ARGV[1] then
-  redis.call('SET', KEYS[1], ARGV[2])
+local found = redis.call('HGET', KEYS[1], ARGV[1])
+if (found or '') == ARGV[2] then
+  redis.call('HSET', KEYS[1], ARGV[1], ARGV[3])
   return {1, false}
 end
 return {0, found}";
@@ -64,9 +67,33 @@ pub(super) const PRIMARY_DOWN: KnownError = KnownError::fail(
     "a replica that has lost its primary refuses all commands",
 );
 pub(super) const WAIT_TOO_FEW: KnownError = KnownError::info(
-    TOO_FEW,
+    "WAIT: too few replicas",
     "wait-too-few",
     "the primary has it and keeps replicating it, unless it is demoted first",
+);
+pub(super) const WAIT_FAILED: KnownError =
+    KnownError::info("WAIT: any other error", "wait-failed", "the write before it has succeeded");
+pub(super) const NO_REPLICAS: KnownError = KnownError::fail(
+    "NOREPLICAS",
+    "no-replicas",
+    "a primary with fewer replicas than min-replicas-to-write refuses commands that may write",
+);
+pub(super) const NO_MEMORY: KnownError = KnownError::fail(
+    "OOM",
+    "out-of-memory",
+    "a server at its maxmemory refuses commands that may write",
+);
+pub(super) const CANNOT_SAVE: KnownError = KnownError::fail(
+    "MISCONF",
+    "cannot-save",
+    "a server that cannot write to its disk refuses commands that may write",
+);
+pub(super) const BUSY: KnownError =
+    KnownError::fail("BUSY", "busy", "a server that runs a long script refuses all commands");
+pub(super) const NO_PERMISSION: KnownError = KnownError::fail(
+    "NOPERM",
+    "no-permission",
+    "the rights of the user are checked before a command runs",
 );
 pub(super) const UNBLOCKED: KnownError = KnownError::info(
     "UNBLOCKED",
@@ -85,10 +112,27 @@ pub(super) fn settings(node: &Member, port: u16, dir: &Path) -> String {
     )
 }
 
+/// The servers of a node of Redis Cluster: two if Quorate has started it.
+pub(super) fn endpoints(cluster: &Cluster, node: NodeId) -> Vec<Endpoint> {
+    let ports: &[u16] =
+        if cluster.setup().view().is_some() { &[SERVER] } else { &[SERVER, SERVER + 1] };
+    ports.iter().map(|port| cluster.node(node).endpoint(*port)).collect()
+}
+
 /// The section `replication` of a server's INFO.
-pub(super) async fn replication(server: impl Into<Endpoint>) -> Result<String, String> {
-    let mut server = look(server).await?;
+async fn replication(server: &mut Connection) -> Result<String, String> {
     server.text(&command("INFO replication")).await.map_err(|error| error.to_string())
+}
+
+/// Whether a server considers itself a primary.
+pub(super) async fn leads(server: Endpoint) -> Result<bool, String> {
+    let mut server = look(server).await?;
+    // Every user may send HELLO, but not every server knows it.
+    let about = match server.call(&command("HELLO 2")).await {
+        Ok(reply) => Fields::of_pairs(&reply),
+        Err(_) => Fields::of_lines(&replication(&mut server).await?),
+    };
+    Ok(about.get("role") == "master")
 }
 
 /// Checks that a server's INFO contains this line about replication.
@@ -96,7 +140,7 @@ pub(super) async fn expect_replication(
     server: impl Into<Endpoint>,
     expected: &str,
 ) -> Result<(), String> {
-    let about = replication(server).await?;
+    let about = replication(&mut look(server).await?).await?;
     if about.contains(expected) {
         Ok(())
     } else {
@@ -158,9 +202,8 @@ impl Line {
         let Some((_, connection)) = &mut self.open else { return Response::Refused };
         let answer = ask(connection, options, operation).await;
         answer.unwrap_or_else(|error| match error {
-            CommandError::Said(message) => {
-                let code = message.split(' ').next().unwrap_or_default();
-                Response::Error(KnownError::find(options.errors, code))
+            CommandError::Said(_) => {
+                Response::Error(KnownError::with_code(options.errors, error.code()))
             }
             CommandError::Broken(_) => {
                 self.open = None;
@@ -175,66 +218,48 @@ impl Line {
     }
 }
 
-fn name(key: Key) -> String {
-    format!("quorate:{key}")
+/// The commands of clients with these options, in an order that leaves nothing behind.
+pub(super) fn rehearsal(options: CommandOptions) -> Vec<Command> {
+    let remove = command("DEL").arg(hash_of(0));
+    let mut all: Vec<Command> = options.greeting.map(command).into_iter().collect();
+    all.extend([remove.clone(), read(options, 0), write(0, 0), remove]);
+    all.extend((options.replicas > 0).then(|| command("WAIT 0 1")));
+    all
 }
 
-/// Finds all registers on a server, without blocking it for long.
-pub(super) async fn registers(server: Endpoint) -> Result<Vec<String>, String> {
-    let mut server = look(server).await?;
-    let (mut cursor, mut found) = ("0".to_owned(), Vec::new());
-    loop {
-        let scan =
-            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:*").arg("COUNT").arg(1000);
-        let page = server.call(&scan).await.map_err(|error| error.to_string())?;
-        let Reply::Array(page) = page else { return Err("expected an array".to_owned()) };
-        let [Reply::Text(next), Reply::Array(keys)] = &page[..] else {
-            return Err("expected a cursor and keys".to_owned());
-        };
-        found.extend(keys.iter().filter_map(|key| match key {
-            Reply::Text(key) => Some(key.clone()),
-            _ => None,
-        }));
-        if next == "0" {
-            return Ok(found);
-        }
-        cursor.clone_from(next);
-    }
+/// Adds the hash and the field of a register.
+fn of(command: Command, register: Key) -> Command {
+    command.arg(hash_of(register)).arg(register)
 }
 
-/// Removes all registers. Fails on a replica.
-pub(super) async fn remove_registers(server: Endpoint) -> Result<(), String> {
-    let registers = registers(server.clone()).await?;
-    let mut server = look(server).await?;
-    // Fails on a replica even if there are no registers.
-    let removed = registers.into_iter().fold(command("DEL").arg("quorate:"), Command::arg);
-    server.call(&removed).await.map(|_| ()).map_err(|error| error.to_string())
+fn read(options: CommandOptions, register: Key) -> Command {
+    of(if options.reads_like_writes { script(GET) } else { command("HGET") }, register)
+}
+
+fn write(register: Key, value: Value) -> Command {
+    of(command("HSET"), register).arg(value)
 }
 
 async fn ask(
     connection: &mut Connection,
     options: CommandOptions,
-    operation: Operation,
+    Operation { key, action }: Operation,
 ) -> Result<Response, CommandError> {
-    let key = name(operation.key);
-    match operation.action {
-        Action::Read => {
-            let read = if options.reads_like_writes { script(GET) } else { command("GET") };
-            let value = connection.call(&read.arg(key)).await?;
-            Ok(found(&value, Response::Value))
-        }
+    match action {
+        Action::Read => Ok(found(&connection.call(&read(options, key)).await?, Response::Value)),
         Action::Write(value) => {
-            connection.call(&command("SET").arg(key).arg(value)).await?;
+            connection.call(&write(key, value)).await?;
             acknowledge(connection, options).await
         }
         Action::Cas { expected, new } => {
             let expected = expected.map(|value| value.to_string()).unwrap_or_default();
-            let compare = script(COMPARE_AND_SET).arg(key).arg(expected).arg(new);
-            match connection.call(&compare).await? {
-                Reply::Array(pair) => match &pair[..] {
-                    [Reply::Number(0), value] => Ok(found(value, Response::Differs)),
-                    _ => acknowledge(connection, options).await,
-                },
+            let compare = of(script(COMPARE_AND_SET), key).arg(expected).arg(new);
+            let Reply::Array(pair) = connection.call(&compare).await? else {
+                return Ok(Response::Error(&KnownError::UNKNOWN));
+            };
+            match &pair[..] {
+                [Reply::Number(0), value] => Ok(found(value, Response::Differs)),
+                [Reply::Number(1), ..] => acknowledge(connection, options).await,
                 _ => Ok(Response::Error(&KnownError::UNKNOWN)),
             }
         }
@@ -259,14 +284,57 @@ async fn acknowledge(
         return Ok(Response::Written);
     }
     let wait = command("WAIT").arg(options.replicas).arg(WAIT_MS);
-    let count = connection.call(&wait).await?.number();
-    if count.is_some_and(|count| count >= options.replicas as i64) {
-        return Ok(Response::Written);
-    }
-    Ok(Response::Error(KnownError::find(options.errors, TOO_FEW)))
+    // The write has happened, so no error of WAIT may count as a failure.
+    Ok(match connection.call(&wait).await {
+        Ok(count) if count.number() >= Some(options.replicas as i64) => Response::Written,
+        Ok(_) => Response::Error(&WAIT_TOO_FEW),
+        Err(broken @ CommandError::Broken(_)) => return Err(broken),
+        Err(error) if error.code() == UNBLOCKED.pattern => Response::Error(&UNBLOCKED),
+        Err(_) => Response::Error(&WAIT_FAILED),
+    })
 }
 
 /// Runs a script with one key.
 fn script(text: &str) -> Command {
     command("EVAL").arg(text).arg(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::systems::System as _;
+
+    /// The response to a write with WAIT if the server sends these replies.
+    async fn written(replies: &'static str) -> Response {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("there is a free port");
+        let address = listener.local_addr().expect("it is bound");
+        tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await?;
+            stream.write_all(replies.as_bytes()).await?;
+            stream.read_to_end(&mut Vec::new()).await
+        });
+        let errors = super::super::RedisCluster.facts().errors;
+        let options =
+            CommandOptions { greeting: None, reads_like_writes: false, replicas: 1, errors };
+        Line::default().ask(address, options, Operation { key: 0, action: Action::Write(1) }).await
+    }
+
+    #[tokio::test]
+    async fn only_the_exact_code_of_the_write_itself_makes_it_fail() {
+        assert_eq!(written(":1\r\n:1\r\n").await, Response::Written);
+        for (replies, error) in [
+            ("-MASTERDOWN Link is down\r\n", &PRIMARY_DOWN),
+            ("-BUSYKEY is no BUSY\r\n", &KnownError::UNKNOWN),
+            ("-ERR LOADING\r\n", &KnownError::UNKNOWN),
+            (":1\r\n:0\r\n", &WAIT_TOO_FEW),
+            (":1\r\n-UNBLOCKED force unblock\r\n", &UNBLOCKED),
+            (":1\r\n-MASTERDOWN Link is down\r\n", &WAIT_FAILED),
+            (":1\r\n-LOADING still\r\n", &WAIT_FAILED),
+        ] {
+            assert_eq!(written(replies).await, Response::Error(error), "{replies}");
+        }
+    }
 }

@@ -1,7 +1,8 @@
 //! A connection that speaks RESP, the protocol of Redis. <https://redis.io/docs/latest/develop/reference/protocol-spec/>
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::Pin;
 
 use tokio::io::{
@@ -56,6 +57,42 @@ impl Reply {
     }
 }
 
+/// Named values in a reply.
+#[derive(Debug, Default)]
+pub(super) struct Fields(BTreeMap<String, String>);
+
+impl Fields {
+    /// Those of an array in which names and values alternate.
+    pub(super) fn of_pairs(reply: &Reply) -> Self {
+        let Reply::Array(all) = reply else { return Self::default() };
+        let field = |pair: &[Reply]| match pair {
+            [Reply::Text(name), Reply::Text(value)] => Some((name.clone(), value.clone())),
+            [Reply::Text(name), Reply::Number(value)] => Some((name.clone(), value.to_string())),
+            _ => None,
+        };
+        Self(all.chunks(2).filter_map(field).collect())
+    }
+
+    /// Those of INFO, which has `name:value` on each line.
+    pub(super) fn of_lines(text: &str) -> Self {
+        Self::of(text.lines().filter_map(|line| line.split_once(':')))
+    }
+
+    /// Those within such a value, as in `name=value,name=value`.
+    pub(super) fn of_list(text: &str) -> Self {
+        Self::of(text.split(',').filter_map(|field| field.split_once('=')))
+    }
+
+    fn of<'a>(all: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
+        Self(all.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    }
+
+    /// A value; empty if there is none.
+    pub(super) fn get(&self, name: &str) -> &str {
+        self.0.get(name).map_or("", String::as_str)
+    }
+}
+
 /// Why a command has no reply.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CommandError {
@@ -67,24 +104,90 @@ pub(super) enum CommandError {
     Broken(#[from] io::Error),
 }
 
+impl CommandError {
+    /// The code of the server's error; empty if the connection broke.
+    pub(super) fn code(&self) -> &str {
+        match self {
+            Self::Said(message) => message.split(' ').next().unwrap_or_default(),
+            Self::Broken(_) => "",
+        }
+    }
+}
+
 /// A connection to a server.
 #[derive(Debug)]
 pub(super) struct Connection(BufReader<Stream>);
 
 impl Connection {
+    /// Connects, logs in, and selects the database.
     pub(super) async fn open(to: &Endpoint) -> io::Result<Self> {
-        let mut connection = Self(BufReader::new(to.connect().await?));
-        if let Some(Login { user, password }) = &to.access.login {
-            let user = Some(user).filter(|user| !user.is_empty());
-            let log_in = user.into_iter().fold(command("AUTH"), Command::arg).arg(password);
-            connection.call(&log_in).await.map_err(io::Error::other)?;
-        }
+        let mut connection = Self::connect(to).await?;
+        connection.log_in(to).await?;
+        connection.select(to).await?;
         Ok(connection)
+    }
+
+    /// Only connects.
+    pub(super) async fn connect(to: &Endpoint) -> io::Result<Self> {
+        Ok(Self(BufReader::new(to.connect().await?)))
+    }
+
+    /// Logs in, if there is a login. A refusal is `PermissionDenied`.
+    pub(super) async fn log_in(&mut self, to: &Endpoint) -> io::Result<()> {
+        let Some(Login { user, password }) = &to.access.login else { return Ok(()) };
+        let user = Some(user).filter(|user| !user.is_empty());
+        let log_in = user.into_iter().fold(command("AUTH"), Command::arg).arg(password);
+        match self.call(&log_in).await {
+            Ok(_) => Ok(()),
+            Err(CommandError::Broken(error)) => Err(error),
+            Err(CommandError::Said(message)) => {
+                // A server that lacks the command repeats its arguments.
+                let message = message.split(", with args").next().unwrap_or_default();
+                Err(io::Error::new(ErrorKind::PermissionDenied, message))
+            }
+        }
+    }
+
+    /// Selects the database of the URL, if that is not the first one. A refusal is `InvalidInput`.
+    pub(super) async fn select(&mut self, to: &Endpoint) -> io::Result<()> {
+        let database = to.access.path.as_str();
+        if matches!(database, "" | "0") {
+            return Ok(());
+        }
+        match self.call(&command("SELECT").arg(database)).await {
+            Ok(_) => Ok(()),
+            Err(CommandError::Broken(error)) => Err(error),
+            Err(error) => Err(io::Error::new(
+                ErrorKind::InvalidInput,
+                format!("database {database}: {error}"),
+            )),
+        }
+    }
+
+    /// Sends all commands before it reads their replies, which must fit into the buffers of the connection.
+    pub(super) async fn pipeline(
+        &mut self,
+        commands: &[Command],
+    ) -> io::Result<Vec<Result<Reply, CommandError>>> {
+        self.send(&commands.iter().map(Command::encode).collect::<String>()).await?;
+        let mut replies = Vec::new();
+        for _ in commands {
+            match read(&mut self.0).await {
+                Err(CommandError::Broken(error)) => return Err(error),
+                reply => replies.push(reply),
+            }
+        }
+        Ok(replies)
+    }
+
+    async fn send(&mut self, text: &str) -> io::Result<()> {
+        self.0.write_all(text.as_bytes()).await?;
+        self.0.flush().await
     }
 
     /// Sends a command, and waits for its reply. If this future is dropped early, the connection must be closed.
     pub(super) async fn call(&mut self, command: &Command) -> Result<Reply, CommandError> {
-        self.0.write_all(command.encode().as_bytes()).await?;
+        self.send(&command.encode()).await?;
         read(&mut self.0).await
     }
 
@@ -98,7 +201,7 @@ impl Connection {
 }
 
 fn malformed(found: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("unexpected reply: {found}"))
+    io::Error::new(ErrorKind::InvalidData, format!("unexpected reply: {found}"))
 }
 
 type Reading<'a> = Pin<Box<dyn Future<Output = Result<Reply, CommandError>> + Send + 'a>>;
@@ -109,7 +212,7 @@ fn read<R: AsyncBufRead + Unpin + Send>(from: &mut R) -> Reading<'_> {
         let mut line = String::new();
         (&mut *from).take(LONGEST as u64).read_line(&mut line).await?;
         let Some(line) = line.strip_suffix("\r\n") else {
-            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+            return Err(io::Error::from(ErrorKind::UnexpectedEof).into());
         };
         let (kind, rest) = line.split_at_checked(1).ok_or_else(|| malformed(line))?;
         let number = || rest.parse::<i64>().map_err(|_| malformed(line));
@@ -129,7 +232,8 @@ fn read<R: AsyncBufRead + Unpin + Send>(from: &mut R) -> Reading<'_> {
                 let mut text = vec![0; length + 2];
                 from.read_exact(&mut text).await?;
                 text.truncate(length);
-                String::from_utf8(text).map(Reply::Text).map_err(|_| malformed("not UTF-8").into())
+                // INFO has paths, which may be in any encoding.
+                Ok(Reply::Text(String::from_utf8_lossy(&text).into_owned()))
             }
             "*" => {
                 let Some(length) = length()? else { return Ok(Reply::Nil) };
