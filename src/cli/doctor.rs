@@ -16,7 +16,7 @@ use crate::world::machine::{features, syncs_per_second};
 const EXAMPLES: &str = "Examples:
   quorate doctor
       check what this machine supports, and remove leftovers of killed runs
-  quorate doctor --connect etcd://10.0.0.1,10.0.0.2,10.0.0.3
+  quorate doctor --connect etcd://10.0.0.1
       remove what a killed run has left in a cluster
   quorate doctor --json
       the same as one JSON document";

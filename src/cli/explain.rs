@@ -39,6 +39,8 @@ const EXAMPLES: &str = "Examples:
   quorate explain kafka --nodes 6 --racks 3 --rf 3 --min-insync 2 \\
     --controllers 3 --failures 1 --lose-rack
       a gate, which exits with 1 if a requirement is missed
+  quorate explain --connect etcd://10.0.0.1 --failures 1
+      a cluster that runs, as it is now; exits with 1 if no node may fail
   quorate explain mongodb --rf 3 --node n3:role=arbiter --markdown
       a page for a design review
   quorate explain cassandra --rf 3 --change rf=5

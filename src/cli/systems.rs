@@ -21,6 +21,8 @@ const EXAMPLES: &str = "Examples:
       also list which errors of a database mean fail or info, and why
   quorate systems install redis etcd
       install databases that are missing
+  quorate systems install etcd@3.7
+      install a release, which `quorate run --system etcd@3.7` tests
   quorate systems --json
       the same as one JSON document";
 

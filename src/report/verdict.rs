@@ -288,8 +288,12 @@ impl VerdictFile {
         }
     }
 
-    /// The cluster and the seed, such as `abd, N = 3, R = 2, W = 2, seed 7`; empty for other systems.
+    /// The cluster and the seed, such as `abd, N = 3, R = 2, W = 2, seed 7`, or the version of a real system; otherwise
+    /// empty.
     pub(super) fn cluster(&self) -> String {
+        if let Some(Subject::System { tested, .. }) = &self.subject {
+            return tested.title().unwrap_or_default();
+        }
         let Some(Subject::Cluster { protocol, n, r, w, .. }) = &self.subject else {
             return String::new();
         };

@@ -163,7 +163,6 @@ pub struct Release {
 #[derive(Debug, Clone)]
 pub(crate) struct Build {
     server: Server,
-    /// The program of the server, or its main archive.
     file: PathBuf,
 }
 
@@ -390,6 +389,11 @@ impl Build {
             Server::Program(_, argument) => find::version_of(self.file.as_os_str(), &[argument]),
             Server::Archives(prefix) => Ok(version_of(&self.file, prefix).unwrap_or_default()),
         }
+    }
+
+    /// The program of the server, or its main archive.
+    pub(crate) fn file(&self) -> &Path {
+        &self.file
     }
 
     /// The folder with its programs or archives.

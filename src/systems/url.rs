@@ -369,7 +369,10 @@ impl Address {
         };
         let (host, port) = host_and_port(address).ok_or_else(wrong)?;
         let name = name.map_or_else(|| Self::plain_name(host), str::to_owned);
-        if !Self::is_host(host) || name.is_empty() || !name.chars().all(is_plain) || port == Some(0)
+        if !Self::is_host(host)
+            || name.is_empty()
+            || name != Self::plain_name(&name)
+            || port == Some(0)
         {
             return Err(wrong());
         }

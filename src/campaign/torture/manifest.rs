@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 
 use super::Plan;
 use crate::rng::Seed;
+use crate::systems::Build;
 use crate::version;
 use crate::workload::Workload;
 
@@ -131,7 +132,13 @@ impl CampaignManifest {
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
 fn software(workload: &Workload) -> Option<String> {
     if let Some(choice) = &workload.system {
-        return choice.find().ok().map(|found| found.version);
+        let (version, setup) = (choice.find().ok()?.version, choice.system.setup());
+        // A user's builds may all have one version.
+        let own = Build::of(choice.system.facts(), setup).ok()?.filter(|_| setup.program.is_some());
+        let own = own.and_then(|build| fs::read(build.file()).ok());
+        return Some(
+            own.map_or(version.clone(), |bytes| format!("{version}+{}", &hex(bytes)[..12])),
+        );
     }
     // Files after `>` are output.
     let words = workload.program.as_ref()?.start.split('>').next()?.split([' ', '\'', '"']);
