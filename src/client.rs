@@ -196,6 +196,11 @@ impl KnownError {
         table.iter().find(|error| error.pattern == code).unwrap_or(&Self::UNKNOWN)
     }
 
+    /// The entry whose pattern is the code that the message begins with, or [`Self::UNKNOWN`].
+    pub fn with_prefix(table: &'static [Self], message: &str) -> &'static Self {
+        table.iter().find(|error| message.starts_with(error.pattern)).unwrap_or(&Self::UNKNOWN)
+    }
+
     /// For systems whose errors have no codes: the entry whose pattern is the whole message, or else one in doubt whose
     /// pattern occurs in it. A message that only quotes a definite error may be about a later step.
     pub fn with_message(table: &'static [Self], message: &str) -> &'static Self {

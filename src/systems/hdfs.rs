@@ -318,9 +318,8 @@ impl Files {
         let (address, http) = &mut self.datanode;
         match http.send(*address, create, value.to_string()).await {
             Ok(answer) if answer.status == 201 => Response::Written,
-            Ok(answer) => error(&format!("{NOT_CREATED}: {}", answer.text())),
             Err(NoAnswer::Refused) => Response::Refused,
-            Err(NoAnswer::Broken) => error(NOT_CREATED),
+            Ok(_) | Err(NoAnswer::Broken) => error(NOT_CREATED),
         }
     }
 
@@ -332,7 +331,7 @@ impl Files {
         let (address, http) = &mut self.namenode;
         match http.send(*address, HttpRequest::put(path), String::new()).await {
             Ok(answer) if answer.status == 200 => Response::Written,
-            Ok(answer) => error(&answer.text()),
+            Ok(answer) => error(&exception(&answer)),
             Err(error) => no_answer(&error),
         }
     }
@@ -357,13 +356,19 @@ fn parse_read(answer: &Answer) -> Response {
             Ok(value) => Response::Value(Some(value)),
             Err(_) => Response::Error(&KnownError::UNKNOWN),
         },
-        404 if text.contains("FileNotFoundException") => Response::Value(None),
-        _ => error(&text),
+        404 if exception(answer) == "FileNotFoundException" => Response::Value(None),
+        _ => error(&exception(answer)),
     }
 }
 
-fn error(message: &str) -> Response {
-    Response::Error(KnownError::find(FACTS.errors, message))
+/// The class of the exception in a response, which is its code.
+fn exception(answer: &Answer) -> String {
+    let json = answer.json().unwrap_or_default();
+    json["RemoteException"]["exception"].as_str().unwrap_or_default().to_owned()
+}
+
+fn error(code: &str) -> Response {
+    Response::Error(KnownError::with_code(FACTS.errors, code))
 }
 
 #[cfg(test)]

@@ -231,7 +231,10 @@ fn transaction(Operation { key, action }: Operation, reads_write: bool) -> Optio
 /// Interprets the response to a transaction.
 fn parse(action: Action, answer: &Json) -> Response {
     if let Some(error) = error(answer) {
-        return Response::Error(KnownError::find(FACTS.errors, &error.to_string()));
+        return Response::Error(KnownError::with_code(
+            FACTS.errors,
+            error["error"].as_str().unwrap_or_default(),
+        ));
     }
     if action != Action::Read {
         return Response::Written;

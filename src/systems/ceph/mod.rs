@@ -244,7 +244,7 @@ fn parse(answer: &Answer) -> Response {
         (None, None, Some(Some(version))) => Response::WrittenAt(version),
         _ => {
             let error = json["error"].as_str().unwrap_or_default();
-            Response::Error(KnownError::find(FACTS.errors, error))
+            Response::Error(KnownError::with_prefix(FACTS.errors, error))
         }
     }
 }

@@ -228,7 +228,9 @@ fn parse(text: &str) -> Response {
 }
 
 fn failed(call: &str, error: &io::Error) -> Response {
-    Response::Error(KnownError::find(FACTS.errors, &format!("{call}: {error}")))
+    // An error of the system begins with the text of its number.
+    let said = if call == "open" { format!("{call}: {error}") } else { error.to_string() };
+    Response::Error(KnownError::with_prefix(FACTS.errors, &said))
 }
 
 #[cfg(test)]

@@ -431,7 +431,10 @@ fn parse_response(action: Action, answer: &Answer) -> io::Result<Response> {
 }
 
 fn error(message: &str) -> Response {
-    Response::Error(KnownError::find(FACTS.errors, message))
+    // The class of an exception is its code. Its message may quote others.
+    let class = message.split(':').next().filter(|class| !class.contains(' '));
+    let code = class.and_then(|class| Some(class.rsplit_once('.')?.1));
+    Response::Error(KnownError::with_code(FACTS.errors, code.unwrap_or(message)))
 }
 
 #[cfg(test)]
@@ -468,6 +471,9 @@ mod tests {
         let moved = "org.apache.hadoop.hbase.NotServingRegionException: r,,1797839456436.6792626241de49ac58ee7047bb0f9920. \
                      is not online on n1,16020,1797839413417";
         assert_eq!(means(moved), ("not-serving", true));
+        assert_eq!(means(NOT_AS_EXPECTED), ("not-as-expected", true));
+        let wrapped = "java.io.IOException: sync failed after RegionServerAbortedException";
+        assert_eq!(means(wrapped), ("unknown-error", false));
         assert_eq!(means("java.io.IOException: Failed sync"), ("unknown-error", false));
     }
 

@@ -218,7 +218,7 @@ impl client::Session for Open {
 }
 
 fn error(said: &str) -> Response {
-    Response::Error(KnownError::find(FACTS.errors, said))
+    Response::Error(KnownError::with_prefix(FACTS.errors, said))
 }
 
 fn name(key: Key) -> String {
@@ -299,6 +299,7 @@ mod tests {
             other => panic!("{other:?}"),
         };
         assert_eq!(means("404 NOT_FOUND - no queue 'k0' in vhost '/'"), ("no-queue", true));
+        assert_eq!(means("506 RESOURCE_ERROR - after 404 NOT_FOUND"), ("unknown-error", false));
         assert_eq!(means(RETURNED), ("returned", true));
         assert_eq!(means(REFUSED), ("not-confirmed", false));
         assert_eq!(means("320 CONNECTION_FORCED - broker forced"), ("connection-forced", false));
