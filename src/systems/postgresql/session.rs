@@ -1,234 +1,258 @@
-//! A session with one server in PostgreSQL's wire protocol: simple queries.
+//! A session with one server, by `tokio-postgres` on a connection of our own.
 
-use std::io;
+use std::error::Error as _;
+use std::io::{self, ErrorKind};
+use std::pin::pin;
+use std::time::Duration;
 
-use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio_postgres::config::SslMode;
+use tokio_postgres::tls::NoTlsStream;
+use tokio_postgres::{
+    Client, Config, Connection, Error, NoTls, SimpleQueryMessage, SimpleQueryRow,
+};
 
-use super::scram::Scram;
-use crate::endpoint::{Endpoint, Stream};
-use crate::systems::client::input_or_end;
+use crate::endpoint::{Access, Endpoint, Stream};
+use crate::systems::{Dialect, UrlOption};
 
-/// The maximum size of a message.
-const MESSAGE_BYTES_MAX: usize = 1 << 20;
-/// Version 3.0 of the protocol.
-const PROTOCOL: i32 = 3 << 16;
-/// Sent instead of the version to ask for TLS.
-const TLS: i32 = 80_877_103;
+/// The URLs and variables of libpq, as far as they apply to a client that stays with one server.
+pub(super) const DIALECT: Dialect = Dialect {
+    schemes: &["postgres"],
+    path: Some("database"),
+    options: &[
+        UrlOption::new("application_name", &[]),
+        UrlOption::new("options", &[]),
+        UrlOption::new("search_path", &[]),
+        UrlOption::new("connect_timeout", &[]),
+        // These values ask for nothing that the client would not do anyway.
+        UrlOption::new("channel_binding", &["disable", "prefer"]),
+        UrlOption::new("gssencmode", &["disable", "prefer"]),
+        UrlOption::new("target_session_attrs", &["any", "read-write", "primary"]),
+    ],
+    variables: &[
+        ("PGDATABASE", "path"),
+        ("PGUSER", "user"),
+        ("PGPASSWORD", "password"),
+        ("PGAPPNAME", "application_name"),
+        ("PGOPTIONS", "options"),
+        ("PGCONNECT_TIMEOUT", "connect_timeout"),
+        ("PGCHANNELBINDING", "channel_binding"),
+        ("PGGSSENCMODE", "gssencmode"),
+        ("PGSSLMODE", "sslmode"),
+        ("PGSSLROOTCERT", "sslrootcert"),
+        ("PGSSLCERT", "sslcert"),
+        ("PGSSLKEY", "sslkey"),
+    ],
+    ..Dialect::PLAIN
+};
 
-/// Requests for authentication.
-const AUTHENTICATED: i32 = 0;
-const PASSWORD: i32 = 3;
-const SASL: i32 = 10;
-const SASL_CONTINUE: i32 = 11;
-const SASL_FINAL: i32 = 12;
+/// The user and the database, unless the URL has others.
+const USUAL: &str = "postgres";
+/// The message `SSLRequest`: its length, and a number in place of the version of the protocol.
+const SSL_REQUEST: u64 = 8 << 32 | 0x04d2_162f;
 
-/// An open session. It is unusable after an error of the connection.
-#[derive(Debug)]
-pub(super) struct Session(Stream);
-
-/// The result of a statement.
-#[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub(super) struct Answer {
-    /// The last command and its number of rows, such as `UPDATE 1`, except for those that begin or end transactions.
-    pub(super) tag: String,
-    /// The last row; empty if there is none.
-    pub(super) row: Vec<Option<String>>,
+/// An open session.
+pub(super) struct Session {
+    client: Client,
+    /// `None` once it has ended. A task of its own would keep it open until a pending statement has been answered.
+    connection: Option<Connection<Stream, NoTlsStream>>,
 }
 
 impl Session {
-    /// Opens a session with a setting, a name and its value.
-    pub(super) async fn open(to: Endpoint, setting: (&str, &str)) -> io::Result<Self> {
-        let mut stream = to.connect_plainly().await?;
-        if to.is_encrypted() {
-            stream.write_i32(8).await?;
-            stream.write_i32(TLS).await?;
-            if stream.read_u8().await? != b'S' {
-                return Err(io::Error::other("the server has no TLS"));
-            }
-        }
-        let mut session = Self(to.encrypt(stream).await?);
-        let login = to.access.login.as_ref();
-        let user = login.map(|login| login.user.as_str()).filter(|user| !user.is_empty());
-        let mut hello = BytesMut::new();
-        hello.put_i32(PROTOCOL);
-        let user = user.unwrap_or("postgres");
-        for text in ["user", user, "database", "postgres", setting.0, setting.1, ""] {
-            put_text(&mut hello, text);
-        }
-        session.send(&hello).await?;
-        session.log_in(login.map(|login| login.password.as_str())).await?;
-        session.result().await?.map_err(io::Error::other)?;
-        Ok(session)
-    }
-
-    /// Answers the server's requests for authentication.
-    async fn log_in(&mut self, password: Option<&str>) -> io::Result<()> {
-        let missing = || io::Error::other("the server requires a password");
-        let mut scram = None;
-        loop {
-            let (kind, mut body) = self.receive().await?;
-            if kind == b'E' {
-                return Err(io::Error::other(error(&body)));
-            }
-            let request = body.try_get_i32()?;
-            let mut response = BytesMut::new();
-            match (kind, request) {
-                (b'R', AUTHENTICATED) => return Ok(()),
-                (b'R', PASSWORD) => put_text(&mut response, password.ok_or_else(missing)?),
-                (b'R', SASL) => {
-                    let scram = scram.insert(Scram::new(password.ok_or_else(missing)?)?);
-                    put_text(&mut response, Scram::NAME);
-                    let first = scram.first();
-                    response.put_i32(first.len() as i32);
-                    response.put_slice(first.as_bytes());
-                }
-                (b'R', SASL_CONTINUE) => {
-                    let last = scram.as_mut().and_then(|scram| scram.last(&text(&body)));
-                    let last = last.ok_or_else(|| io::Error::other("malformed authentication"))?;
-                    response.put_slice(last.as_bytes());
-                }
-                (b'R', SASL_FINAL) => {
-                    if scram.as_ref().is_none_or(|scram| !scram.is_genuine(&text(&body))) {
-                        return Err(io::Error::other("the server does not know the password"));
-                    }
-                    continue;
-                }
-                _ => {
-                    let problem = "the server requires an authentication other than scram-sha-256, password or trust";
-                    return Err(io::Error::other(problem));
-                }
-            }
-            self.0.write_u8(b'p').await?;
-            self.send(&response).await?;
+    /// Logs in, with this `synchronous_commit` or else the server's.
+    pub(super) async fn open(to: &Endpoint, commit: Option<&str>) -> io::Result<Self> {
+        let opened = async {
+            let (config, stream) = (config(&to.access, commit), connect(to).await?);
+            let logged_in = config.connect_raw(stream, NoTls).await;
+            let (client, connection) = logged_in.map_err(|error| refusal(&error))?;
+            Ok(Self { client, connection: Some(connection) })
+        };
+        match connect_timeout(&to.access)? {
+            Some(limit) => tokio::time::timeout(limit, opened).await?,
+            None => opened.await,
         }
     }
 
-    /// Executes a statement. The inner error is the code and the message of the server.
-    pub(super) async fn ask(&mut self, statement: &str) -> io::Result<Result<Answer, String>> {
-        let mut text = BytesMut::new();
-        put_text(&mut text, statement);
-        self.0.write_u8(b'Q').await?;
-        self.send(&text).await?;
-        self.result().await
+    /// Lets the client make requests, and drives the connection meanwhile.
+    pub(super) async fn with<'a, F: Future>(
+        &'a mut self,
+        requests: impl FnOnce(&'a Client) -> F,
+    ) -> F::Output {
+        let mut requests = pin!(requests(&self.client));
+        tokio::select! {
+            biased;
+            result = &mut requests => result,
+            // The server may have answered before it closed the connection.
+            () = drive(&mut self.connection) => requests.await,
+        }
     }
 
-    /// Completes when the server closes the session while no statement is pending.
+    /// Executes statements, and returns their rows as text.
+    pub(super) async fn rows(&mut self, statements: &str) -> Result<Vec<SimpleQueryRow>, Error> {
+        let messages = self.with(|client| client.simple_query(statements)).await?;
+        let row = |message| match message {
+            SimpleQueryMessage::Row(row) => Some(row),
+            _ => None,
+        };
+        Ok(messages.into_iter().filter_map(row).collect())
+    }
+
+    /// Executes statements, and returns the first column of their last row; empty if there is none, or it is null.
+    pub(super) async fn value(&mut self, statements: &str) -> Result<String, Error> {
+        let rows = self.rows(statements).await?;
+        Ok(rows.last().map_or("", |row| column(row, 0)).to_owned())
+    }
+
+    /// Completes when the server closes the session.
     pub(super) async fn ended(&mut self) {
-        input_or_end(&mut self.0).await;
+        drive(&mut self.connection).await;
     }
+}
 
-    /// Sends a message with its length, which includes the length itself.
-    async fn send(&mut self, body: &[u8]) -> io::Result<()> {
-        let mut message = BytesMut::with_capacity(body.len() + 4);
-        message.put_i32(body.len() as i32 + 4);
-        message.put_slice(body);
-        self.0.write_all(&message).await
+/// Exchanges messages until a connection ends, and then drops it, which fails its pending requests.
+async fn drive(connection: &mut Option<Connection<Stream, NoTlsStream>>) {
+    if let Some(open) = connection {
+        let _ = open.await;
     }
+    *connection = None;
+}
 
-    /// Reads messages until the server is ready for the next statement.
-    async fn result(&mut self) -> io::Result<Result<Answer, String>> {
-        let mut result = Ok(Answer::default());
-        loop {
-            match self.receive().await? {
-                (b'Z', _) => return Ok(result),
-                (kind, body) => take(kind, body, &mut result)?,
+/// The text of a column; empty if it is null.
+pub(super) fn column(row: &SimpleQueryRow, index: usize) -> &str {
+    row.try_get(index).ok().flatten().unwrap_or_default()
+}
+
+/// Connects, and negotiates TLS if it is required.
+async fn connect(to: &Endpoint) -> io::Result<Stream> {
+    let mut stream = to.connect_plainly().await?;
+    if to.is_encrypted() {
+        stream.write_u64(SSL_REQUEST).await?;
+        match stream.read_u8().await? {
+            b'S' => {}
+            b'N' => {
+                let problem =
+                    "the server has no TLS; expected ssl = on there, or a URL without TLS";
+                return Err(io::Error::new(ErrorKind::Unsupported, problem));
             }
+            _ => return Err(io::Error::other("the server did not answer the request for TLS")),
         }
     }
+    to.encrypt(stream).await
+}
 
-    /// Receives a message: its kind and its body.
-    async fn receive(&mut self) -> io::Result<(u8, Bytes)> {
-        let kind = self.0.read_u8().await?;
-        let bytes = self.0.read_u32().await?.saturating_sub(4) as usize;
-        if bytes > MESSAGE_BYTES_MAX {
-            return Err(io::Error::other(format!("a message of {bytes} bytes")));
-        }
-        let mut body = vec![0; bytes];
-        self.0.read_exact(&mut body).await?;
-        Ok((kind, body.into()))
+fn config(access: &Access, commit: Option<&str>) -> Config {
+    let or_usual = |name: &str| if name.is_empty() { USUAL } else { name }.to_owned();
+    let login = access.login.as_ref();
+    let mut config = Config::new();
+    config.user(or_usual(login.map_or("", |login| &login.user))).dbname(or_usual(&access.path));
+    // The stream is already encrypted.
+    config.ssl_mode(SslMode::Disable);
+    config.application_name(access.option("application_name").unwrap_or("quorate"));
+    if let Some(login) = login.filter(|login| !login.password.is_empty()) {
+        config.password(&login.password);
+    }
+    // Of two values for one setting, the later one counts.
+    let settings = [("search_path", access.option("search_path")), (super::COMMIT, commit)];
+    let settings = settings.into_iter().filter_map(|(name, value)| {
+        Some(format!("-c {name}={}", value?.replace('\\', "\\\\").replace(' ', "\\ ")))
+    });
+    let options: Vec<String> =
+        access.option("options").map(str::to_owned).into_iter().chain(settings).collect();
+    if !options.is_empty() {
+        config.options(options.join(" "));
+    }
+    config
+}
+
+/// The time limit for connecting and logging in; `None` if the URL has none, or zero.
+fn connect_timeout(access: &Access) -> io::Result<Option<Duration>> {
+    let Some(text) = access.option("connect_timeout") else { return Ok(None) };
+    let seconds: u32 = text.parse().map_err(|_| {
+        let problem = format!("found connect_timeout={text}; expected a number of seconds");
+        io::Error::new(ErrorKind::InvalidInput, problem)
+    })?;
+    Ok((seconds > 0).then(|| Duration::from_secs(seconds.into())))
+}
+
+/// An error for people: the code and the message of the server, or else the cause.
+pub(super) fn text(error: &Error) -> String {
+    match (error.as_db_error(), error.source()) {
+        (Some(said), _) => format!("{} {}", said.code().code(), said.message()),
+        (None, Some(cause)) => cause.to_string(),
+        (None, None) => error.to_string(),
     }
 }
 
-/// Adds what a message says to the result.
-fn take(kind: u8, body: Bytes, result: &mut Result<Answer, String>) -> io::Result<()> {
-    match (kind, result) {
-        (b'E', result) => {
-            *result = Err(error(&body));
-            Ok(())
-        }
-        (b'C', Ok(answer)) => {
-            let tag = text(body.strip_suffix(b"\0").unwrap_or(&body));
-            // These surround the statement that matters.
-            if !["BEGIN", "START TRANSACTION", "SET", "COMMIT"].contains(&tag.as_str()) {
-                answer.tag = tag;
-            }
-            Ok(())
-        }
-        (b'D', Ok(answer)) => {
-            answer.row = row(body)?;
-            Ok(())
-        }
-        // Descriptions of columns, parameters and notices.
-        _ => Ok(()),
+/// Why a login has failed, with a kind that says whether another attempt may succeed.
+fn refusal(error: &Error) -> io::Error {
+    const LOGINS: &str = "expected scram-sha-256, md5, password, cert or trust in pg_hba.conf";
+    let said = text(error);
+    if let Some(code) = error.code() {
+        return io::Error::new(kind_of(code.code()), said);
     }
-}
-
-/// The columns of a row; `None` for NULL.
-fn row(mut body: Bytes) -> io::Result<Vec<Option<String>>> {
-    let count = body.try_get_i16()?;
-    let column = |_| {
-        let bytes = body.try_get_i32()?;
-        let Ok(bytes) = usize::try_from(bytes) else { return Ok(None) };
-        if body.len() < bytes {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        Ok(Some(text(&body.split_to(bytes))))
+    if let Some(cause) = error.source().and_then(|cause| cause.downcast_ref::<io::Error>()) {
+        return io::Error::new(cause.kind(), said);
+    }
+    // The driver tells its own errors apart only by their texts.
+    let (kind, problem) = match said.as_str() {
+        "password missing" => (
+            ErrorKind::PermissionDenied,
+            "the server requires a password; expected it in PGPASSWORD, or in the URL".to_owned(),
+        ),
+        "unsupported authentication method" => (
+            ErrorKind::Unsupported,
+            format!(
+                "the server requires GSSAPI (Kerberos) or SSPI, which is not supported; {LOGINS}"
+            ),
+        ),
+        "unsupported SASL mechanism" => (
+            ErrorKind::Unsupported,
+            format!(
+                "the server requires OAuth or another SASL mechanism that is not supported; {LOGINS}"
+            ),
+        ),
+        _ => (ErrorKind::Other, said),
     };
-    (0..count).map(column).collect()
+    io::Error::new(kind, problem)
 }
 
-/// The code and the message of an error, whose fields each start with a letter and end with a zero.
-fn error(body: &[u8]) -> String {
-    let field = |name| {
-        let mut fields = body.split(|byte| *byte == 0);
-        fields.find_map(|field| field.strip_prefix(name)).map(text).unwrap_or_default()
-    };
-    format!("{} {}", field(b"C"), field(b"M"))
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-fn put_text(message: &mut BytesMut, text: &str) {
-    message.put_slice(text.as_bytes());
-    message.put_u8(0);
+/// What the SQLSTATE of a refused login means.
+fn kind_of(code: &str) -> ErrorKind {
+    match code {
+        // The password, pg_hba.conf, or the right to connect.
+        "28000" | "28P01" | "42501" => ErrorKind::PermissionDenied,
+        // The database, or a setting in `options`.
+        "3D000" | "22023" | "42601" | "42704" | "55P02" => ErrorKind::InvalidInput,
+        // It is starting or stopping, or has too many sessions.
+        _ => ErrorKind::Other,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn rows_and_tags_are_read_and_what_is_cut_short_is_refused() {
-        let mut result = Ok(Answer::default());
-        let columns = Bytes::from_static(b"\0\x02\0\0\0\x01f\xff\xff\xff\xff");
-        take(b'D', columns.clone(), &mut result).expect("it is whole");
-        take(b'C', Bytes::from_static(b"SELECT 1\0"), &mut result).expect("it is whole");
-        let answer = Answer { tag: "SELECT 1".to_owned(), row: vec![Some("f".to_owned()), None] };
-        assert_eq!(result, Ok(answer));
-        for length in 0..columns.len() {
-            assert!(row(columns.slice(..length)).is_err(), "{length} bytes");
-        }
+    fn access(options: &[(&'static str, &str)]) -> Access {
+        let mut access = Access::default();
+        access.options = options.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
+        access
     }
 
     #[test]
-    fn errors_have_a_code_and_a_message() {
-        let body = b"SERROR\0VERROR\0C25006\0Mcannot execute INSERT in a read-only transaction\0Futility.c\0\0";
-        let mut result = Ok(Answer::default());
-        take(b'E', Bytes::from_static(body), &mut result).expect("it is whole");
-        let said = "25006 cannot execute INSERT in a read-only transaction";
-        assert_eq!(result, Err(said.to_owned()));
+    fn the_write_mode_overrides_the_options_of_the_url() {
+        let given = access(&[("options", "-c synchronous_commit=off"), ("search_path", "a, b")]);
+        let expected = r"-c synchronous_commit=off -c search_path=a,\ b -c synchronous_commit=on";
+        assert_eq!(config(&given, Some("on")).get_options(), Some(expected));
+        let usual = config(&access(&[]), None);
+        assert_eq!((usual.get_user(), usual.get_dbname()), (Some(USUAL), Some(USUAL)));
+        assert_eq!((usual.get_options(), usual.get_password()), (None, None));
+    }
+
+    #[test]
+    fn the_time_limit_is_in_seconds() {
+        let limit = |text| connect_timeout(&access(&[("connect_timeout", text)])).ok();
+        assert_eq!(limit("3"), Some(Some(Duration::from_secs(3))));
+        assert_eq!(limit("0"), Some(None));
+        assert_eq!(limit("3s"), None);
     }
 }
