@@ -123,6 +123,7 @@ pub(super) fn node_count(setup: &Setup) -> Option<usize> {
 /// Gives the nodes of a cluster to start their regions and roles.
 pub(super) fn place_nodes(
     file: &File,
+    system: &dyn System,
     names: &[String],
     setup: &mut Setup,
 ) -> Result<(), WorkloadError> {
@@ -137,7 +138,8 @@ pub(super) fn place_nodes(
         );
         return Err(file.source.error(place, "system.rf", problem));
     }
-    if has_regions || described.is_some() {
+    // Where nodes can have roles, the guarantee depends on them even if none has one.
+    if has_regions || setting(system, Setting::NODE).is_some() {
         setup.nodes = names.iter().map(Node::new).collect();
     }
     let regions =

@@ -77,7 +77,7 @@ pub(super) fn configure(
     names: &[String],
 ) -> Result<SystemWithModes, WorkloadError> {
     if file.place("system.url").is_none() {
-        setup::place_nodes(file, names, &mut setup)?;
+        setup::place_nodes(file, choice.system, names, &mut setup)?;
     }
     choice
         .system

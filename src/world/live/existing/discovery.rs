@@ -219,7 +219,9 @@ impl Search<'_> {
             && !ip.is_some_and(|ip| ip.is_unspecified())
             && (!is_local || by.at.is_some_and(|at| at.ip().is_loopback()));
         let name = Address::plain_name(&peer.node.name);
-        (is_usable && peer.node.has_data()).then(|| Address {
+        // Only its own answer shows whether an arbiter is up, if the others do not tell.
+        let is_wanted = peer.node.has_data() || peer.node.is(Role::Arbiter) && peer.is_up.is_none();
+        (is_usable && is_wanted).then(|| Address {
             name,
             host: peer.host.clone(),
             port: peer.port.or(by.address.port),
@@ -483,7 +485,10 @@ impl Search<'_> {
 
 /// Notes it if the nodes run different versions, as during an upgrade.
 fn note_versions(Discovered { merged, views, .. }: &mut Discovered) {
-    let others = views.iter().filter(|(_, view)| view.title() != merged.title());
+    let is_told = |view: &View| !view.version.is_empty();
+    let others = views
+        .iter()
+        .filter(|(_, view)| is_told(view) && is_told(merged) && view.title() != merged.title());
     let others: Vec<String> =
         others.map(|(name, view)| format!("{name} runs {}", view.title())).collect();
     if !others.is_empty() {
