@@ -23,6 +23,7 @@ mod hbase;
 mod hdfs;
 mod install;
 mod kafka;
+mod mongodb;
 mod mysql;
 mod nats;
 mod ovsdb;
@@ -74,6 +75,7 @@ pub const SYSTEMS: &[&dyn System] = &[
     &hbase::HBase,
     &hdfs::Hdfs,
     &kafka::Kafka,
+    &mongodb::MongoDb,
     &nats::Nats,
     &ovsdb::Ovsdb,
     &postgresql::PostgreSql,

@@ -3,7 +3,9 @@
 use super::{Assumption, DatabaseConfig};
 use crate::nemesis::{FaultKind, Targets};
 use crate::promise::{Condition, Hazards};
+use crate::setup::Setup;
 use crate::systems::{Modes, SystemWithModes};
+use crate::topology::{Node, Role};
 use crate::workload::{File, Workload};
 
 impl Workload {
@@ -12,11 +14,11 @@ impl Workload {
     /// # Errors
     /// If there is no such model, with the reason as a clause.
     pub fn model(&self) -> Result<Self, String> {
-        let Some(SystemWithModes { system, modes }) = self.system else {
+        let Some(real @ SystemWithModes { system, modes }) = self.system else {
             return Err("the protocol of an external program is unknown".to_owned());
         };
         let name = system.facts().name;
-        let terms = config(name, modes, self.config.n).ok_or_else(|| {
+        let terms = config(real, self.config.n).ok_or_else(|| {
             format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
         })?;
         let mut file = File::default();
@@ -38,7 +40,7 @@ impl Workload {
 impl SystemWithModes {
     /// The settings that `quorate explain` takes for three such nodes; `None` if it has none for these modes.
     pub fn database_config(&self) -> Option<DatabaseConfig> {
-        let mut config = config(self.system.facts().name, self.modes, 3)?;
+        let mut config = config(*self, 3)?;
         if config.system == "postgresql" {
             config.settings.push(("no-failover".to_owned(), "on".to_owned()));
         }
@@ -78,8 +80,9 @@ fn relied_on(system: &str, modes: Modes) -> Option<Assumption> {
     Some(Assumption::new(name, text))
 }
 
-fn config(system: &str, modes: Modes, n: u16) -> Option<DatabaseConfig> {
-    let settings = settings(system, modes, n)?;
+fn config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
+    let system = real.system.facts().name;
+    let settings = settings(system, real.modes, real.system.setup(), n)?;
     let settings = settings.split(',').filter_map(|setting| setting.split_once('='));
     Some(DatabaseConfig {
         system: system.trim_end_matches("-cluster").to_owned(),
@@ -89,7 +92,8 @@ fn config(system: &str, modes: Modes, n: u16) -> Option<DatabaseConfig> {
 }
 
 /// The settings of a system with `n` nodes in these modes, as `name=value,…`; `None` if it has no model.
-fn settings(system: &str, Modes { read, write, .. }: Modes, n: u16) -> Option<String> {
+fn settings(system: &str, modes: Modes, setup: &Setup, n: u16) -> Option<String> {
+    let Modes { read, write, .. } = modes;
     Some(match (system, read, write) {
         ("cassandra", ..) => format!("read={read},write={write},commitlog_sync=batch"),
         ("ceph", "primary", _) => format!("min_size={}", write.strip_prefix("min-size-")?),
@@ -100,6 +104,18 @@ fn settings(system: &str, Modes { read, write, .. }: Modes, n: u16) -> Option<St
         ("hdfs", ..) => "read=active".to_owned(),
         ("kafka", _, "unclean") => "acks=all,min.insync.replicas=1,unclean=on".to_owned(),
         ("kafka", ..) => format!("acks={write},min.insync.replicas={}", n.min(2)),
+        ("mongodb", ..) => {
+            // All nodes of the model hold data and vote.
+            let is_plain = |node: &Node| node.is(Role::Voter) || node.is(Role::Primary);
+            if write.parse().is_ok_and(|count: u16| count > n) || !setup.nodes.iter().all(is_plain)
+            {
+                return None;
+            }
+            let given = ["j", "readPreference"].map(|name| {
+                setup.setting(name).map(|value| format!(",{name}={value}")).unwrap_or_default()
+            });
+            format!("read={read},write={write}{}", given.concat())
+        }
         ("nats", "direct" | "leader", "put") => format!("read={read}"),
         ("nats", "direct" | "leader", _) => format!("read={read},sync_interval=always"),
         ("postgresql", ..) => {
