@@ -1,32 +1,34 @@
 //! Kafka: replicated logs. Each log is a topic with one partition, which one of its replicas leads.
 
+mod client;
+mod describe;
+mod login;
+mod records;
+mod replication;
 mod session;
+mod topics;
 
 use std::io;
 use std::process::Command;
 use std::sync::Arc;
-use std::time::Duration;
 
-use self::session::{Metadata, NO_ERROR, Records, Session, UNKNOWN_TOPIC};
-use super::client::{self, AnyClient, Broken, SessionClient};
-use super::facts::{Mode, Program, SystemInfo};
+use self::session::{NO_ERROR, Session, UNKNOWN_TOPIC, only};
+use super::client::{AnyClient, SessionClient};
+use super::facts::{Mode, Program, Setting, SystemInfo};
 use super::install::{Download, Source};
 use super::{
-    Cluster, DataLossHazard, Member, Modes, Pending, Role, Service, Start, System, TestData,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
 };
-use crate::client::{Action, KnownError, Request, Response, Version};
-use crate::promise::{Condition, Promise};
-use crate::protocol::{Key, NodeId, Object, Value};
-
-/// The names of all topics start with this.
-const PREFIX: &str = "quorate-";
+use crate::promise::Promise;
+use crate::protocol::{NodeId, Object};
+use crate::setup::{Discovered, Setup, View};
 
 const CLIENTS: u16 = 9092;
 const CONTROLLERS: u16 = 9093;
 
 /// Read mode: only the leader answers.
 const LEADER: &str = "leader";
-/// Write mode: `acks=all` with `min.insync.replicas=2`.
+/// Write mode: `acks=all`, by default with `min.insync.replicas=2`.
 const ALL: &str = "all";
 /// Write mode: `acks=1`.
 const ONE: &str = "1";
@@ -44,8 +46,6 @@ const JAVA: [&str; 6] = [
     "-XX:-UsePerfData",
     "-cp",
 ];
-
-const NOT_LEADER: i16 = 6;
 
 const FACTS: SystemInfo = SystemInfo {
     name: "kafka",
@@ -82,27 +82,7 @@ const FACTS: SystemInfo = SystemInfo {
             about: "acks=all with two replicas, min.insync.replicas=1 and unclean leader elections",
         },
     ],
-    errors: &[
-        KnownError::info(
-            "(7)",
-            "request-timed-out",
-            "the leader has it, and other replicas may have it",
-        ),
-        KnownError::info(
-            "(20)",
-            "not-enough-replicas-after-append",
-            "the leader has it, and other replicas may have it",
-        ),
-        KnownError::info(
-            "appended",
-            "appended",
-            "the leader had already appended it when the error occurred",
-        ),
-        KnownError::fail("(3)", "unknown-topic", "the broker has no such log yet"),
-        KnownError::fail("(6)", "not-leader", "another broker leads the log"),
-        KnownError::fail("(19)", "not-enough-replicas", "refused before it was appended"),
-        KnownError::fail("(1)", "offset-out-of-range", "the broker's log ends before this offset"),
-    ],
+    errors: client::ERRORS,
 };
 
 #[derive(Debug)]
@@ -113,40 +93,20 @@ impl System for Kafka {
         &FACTS
     }
 
+    fn settings(&self) -> &'static [Setting] {
+        replication::SETTINGS
+    }
+
+    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
+        replication::check(modes, setup)
+    }
+
     fn promise(&self, modes: Modes) -> Promise {
-        let (condition, because, reason) = match modes.write {
-            ALL => (
-                Condition::Durable,
-                "acks=all and min.insync.replicas=2",
-                "At least two of three replicas have every acknowledged record, and only an in-sync replica becomes \
-                 leader.",
-            ),
-            ONE => (
-                Condition::WrittenValues,
-                "acks=1: only the leader has it",
-                "The next leader need not have a record that only the last one has acknowledged.",
-            ),
-            NONE => (
-                Condition::WrittenValues,
-                "acks=0: no broker confirms it",
-                "The broker does not report errors, and the next leader need not have the record.",
-            ),
-            _ => (
-                Condition::WrittenValues,
-                "unclean leader elections",
-                "If no in-sync replica is left, one that lacks acknowledged records becomes leader, and the others \
-                 discard them.",
-            ),
-        };
-        let remedy = if modes.write == ALL { "" } else { "write = \"all\"" };
-        Promise {
-            condition,
-            because: because.into(),
-            rule: None,
-            reason: reason.into(),
-            remedy: remedy.into(),
-            source: "Kafka documentation, \"Replication\" and \"Producer configs\"; Kingsbury on Kafka, 2013",
-        }
+        replication::promise(modes, Setup::usual())
+    }
+
+    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
+        replication::promise(modes, setup)
     }
 
     fn unsynced(&self, _modes: Modes) -> Option<DataLossHazard> {
@@ -170,46 +130,45 @@ impl System for Kafka {
             own.write("data/meta.properties", &text)?;
         }
         let file = own.write("server.properties", &settings(cluster, node))?;
+        let archives = cluster.build(&FACTS).unwrap_or_else(|| FACTS.home().join("lib"));
         let mut command = Command::new("java");
-        command.args(JAVA).arg(FACTS.home().join("lib/*")).arg("kafka.Kafka").arg(file);
+        command.args(JAVA).arg(archives.join("*")).arg("kafka.Kafka").arg(file);
         Ok(vec![Service { name: "kafka", command }])
     }
 
     /// The leader is that of the first log.
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            let own = cluster.node(node);
-            let known = async {
-                let mut session = Session::open(own.endpoint(CLIENTS)).await?;
-                session.metadata(Some(&topic(0))).await
-            };
-            let known = known.await.map_err(|error| error.to_string())?;
-            let is_leader = is_led_by(&known, own);
-            Ok(if is_leader { Role::Leader } else { Role::Follower })
+        ask(cluster, node, |mut session, _| async move {
+            let code = records::ask_as_leader(&mut session, &topics::name(0)).await?;
+            Ok(if code == NO_ERROR { Role::Leader } else { Role::Follower })
         })
     }
 
     /// A node is ready once it knows all others and the leader of the first log, which is created here.
     fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            let asked = async {
-                let mut session = Session::open(cluster.node(node).endpoint(CLIENTS)).await?;
-                let known = session.metadata(Some(&topic(0))).await?;
-                let is_complete = known.brokers.len() == cluster.nodes.len();
-                if is_complete && known.topics[0].code == UNKNOWN_TOPIC {
-                    create(&mut session, &cluster, 0).await?;
-                }
-                Ok(known)
-            };
-            let known = asked.await.map_err(|error: io::Error| error.to_string())?;
+        ask(cluster, node, |mut session, cluster| async move {
+            let known = topics::metadata(&mut session, Some(&[topics::name(0)])).await?;
             let (brokers, all) = (known.brokers.len(), cluster.nodes.len());
-            match known.topics[0].leader {
-                Some(_) if brokers == all => Ok(()),
-                Some(_) => Err(format!("it knows {brokers} of {all} brokers")),
-                None => Err("the first log has no leader".to_owned()),
+            if brokers != all {
+                return Err(io::Error::other(format!("it knows {brokers} of {all} brokers")));
             }
+            let first = only(known.topics)?;
+            if first.error_code == UNKNOWN_TOPIC {
+                let created = topics::create(&mut session, &cluster, 0).await?;
+                created.map_err(|refusal| io::Error::other(refusal.reason))?;
+            }
+            if first.partitions.iter().all(|partition| partition.leader_id.0 < 0) {
+                return Err(io::Error::other("the first log has no leader"));
+            }
+            Ok(())
+        })
+    }
+
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        ask(cluster, 0, |mut session, cluster| async move {
+            let replication = topics::read_back(&mut session, &cluster).await?;
+            let _ = cluster.setup().replication.set(replication);
+            Ok(())
         })
     }
 
@@ -218,7 +177,7 @@ impl System for Kafka {
     }
 
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
-        SessionClient::<Open>::boxed(cluster)
+        SessionClient::<client::Open>::boxed(cluster)
     }
 }
 
@@ -227,63 +186,75 @@ impl TestData for Kafka {
         CLIENTS
     }
 
+    fn dialect(&self) -> &'static Dialect {
+        &login::DIALECT
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(describe::describe(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    /// An address that cannot be matched with a broker is no further broker.
+    fn conclude(&self, Discovered { merged, views, .. }: &mut Discovered) -> Result<(), String> {
+        // These come last, so the indices of the others stay.
+        merged.members.retain(|peer| !peer.id.is_empty());
+        for (name, _) in views.iter().filter(|(_, view)| view.own.is_empty()) {
+            merged.notes.push(format!(
+                "No broker advertises the address of {name}; telling which one it is needs DescribeConfigs on the cluster."
+            ));
+        }
+        Ok(())
+    }
+
     fn home(&self) -> &'static str {
         "topics that start with `quorate-`"
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move {
-            let found = async { topics(&mut Session::open(server).await?).await };
-            found.await.map(|found| !found.is_empty()).map_err(|error| error.to_string())
+        ask(cluster, node, |mut session, _| async move {
+            Ok(!topics::of_tests(&mut session, None).await?.is_empty())
+        })
+    }
+
+    /// Clients create the other topics in the same way, when they first use them.
+    fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        ask(cluster, node, |mut session, cluster| async move {
+            topics::create_first(&mut session, &cluster).await
+        })
+    }
+
+    fn replication(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<String>, String>> {
+        ask(cluster, node, |mut session, cluster| async move {
+            topics::read_back(&mut session, &cluster).await.map(Some)
         })
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move {
-            let removed = async {
-                let mut session = Session::open(server).await?;
-                loop {
-                    let found = topics(&mut session).await?;
-                    if found.is_empty() {
-                        return Ok(());
-                    }
-                    for topic in found {
-                        session.delete(&topic).await?;
-                    }
-                    // The caller has a timeout. Brokers take a moment to learn of it.
-                    tokio::time::sleep(Duration::from_millis(100)).await;
-                }
-            };
-            removed.await.map_err(|error: io::Error| error.to_string())
-        })
+        ask(cluster, node, |mut session, _| async move { topics::remove(&mut session).await })
     }
 }
 
-/// The topics of all logs.
-async fn topics(session: &mut Session) -> io::Result<Vec<String>> {
-    let names = session.metadata(None).await?.topics.into_iter().map(|topic| topic.name);
-    Ok(names.filter(|name| name.starts_with(PREFIX)).collect())
-}
-
-/// Whether a node leads the first of these topics.
-fn is_led_by(known: &Metadata, node: &Member) -> bool {
-    let address = node.at(CLIENTS);
-    let hosts = [node.name.as_str(), &address.ip().to_string()];
-    let own = known.brokers.iter().find(|broker| {
-        hosts.contains(&broker.host.as_str()) && broker.port == i32::from(address.port())
-    });
-    own.is_some_and(|own| known.topics[0].leader == Some(own.id))
+/// Sends requests to a node in a session of their own.
+fn ask<T, F: Future<Output = io::Result<T>> + Send>(
+    cluster: &Arc<Cluster>,
+    node: NodeId,
+    requests: impl FnOnce(Session, Arc<Cluster>) -> F + Send + 'static,
+) -> Pending<Result<T, String>> {
+    let cluster = Arc::clone(cluster);
+    Box::pin(async move {
+        let session = login::open(cluster.node(node).endpoint(CLIENTS)).await;
+        let session = session.map_err(|error| error.to_string())?;
+        requests(session, cluster).await.map_err(|error| error.to_string())
+    })
 }
 
 /// The number of a broker.
 fn broker(node: NodeId) -> i32 {
     i32::from(node) + 1
-}
-
-fn topic(key: Key) -> String {
-    format!("{PREFIX}{key}")
 }
 
 /// Every node is a broker and a controller. Failures are detected within seconds.
@@ -314,115 +285,4 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
         own.at(CONTROLLERS),
         own.file("data").display(),
     )
-}
-
-/// A session with a node, and the next records of a log. Like Kafka's own consumer, a client fetches many at once.
-struct Open {
-    session: Session,
-    fetched: (Key, Records),
-}
-
-impl client::Session for Open {
-    async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
-        let session = Session::open(cluster.node(node).endpoint(CLIENTS)).await?;
-        Ok(Self { session, fetched: Default::default() })
-    }
-
-    async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
-        let Self { session, fetched } = self;
-        let Modes { read, write, .. } = cluster.modes;
-        let key = request.operation.key;
-        let topic = topic(key);
-        let response = match request.operation.action {
-            Action::Send(value) => {
-                let acks = match write {
-                    ONE => 1,
-                    NONE => 0,
-                    _ => -1,
-                };
-                // Without acknowledgements, a follower would not say that it discards the record.
-                if acks == 0 {
-                    let known = session.metadata(Some(&topic)).await?;
-                    if known.topics[0].code == UNKNOWN_TOPIC {
-                        return Ok(create(session, cluster, key).await?);
-                    }
-                    if !is_led_by(&known, cluster.node(request.node)) {
-                        return Ok(error(NOT_LEADER, false));
-                    }
-                }
-                match session.produce(&topic, value, acks).await? {
-                    (NO_ERROR, offset) => offset.map_or(Response::Written, Response::WrittenAt),
-                    (UNKNOWN_TOPIC, _) => create(session, cluster, key).await?,
-                    (code, offset) => error(code, offset.is_some()),
-                }
-            }
-            Action::Poll(offset) => {
-                let is_next = |(first, _): &(Version, Value)| *first == offset;
-                if fetched.0 != key || !fetched.1.front().is_some_and(is_next) {
-                    let (code, records) = session.fetch(&topic, offset, read == LEADER).await?;
-                    *fetched = (key, records);
-                    match code {
-                        NO_ERROR => {}
-                        UNKNOWN_TOPIC => return Ok(create(session, cluster, key).await?),
-                        code => return Ok(error(code, false)),
-                    }
-                }
-                let next = fetched.1.pop_front();
-                next.map_or(Response::Value(None), |(at, value)| Response::ValueAt(Some(value), at))
-            }
-            _ => Response::Unavailable,
-        };
-        Ok(response)
-    }
-
-    async fn ended(&mut self) {
-        self.session.ended().await;
-    }
-}
-
-/// Creates the topic of a log that the broker does not know. The operation has failed, since brokers take a moment to
-/// learn of the topic.
-async fn create(session: &mut Session, cluster: &Cluster, key: Key) -> io::Result<Response> {
-    let is_unclean = cluster.modes.write == UNCLEAN;
-    // With two replicas, the death of one leaves the other alone in sync.
-    let replicas = cluster.nodes.len().min(if is_unclean { 2 } else { 3 });
-    let least = if cluster.modes.write == ALL { replicas / 2 + 1 } else { 1 };
-    let mut known = session.metadata(Some(&topic(key))).await?.brokers;
-    known.sort_by_key(|broker| broker.id);
-    if known.len() < replicas {
-        return Ok(error(UNKNOWN_TOPIC, false));
-    }
-    let brokers = (0..replicas).map(|nth| known[(key as usize + nth) % known.len()].id);
-    let brokers: Vec<i32> = brokers.collect();
-    let settings = [
-        ("min.insync.replicas", &*least.to_string()),
-        ("unclean.leader.election.enable", if is_unclean { "true" } else { "false" }),
-        ("retention.ms", "-1"),
-    ];
-    session.create(&topic(key), &brokers, &settings).await?;
-    Ok(error(UNKNOWN_TOPIC, false))
-}
-
-/// The meaning of an error code, given whether the broker has appended the record.
-fn error(code: i16, is_appended: bool) -> Response {
-    let appended = if is_appended { ", appended" } else { "" };
-    Response::Error(KnownError::find(FACTS.errors, &format!("error ({code}){appended}")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn errors_are_in_doubt_unless_the_table_is_sure() {
-        let means = |code, is_appended| match error(code, is_appended) {
-            Response::Error(error) => (error.name, error.is_definite),
-            other => panic!("{other:?}"),
-        };
-        assert_eq!(means(NOT_LEADER, false), ("not-leader", true));
-        assert_eq!(means(NOT_LEADER, true), ("appended", false));
-        assert_eq!(means(7, true), ("request-timed-out", false));
-        assert_eq!(means(19, false), ("not-enough-replicas", true));
-        assert_eq!(means(56, false), ("unknown-error", false));
-    }
 }
