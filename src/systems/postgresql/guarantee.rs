@@ -92,7 +92,7 @@ pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
         discovered.views.iter().find(|(name, view)| is_of_primary(view) && is_tested(name));
     let Some((name, primary)) = primary else {
         return Err(
-            "only standbys answer, and they accept no writes; expected the primary in the URL"
+            "the nodes to test are standbys, which accept no writes; expected the primary in the URL"
                 .to_owned(),
         );
     };

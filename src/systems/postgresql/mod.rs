@@ -281,7 +281,7 @@ impl TestData for PostgreSql {
         let table = ask_once(cluster, node, None, TABLE);
         Box::pin(async move {
             match table.await?.strip_prefix("p ") {
-                Some(table) => Ok(Some(format!("{table}, in the log that all standbys replay"))),
+                Some(table) => Ok(Some(format!("{table}, replicated to every standby"))),
                 None => Err("the table is unlogged, so standbys lack it and a crash empties it; expected an \
                              ordinary table"
                     .to_owned()),

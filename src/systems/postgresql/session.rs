@@ -248,6 +248,45 @@ mod tests {
         assert_eq!((usual.get_options(), usual.get_password()), (None, None));
     }
 
+    /// A session, and the other end of its connection, which has accepted the login.
+    async fn with_mock() -> io::Result<(Session, tokio::net::TcpStream)> {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+        let server = Endpoint::from(listener.local_addr()?);
+        let accept = async {
+            let (mut stream, _) = listener.accept().await?;
+            let length = stream.read_u32().await?;
+            stream.read_exact(&mut vec![0; length as usize - 4]).await?;
+            // AuthenticationOk and ReadyForQuery.
+            stream.write_all(b"R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I").await?;
+            Ok(stream)
+        };
+        tokio::try_join!(Session::open(&server, None), accept)
+    }
+
+    #[tokio::test]
+    async fn a_dropped_session_does_not_wait_for_its_statement() -> io::Result<()> {
+        let (mut session, mut server) = with_mock().await?;
+        tokio::select! {
+            _ = session.rows("SELECT 1") => panic!("nothing was answered"),
+            kind = server.read_u8() => assert_eq!(kind?, b'Q'),
+        }
+        drop(session);
+        let mut rest = Vec::new();
+        tokio::time::timeout(Duration::from_secs(10), server.read_to_end(&mut rest)).await??;
+        assert!(rest.ends_with(b"SELECT 1\0"));
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn a_session_ends_with_its_connection() -> io::Result<()> {
+        let (mut session, server) = with_mock().await?;
+        assert!(tokio::time::timeout(Duration::from_millis(10), session.ended()).await.is_err());
+        drop(server);
+        tokio::time::timeout(Duration::from_secs(10), session.ended()).await?;
+        assert!(session.rows("SELECT 1").await.is_err_and(|error| error.is_closed()));
+        Ok(())
+    }
+
     #[test]
     fn the_time_limit_is_in_seconds() {
         let limit = |text| connect_timeout(&access(&[("connect_timeout", text)])).ok();
