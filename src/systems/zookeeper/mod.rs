@@ -1,20 +1,26 @@
 //! ZooKeeper: a tree of znodes, replicated by a leader. Every server answers reads from its applied state.
 
+mod discovery;
+mod registers;
+mod sasl;
 mod session;
+mod wire;
 
 use std::io;
 use std::process::Command;
 use std::sync::Arc;
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-
-use self::session::{Answer, Ask, Session};
+use self::discovery::Status;
+use self::registers::ZooKeeperClient;
+use self::session::Session;
+use self::wire::{Ask, NO_NODE};
 use super::client::AnyClient;
 use super::facts::{Mode, Program, SystemInfo};
-use super::{Cluster, Modes, Pending, Role, Service, Start, System, TestData};
-use crate::client::{Action, Client, KnownError, Request, Response};
+use super::{Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData, UrlOption};
+use crate::client::KnownError;
 use crate::promise::{Condition, Promise};
-use crate::protocol::{NodeId, Object, Value};
+use crate::protocol::{NodeId, Object};
+use crate::setup::{Discovered, Setup, View};
 
 const CLIENTS: u16 = 2181;
 const PEERS: u16 = 2888;
@@ -38,9 +44,6 @@ const JAVA: [&str; 6] = [
 
 /// The names of all znodes start with this.
 const PREFIX: &str = "quorate-";
-
-const NO_NODE: i32 = -101;
-const NODE_EXISTS: i32 = -110;
 
 /// The message for a compare-and-set that found another value.
 const NOT_AS_EXPECTED: &str = "compare-and-set: not as expected";
@@ -68,21 +71,25 @@ const FACTS: SystemInfo = SystemInfo {
     ],
     writes: &[Mode { name: "set", about: "acknowledged once a majority has it on disk" }],
     errors: &[
-        KnownError::fail(
-            "code -103",
-            "bad-version",
-            "another client has changed it since it was read",
-        ),
-        KnownError::fail("code -110", "node-exists", "another client has created it first"),
-        KnownError::fail("code -101", "no-node", "the znode does not exist"),
+        KnownError::fail("-103", "bad-version", "another client has changed it since it was read"),
+        KnownError::fail("-110", "node-exists", "another client has created it first"),
+        KnownError::fail("-101", "no-node", "the znode does not exist"),
+        KnownError::fail("-102", "no-auth", "the ACL is checked before anything is proposed"),
         KnownError::fail(
             NOT_AS_EXPECTED,
             "not-as-expected",
             "the value read, possibly stale, did not match, so nothing was written",
         ),
-        KnownError::info("code -112", "session-expired", "it may already have been proposed"),
-        KnownError::info("code -118", "session-moved", "it may already have been proposed"),
+        KnownError::info("-112", "session-expired", "it may already have been proposed"),
+        KnownError::info("-118", "session-moved", "it may already have been proposed"),
     ],
+};
+
+const DIALECT: Dialect = Dialect {
+    schemes: &["zk"],
+    path: Some("chroot"),
+    options: &[UrlOption::new(sasl::OPTION, &["DIGEST-MD5"])],
+    ..Dialect::PLAIN
 };
 
 #[derive(Debug)]
@@ -91,6 +98,10 @@ pub(super) struct ZooKeeper;
 impl System for ZooKeeper {
     fn facts(&self) -> &'static SystemInfo {
         &FACTS
+    }
+
+    fn check(&self, _modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
+        setup.reported(discovery::DENIED).map_or(Ok(()), |problem| Err(problem.to_owned()))
     }
 
     fn promise(&self, modes: Modes) -> Promise {
@@ -116,20 +127,19 @@ impl System for ZooKeeper {
         own.write("data/myid", &(node + 1).to_string())?;
         let file = own.write("zoo.cfg", &settings(cluster, node))?;
         let mut command = Command::new("java");
-        command.args(JAVA).arg(CLASSES);
+        let classes = cluster.build(&FACTS).map_or(CLASSES.into(), |folder| folder.join("*"));
+        command.args(JAVA).arg(classes);
         command.arg("org.apache.zookeeper.server.quorum.QuorumPeerMain").arg(file);
         Ok(vec![Service { name: "zookeeper", command }])
     }
 
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let cluster = Arc::clone(cluster);
+        let server = cluster.node(node).endpoint(CLIENTS);
         Box::pin(async move {
-            let said = srvr(&cluster, node).await.map_err(|error| error.to_string())?;
-            let mode = said.lines().find_map(|line| line.strip_prefix("Mode: "));
-            match mode {
-                Some("leader" | "standalone") => Ok(Role::Leader),
-                Some("follower") => Ok(Role::Follower),
-                _ => Err(said.lines().next().unwrap_or("the server returned nothing").to_owned()),
+            match Status::of(&server).await.map_err(|error| error.to_string())?.mode.as_str() {
+                "leader" | "standalone" => Ok(Role::Leader),
+                "follower" | "observer" => Ok(Role::Follower),
+                mode => Err(format!("the server is {mode}")),
             }
         })
     }
@@ -139,13 +149,25 @@ impl System for ZooKeeper {
     }
 
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
-        AnyClient::new(ZooKeeperClient { cluster: Arc::clone(cluster), open: None, seen: 0 })
+        AnyClient::new(ZooKeeperClient::new(cluster))
     }
 }
 
 impl TestData for ZooKeeper {
     fn port(&self) -> u16 {
         CLIENTS
+    }
+
+    fn dialect(&self) -> &'static Dialect {
+        &DIALECT
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(discovery::describe(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
+        discovery::conclude(discovered)
     }
 
     fn home(&self) -> &'static str {
@@ -155,8 +177,13 @@ impl TestData for ZooKeeper {
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
         let server = cluster.node(node).endpoint(CLIENTS);
         Box::pin(async move {
-            let found = async { registers(&mut Session::open(server, 0).await?).await };
-            found.await.map(|found| !found.is_empty()).map_err(|error| error.to_string())
+            let found = async {
+                let mut session = Session::open(server, 0).await?;
+                let found = registers(&mut session).await?;
+                session.close().await;
+                Ok(!found.is_empty())
+            };
+            found.await.map_err(|error: io::Error| error.to_string())
         })
     }
 
@@ -166,27 +193,27 @@ impl TestData for ZooKeeper {
             let removed = async {
                 let mut session = Session::open(server, 0).await?;
                 for name in registers(&mut session).await? {
-                    match session.ask(Ask::Delete(&format!("/{name}"))).await?.code {
-                        0 | NO_NODE => {}
-                        code => return Err(io::Error::other(format!("code {code}"))),
+                    let path = session.child(&name);
+                    let answer = session.ask(Ask::Delete(&path)).await?;
+                    if answer.code != NO_NODE {
+                        answer.success(&path)?;
                     }
                 }
+                session.close().await;
                 Ok(())
             };
-            removed.await.map_err(|error| error.to_string())
+            removed.await.map_err(|error: io::Error| error.to_string())
         })
     }
 }
 
 /// The names of all registers.
 async fn registers(session: &mut Session) -> io::Result<Vec<String>> {
-    session.ask(Ask::Sync("/")).await?;
-    let answer = session.ask(Ask::Children("/")).await?;
-    if answer.code != 0 {
-        return Err(io::Error::other(format!("code {}", answer.code)));
-    }
-    let mut names = answer.names()?;
-    names.retain(|name| name.starts_with(PREFIX));
+    let root = session.root();
+    session.ask(Ask::Sync(&root)).await?.success(&root)?;
+    let mut names = session.ask(Ask::Children(&root)).await?.success(&root)?.names()?;
+    // Other znodes may start alike, such as the chroot of another run.
+    names.retain(|name| name.strip_prefix(PREFIX).is_some_and(|key| key.parse::<u64>().is_ok()));
     Ok(names)
 }
 
@@ -202,143 +229,4 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
         text += &format!("server.{}={}:{PEERS}:{ELECTION}\n", id + 1, node.ip);
     }
     text
-}
-
-/// The server's own status report.
-async fn srvr(cluster: &Cluster, node: NodeId) -> io::Result<String> {
-    let mut stream = cluster.node(node).endpoint(CLIENTS).connect().await?;
-    stream.write_all(b"srvr").await?;
-    let mut said = String::new();
-    stream.read_to_string(&mut said).await?;
-    Ok(said)
-}
-
-struct ZooKeeperClient {
-    cluster: Arc<Cluster>,
-    open: Option<(NodeId, Session)>,
-    /// The latest zxid seen in any session.
-    seen: i64,
-}
-
-impl Client for ZooKeeperClient {
-    async fn invoke(&mut self, request: Request) -> Response {
-        if self.open.as_ref().is_none_or(|(node, _)| *node != request.node) {
-            let server = self.cluster.node(request.node).endpoint(CLIENTS);
-            match Session::open(server, self.seen).await {
-                Ok(session) => self.open = Some((request.node, session)),
-                // Only a session was requested, so the operation was not sent.
-                Err(_) => return Response::Refused,
-            }
-        }
-        let Some((_, session)) = &mut self.open else { return Response::Refused };
-        let syncs = self.cluster.modes.read == SYNC;
-        let answer = carry_out(session, request, syncs).await;
-        self.seen = self.seen.max(session.seen);
-        answer.unwrap_or_else(|_| {
-            self.open = None;
-            Response::ConnectionLost
-        })
-    }
-
-    async fn idle(&mut self) {
-        match &mut self.open {
-            Some((_, session)) => session.ended().await,
-            None => std::future::pending().await,
-        }
-    }
-
-    fn disconnect(&mut self) {
-        self.open = None;
-    }
-}
-
-async fn carry_out(session: &mut Session, request: Request, syncs: bool) -> io::Result<Response> {
-    let path = format!("/{PREFIX}{}", request.operation.key);
-    match request.operation.action {
-        Action::Read => match read(session, &path, syncs).await? {
-            Ok(entry) => Ok(Response::Value(entry.map(|(value, _)| value))),
-            Err(code) => Ok(error(code)),
-        },
-        Action::Write(value) => write(session, &path, &value.to_string()).await,
-        Action::Cas { expected, new } => {
-            let new = new.to_string();
-            let found = match read(session, &path, syncs).await? {
-                Ok(found) => found,
-                Err(code) => return Ok(error(code)),
-            };
-            match (found, expected) {
-                (Some((value, version)), Some(expected)) if value == expected => {
-                    Ok(written(&session.ask(Ask::Set(&path, &new, version)).await?))
-                }
-                (None, None) => Ok(written(&session.ask(Ask::Create(&path, &new)).await?)),
-                _ => Ok(Response::Error(KnownError::find(FACTS.errors, NOT_AS_EXPECTED))),
-            }
-        }
-        _ => Ok(Response::Unavailable),
-    }
-}
-
-/// The value and version of a znode, `None` if it does not exist, or an error code.
-async fn read(
-    session: &mut Session,
-    path: &str,
-    syncs: bool,
-) -> io::Result<Result<Option<(Value, i32)>, i32>> {
-    if syncs {
-        let Answer { code, .. } = session.ask(Ask::Sync(path)).await?;
-        if code != 0 {
-            return Ok(Err(code));
-        }
-    }
-    let answer = session.ask(Ask::Get(path)).await?;
-    match answer.code {
-        0 => {
-            let (data, version) = answer.entry()?;
-            let value = std::str::from_utf8(&data).ok().and_then(|text| text.parse().ok());
-            let value =
-                value.ok_or_else(|| io::Error::other("a znode that does not hold a number"))?;
-            Ok(Ok(Some((value, version))))
-        }
-        NO_NODE => Ok(Ok(None)),
-        code => Ok(Err(code)),
-    }
-}
-
-/// Sets a znode or creates it. If another client creates it in between, the failed attempt had no effect, and the znode
-/// is set instead.
-async fn write(session: &mut Session, path: &str, value: &str) -> io::Result<Response> {
-    let answer = session.ask(Ask::Set(path, value, -1)).await?;
-    if answer.code != NO_NODE {
-        return Ok(written(&answer));
-    }
-    let answer = session.ask(Ask::Create(path, value)).await?;
-    if answer.code != NODE_EXISTS {
-        return Ok(written(&answer));
-    }
-    Ok(written(&session.ask(Ask::Set(path, value, -1)).await?))
-}
-
-fn written(answer: &Answer) -> Response {
-    if answer.code == 0 { Response::Written } else { error(answer.code) }
-}
-
-fn error(code: i32) -> Response {
-    Response::Error(KnownError::find(FACTS.errors, &format!("code {code}")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn errors_are_in_doubt_unless_the_table_is_sure() {
-        let means = |code| match written(&Answer { code, body: bytes::Bytes::new() }) {
-            Response::Error(error) => (error.name, error.is_definite),
-            other => panic!("{other:?}"),
-        };
-        assert_eq!(means(-103), ("bad-version", true));
-        assert_eq!(means(NODE_EXISTS), ("node-exists", true));
-        assert_eq!(means(-112), ("session-expired", false));
-        assert_eq!(means(-1), ("unknown-error", false));
-    }
 }
