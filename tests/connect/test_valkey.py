@@ -3,6 +3,7 @@
 import functools
 import json
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hosts import QUORATE, Hosts, installed, until_shown
@@ -69,9 +70,9 @@ def replicate(hosts, settings=USERS):
     wait_for_replicas(hosts)
 
 
-def create_cluster(hosts, replicas):
+def create_cluster(hosts, replicas, settings=""):
     for node in hosts.nodes:
-        start(hosts, node, f"{USERS}cluster-enabled yes")
+        start(hosts, node, f"{USERS}cluster-enabled yes\n{settings}")
     addresses = [f"{hosts.ip(node)}:6379" for node in hosts.nodes]
     cli(hosts, "n1", "--cluster", "create", *addresses, "--cluster-replicas", replicas, "--cluster-yes")
     wait_for_slots(hosts)
@@ -97,9 +98,10 @@ def assert_refused(run, problem):
     assert PASSWORD not in run.text
 
 
-def assert_converges(run):
-    assert run.code in (0, 2), run
-    assert run.verdict["promise"]["condition"] == "eventual", run
+def assert_guarantees(run, condition="nothing"):
+    assert run.code in (0, 1, 2), run
+    assert run.verdict["judgement"] != "broken", run
+    assert run.verdict["promise"]["condition"] == condition, run
 
 
 @pytest.fixture(scope="module")
@@ -118,33 +120,38 @@ def hosts(replicated):
 
 def test_a_replica_leads_to_all_servers(hosts):
     run = hosts.test(f"valkey://{WATCHER}n3", "--write", "wait-majority")
-    assert_converges(run)
+    assert_guarantees(run)
     system = run.verdict["system"]
     assert (system["product"], system["version"][:2], system["n"]) == ("Valkey", "9.", 3)
     assert roles(run) == ["primary", "voter", "voter"]
     assert (system["settings"]["appendonly"], system["settings"]["sentinels"]) == ("no", "0")
-    assert "has only its last snapshot" in run.text
+    assert "appendonly no" in run.verdict["promise"]["because"]
 
 
 def test_an_ordinary_user_is_told_what_is_hidden(hosts):
     run = hosts.test(f"valkey://{APP}n1", "--write", "wait-majority")
-    assert_converges(run)
+    assert_guarantees(run)
     assert (run.verdict["system"]["product"], run.verdict["system"]["n"]) == ("Valkey", 1)
     assert "Without +info" in run.text
     assert "Without +config|get" in run.text
     assert "Without +info" in hosts.quorate("explain", "--connect", f"valkey://{APP}n1").text
     assert_refused(hosts.test(f"valkey://{APP}n2"), "none of the nodes is the primary")
     run = hosts.test(f"valkey://{APP}n1,n2,n3")
-    assert_converges(run)
+    assert_guarantees(run)
     assert roles(run) == ["primary", "voter", "voter"]
+    assert hosts.explain(f"valkey://{APP}n1,n2,n3")["promise"]["condition"] == "nothing"
 
 
 def test_wait_counts_the_replicas_that_the_url_lacks(hosts):
-    cli(hosts, "n1", "config", "resetstat")
-    run = hosts.test(f"redis://{WATCHER}n1?members=listed", "--write", "wait-majority")
-    assert set(run.verdict["system"]["left_out"].values()) == {"not in the URL"}
-    calls = cli(hosts, "n1", "info", "commandstats").split("cmdstat_wait:calls=")[1].split(",")[0]
-    assert int(calls) > 10
+    for node in ["n2", "n3"]:
+        hosts.fault("cut", "n1", node)
+    try:
+        run = hosts.test(f"redis://{WATCHER}n1?members=listed", "--write", "wait-majority")
+    finally:
+        for node in ["n2", "n3"]:
+            hosts.fault("heal", "n1", node)
+    assert len(run.verdict["system"]["left_out"]) == 2, run
+    assert any("wait-too-few" in file.read_text() for file in run.folder.glob("history.json*"))
 
 
 def test_kills_and_partitions_lose_writes_as_documented(hosts):
@@ -181,7 +188,7 @@ def test_doctor_finds_leftovers_in_a_database_without_a_scan(hosts):
     # Earlier releases had a string for each register.
     left = "".join(f"set quorate:{number} 1\n" for number in range(700))
     cli(hosts, "n1", "-n", 3, stdin=f"{left}set other 1\nconfig resetstat\n")
-    assert_converges(hosts.test(f"valkey://{WATCHER}n1"))
+    assert_guarantees(hosts.test(f"valkey://{WATCHER}n1"))
     assert_refused(hosts.test(f"valkey://{WATCHER}n1/3"), "doctor --connect")
     done = hosts.quorate("doctor", "--connect", "redis://n2/3", env={"REDISCLI_AUTH": "root"})
     assert done.code == 0, done
@@ -245,7 +252,7 @@ def test_single_servers():
 
 def test_a_sentinel_leads_to_the_servers_and_their_failover():
     with Hosts(3) as hosts:
-        replicate(hosts)
+        replicate(hosts, f"{USERS}appendonly yes\n")
         watch = f"sentinel monitor main {hosts.ip('n1')} 6379 2\nsentinel auth-pass main root\n"
         watch += "sentinel down-after-milliseconds main 2000\nsentinel failover-timeout main 5000"
         for node in hosts.nodes:
@@ -253,12 +260,13 @@ def test_a_sentinel_leads_to_the_servers_and_their_failover():
         for node in hosts.nodes:
             info = [valkey("cli"), "-h", node, "-p", 26379, "info", "sentinel"]
             hosts.until(lambda info=info: "slaves=2,sentinels=3" in hosts.run(info).out)
-        url = f"valkey://{APP}n2:26379"
+        assert hosts.explain(f"valkey://{APP}n2:26379")["n"] == 3
+        url = f"valkey://{WATCHER}n2:26379"
         assert hosts.explain(url)["survives"] == {"reads": 1, "writes": 1}
         assert_refused(hosts.test(f"{url}?master=other"), "expected ?master=main")
         assert_refused(hosts.test(f"{url},n3:26379"), "is a Sentinel")
         run = hosts.test(url, faults=["crash", "partition"], seconds=20)
-        assert_converges(run)
+        assert_guarantees(run, "eventual")
         assert roles(run) == ["primary+sentinel", "voter+sentinel", "voter+sentinel"]
         assert run.verdict["system"]["settings"]["quorum"] == "2"
         hosts.until(lambda: not keys(hosts), 60)
@@ -275,11 +283,11 @@ def test_tls_with_client_certificates():
             tls = f"tls-port 6380\ntls-cert-file {own[0]}\ntls-key-file {own[1]}\n"
             start(hosts, node, f"{USERS}{tls}tls-ca-cert-file {hosts.dir}/ca.pem")
         files = ["--tls-ca", "ca.pem", "--tls-cert", certificate, "--tls-key", key]
-        assert_converges(hosts.test(f"valkeys://{APP}n1:6380", *files))
+        assert_guarantees(hosts.test(f"valkeys://{APP}n1:6380", *files))
         assert_refused(hosts.test(f"rediss://{APP}n1:6380"), "--tls-ca")
         assert_refused(hosts.test(f"rediss://{APP}n1:6380", *files[:2]), "ertificate")
         assert_refused(hosts.test(f"rediss://{APP}n2:6380", *files), "--tls-skip-hostname")
-        assert_converges(hosts.test(f"rediss://{APP}n2:6380", *files, "--tls-skip-hostname"))
+        assert_guarantees(hosts.test(f"rediss://{APP}n2:6380", *files, "--tls-skip-hostname"))
         assert not keys(hosts)
 
 
@@ -288,16 +296,16 @@ def test_replicas_over_ipv6():
         replicate(hosts, f"{USERS}repl-diskless-sync-delay 0\n")
         for node in hosts.nodes:
             run = hosts.test(f"valkey://{WATCHER}{hosts.host(node)}", "--write", "wait-one")
-            assert_converges(run)
+            assert_guarantees(run)
             assert roles(run) == ["primary", "voter"]
 
 
 def test_shards_over_ipv6():
     with Hosts(3, ipv6=True) as hosts:
-        create_cluster(hosts, 0)
-        url = f"valkey://{APP}{hosts.host('n2')}"
+        create_cluster(hosts, 0, "appendonly yes")
+        url = f"valkey://{WATCHER}{hosts.host('n2')}"
         run = hosts.test(url)
-        assert_converges(run)
+        assert_guarantees(run, "eventual")
         assert run.verdict["system"]["n"] == 3
         assert not keys(hosts)
         assert_refused(hosts.test(url, "--write", "wait-one"), "has none that is up")
@@ -320,7 +328,7 @@ def cluster(sharded):
 
 def test_one_address_leads_to_all_shards(cluster):
     run = cluster.test(f"redis://{APP}n5", "--write", "wait-one")
-    assert_converges(run)
+    assert_guarantees(run)
     system = run.verdict["system"]
     assert (system["name"], system["product"], system["n"]) == ("redis-cluster", "Valkey", 6)
     assert system["replication"] == "in 3 shards, each with a primary and 1 replica"
@@ -343,6 +351,21 @@ def test_a_killed_run_leaves_nothing_in_the_shards(cluster):
     cluster.until(lambda: not keys(cluster), 60)
 
 
+def test_keys_are_removed_from_a_new_primary_that_the_url_lacks(cluster):
+    def leads(node):
+        return cli(cluster, node, "role").startswith("master")
+
+    url = f"redis://{APP}{','.join(filter(leads, cluster.nodes))}"
+    replica = next(node for node in cluster.nodes if not leads(node))
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(cluster.test, url, seconds=12)
+        cluster.until(lambda: cli(cluster, replica, "keys", "quorate*"))
+        cli(cluster, replica, "cluster", "failover")
+        cluster.until(lambda: leads(replica))
+    assert_guarantees(run.result())
+    assert "could not be removed" not in run.result().text
+
+
 def test_explain_answers_for_the_shards_as_they_are(cluster):
     url = f"valkey://{APP}n2"
     assert cluster.explain(url)["survives"] == {"reads": 1, "writes": 1}
@@ -354,7 +377,7 @@ def test_explain_answers_for_the_shards_as_they_are(cluster):
         cluster.fault("start", "n4")
 
 
-def test_shards_converge_after_kills_and_partitions(cluster):
+def test_shards_lose_writes_under_kills_and_partitions(cluster):
     def attempt():
         wait_for_slots(cluster)
         return cluster.test(f"valkey://{APP}n1", "--read", "any", faults=["crash", "partition"])

@@ -219,26 +219,35 @@ pub(super) fn check_shards(modes: Modes, setup: &Setup) -> Result<(), String> {
 pub(super) fn promise(usual: Promise, setup: &Setup) -> Promise {
     let Some(view) = setup.view() else { return usual };
     let has_replicas = view.variant.is_none() && setup.nodes.len() > 1;
-    let because = match setup.reported(READ_ONLY) {
-        Some("no") if has_replicas => "replicas accept writes (replica-read-only no)",
-        None if has_replicas => {
-            "replicas may accept writes: without +info, replica-read-only is unknown"
+    // The reason and the remedy.
+    let diverging = (
+        "A write to a replica reaches no other server, and stays until the primary overwrites it.",
+        "replica-read-only yes",
+    );
+    let forgetting = (
+        "A primary that restarts has only its last snapshot, if any, and its replicas follow it.",
+        "appendonly yes on all servers gives eventual consistency",
+    );
+    let (because, (reason, remedy)) = match (setup.reported(READ_ONLY), setup.reported(APPEND_ONLY))
+    {
+        (Some("no"), _) if has_replicas => {
+            ("replicas accept writes (replica-read-only no)", diverging)
         }
-        _ if setup.reported(APPEND_ONLY) == Some("yes") => return usual,
-        // The replicas still converge, to whatever the primary has left.
-        _ => {
-            let reason = format!(
-                "{} Without an append-only file, a primary that restarts has lost writes, too, and so will its replicas.",
-                usual.reason
-            );
-            return Promise { reason, ..usual };
+        (None, _) if has_replicas => {
+            ("without +info, it is unknown whether replicas accept writes", diverging)
         }
+        (_, Some("yes")) => return usual,
+        (_, Some(_)) => {
+            ("a crash loses all writes since the last snapshot (appendonly no)", forgetting)
+        }
+        (_, None) => ("without +info, it is unknown whether writes survive a crash", forgetting),
     };
     Promise {
         condition: Condition::WrittenValues,
         because: because.to_owned(),
-        reason: "A write to a replica reaches no other server, and stays until the primary overwrites it.".to_owned(),
-        remedy: "replica-read-only yes".to_owned(),
+        reason: reason.to_owned(),
+        remedy: remedy.to_owned(),
+        source: "Redis documentation, \"Replication\"",
         ..usual
     }
 }

@@ -85,7 +85,7 @@ async fn remove_from(
         {
             match error.code() {
                 "MOVED" => {
-                    moved.push((*key, error.to_string().split(' ').nth(2).map(str::to_owned)))
+                    moved.push((*key, error.to_string().split(' ').nth(2).map(str::to_owned)));
                 }
                 // A user who could create nothing has nothing to remove.
                 "NOPERM" if !has_any(server, 0..HASHES).await? => return Ok(Vec::new()),

@@ -54,6 +54,10 @@ pub(super) fn conclude(all: &mut Discovered) -> Result<(), String> {
         .filter_map(|name| merged.settings.get_key_value(*name))
         .map(|(name, value)| (name.clone(), value.clone()))
         .collect();
+    if !merged.settings.contains_key(APPEND_ONLY) {
+        // The rule would assume the stronger setting.
+        ruled.push((APPEND_ONLY.to_owned(), "no".to_owned()));
+    }
     let mut notes = losses(merged, views);
     if is_sharded {
         notes.push(
@@ -169,19 +173,17 @@ fn losses(merged: &View, views: &[(String, View)]) -> Vec<String> {
     let is = |name, value| merged.settings.get(name).is_some_and(|other| other == value);
     let is_hidden =
         views.iter().any(|(_, view)| is_server(view) && !view.settings.contains_key(MIN_REPLICAS));
-    let unknown = if merged.settings.contains_key(APPEND_ONLY) { "" } else { "appendonly, " };
-    let unknown =
-        format!("Without +config|get, {unknown}appendfsync and min-replicas-to-write are unknown.");
     let notes = [
-        (
-            is(APPEND_ONLY, "no"),
-            "A primary that restarts has only its last snapshot, if any, and its replicas follow it.",
-        ),
+        (is(READ_ONLY, "no"), "Replicas accept writes, which reach no other server."),
         (
             merged.settings.contains_key(EVICTION),
             "A server that is short of memory may evict any key.",
         ),
-        (is_hidden, &unknown),
+        (
+            !merged.settings.contains_key(APPEND_ONLY),
+            "Without +info, appendonly is unknown, and counts as no.",
+        ),
+        (is_hidden, "Without +config|get, appendfsync and min-replicas-to-write are unknown."),
     ];
     notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_owned()).collect()
 }

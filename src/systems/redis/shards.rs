@@ -91,9 +91,10 @@ pub(super) fn read(list: &str, own: &Peer, view: &mut View) -> Option<()> {
         Some(ReplicaSet::new(name, [place].into_iter().chain(replicas).collect()))
     };
     let shards: Vec<ReplicaSet> = lines.iter().enumerate().filter_map(shard).collect();
-    let fewest = shards.iter().map(|shard| shard.replicas.len()).min();
-    view.datasets.extend(fewest.map(|fewest| Stored {
-        replicas: Some(fewest.to_string()),
+    // The guarantee is that of the largest shard: one without replicas has no failover that could lose writes.
+    let most = shards.iter().map(|shard| shard.replicas.len()).max();
+    view.datasets.extend(most.map(|most| Stored {
+        replicas: Some(most.to_string()),
         placement: Some(Placement::Listed(shards)),
         ..Stored::default()
     }));
@@ -132,7 +133,7 @@ mod tests {
         ]));
         let shards = of(&view).iter().map(|shard| (&shard.name[..], &shard.replicas[..]));
         assert!(shards.eq([("slots 0-99, …", &[0, 3][..]), ("slots 100-199, …", &[2])]));
-        assert_eq!((&view.own[..], view.datasets[0].replicas.as_deref()), ("a", Some("1")));
+        assert_eq!((&view.own[..], view.datasets[0].replicas.as_deref()), ("a", Some("2")));
         assert_eq!(read("a b c", &own, &mut view), None);
     }
 }

@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 
 use super::shards::peer;
-use super::wire::{CommandError, Connection, Fields, Reply, command};
+use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::protocol::list;
 use crate::setup::{Peer, View};
 use crate::topology::Role;
@@ -14,7 +14,7 @@ pub(super) const MASTER: &str = "master";
 pub(super) const QUORUM: &str = "quorum";
 
 async fn records(sentinel: &mut Connection, words: &[&str]) -> io::Result<Vec<Fields>> {
-    let asked = words.iter().fold(command("SENTINEL"), |asked, word| asked.arg(word));
+    let asked = words.iter().fold(command("SENTINEL"), Command::arg);
     match sentinel.call(&asked).await {
         Ok(Reply::Array(all)) => Ok(all.iter().map(Fields::of_pairs).collect()),
         Ok(_) => Err(io::Error::new(ErrorKind::InvalidData, "expected a list from the Sentinel")),
