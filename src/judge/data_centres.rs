@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::decision::{Case, capitalised};
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, named};
 use super::{Headline, Hierarchy, Judgement, Violation, Witnesses, evidence};
-use crate::promise::{Condition, DataCentreGuarantee, data_centre_guarantees, promise};
+use crate::promise::{Condition, DataCentreGuarantee};
 use crate::protocol::{Configuration, Object};
 use crate::run::{NodeAssignment, Run};
 use crate::workload::{Expectation, Symptoms, Workload};
@@ -37,16 +37,12 @@ pub(super) fn in_data_centres(
     run: &Run,
     budget: Budget,
 ) -> (Vec<InDataCentre>, Vec<Gap>) {
-    let (config, hazards) = (&workload.config, workload.hazards());
     // A lock that only excludes the clients of one data centre is no lock.
-    if config.levels.is_none() || hazards.object.is_lock() {
+    if workload.config.data_centres.is_empty() || workload.hazards().object.is_lock() {
         return Default::default();
     }
-    let across = promise(config, hazards).condition;
-    let stronger =
-        data_centre_guarantees(config, hazards).into_iter().filter(|one| one.condition != across);
     let (all, gaps): (Vec<_>, Vec<_>) =
-        stronger.map(|one| judge(workload, &one, run, budget)).unzip();
+        workload.stronger_guarantees().iter().map(|one| judge(workload, one, run, budget)).unzip();
     (all, gaps.into_iter().flatten().collect())
 }
 

@@ -7,6 +7,7 @@ mod builtin;
 mod data_centres;
 mod faults;
 mod file;
+mod levels;
 mod name;
 mod objects;
 mod program;
@@ -201,7 +202,7 @@ impl Workload {
 
     fn promise_of_store(&self) -> Promise {
         match (&self.system, &self.program) {
-            (Some(system), _) => system.promise(self.hazards()),
+            (Some(system), _) => self.promise_of_system(*system),
             (None, Some(program)) => program.promise(),
             (None, None) => {
                 let promise = promise(&self.config, self.hazards());
@@ -241,7 +242,8 @@ impl Workload {
     pub fn hazards(&self) -> Hazards {
         let many_writers = self.clients.registers.writers == Writers::All;
         let object = self.clients.registers.object;
-        let lost_unsynced = self.like.as_ref().is_some_and(|like| like.differences.buffers_writes);
+        let lost_unsynced = self.like.as_ref().is_some_and(|like| like.differences.buffers_writes)
+            || self.kills_buffers();
         let mut hazards = Hazards { lost_unsynced, many_writers, object, ..Hazards::default() };
         for line in self.script.iter().flat_map(Script::lines) {
             match line {

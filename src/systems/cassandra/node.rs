@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::process::Command;
 
+use super::replicas::USUAL_CENTRE;
 use crate::protocol::NodeId;
 use crate::systems::{Cluster, Member, Start};
 
@@ -51,7 +52,9 @@ pub(super) fn command(
 ) -> io::Result<Command> {
     let own = cluster.node(node);
     own.write("conf/cassandra.yaml", &settings(cluster, node, start))?;
-    own.write("conf/cassandra-rackdc.properties", "dc=datacenter1\nrack=rack1\n")?;
+    let centre = cluster.setup().nodes.get(usize::from(node)).map(|node| node.region.as_str());
+    let centre = centre.filter(|centre| !centre.is_empty()).unwrap_or(USUAL_CENTRE);
+    own.write("conf/cassandra-rackdc.properties", &format!("dc={centre}\nrack=rack1\n"))?;
     own.write("conf/logback.xml", LOGGING)?;
     let mut command = Command::new("java");
     command.args(JAVA);
