@@ -221,3 +221,8 @@ run_pytest() {
         ! grep -q '^SKIPPED' "$logs/pytest" || fail "no test is skipped in CI"
     done
 }
+
+# Tests `--connect` on clusters with their vendors' defaults; arguments go to pytest.
+run_connect() {
+    QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -p no:cacheprovider --tb=short "$@"
+}

@@ -57,4 +57,4 @@ macro_rules! systems {
     };
 }
 
-systems!(cassandra ceph consul etcd galera glusterfs hbase hdfs kafka nats ovsdb postgresql rabbitmq redis zookeeper);
+systems!(cassandra ceph consul etcd galera glusterfs hbase hdfs kafka mongodb nats ovsdb postgresql rabbitmq redis zookeeper);
