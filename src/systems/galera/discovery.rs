@@ -24,7 +24,7 @@ fn view(server: &Variables, status: &Variables, at: SocketAddr) -> View {
     let (product, version) = server.product();
     let product =
         if product.contains("Cluster") { product.into() } else { format!("{product} Galera") };
-    let mut view = View::new(&product, version, status.get("wsrep_gcomm_uuid"));
+    let mut view = View::new(&product, version, "");
     view.rule = Some("galera");
     view.cluster = status.get("wsrep_cluster_state_uuid").to_owned();
     // A node that has not joined yet has only zeros.
@@ -38,7 +38,16 @@ fn view(server: &Variables, status: &Variables, at: SocketAddr) -> View {
     for name in SPLIT_BRAIN.into_iter().filter(|name| option(server, name) == Some("true")) {
         view.settings.insert(name.to_owned(), "true".to_owned());
     }
-    view.members = members(server, status, &view.own, at);
+    view.members = members(status);
+    let place = status.get("wsrep_local_index").parse().unwrap_or(0);
+    if let Some(own) = view.members.get_mut(place) {
+        view.own.clone_from(&own.id);
+        own.node.roles = vec![Role::Voter];
+        own.node.weight = option(server, "pc.weight").and_then(|own| own.parse().ok()).unwrap_or(1);
+        if own.host.is_empty() {
+            own.host = at.ip().to_string();
+        }
+    }
     if view.members.iter().any(|peer| peer.host.is_empty() && peer.node.has_data()) {
         view.is_partial = true;
         view.notes.push(
@@ -52,11 +61,7 @@ fn view(server: &Variables, status: &Variables, at: SocketAddr) -> View {
     if status.get("wsrep_cluster_status") != "Primary" {
         // It only knows the nodes on its own side, so the others are looked for where it would join them.
         view.members.iter_mut().for_each(|peer| peer.is_up = Some(false));
-        for peer in configured.iter().map(|address| Peer::new("", "", address)) {
-            if view.members.iter().all(|known| known.host != peer.host) {
-                view.members.push(Peer { port: None, ..peer });
-            }
-        }
+        view.members.extend(configured.iter().map(|at| Peer { port: None, ..Peer::lead(at) }));
     } else if configured.len() > view.members.len() {
         view.notes.push(format!(
             "wsrep_cluster_address names {} nodes, but the cluster has {} at present, and only those count for its quorum.",
@@ -74,29 +79,33 @@ fn option<'a>(server: &'a Variables, name: &str) -> Option<&'a str> {
     options.find(|(own, _)| own.trim() == name).map(|(_, value)| value.trim())
 }
 
-/// The members of its component. All nodes list them in the same order.
-fn members(server: &Variables, status: &Variables, own: &str, at: SocketAddr) -> Vec<Peer> {
-    let own_place = status.get("wsrep_local_index").parse().unwrap_or(0);
-    let member = |(place, address): (usize, &str)| {
-        let mut peer = match address {
-            "" | "AUTO" => Peer::new("", &format!("member{place}"), ""),
-            address => Peer::new("", "", address),
+/// The members of its component, which all list them alike. A node only tells its own UUID, so a member is identified by
+/// its address, or else by its place.
+fn members(status: &Variables) -> Vec<Peer> {
+    let addresses: Vec<&str> = status.get("wsrep_incoming_addresses").split(',').collect();
+    // Places outside the primary component are another numbering.
+    let component = if status.get("wsrep_cluster_status") == "Primary" {
+        ""
+    } else {
+        status.get("wsrep_gcomm_uuid")
+    };
+    let member = |(place, address): (usize, &&str)| {
+        let numbered = format!("member{place}");
+        let mut peer = match *address {
+            "" | "AUTO" => Peer::new("", &numbered, ""),
+            address => Peer::new(address, "", address),
         };
+        if peer.id.is_empty() || addresses.iter().filter(|other| *other == address).count() > 1 {
+            peer.id = format!("{numbered} {component}").trim_end().to_owned();
+        }
         peer.port = peer.port.filter(|port| *port != 0);
-        if place == own_place {
-            own.clone_into(&mut peer.id);
-            peer.node.weight =
-                option(server, "pc.weight").and_then(|own| own.parse().ok()).unwrap_or(1);
-            if peer.host.is_empty() {
-                peer.host = at.ip().to_string();
-            }
-        } else if address.is_empty() {
-            // garbd has no clients.
+        // garbd has no clients.
+        if address.is_empty() {
             peer.node.roles = vec![Role::Arbiter];
         }
         peer
     };
-    status.get("wsrep_incoming_addresses").split(',').enumerate().map(member).collect()
+    addresses.iter().enumerate().map(member).collect()
 }
 
 /// Adds what each node only knows of itself. The weakest setting of any node counts.
@@ -139,6 +148,10 @@ pub(in crate::systems) fn conclude(Discovered { merged, views, .. }: &mut Discov
         settings.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into())));
     merged.datasets = vec![Stored { settings: settings.collect(), ..Stored::default() }];
     merged.read = is_synced.then_some(SYNC);
+    // The sessions of a run have a value of their own.
+    if let Some(mask) = merged.settings.remove(SYNC_WAIT) {
+        merged.settings.insert(format!("global.{SYNC_WAIT}"), mask);
+    }
     if let Some(name) = SPLIT_BRAIN.into_iter().find(|name| merged.settings.contains_key(*name)) {
         merged.rule = None;
         merged.notes.push(format!("With {name}, nodes accept writes without a quorum."));
@@ -167,7 +180,8 @@ mod tests {
         let options = ("wsrep_provider_options", "pc.version = 0; pc.weight = 2; ");
         let view = view_of("a:0,,[fd00::3]:3307", "Primary", &[options]);
         let [own, arbiter, other] = &view.members[..] else { panic!("{view:?}") };
-        assert_eq!((own.id.as_str(), own.port, own.node.weight), ("own", None, 2));
+        assert_eq!((own.id.as_str(), own.port, own.node.weight), ("a:0", None, 2));
+        assert_eq!((view.own.as_str(), arbiter.id.as_str()), ("a:0", "member1"));
         assert!(arbiter.node.is(Role::Arbiter));
         assert_eq!((other.host.as_str(), other.port), ("fd00::3", Some(3307)));
         assert!(view.notes.is_empty() && !view.is_partial);
@@ -178,7 +192,8 @@ mod tests {
         let members = view_of("a:3306", "non-Primary", &[]).members;
         let found: Vec<_> =
             members.iter().map(|peer| (&*peer.host, peer.port, peer.is_up)).collect();
-        assert_eq!(found, [("a", Some(3306), Some(false)), ("b", None, None), ("c", None, None)]);
+        assert_eq!(found[0], ("a", Some(3306), Some(false)));
+        assert_eq!(found[2..], [("b", None, None), ("c", None, None)]);
     }
 
     #[test]

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use super::connection::Connection;
 use super::server::{self, Kind};
-use super::{MySql, PRIMARY, discovery, session};
+use super::{MySql, PRIMARY, Session, discovery, session};
 use crate::protocol::NodeId;
 use crate::setup::{Discovered, View};
+use crate::systems::client::Session as _;
 use crate::systems::{Cluster, Dialect, Pending, System, TestData};
 
 pub(super) const PORT: u16 = 3306;
@@ -41,12 +42,11 @@ pub(in crate::systems) async fn once<T>(
 }
 
 async fn exists(connection: &mut Connection, cluster: &Cluster) -> io::Result<bool> {
-    let show = if is_guest(cluster) {
-        r"SHOW TABLES LIKE 'quorate\_registers'"
-    } else {
-        "SHOW DATABASES LIKE 'quorate'"
-    };
-    Ok(!connection.run(show).await?.is_empty())
+    let (kind, name) =
+        if is_guest(cluster) { ("TABLES", "quorate_registers") } else { ("DATABASES", "quorate") };
+    // `_` matches any character, and how it is escaped depends on sql_mode.
+    let found = connection.run(&format!("SHOW {kind} LIKE '{name}'")).await?;
+    Ok(found.iter().any(|row| row.at(0) == Some(name)))
 }
 
 async fn create(connection: &mut Connection, cluster: &Cluster, node: NodeId) -> io::Result<()> {
@@ -97,9 +97,9 @@ async fn arrives(cluster: &Cluster, node: NodeId) -> bool {
 
 /// Which replicas have got the table. One that is stopped, delayed or has a filter cannot serve reads.
 async fn replication(cluster: &Cluster) -> Result<Option<String>, String> {
-    let Some(source) = cluster.ids().find(|node| session::is_source(cluster, *node)) else {
-        return Ok(None);
-    };
+    let has_replicas = Kind::of(cluster.setup().view()) == Kind::Source && cluster.nodes.len() > 1;
+    let source = cluster.ids().find(|node| has_replicas && session::is_source(cluster, *node));
+    let Some(source) = source else { return Ok(None) };
     let mut text = format!("on {}", cluster.node(source).name);
     for node in cluster.ids().filter(|node| *node != source) {
         let name = &cluster.node(node).name;
@@ -162,12 +162,14 @@ impl TestData for Registers {
     fn replication(
         &self,
         cluster: &Arc<Cluster>,
-        _node: NodeId,
+        node: NodeId,
     ) -> Pending<Result<Option<String>, String>> {
         let cluster = Arc::clone(cluster);
-        let has_replicas =
-            Kind::of(cluster.setup().view()) == Kind::Source && cluster.nodes.len() > 1;
-        Box::pin(async move { if has_replicas { replication(&cluster).await } else { Ok(None) } })
+        Box::pin(async move {
+            // A client whose session statements fail only records that it was refused.
+            Session::open(&cluster, node).await.map_err(|error| error.to_string())?.close().await;
+            replication(&cluster).await
+        })
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {

@@ -136,7 +136,7 @@ fn locate(threads: &[Record], registered: Vec<Peer>) -> Vec<Peer> {
     }
     let ports: BTreeSet<Option<u16>> = registered.iter().map(|peer| peer.port).collect();
     let port = ports.first().copied().flatten().filter(|_| ports.len() == 1);
-    hosts.into_iter().map(|host| Peer { port, ..Peer::new("", "", host) }).collect()
+    hosts.into_iter().map(|host| Peer { port, ..Peer::lead(host) }).collect()
 }
 
 /// The host in `HOST:PORT`, where an address of IPv6 may have no brackets.
@@ -147,7 +147,7 @@ fn client_host(address: &str) -> &str {
 
 /// The view of a member of Group Replication.
 fn in_group(members: Option<Vec<Record>>, server: &Variables, mut view: View) -> View {
-    view.settings = server.pick(&[GROUP, "group_replication_consistency"]);
+    view.settings = server.pick(&[GROUP, "group_replication_consistency", FLUSH]);
     view.cluster = server.get("group_replication_group_name").to_owned();
     view.read = Some(LOCAL);
     let Some(members) = members else {
@@ -193,10 +193,24 @@ pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {
         ));
     }
     merged.settings.remove(OBSTACLE);
-    if Kind::of(Some(merged)) == Kind::Galera {
-        galera::conclude(discovered);
+    match Kind::of(Some(merged)) {
+        Kind::Galera => galera::conclude(discovered),
+        Kind::Source => merged.notes.extend(unreached(views)),
+        Kind::Group | Kind::Distributed => {}
     }
     Ok(())
+}
+
+/// A note if more hosts read a binary log than replicas have answered.
+fn unreached(views: &[(String, View)]) -> Option<String> {
+    let peers = views.iter().flat_map(|(_, view)| &view.members);
+    let readers: Vec<&str> = peers.filter(|peer| peer.is_lead()).map(|peer| &*peer.host).collect();
+    (readers.len() >= views.len()).then(|| {
+        format!(
+            "The binary log is sent to {}, but not all of them answer as replicas; list those in the URL.",
+            readers.join(", ")
+        )
+    })
 }
 
 /// Checks that no node of the run has reported an obstacle to it.

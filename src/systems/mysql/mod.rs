@@ -120,13 +120,6 @@ impl System for MySql {
                 "It has MySQL's protocol, but replicates in its own way, and may well guarantee more.",
                 "",
             ),
-            (Kind::Group, _) => promise(
-                Condition::WrittenValues,
-                "Group Replication: a member answers from what it has applied, even outside its group",
-                "Quorate does not derive a guarantee from group_replication_consistency, so the cluster may well \
-                 guarantee more.",
-                "",
-            ),
             (_, None) => promise(
                 Condition::WrittenValues,
                 "the server has not reported whether a commit waits for its log",
@@ -138,6 +131,13 @@ impl System for MySql {
                 "innodb_flush_log_at_trx_commit = 0: a commit is acknowledged before it is in the log",
                 "A source that crashes loses the commits of its last second, which its replicas may keep.",
                 "innodb_flush_log_at_trx_commit = 1",
+            ),
+            (Kind::Group, _) => promise(
+                Condition::Eventual,
+                "Group Replication lets a member answer from what it has applied, even outside its group",
+                "Quorate does not derive a guarantee from group_replication_consistency, so the cluster may well \
+                 guarantee more.",
+                "",
             ),
             _ if modes.read != PRIMARY && setup.nodes.len() > 1 => promise(
                 Condition::Eventual,

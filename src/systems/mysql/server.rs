@@ -6,7 +6,8 @@ use std::io;
 use super::connection::{Connection, Record};
 use crate::setup::View;
 
-/// Products that have MySQL's protocol, but replicate in their own way. Each has its name in its version.
+/// Products that have MySQL's protocol, but replicate in their own way. Each has its name in its version, or in the
+/// comment on that.
 const DISTRIBUTED: [&str; 3] = ["TiDB", "Vitess", "OceanBase"];
 
 /// The setting that only the view of a member of Group Replication has.
@@ -82,7 +83,8 @@ impl Variables {
         let (version, comment) = (self.get("version"), self.get("version_comment"));
         let other = DISTRIBUTED.into_iter().find_map(|name| {
             // What precedes the name is the version of MySQL that it imitates.
-            let own = version.split_once(name)?.1;
+            let own = version.split_once(name).map(|(_, own)| own);
+            let own = own.or(comment.contains(name).then_some(""))?;
             Some((name, own.split_once("-v").map_or("", |(_, own)| own)))
         });
         let product = match () {

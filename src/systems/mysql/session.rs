@@ -63,6 +63,12 @@ pub(super) async fn objection(
     server::objection(connection).await
 }
 
+impl Session {
+    pub(super) async fn close(self) {
+        self.connection.close().await;
+    }
+}
+
 impl client::Session for Session {
     async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
         let mut connection = Connection::open(&cluster.node(node).endpoint(PORT)).await?;
