@@ -2,7 +2,7 @@
 
 use super::behaviour::{Behaviour, Given, Growth, Meaning, given};
 use super::table::{Counts, DatabaseSetting, Size, System, Value};
-use super::{Cluster, DatabaseSettings, Replication, Translation, majority};
+use super::{Assumption, Cluster, DatabaseSettings, Replication, Translation, majority};
 use crate::promise::{Condition, Promise};
 use crate::quorum::Formula;
 use crate::topology::{Node, Replicas, Role, Rules, Topology};
@@ -60,6 +60,7 @@ pub(super) static MONGODB: System = System {
         fixed: &[MAJORITY_JOURNALED.option],
         weakened,
         reword,
+        assumes,
         growth: Growth::Joined("wait until `rs.status()` shows every new member as a secondary"),
         ..Behaviour::BASE
     },
@@ -111,10 +112,10 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
         copies
             .replace(&|node| if is_delayed(node) { Formula::constant(false) } else { node.into() })
     };
+    // A new primary holds back majority reads until it has committed a write (SERVER-53813).
+    let needs_commit = matches!(choice.word(&CONCERN), "majority" | "linearizable");
     let reads = match choice.word(&PREFERENCE) {
-        "primary" if choice.word(&CONCERN) == "linearizable" => {
-            has_primary.clone().and(timely(&majority))
-        }
+        "primary" if needs_commit => has_primary.clone().and(timely(&majority)),
         "primary" => has_primary.clone(),
         "secondary" if stays_primary => Formula::at_least(2, data),
         _ => Formula::any(data),
@@ -133,6 +134,13 @@ fn weakened<'a>(
     let place = choice.system.settings.iter().position(|setting| setting.option == WRITE.option)?;
     (learners > 0 && usize::from(count) <= learners + voters / 2)
         .then(|| choice.with(place, Value::Count(1)))
+}
+
+/// Primaries may know of different commits, so only a session keeps the reads of a client from going back.
+fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
+    let sessions = Assumption::new("sessions", "clients use causally consistent sessions");
+    let is_committed = matches!(choice.word(&CONCERN), "majority" | "snapshot");
+    Vec::from_iter(is_committed.then_some(sessions.or_else(Condition::Eventual)))
 }
 
 fn reword(choice: &DatabaseSettings<'_>, promise: Promise) -> Promise {
