@@ -323,7 +323,7 @@ def test_a_user_without_rights_on_the_cluster_learns_what_would_help(kafka: Kafk
     system = kafka.passes(url("minimal", "10.91.0.1")).verdict["system"]
     assert [member["name"] for member in system["members"]] == ["n1", "n2", "n3"]
     assert "reading them back needs DescribeConfigs" in system["replication"]
-    assert system["notes"] == [
+    assert system["notes"][:3] == [
         "The brokers' defaults are unknown: that needs DescribeConfigs on the cluster.",
         "Topics are left out without DescribeConfigs on them: orders.",
         "The controllers are unknown: that needs Describe on the cluster.",
@@ -332,9 +332,11 @@ def test_a_user_without_rights_on_the_cluster_learns_what_would_help(kafka: Kafk
 
 @pytest.mark.parametrize("user", ["app", "minimal"])
 def test_brokers_know_that_they_lead_whatever_they_advertise(kafka: Kafka, user: str) -> None:
-    run = kafka.passes(url(user, "n1:9098,n2:9098,n3:9098"), "--write", "0")
+    run = kafka.hosts.test(url(user, "n1:9098,n2:9098,n3:9098"), "--write", "0", seconds=6, workload=CLIENTS)
+    assert run.verdict["verdict"] == "valid", run
     assert succeeded(run, "send") > 0
     assert len(run.members) == 3
+    kafka.assert_clean()
 
 
 @pytest.mark.parametrize(

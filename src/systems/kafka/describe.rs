@@ -83,21 +83,27 @@ pub(super) async fn describe(to: Endpoint) -> io::Result<View> {
     let ids: Vec<BrokerId> = members.keys().copied().collect();
     view.datasets =
         settings.into_iter().map(|(topic, settings)| dataset(topic, settings, &ids)).collect();
-    if let Some(replicas) = view.settings.get(REPLICAS).filter(|_| known.topics.is_empty()) {
-        let settings =
-            view.settings.clone().into_iter().filter(|(name, _)| name != REPLICAS).collect();
-        view.datasets.push(Stored {
-            replicas: Some(replicas.clone()),
-            settings,
-            ..Stored::default()
-        });
-        view.notes.push(
-            "This user sees no topics, so `explain` describes one with the brokers' defaults."
-                .to_owned(),
-        );
+    if view.datasets.is_empty() {
+        assume_topic(&mut view);
     }
     view.members = members.into_values().collect();
     Ok(view)
+}
+
+/// Says what `explain` describes if no topic of the user is readable.
+fn assume_topic(view: &mut View) {
+    let mut settings = view.settings.clone();
+    let replicas = settings.remove(REPLICAS);
+    let assumed = match replicas {
+        Some(_) => "with the brokers' defaults",
+        None => "on all brokers with min.insync.replicas=1",
+    };
+    view.notes.push(format!("No topic is readable, so `explain` assumes one {assumed}, unless --rf or --min-insync is given."));
+    view.datasets.push(Stored {
+        replicas,
+        settings: settings.into_iter().collect(),
+        ..Stored::default()
+    });
 }
 
 /// Brokers do not tell their release. They run at least that of `metadata.version`, which operators raise after an
@@ -216,7 +222,7 @@ async fn topic_settings<'a>(
     for topic in users {
         match all.remove(name_of(topic)) {
             Some(Ok(settings)) => {
-                readable.push((topic, settings.into_iter().filter(|one| *one != never).collect()))
+                readable.push((topic, settings.into_iter().filter(|one| *one != never).collect()));
             }
             _ => hidden.push(name_of(topic)),
         }

@@ -20,7 +20,7 @@ use super::{
     Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
 };
 use crate::promise::Promise;
-use crate::protocol::{NodeId, Object};
+use crate::protocol::{NodeId, Object, list};
 use crate::setup::{Discovered, Setup, View};
 
 const CLIENTS: u16 = 9092;
@@ -195,13 +195,20 @@ impl TestData for Kafka {
     }
 
     /// An address that cannot be matched with a broker is no further broker.
-    fn conclude(&self, Discovered { merged, views, .. }: &mut Discovered) -> Result<(), String> {
+    fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
+        let Discovered { merged, views, left_out, .. } = discovered;
         // These come last, so the indices of the others stay.
         merged.members.retain(|peer| !peer.id.is_empty());
-        for (name, _) in views.iter().filter(|(_, view)| view.own.is_empty()) {
+        let unknown = views.iter().filter(|(_, view)| view.own.is_empty());
+        let unknown: Vec<&str> = unknown.map(|(name, _)| name.as_str()).collect();
+        if !unknown.is_empty() {
+            let unknown = list(&unknown);
             merged.notes.push(format!(
-                "No broker advertises the address of {name}; telling which one it is needs DescribeConfigs on the cluster."
+                "No broker advertises the address of {unknown}; telling which one answers there needs DescribeConfigs on the cluster."
             ));
+            for (_, why) in left_out {
+                *why = format!("unless it is {unknown}; {why}");
+            }
         }
         Ok(())
     }

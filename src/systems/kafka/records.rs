@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use indexmap::IndexMap;
@@ -54,9 +53,7 @@ pub(super) async fn produce(
     value: Value,
     acks: i16,
 ) -> io::Result<(i16, Option<Version>)> {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let partition =
-        PartitionProduceData::default().with_records(Some(batch(value, now.as_millis() as i64)?));
+    let partition = PartitionProduceData::default().with_records(Some(batch(value, now())?));
     let topic =
         TopicProduceData::default().with_name(text(topic)).with_partition_data(vec![partition]);
     let request = ProduceRequest::default()
@@ -109,6 +106,15 @@ pub(super) async fn ask_as_leader(session: &mut Session, topic: &str) -> io::Res
     let topic = ListOffsetsTopic::default().with_name(text(topic)).with_partitions(vec![partition]);
     let request = ListOffsetsRequest::default().with_replica_id(CONSUMER).with_topics(vec![topic]);
     Ok(only(only(session.ask(&request, 1..=9).await?.topics)?.partitions)?.error_code)
+}
+
+#[expect(
+    clippy::disallowed_types,
+    reason = "brokers expire records by their time; no result depends on it"
+)]
+fn now() -> i64 {
+    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
+    now.unwrap_or_default().as_millis() as i64
 }
 
 /// A batch with one record, from a producer that is not idempotent. The time is in milliseconds since 1970.

@@ -135,7 +135,7 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
         condition,
         because,
         rule: None,
-        reason: reason.into(),
+        reason,
         remedy: remedies.into_iter().flatten().collect::<Vec<_>>().join(" and "),
         source: "Kafka documentation, \"Replication\" and \"Producer configs\"; Kingsbury on Kafka, 2013",
     }
