@@ -11,6 +11,8 @@ CENTRES = {"n1": "east", "n2": "east", "n3": "west", "n4": "west"}
 URL = "cassandra://n1"
 # Four JVMs are slow on a small machine.
 PATIENT = '[clients]\ntimeout = "3s"\n'
+# Each login takes a round of bcrypt.
+FEW = '[clients]\ncount = 2\ntimeout = "20s"\n'
 CUT = f"""{PATIENT}keys = 3
 [[nemesis]]
 fault = "partition"
@@ -129,6 +131,11 @@ def remains(hosts: Hosts) -> list[str]:
     return nodes + [str(path) for path in hosts.dir.glob("n*/data/quorate/**/*") if path.is_file()]
 
 
+def assert_clean(hosts: Hosts) -> None:
+    """Nodes delete the files of a dropped table in the background."""
+    hosts.until(lambda: remains(hosts) == [], 90)
+
+
 def within(run: Run) -> dict[str, tuple[str, str, str]]:
     centres = run.verdict["in_data_centres"]
     return {one["name"]: (one["condition"], one["judgement"], one["vacuous"]) for one in centres}
@@ -147,7 +154,7 @@ def test_one_address_shows_the_cluster(hosts):
     assert regions == {hosts.ip(node): centre for node, centre in CENTRES.items()}
     assert system["settings"] == {"commitlog_sync": "periodic", "paxos_variant": "v1"}
     assert system["replication"] == "NetworkTopologyStrategy with east=2,west=2"
-    assert remains(hosts) == []
+    assert_clean(hosts)
 
 
 def test_local_quorums_are_stale_only_across_data_centres(hosts):
@@ -203,7 +210,7 @@ def test_doctor_removes_what_a_run_has_left(hosts):
     cql(hosts, "CREATE KEYSPACE quorate WITH replication = {'class': 'NetworkTopologyStrategy', 'east': 2}")
     assert remains(hosts)
     assert hosts.quorate("doctor", "--connect", URL).code == 0
-    assert remains(hosts) == []
+    assert_clean(hosts)
 
 
 def test_kills_under_a_periodic_sync_may_lose_writes(hosts):
@@ -213,7 +220,7 @@ def test_kills_under_a_periodic_sync_may_lose_writes(hosts):
     assert run.verdict["promise"]["condition"] == "nothing", run
     assert run.verdict["judgement"] in ("weaker-by-design", "not-shown")
     assert "commitlog_sync: periodic" in run.text
-    hosts.until(lambda: remains(hosts) == [])
+    assert_clean(hosts)
 
 
 def test_explain_answers_for_the_keyspaces_as_they_are_now(hosts):
@@ -231,15 +238,15 @@ def test_explain_answers_for_the_keyspaces_as_they_are_now(hosts):
 
 def test_an_ordinary_user_needs_one_grant_to_run_and_one_for_the_settings(guarded):
     url, serial = f"cassandra://app:secret@{guarded.host('n1')}", levels("SERIAL", "SERIAL")
-    run = guarded.test(url, *serial, workload=PATIENT)
+    run = guarded.test(url, *serial, workload=FEW, seconds=10)
     assert run.verdict["promise"]["because"] == "paxos_variant is unknown", run
     assert "GRANT SELECT ON system_views.settings" in run.verdict["system"]["notes"][0]
     cql(guarded, "GRANT SELECT ON system_views.settings TO app")
     # Permissions are cached for two seconds.
     guarded.until(lambda: "GRANT" not in str(guarded.explain(url)))
-    run = guarded.test(url, *serial, workload=PATIENT)
+    run = guarded.test(url, *serial, workload=FEW, seconds=10)
     assert (run.code, run.verdict["promise"]["condition"]) == (0, "linearizable"), run
-    assert remains(guarded) == []
+    assert_clean(guarded)
 
 
 @pytest.mark.parametrize(
@@ -254,15 +261,15 @@ def test_logins_that_cannot_run_a_test_are_named(guarded, login, problem):
     run = guarded.test(f"cassandra://{login}n1")
     assert run.verdict == {}
     assert problem in run.text, run
-    assert remains(guarded) == []
+    assert_clean(guarded)
 
 
 def test_tls_with_a_client_certificate(guarded):
     certificate, key = guarded.certify("app")
     url, trust = "cassandra://app:secret@n1", ["--tls-ca", guarded.dir / "ca.pem"]
     tls = [*trust, "--tls-cert", certificate, "--tls-key", key]
-    run = guarded.test(url, *tls, workload=PATIENT)
-    assert run.code == 0, run
+    run = guarded.test(url, *tls, "--set", "timestamps=client", workload=FEW, seconds=10)
+    assert (run.code, run.verdict["promise"]["condition"]) == (0, "linearizable"), run
     assert guarded.quorate("explain", "--connect", url, *trust).code != 0
     # The certificate of the server lacks this name.
     with (guarded.dir / "hosts").open("a") as names:
