@@ -99,6 +99,10 @@ impl System for MongoDb {
         Concerns { modes, setup }.check()
     }
 
+    fn clock_skew_unsupported(&self) -> Option<&'static str> {
+        Some("mongod does not start with libfaketime")
+    }
+
     fn promise(&self, modes: Modes) -> Promise {
         self.promise_in(modes, Setup::usual())
     }
