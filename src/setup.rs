@@ -20,6 +20,8 @@ pub struct Setup {
     pub settings: BTreeMap<String, String>,
     /// The nodes of the run, in order; empty if neither regions nor roles are known.
     pub nodes: Vec<Node>,
+    /// Whether no test data will be created, so that discovery must not even try the right to do so.
+    pub is_read_only: bool,
     /// What a cluster that already runs has reported.
     pub discovered: Option<Discovered>,
     /// The version of the programs, once they have been started.
@@ -48,8 +50,6 @@ pub struct View {
     pub members: Vec<Peer>,
     /// Whether it hides members from this user.
     pub is_partial: bool,
-    /// Why this user cannot create the test data, if that shows beforehand.
-    pub unwritable: Option<String>,
     /// The mode of reads that the cluster is configured with, if any.
     pub read: Option<&'static str>,
     /// The same for writes.

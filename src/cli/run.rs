@@ -369,7 +369,8 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         reject_unsupported(&workload, world)?;
     }
     check_hosts(&args.hosts, world, &workload)?;
-    if workload.system.is_some() && workload.hazards().lost_unsynced {
+    if workload.system.is_some() && workload.existing.is_none() && workload.hazards().lost_unsynced
+    {
         enter_own_mounts().context("power failures need root, and a mount namespace")?;
     }
     let interrupt = Interrupt::listen()?;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::Exit;
 use super::output::OutputArgs;
-use crate::protocol::NODE_COUNT_MAX;
+use crate::protocol::{NODE_COUNT_MAX, list};
 use crate::report::entry;
 use crate::systems::{
     BuildError, Mode, Modes, Release, SYSTEMS, System, SystemInfo, SystemWithModes, named,
@@ -90,10 +90,10 @@ fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
     for package in chosen {
         match package.install() {
             Ok((name, version, home)) if output.json => {
-                all.push(json!({ "name": name, "version": version, "home": home }))
+                all.push(json!({ "name": name, "version": version, "home": home }));
             }
             Ok((name, version, _)) => {
-                println!("{} {version} is installed", name.split('@').next().unwrap_or_default())
+                println!("{} {version} is installed", name.split('@').next().unwrap_or_default());
             }
             Err(error) => {
                 eprintln!("error: {error}");
@@ -149,6 +149,47 @@ fn all_modes(system: &dyn System) -> impl Iterator<Item = (&'static Mode, &'stat
     all.filter(move |(.., modes)| system.check(*modes, system.setup(), NODE_COUNT_MAX).is_ok())
 }
 
+/// What each of some read modes guarantees together with each of some write modes.
+struct Guaranteed {
+    reads: Vec<&'static str>,
+    writes: Vec<&'static str>,
+    guarantee: String,
+}
+
+/// The guarantees of all pairs of modes. If there are many, those with the same guarantee are joined.
+fn guarantees(system: &'static dyn System) -> Vec<Guaranteed> {
+    const FEW: usize = 12;
+    let one = |(read, write, modes): (&Mode, &Mode, Modes)| {
+        let guarantee = match (SystemWithModes { system, modes }).conditional_guarantee() {
+            Some((condition, assumption)) => format!("{} if {assumption}", condition.name()),
+            None => system.promise(modes).condition.name().to_owned(),
+        };
+        Guaranteed { reads: vec![read.name], writes: vec![write.name], guarantee }
+    };
+    let pairs: Vec<Guaranteed> = all_modes(system).map(one).collect();
+    if pairs.len() <= FEW {
+        return pairs;
+    }
+    let (mut by_write, mut joined) = (Vec::<Guaranteed>::new(), Vec::<Guaranteed>::new());
+    for new in pairs {
+        match by_write
+            .iter_mut()
+            .find(|old| old.writes == new.writes && old.guarantee == new.guarantee)
+        {
+            Some(old) => old.reads.extend(new.reads),
+            None => by_write.push(new),
+        }
+    }
+    for new in by_write {
+        match joined.iter_mut().find(|old| old.reads == new.reads && old.guarantee == new.guarantee)
+        {
+            Some(old) => old.writes.extend(new.writes),
+            None => joined.push(new),
+        }
+    }
+    joined
+}
+
 fn as_text(system: &'static dyn System, with_errors: bool) -> String {
     let facts = system.facts();
     let mut text = String::new();
@@ -167,19 +208,13 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
         let option = if setting.has_option() { "--" } else { "--set " };
         entry(&mut text, "setting", &format!("{option}{}: {}", setting.name, setting.about));
     }
-    for (read, write, modes) in all_modes(system) {
-        let promise = system.promise(modes);
-        let mut of = Vec::new();
-        for (what, all, mode) in [("read", facts.reads, read), ("write", facts.writes, write)] {
-            if all.len() > 1 {
-                of.push(format!("{what} {}", mode.name));
-            }
-        }
-        let of = if of.is_empty() { String::new() } else { format!("{}: ", of.join(", ")) };
-        let guarantee = match (SystemWithModes { system, modes }).conditional_guarantee() {
-            Some((condition, assumption)) => format!("{} if {assumption}", condition.name()),
-            None => promise.condition.name().to_owned(),
-        };
+    for Guaranteed { reads, writes, guarantee } in guarantees(system) {
+        let chosen = [("read", facts.reads, reads), ("write", facts.writes, writes)].into_iter();
+        let chosen = chosen.filter(|(_, all, _)| all.len() > 1);
+        let of: Vec<String> =
+            chosen.map(|(what, _, names)| format!("{what} {}", list(&names))).collect();
+        let joint = if of.iter().any(|one| one.contains(" or ")) { "; " } else { ", " };
+        let of = if of.is_empty() { String::new() } else { format!("{}: ", of.join(joint)) };
         entry(&mut text, "guarantees", &format!("{of}{guarantee}"));
     }
     for isolation in system.isolations() {

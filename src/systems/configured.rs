@@ -61,7 +61,11 @@ impl System for Configured {
     }
 
     fn disk_loss_hazard(&self, modes: Modes) -> Option<DataLossHazard> {
-        self.system.disk_loss_hazard(modes)
+        self.system.disk_loss_hazard_in(modes, self.setup)
+    }
+
+    fn disk_loss_hazard_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        self.system.disk_loss_hazard_in(modes, setup)
     }
 
     fn needs_repair(&self, modes: Modes) -> Option<&'static str> {

@@ -142,6 +142,13 @@ pub trait System: fmt::Debug + Sync {
         None
     }
 
+    /// The same with a setup.
+    fn disk_loss_hazard_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        let alone =
+            DataLossHazard { reason: "The data has one replica.", remedy: "rf = 3", source: "" };
+        self.disk_loss_hazard(modes).or(matches!(setup.replicas[..], [(_, 1)]).then_some(alone))
+    }
+
     /// Why its replicas may disagree until an operator repairs them; `None` if they converge by themselves.
     fn needs_repair(&self, _modes: Modes) -> Option<&'static str> {
         None

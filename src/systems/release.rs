@@ -127,6 +127,8 @@ const PRODUCTS: &[Product] = &[
             &[
                 "io.dropwizard.metrics:metrics-core:4.1.12.1",
                 "org.xerial.snappy:snappy-java:1.1.10.5",
+                "org.slf4j:slf4j-api:1.7.36",
+                LOGGER,
             ],
         ),
     ),

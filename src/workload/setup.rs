@@ -15,8 +15,11 @@ use crate::topology::Node;
 /// Their names.
 pub(super) const FIELDS: [&str; 4] = ["program", "rf", "node", "settings"];
 
+/// A system, and the release to run instead of the usual one.
+pub(super) type Selected = (&'static dyn System, Option<String>);
+
 /// The system with a name such as `etcd`, `etcd@3.7` or `valkey@9`, and its release if the name selects one.
-pub(super) fn release(name: &str) -> Result<Option<(&'static dyn System, Option<String>)>, String> {
+pub(super) fn release(name: &str) -> Result<Option<Selected>, String> {
     if let Some(system) = named(name) {
         return Ok(Some((system, None)));
     }

@@ -215,10 +215,7 @@ pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
     })
 }
 
-fn find(
-    source: &Source,
-    name: &Field<String>,
-) -> Result<(&'static dyn System, Option<String>), WorkloadError> {
+fn find(source: &Source, name: &Field<String>) -> Result<setup::Selected, WorkloadError> {
     let system = setup::release(&name.value)
         .map_err(|problem| source.error(&name.place, "system.name", problem))?;
     system.ok_or_else(|| {

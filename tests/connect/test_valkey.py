@@ -98,7 +98,7 @@ def assert_refused(run, problem):
     assert PASSWORD not in run.text
 
 
-def assert_guarantees(run, condition="nothing"):
+def assert_guarantees(run, condition="eventual"):
     assert run.code in (0, 1, 2), run
     assert run.verdict["judgement"] != "broken", run
     assert run.verdict["promise"]["condition"] == condition, run
@@ -125,7 +125,6 @@ def test_a_replica_leads_to_all_servers(hosts):
     assert (system["product"], system["version"][:2], system["n"]) == ("Valkey", "9.", 3)
     assert roles(run) == ["primary", "voter", "voter"]
     assert (system["settings"]["appendonly"], system["settings"]["sentinels"]) == ("no", "0")
-    assert "appendonly no" in run.verdict["promise"]["because"]
 
 
 def test_an_ordinary_user_is_told_what_is_hidden(hosts):
@@ -137,7 +136,7 @@ def test_an_ordinary_user_is_told_what_is_hidden(hosts):
     assert "Without +info" in hosts.quorate("explain", "--connect", f"valkey://{APP}n1").text
     assert_refused(hosts.test(f"valkey://{APP}n2"), "none of the nodes is the primary")
     run = hosts.test(f"valkey://{APP}n1,n2,n3")
-    assert_guarantees(run)
+    assert_guarantees(run, "nothing")
     assert roles(run) == ["primary", "voter", "voter"]
     assert hosts.explain(f"valkey://{APP}n1,n2,n3")["promise"]["condition"] == "nothing"
 
@@ -161,6 +160,8 @@ def test_kills_and_partitions_lose_writes_as_documented(hosts):
 
     run = until_shown(attempt, lambda run: run.anomalies & {"lost-write", "stale-read"})
     assert run.verdict["judgement"] == "weaker-by-design", run
+    assert_guarantees(run, "nothing")
+    assert "appendonly no" in run.verdict["promise"]["reason"]
 
 
 def test_explain_answers_for_the_servers_that_are_up(hosts):
@@ -266,7 +267,7 @@ def test_a_sentinel_leads_to_the_servers_and_their_failover():
         assert_refused(hosts.test(f"{url}?master=other"), "expected ?master=main")
         assert_refused(hosts.test(f"{url},n3:26379"), "is a Sentinel")
         run = hosts.test(url, faults=["crash", "partition"], seconds=20)
-        assert_guarantees(run, "eventual")
+        assert_guarantees(run)
         assert roles(run) == ["primary+sentinel", "voter+sentinel", "voter+sentinel"]
         assert run.verdict["system"]["settings"]["quorum"] == "2"
         hosts.until(lambda: not keys(hosts), 60)
@@ -305,7 +306,7 @@ def test_shards_over_ipv6():
         create_cluster(hosts, 0, "appendonly yes")
         url = f"valkey://{WATCHER}{hosts.host('n2')}"
         run = hosts.test(url)
-        assert_guarantees(run, "eventual")
+        assert_guarantees(run)
         assert run.verdict["system"]["n"] == 3
         assert not keys(hosts)
         assert_refused(hosts.test(url, "--write", "wait-one"), "has none that is up")

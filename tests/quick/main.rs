@@ -1,6 +1,7 @@
 //! Tests that take seconds, even without optimisation. They are one program, since each program links the whole library.
 
 mod architecture;
+mod connect;
 mod deployments;
 mod invariants;
 mod judgement;

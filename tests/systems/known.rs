@@ -130,6 +130,37 @@ fn reads_of_cassandra_at_one_are_stale() {
 }
 
 #[test]
+fn local_quorums_of_cassandra_are_only_stale_across_data_centres() {
+    let Some(run) = is_weaker("cassandra", "cassandra-local-quorum") else { return };
+    let within = run.verdict["in_data_centres"].as_array().expect("there are data centres");
+    assert!(within.iter().map(|one| &one["judgement"]).eq(["kept", "kept"]), "{within:?}");
+}
+
+#[test]
+fn writes_of_cassandra_at_each_quorum_leave_no_stale_reads() {
+    if is_there("cassandra") {
+        let (run, called) = Run::of("cassandra", "cassandra-each-quorum", "");
+        called.ends(0);
+        assert_eq!(run.verdict["staleness"]["stale"], 0, "{:#}", run.verdict);
+    }
+}
+
+#[test]
+fn mongodb_loses_writes_that_only_the_primary_has_acknowledged() {
+    is_weaker("mongodb", "mongodb-w1");
+}
+
+#[test]
+fn majority_reads_of_mongodb_are_stale() {
+    is_weaker("mongodb", "mongodb-majority");
+}
+
+#[test]
+fn linearizable_reads_of_mongodb_are_linearizable() {
+    holds("mongodb", "mongodb-linearizable", "kept");
+}
+
+#[test]
 fn etcd_is_linearizable_under_partitions_and_crashes() {
     holds("etcd", "etcd-linearizable", "kept");
 }

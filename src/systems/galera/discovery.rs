@@ -26,7 +26,7 @@ fn view(server: &Variables, status: &Variables, at: SocketAddr) -> View {
         if product.contains("Cluster") { product.into() } else { format!("{product} Galera") };
     let mut view = View::new(&product, version, "");
     view.rule = Some("galera");
-    view.cluster = status.get("wsrep_cluster_state_uuid").to_owned();
+    status.get("wsrep_cluster_state_uuid").clone_into(&mut view.cluster);
     // A node that has not joined yet has only zeros.
     if view.cluster.trim_matches(['0', '-']).is_empty() {
         view.cluster.clear();
@@ -96,7 +96,7 @@ fn members(status: &Variables) -> Vec<Peer> {
             address => Peer::new(address, "", address),
         };
         if peer.id.is_empty() || addresses.iter().filter(|other| *other == address).count() > 1 {
-            peer.id = format!("{numbered} {component}").trim_end().to_owned();
+            format!("{numbered} {component}").trim_end().clone_into(&mut peer.id);
         }
         peer.port = peer.port.filter(|port| *port != 0);
         // garbd has no clients.

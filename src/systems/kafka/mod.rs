@@ -117,6 +117,10 @@ impl System for Kafka {
         })
     }
 
+    fn disk_loss_hazard_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        replication::disk_loss_hazard(modes, setup)
+    }
+
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         if !own.file("data/meta.properties").exists() {

@@ -3,7 +3,7 @@
 use super::{ALL, NONE, ONE, UNCLEAN};
 use crate::promise::{Condition, Promise};
 use crate::setup::Setup;
-use crate::systems::{Cluster, Modes, Setting};
+use crate::systems::{Cluster, DataLossHazard, Modes, Setting};
 
 pub(super) const MIN_INSYNC: &str = "min.insync.replicas";
 pub(super) const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
@@ -141,6 +141,16 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
     }
 }
 
+/// Why the loss of one disk may break the guarantee.
+pub(super) fn disk_loss_hazard(modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+    let is_durable = promise(modes, setup).condition == Condition::Durable;
+    (is_durable && Replication::planned(modes, setup).least == 1).then_some(DataLossHazard {
+        reason: "With min.insync.replicas=1, the leader may be the only replica that has an acknowledged record.",
+        remedy: "min.insync.replicas=2",
+        source: "Kafka documentation, \"Availability and Durability Guarantees\"",
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -175,6 +185,8 @@ mod tests {
             because(setup(3, None, &[(UNCLEAN_ELECTIONS, "true")])),
             "unclean leader elections"
         );
+        assert!(disk_loss_hazard(modes(ALL), &setup(3, None, &[(MIN_INSYNC, "1")])).is_some());
+        assert!(disk_loss_hazard(modes(ALL), Setup::usual()).is_none());
     }
 
     #[test]

@@ -250,7 +250,10 @@ pub(super) async fn of_tests(
 ) -> io::Result<Vec<String>> {
     let all = metadata(session, among).await?.topics;
     let names = all.iter().filter(|topic| topic.error_code != UNKNOWN_TOPIC).map(name_of);
-    Ok(names.filter(|name| name.starts_with(PREFIX)).map(str::to_owned).collect())
+    // A topic of the user may start alike.
+    let is_ours =
+        |name: &&str| name.strip_prefix(PREFIX).is_some_and(|key| key.parse::<Key>().is_ok());
+    Ok(names.filter(is_ours).map(str::to_owned).collect())
 }
 
 /// Deletes the topics of tests, and waits until the broker knows that. The caller has a timeout.

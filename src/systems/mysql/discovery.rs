@@ -148,7 +148,7 @@ fn client_host(address: &str) -> &str {
 /// The view of a member of Group Replication.
 fn in_group(members: Option<Vec<Record>>, server: &Variables, mut view: View) -> View {
     view.settings = server.pick(&[GROUP, "group_replication_consistency", FLUSH]);
-    view.cluster = server.get("group_replication_group_name").to_owned();
+    server.get("group_replication_group_name").clone_into(&mut view.cluster);
     view.read = Some(LOCAL);
     let Some(members) = members else {
         const GRANT: &str = "GRANT SELECT ON performance_schema.replication_group_members";

@@ -30,8 +30,8 @@ use crate::promise::Promise;
 use crate::protocol::{NodeId, Object};
 use crate::setup::Setup;
 use crate::systems::{
-    AnyClient, Cluster, Mode, Modes, Pending, Program, Role, Service, Start, System, SystemInfo,
-    TestData,
+    AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Program, Role, Service, Start,
+    System, SystemInfo, TestData,
 };
 
 /// The ports and log names of a node's two processes, initially a primary and a replica.
@@ -133,6 +133,10 @@ impl System for RedisCluster {
 
     fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
         existing::promise(self.promise(modes), setup)
+    }
+
+    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        existing::unsynced(setup)
     }
 
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {

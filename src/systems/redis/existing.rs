@@ -13,10 +13,13 @@ use crate::endpoint::Endpoint;
 use crate::promise::{Condition, Promise};
 use crate::protocol::NodeId;
 use crate::setup::{Discovered, Setup, View};
-use crate::systems::{Cluster, Dialect, Modes, Pending, System, TestData, UrlOption};
+use crate::systems::{
+    Cluster, DataLossHazard, Dialect, Modes, Pending, System, TestData, UrlOption,
+};
 use crate::topology::Role;
 
 const HOME: &str = "keys that start with `quorate:`";
+const SOURCE: &str = "Redis documentation, \"Replication\"";
 
 const DIALECT: Dialect = Dialect {
     schemes: &["valkey"],
@@ -52,6 +55,10 @@ impl TestData for Redis {
 
     fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
         merge::conclude(discovered)
+    }
+
+    fn is_buffered(&self, _modes: Modes, setup: &Setup) -> bool {
+        unsynced(setup).is_some()
     }
 
     fn home(&self) -> &'static str {
@@ -91,6 +98,10 @@ impl TestData for RedisCluster {
 
     fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
         merge::conclude(discovered)
+    }
+
+    fn is_buffered(&self, _modes: Modes, setup: &Setup) -> bool {
+        unsynced(setup).is_some()
     }
 
     fn home(&self) -> &'static str {
@@ -219,35 +230,32 @@ pub(super) fn check_shards(modes: Modes, setup: &Setup) -> Result<(), String> {
 pub(super) fn promise(usual: Promise, setup: &Setup) -> Promise {
     let Some(view) = setup.view() else { return usual };
     let has_replicas = view.variant.is_none() && setup.nodes.len() > 1;
-    // The reason and the remedy.
-    let diverging = (
-        "A write to a replica reaches no other server, and stays until the primary overwrites it.",
-        "replica-read-only yes",
-    );
-    let forgetting = (
-        "A primary that restarts has only its last snapshot, if any, and its replicas follow it.",
-        "appendonly yes on all servers gives eventual consistency",
-    );
-    let (because, (reason, remedy)) = match (setup.reported(READ_ONLY), setup.reported(APPEND_ONLY))
-    {
-        (Some("no"), _) if has_replicas => {
-            ("replicas accept writes (replica-read-only no)", diverging)
-        }
-        (None, _) if has_replicas => {
-            ("without +info, it is unknown whether replicas accept writes", diverging)
-        }
-        (_, Some("yes")) => return usual,
-        (_, Some(_)) => {
-            ("a crash loses all writes since the last snapshot (appendonly no)", forgetting)
-        }
-        (_, None) => ("without +info, it is unknown whether writes survive a crash", forgetting),
+    let because = match setup.reported(READ_ONLY) {
+        Some("no") if has_replicas => "replicas accept writes (replica-read-only no)",
+        None if has_replicas => "without +info, it is unknown whether replicas accept writes",
+        _ => return usual,
     };
     Promise {
         condition: Condition::WrittenValues,
         because: because.to_owned(),
-        reason: reason.to_owned(),
-        remedy: remedy.to_owned(),
-        source: "Redis documentation, \"Replication\"",
+        reason: "A write to a replica reaches no other server, and stays until the primary overwrites it.".to_owned(),
+        remedy: "replica-read-only yes".to_owned(),
+        source: SOURCE,
         ..usual
     }
+}
+
+/// Why a server that is killed forgets its data; `None` if all keep a log.
+pub(super) fn unsynced(setup: &Setup) -> Option<DataLossHazard> {
+    let reason = match setup.view()?.settings.get(APPEND_ONLY).map(String::as_str) {
+        Some("yes") => return None,
+        Some(_) => {
+            "With appendonly no, a primary restarts with its last snapshot, if any, and its replicas follow it."
+        }
+        None => {
+            "Without +info, it is unknown whether a primary restarts with more than its last snapshot."
+        }
+    };
+    let remedy = "appendonly yes on all servers gives eventual consistency";
+    Some(DataLossHazard { reason, remedy, source: SOURCE })
 }

@@ -18,8 +18,8 @@ use crate::promise::Promise;
 use crate::protocol::{NodeId, Object};
 use crate::setup::Setup;
 use crate::systems::{
-    AnyClient, Cluster, Mode, Modes, Pending, Program, Role, Service, Start, System, SystemInfo,
-    TestData,
+    AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Program, Role, Service, Start,
+    System, SystemInfo, TestData,
 };
 
 const SENTINEL: u16 = 26379;
@@ -99,6 +99,10 @@ impl System for Redis {
 
     fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
         existing::promise(self.promise(modes), setup)
+    }
+
+    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        existing::unsynced(setup)
     }
 
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {

@@ -151,13 +151,11 @@ async fn denial(session: &mut Session, to: &Endpoint) -> io::Result<Option<Strin
         meant.fold(0, |all, grant| all | grant.permissions) & NEEDED == NEEDED
     };
     // Only the server knows its superusers and how it matches addresses and certificates.
+    let is_read_only = to.access.setup.is_some_and(|setup| setup.is_read_only);
+    let rehearsal = session.child(&format!("{PREFIX}rehearsal"));
     if gives_all(&|_| false)
         || session.ask(Ask::Children(&root)).await?.code != NO_AUTH
-            && session
-                .ask(Ask::Rehearse(&session.child(&format!("{PREFIX}rehearsal"))))
-                .await?
-                .failure()?
-                != NO_AUTH
+            && (is_read_only || session.ask(Ask::Rehearse(&rehearsal)).await?.failure()? != NO_AUTH)
     {
         return Ok(None);
     }

@@ -95,6 +95,8 @@ fn config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
 fn settings(system: &str, modes: Modes, setup: &Setup, n: u16) -> Option<String> {
     let Modes { read, write, .. } = modes;
     Some(match (system, read, write) {
+        // A model has a replica on each node, in one data centre.
+        _ if !setup.replicas.is_empty() && setup.replicas != [(String::new(), n)] => return None,
         ("cassandra", ..) => format!("read={read},write={write},commitlog_sync=batch"),
         ("ceph", "primary", _) => format!("min_size={}", write.strip_prefix("min-size-")?),
         ("consul" | "etcd" | "zookeeper", ..) | ("hbase", _, "put") => format!("read={read}"),
@@ -103,7 +105,13 @@ fn settings(system: &str, modes: Modes, setup: &Setup, n: u16) -> Option<String>
         ("glusterfs", ..) => "write=none".to_owned(),
         ("hdfs", ..) => "read=active".to_owned(),
         ("kafka", _, "unclean") => "acks=all,min.insync.replicas=1,unclean=on".to_owned(),
-        ("kafka", ..) => format!("acks={write},min.insync.replicas={}", n.min(2)),
+        ("kafka", ..) => {
+            let usual = n.min(2).to_string();
+            format!(
+                "acks={write},min.insync.replicas={}",
+                setup.setting("min.insync.replicas").unwrap_or(&usual)
+            )
+        }
         ("mongodb", ..) => {
             // All nodes of the model hold data and vote.
             let is_plain = |node: &Node| node.is(Role::Voter) || node.is(Role::Primary);

@@ -207,9 +207,6 @@ impl ExistingNodes {
             None => discover(existing, Members::Listed)?,
         };
         let choice = SystemWithModes { system: existing.system, ..choice };
-        if let Some(why) = existing.system.setup().view().and_then(|view| view.unwritable.clone()) {
-            return Err(LiveError::SetUp { what: "the registers", error: io::Error::other(why) });
-        }
         let (cluster, requests) = connect(choice, existing)?;
         let (test_data, url) = (test_data(choice), &existing.url);
         if exists_at_any(&requests, &cluster, test_data)? {

@@ -140,7 +140,8 @@ impl Probe {
                     observed.is_confirmed = true;
                 }
             }
-            sleep(POLL).await;
+            // MySQL blocks a host after a hundred connections without a login.
+            sleep(if missed.is_empty() { 5 * POLL } else { POLL }).await;
         }
         observed
     }
