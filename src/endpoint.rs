@@ -150,7 +150,7 @@ impl Endpoint {
             "TLS (--tls-ca)"
         };
         io::Error::other(format!(
-            "the connection ends without an answer; the server may require {needs}"
+            "the connection ends without an answer; the server may require {needs}, or be another product"
         ))
     }
 

@@ -14,6 +14,10 @@ fn is_for_programs() -> bool {
 
 /// Prints an error and returns the exit code.
 pub(super) fn report_error(error: &str, exit_code: u8) -> ExitCode {
+    let error = &without_passwords(
+        error,
+        std::env::args_os().filter_map(|argument| argument.into_string().ok()),
+    );
     // If this fails, there is nowhere left to report it.
     let _ = if is_for_programs() {
         print_json(&json!({ "error": { "message": error, "exit_code": exit_code } }))
@@ -29,8 +33,36 @@ pub(super) fn of_arguments(error: &clap::Error) -> ExitCode {
     if error.use_stderr() && is_for_programs() {
         return report_error(&in_short(&error.to_string()), bad_input);
     }
-    let _ = error.print();
+    let text = error.to_string();
+    let hidden = without_passwords(
+        &text,
+        std::env::args_os().filter_map(|argument| argument.into_string().ok()),
+    );
+    let _ = if hidden == text || !error.use_stderr() {
+        error.print()
+    } else {
+        write!(io::stderr(), "{hidden}")
+    };
     if error.use_stderr() { ExitCode::from(bad_input) } else { ExitCode::SUCCESS }
+}
+
+/// Hides the passwords of these arguments, which an error may quote if a URL is malformed or in the wrong place.
+fn without_passwords(error: &str, arguments: impl Iterator<Item = String>) -> String {
+    let mut error = error.to_owned();
+    for argument in arguments {
+        let login = argument.split_once("://").and_then(|(_, rest)| Some(rest.rsplit_once('@')?.0));
+        if let Some(login) = login.filter(|login| login.contains(':')) {
+            error = error.replace(&format!("://{login}"), "://***");
+        }
+        let lower = argument.to_ascii_lowercase();
+        for (at, name) in
+            ["password=", "pwd=", "token="].iter().flat_map(|name| lower.match_indices(name))
+        {
+            let given = argument[at..].split([' ', ',', ';', '&']).next().unwrap_or(name);
+            error = error.replace(given, &format!("{name}***"));
+        }
+    }
+    error
 }
 
 /// The error and its tip in one line, without the usage.
@@ -44,6 +76,20 @@ fn in_short(error: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_error_quotes_no_password() {
+        for argument in [
+            "redis://:Hunter2@a",
+            "x://me:Hun@ter2@a",
+            "host=a Password=Hunter2 port=1",
+            "a:1,token=Hunter2",
+        ] {
+            let error =
+                without_passwords(&format!("found {argument}"), [argument.to_owned()].into_iter());
+            assert!(error.contains("***") && !error.contains("ter2"), "{error}");
+        }
+    }
 
     #[test]
     fn an_error_is_a_line_without_the_usage() {

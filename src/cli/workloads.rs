@@ -137,6 +137,8 @@ pub(super) fn load(path: &Path) -> Result<File> {
             }
             None => String::new(),
         };
+        let is_url = path.to_string_lossy().contains("://");
+        let hint = if is_url { "; expected --connect before a URL".to_owned() } else { hint };
         anyhow::anyhow!("cannot read the workload {name}: {error}{hint}")
     })?;
     Ok(File::parse(path, &text)?)

@@ -14,7 +14,7 @@ impl Deployment {
             let notes =
                 view.notes.iter().map(|note| format!(" {note}")).collect::<Vec<_>>().concat();
             format!(
-                "there is no rule for this cluster of {}; `quorate run --connect` tests it.{notes}",
+                "cannot explain this cluster of {}: there is no rule for it, or too little is known; `quorate run --connect` tests it.{notes}",
                 view.title()
             )
         })?;

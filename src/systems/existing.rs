@@ -284,7 +284,8 @@ mod tests {
             ("redis://user:secret@a b", "found node \"a b\""),
             ("redis://user:sec@ret@a", "found `@`"),
             ("redis://user:secret@a,user:secret@b", "found `@`"),
-            ("redis://a?password=secret", "found the option `password`"),
+            ("redis://a?token=secret", "found the option `token`"),
+            ("redis://a:1,password=secret", "found a password among the nodes"),
             ("etcd://localhost,localhost", "found two nodes called \"localhost\""),
         ] {
             let error = Existing::parse(url).expect_err(url);

@@ -159,22 +159,29 @@ impl Url {
             let shown = url.rsplit('@').next().unwrap_or_default();
             format!("found \"{}\"; {}", shown.split('?').next().unwrap_or_default(), expected())
         })?;
+        // Clients of NATS repeat the scheme and the login for each node.
+        let login = rest.split(',').next().and_then(|first| first.rsplit_once('@'));
+        let login = login.map(|(login, _)| format!("{login}@")).unwrap_or_default();
+        let rest = rest.replace(&format!(",{scheme}://{login}"), ",");
         let scheme = scheme.to_ascii_lowercase();
         if scheme.ends_with("+srv") {
             return Err(format!(
                 "{scheme}:// is not supported; expected the host of a member, from which the others are discovered"
             ));
         }
+        // JDBC and SQLAlchemy name their drivers.
+        let scheme =
+            scheme.trim_start_matches("jdbc:").split('+').next().unwrap_or_default().to_owned();
         let found =
             dialects().find(|(system, dialect)| schemes(*system, dialect).any(|one| one == scheme));
         let (system, _) = found.ok_or_else(|| format!("found \"{scheme}://\"; {}", expected()))?;
-        let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
+        let (login, rest) = rest.rsplit_once('@').unwrap_or(("", &rest));
         if login.contains(['@', '/']) {
             return Err("found `@` or `/` in the user or the password; expected %40 or %2F, and one login before \
                         the first node"
                 .to_owned());
         }
-        let (user, password) = match login.split_once(':') {
+        let (user, mut password) = match login.split_once(':') {
             Some((user, password)) => (user, Some(decoded(password))),
             None => (login, None),
         };
@@ -185,7 +192,15 @@ impl Url {
         url.set_path(&decoded(path.trim_end_matches('/')))?;
         for option in query.split('&').filter(|option| !option.is_empty()) {
             let (name, value) = option.split_once('=').unwrap_or((option, ""));
-            url.set(&decoded(name), &decoded(value))?;
+            match name {
+                "user" => value
+                    .replace('@', "%40")
+                    .replace([':'], "%3A")
+                    .replace('/', "%2F")
+                    .clone_into(&mut url.user),
+                "password" => password = Some(decoded(value)),
+                _ => url.set(&decoded(name), &decoded(value))?,
+            }
         }
         Ok((url, password))
     }
@@ -367,6 +382,14 @@ impl Address {
             Some((name, address)) => (Some(name), address),
             None => (None, text.trim()),
         };
+        // It would be looked up as a host.
+        if name.is_some_and(|name| {
+            ["password", "pwd", "token"].contains(&&name.to_ascii_lowercase()[..])
+        }) {
+            return Err(format!(
+                "found a password among the nodes; expected it before them, or in {PASSWORD}"
+            ));
+        }
         let (host, port) = host_and_port(address).ok_or_else(wrong)?;
         let name = name.map_or_else(|| Self::plain_name(host), str::to_owned);
         if !Self::is_host(host)

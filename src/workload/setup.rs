@@ -23,6 +23,9 @@ pub(super) fn release(name: &str) -> Result<Option<Selected>, String> {
     if let Some(system) = named(name) {
         return Ok(Some((system, None)));
     }
+    if name.contains("://") {
+        return Err("found a URL; expected --connect for that".to_owned());
+    }
     // `valkey-cluster@9` is a cluster of that release.
     let product = name.replacen("-cluster", "", 1);
     let release = match Release::parse(&product) {
@@ -69,7 +72,11 @@ pub(super) fn read(
     }
     for (field, own) in [("system.rf", Setting::REPLICAS), ("system.node", Setting::NODE)] {
         if let Some(place) = file.place(field).filter(|_| setting(system, own).is_none()) {
-            return Err(source.error(place, field, format!("does not apply to {name}")));
+            return Err(source.error(
+                place,
+                field,
+                format!("does not apply to {name}; expected only the number of nodes, as in --n 5"),
+            ));
         }
     }
     if let Some(Field { value, place }) = file.get::<PathBuf>("system.program")? {

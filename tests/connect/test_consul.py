@@ -23,7 +23,7 @@ def consul(hosts, command, *words):
 
 def token(hosts, name, rules):
     consul(hosts, "acl policy create -name", name, "-rules", rules)
-    secret = "{}-1111-1111-1111-111111111111".format(os.urandom(4).hex())
+    secret = f"{os.urandom(4).hex()}-1111-1111-1111-111111111111"
     consul(hosts, "acl token create -policy-name", name, "-secret", secret)
     return secret
 

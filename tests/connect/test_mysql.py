@@ -206,6 +206,11 @@ class TestMySql:
         assert_refused(hosts.test("mysql://app@n1/shop", "--read", "sync", env=PASSWORD), '"sync"', "mysql")
         assert_refused(hosts.test("mysql://app@n1/shop", "--read", "any", env=PASSWORD), "no effect")
         assert_refused(hosts.quorate("explain", "--connect", "mysql://tester@n1", env=PASSWORD), "no rule")
+        rights = "CREATE, SELECT, INSERT, UPDATE ON shop.*"
+        mysql.sql("n1", f"CREATE USER keeper IDENTIFIED BY 'secret'; GRANT {rights} TO keeper")
+        run = hosts.test("mysql://keeper:secret@n1/shop", "--start-timeout", "1s")
+        assert_refused(run, "DROP command denied")
+        assert "could not be removed" not in run.text
         mysql.assert_clean()
 
     def test_doctor_removes_only_the_test_data_and_only_at_the_source(self, mysql: Servers) -> None:

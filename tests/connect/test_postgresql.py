@@ -203,7 +203,7 @@ def test_explain_knows_that_the_primary_is_down(cluster):
     with killed(cluster, "n1"):
         for url, members in [("postgresql://watcher@n2/shop", 2), (LISTED, 3)]:
             cluster.until(lambda url=url: cluster.explain(url, env=LOGIN)["down"] == ["n1"], 30)
-            answer = cluster.explain(url, "--with", "no-failover", env=LOGIN)
+            answer = cluster.explain(url, env=LOGIN)
             assert (answer["n"], answer["now"]["writes"]) == (members, False)
             assert any("settings of a standby" in note for note in answer["notes"])
 
@@ -373,7 +373,7 @@ def test_other_products_are_tested_without_discovery(single):
     run = single.test(url)
     assert_kept(run)
     assert (run.verdict["system"]["product"], run.verdict["system"]["version"]) == ("CockroachDB", "23.1.11")
-    assert_refused(single.quorate("explain", "--connect", url), "no rule for this cluster of CockroachDB")
+    assert_refused(single.quorate("explain", "--connect", url), "cannot explain this cluster of CockroachDB")
     assert is_clean(single)
 
 

@@ -175,6 +175,17 @@ def test_explain_answers_for_the_servers_that_are_up(hosts):
         hosts.fault("start", "n1")
 
 
+def test_explain_knows_that_the_primary_lacks_replicas(hosts):
+    cli(hosts, "n1", "config", "set", "min-replicas-to-write", "2")
+    try:
+        assert hosts.explain(f"valkey://{WATCHER}n1")["now"]["writes"]
+        hosts.fault("kill", "n3")
+        hosts.until(lambda: not hosts.explain(f"valkey://{WATCHER}n1")["now"]["writes"], 30)
+    finally:
+        cli(hosts, "n1", "config", "set", "min-replicas-to-write", "0")
+        hosts.fault("start", "n3")
+
+
 def test_writable_replicas_promise_nothing(hosts):
     cli(hosts, "n2", "config", "set", "replica-read-only", "no")
     try:

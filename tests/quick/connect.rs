@@ -76,6 +76,19 @@ fn what_a_url_cannot_have_is_refused_by_name() {
 }
 
 #[test]
+fn the_urls_of_applications_are_understood() {
+    for (url, recorded) in [
+        ("jdbc:postgresql://a/db?user=app&password=secret", "postgresql://app@a/db"),
+        ("postgresql+psycopg2://app:secret@a/db", "postgresql://app@a/db"),
+        ("nats://app:secret@a:1,nats://app:secret@b:2", "nats://app@a:1,b:2"),
+    ] {
+        let existing = Existing::parse(url).expect(url);
+        assert_eq!(existing.url, recorded);
+        assert_eq!(existing.login.map(|login| login.password).as_deref(), Some("secret"));
+    }
+}
+
+#[test]
 fn a_token_is_not_recorded() {
     for url in ["nats://secret@a", "nats://:secret@a", "consul://secret@a"] {
         let existing = Existing::parse(url).expect("it is valid");

@@ -141,7 +141,8 @@ fn writes_of_cassandra_at_each_quorum_leave_no_stale_reads() {
     if is_there("cassandra") {
         let (run, called) = Run::of("cassandra", "cassandra-each-quorum", "");
         called.ends(0);
-        assert_eq!(run.verdict["staleness"]["stale"], 0, "{:#}", run.verdict);
+        let violations = run.verdict["violations"].as_array().expect("it is a list");
+        assert!(violations.iter().all(|one| one["anomaly"] != "stale-read"), "{:#}", run.verdict);
     }
 }
 

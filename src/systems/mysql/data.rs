@@ -53,6 +53,8 @@ async fn create(connection: &mut Connection, cluster: &Cluster, node: NodeId) ->
     if let Some(why) = session::objection(connection, cluster, node).await? {
         return Err(io::Error::other(why));
     }
+    // What this user could not remove must not be created. Nothing of that name exists yet.
+    connection.run(&format!("DROP {}", removed(cluster))).await?;
     if !is_guest(cluster) {
         connection.run("CREATE DATABASE IF NOT EXISTS quorate").await?;
         // Filters of replication judge CREATE TABLE by the current database, but rows by their own. A replica that gets
@@ -66,6 +68,15 @@ async fn create(connection: &mut Connection, cluster: &Cluster, node: NodeId) ->
     connection.run(cluster.statements.get("create").unwrap_or(&usual)).await.map(drop)
 }
 
+/// What `DROP` removes.
+fn removed(cluster: &Cluster) -> &'static str {
+    if is_guest(cluster) {
+        "TABLE IF EXISTS quorate_registers"
+    } else {
+        "DATABASE IF EXISTS quorate"
+    }
+}
+
 /// Any server that is writable and no replica may remove it: there may have been a failover.
 async fn remove(connection: &mut Connection, cluster: &Cluster) -> io::Result<()> {
     if matches!(Kind::of(cluster.setup().view()), Kind::Source | Kind::Group)
@@ -74,12 +85,7 @@ async fn remove(connection: &mut Connection, cluster: &Cluster) -> io::Result<()
         return Err(io::Error::other(why));
     }
     if exists(connection, cluster).await? {
-        let what = if is_guest(cluster) {
-            "TABLE IF EXISTS quorate_registers"
-        } else {
-            "DATABASE IF EXISTS quorate"
-        };
-        connection.run(&format!("DROP {what}")).await?;
+        connection.run(&format!("DROP {}", removed(cluster))).await?;
     }
     Ok(())
 }

@@ -50,6 +50,9 @@ pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {
     }
     if let Some(tool) = views.iter().find_map(|(_, view)| view.settings.get(FAILOVER)) {
         merged.settings.insert(FAILOVER.to_owned(), tool.clone());
+        if primary.is_none() {
+            merged.notes.push(format!("No primary answers, so nothing works that needs one until {tool} promotes a standby."));
+        }
     }
     merged.datasets = vec![dataset(merged, list)];
     for peer in &mut merged.members {
@@ -65,7 +68,10 @@ fn dataset(view: &View, mut list: Synchronous) -> Stored {
     list.names = names;
     let reported = |name: &str| Some((name.to_owned(), view.settings.get(name)?.clone()));
     let fsync = reported(FSYNC).filter(|(_, value)| value == "off");
-    let settings = [reported(COMMIT), Some((STANDBYS.to_owned(), list.to_string())), fsync];
+    // PostgreSQL itself promotes no standby, which a run assumes, too.
+    let stays = (!view.settings.contains_key(FAILOVER))
+        .then(|| ("no-failover".to_owned(), "on".to_owned()));
+    let settings = [reported(COMMIT), Some((STANDBYS.to_owned(), list.to_string())), fsync, stays];
     Stored { settings: settings.into_iter().flatten().collect(), ..Stored::default() }
 }
 

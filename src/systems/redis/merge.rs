@@ -6,6 +6,7 @@ use super::describe::{
     APPEND_ONLY, CLUSTER, CONNECTED, EVICTION, MIN_REPLICAS, READ_ONLY, SENTINELS, SYNC,
 };
 use super::watchers::QUORUM;
+use crate::protocol::NODE_COUNT_MAX;
 use crate::setup::{Discovered, Peer, Stored, View};
 use crate::topology::Role;
 
@@ -48,6 +49,9 @@ pub(super) fn conclude(all: &mut Discovered) -> Result<(), String> {
     }
     let Discovered { merged, views, .. } = all;
     merged.settings = settings(views);
+    if !is_sharded {
+        add_awaited(merged);
+    }
     let names = [APPEND_ONLY, SYNC, MIN_REPLICAS, QUORUM];
     let mut ruled: Vec<_> = names
         .iter()
@@ -86,6 +90,19 @@ pub(super) fn conclude(all: &mut Discovered) -> Result<(), String> {
     }
     merged.notes.extend(notes);
     Ok(())
+}
+
+/// Adds the replicas without which the primary refuses writes, if it has forgotten them because they are down.
+fn add_awaited(merged: &mut View) {
+    let known = merged.members.iter().filter(|peer| peer.node.has_data()).count();
+    let is_complete = count(merged, CONNECTED).is_some();
+    for number in known
+        ..=count(merged, MIN_REPLICAS).filter(|_| is_complete).unwrap_or(0).min(NODE_COUNT_MAX - 1)
+    {
+        let mut peer = Peer::new("", &format!("replica{number}"), "");
+        peer.node.is_down = true;
+        merged.members.push(peer);
+    }
 }
 
 fn is_down(view: &View) -> bool {
@@ -147,6 +164,11 @@ fn settings(views: &[(String, View)]) -> BTreeMap<String, String> {
     let number = |value: &&String| value.parse::<u32>().unwrap_or(0);
     let appends = weakest(APPEND_ONLY, &["no", "yes"]);
     let quorum = values(QUORUM).max_by_key(number);
+    // Whether writes work now depends on the present primaries alone.
+    let primaries = views.iter().filter(|(_, view)| is(view, Role::Primary));
+    let awaited =
+        primaries.filter_map(|(_, view)| view.settings.get(MIN_REPLICAS)).min_by_key(number);
+    let awaited = awaited.or_else(|| values(MIN_REPLICAS).min_by_key(number));
     let mut replicas = views.iter().filter(|(_, view)| is_server(view) && !is(view, Role::Primary));
     let is_known = replicas.all(|(_, view)| view.settings.contains_key(READ_ONLY));
     [
@@ -156,7 +178,7 @@ fn settings(views: &[(String, View)]) -> BTreeMap<String, String> {
             weakest(SYNC, &["no", "everysec", "always"])
                 .filter(|_| appends.is_some_and(|one| one == "yes")),
         ),
-        (MIN_REPLICAS, values(MIN_REPLICAS).min_by_key(number).filter(|value| number(value) > 0)),
+        (MIN_REPLICAS, awaited.filter(|value| number(value) > 0)),
         (READ_ONLY, weakest(READ_ONLY, &["no", "yes"]).filter(|value| is_known || *value == "no")),
         (EVICTION, values(EVICTION).next()),
         (CONNECTED, values(CONNECTED).next()),

@@ -62,7 +62,9 @@ pub enum LiveError {
         log: String,
     },
     /// A node of a cluster that already runs does not accept connections.
-    #[error("node {node} cannot be reached at {at}: {error}")]
+    #[error(
+        "node {node} cannot be reached at {at}: {error}; expected each node in the URL to be up"
+    )]
     Unreachable {
         /// The node.
         node: String,
@@ -83,8 +85,8 @@ pub enum LiveError {
     },
     /// A cluster that already runs has registers that are not of this run.
     #[error(
-        "the cluster already has {home}: another run uses it, or was killed; expected none, which \
-         `quorate doctor --connect {url}` achieves"
+        "the cluster already has {home}: another run uses it, or was killed; expected none. \
+         `quorate doctor --connect {url}` deletes whatever has that name"
     )]
     Occupied {
         /// What contains the registers.

@@ -48,8 +48,10 @@ const CHANGE: Duration = Duration::from_secs(20);
 /// The time limit of a command.
 const COMMAND: Duration = Duration::from_secs(30);
 
-/// Repeats a command until it succeeds, as other watchdogs may still be restarting nodes.
-const REPEAT: &str = "for i in $(seq 60); do \"$@\" && exit; sleep 1; done";
+/// Repeats a command for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
+/// hit another run.
+const REPEAT: &str =
+    "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
 
 /// A node, and for a link also the node whose messages it no longer receives.
 type Target = (NodeId, Option<NodeId>);
@@ -112,7 +114,7 @@ pub(super) struct ExistingNodes {
     /// The effects that were seen.
     confirmed: BTreeSet<Effect>,
     failure: Option<LiveError>,
-    /// Removes the registers if the harness dies.
+    /// Removes the registers if the harness dies; `None` if they could not be created.
     cleaner: Option<Watchdog>,
 }
 
@@ -240,7 +242,13 @@ impl ExistingNodes {
             failure: None,
             cleaner: Some(cleaner),
         };
-        nodes.create(live)?;
+        if let Err(error) = nodes.create(live) {
+            // A user who may create nothing may not remove anything either.
+            if matches!(exists_at_any(&nodes.requests, &nodes.cluster, test_data), Ok(false)) {
+                nodes.cleaner.take().into_iter().for_each(Watchdog::dismiss);
+            }
+            return Err(error);
+        }
         Ok(nodes)
     }
 
@@ -583,6 +591,9 @@ impl Drop for ExistingNodes {
         while !self.running.is_empty() || !self.waiting.is_empty() {
             thread::sleep(Duration::from_millis(5));
             self.poll();
+        }
+        if self.cleaner.is_none() {
+            return;
         }
         let test_data = test_data(self.choice);
         // A node that was killed may still be starting.

@@ -143,7 +143,7 @@ impl Search<'_> {
         }
         let late = |_| {
             Err(io::Error::other(format!(
-                "no answer after {ANSWER:?}; it may be paused, or require TLS"
+                "no answer after {ANSWER:?}; it may be paused, require TLS, or be another product"
             )))
         };
         let asked = pending.into_iter().map(|(address, answer)| match answer {
