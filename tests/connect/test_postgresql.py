@@ -175,7 +175,7 @@ def test_an_ordinary_user_sees_the_standbys_but_not_their_addresses(cluster):
     system = cluster.test(ONE, env=LOGIN).verdict["system"]
     assert system["left_out"] == {"east": "its address is unknown", "west": "its address is unknown"}
     assert "GRANT pg_monitor TO app" in system["notes"][0]
-    answer = cluster.explain(LISTED, env=LOGIN)
+    answer = cluster.explain(LISTED, "--set", "no-failover=off", env=LOGIN)
     assert states(answer) == {"n1": "primary", "n2": "voter", "n3": "voter"}
     assert (answer["survives"]["writes"], answer["keeps_acknowledged_writes"]) == (1, True)
 
@@ -228,7 +228,7 @@ def test_standbys_have_stale_reads(cluster):
 
 def test_the_guarantee_follows_the_settings(cluster):
     with setting(cluster, "synchronous_standby_names", ""):
-        assert not cluster.explain(ONE, env=LOGIN)["keeps_acknowledged_writes"]
+        assert not cluster.explain(ONE, "--set", "no-failover=off", env=LOGIN)["keeps_acknowledged_writes"]
         assert "commits wait for none" in cluster.test(ONE, env=LOGIN).verdict["promise"]["reason"]
         assert_refused(cluster.test(ONE, "--write", "remote_apply", env=LOGIN), "has no effect")
     with setting(cluster, "synchronous_commit", "off"):
