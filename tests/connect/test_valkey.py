@@ -136,7 +136,7 @@ def test_an_ordinary_user_is_told_what_is_hidden(hosts):
     assert "Without +info" in hosts.quorate("explain", "--connect", f"valkey://{APP}n1").text
     assert_refused(hosts.test(f"valkey://{APP}n2"), "none of the nodes is the primary")
     run = hosts.test(f"valkey://{APP}n1,n2,n3")
-    assert_guarantees(run, "nothing")
+    assert_guarantees(run)
     assert roles(run) == ["primary", "voter", "voter"]
     assert hosts.explain(f"valkey://{APP}n1,n2,n3")["promise"]["condition"] == "nothing"
 
