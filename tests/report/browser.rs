@@ -113,16 +113,16 @@ impl Browser {
             skip("chromium and chromedriver");
             return None;
         };
-        let driver = Command::new(driver)
-            .arg("--port=0")
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("the driver starts");
-        let mut driver = Driver(driver);
-        let out = BufReader::new(driver.0.stdout.take().expect("it is piped"));
-        let port = out.lines().map_while(Result::ok).find_map(|line| port(&line));
-        let port = port.expect("the driver names its port");
+        let attempt = |_| {
+            let mut command = Command::new(&driver);
+            command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::null());
+            let mut driver = Driver(command.spawn().expect("the driver starts"));
+            let out = BufReader::new(driver.0.stdout.take().expect("it is piped"));
+            let port = out.lines().map_while(Result::ok).find_map(|line| port(&line))?;
+            Some((driver, port))
+        };
+        // The driver listens in both versions of IP, and exits if the port that it got in one is taken in the other.
+        let (driver, port) = (0..5).find_map(attempt).expect("the driver names its port");
         let profile = tempfile::tempdir().expect("a temporary directory");
         let wanted =
             json!({ "capabilities": { "alwaysMatch": capabilities(&chromium, profile.path()) } });
