@@ -181,6 +181,9 @@ impl KnownError {
     /// The name of the error of a node that failed while it handled a request.
     pub const INTERNAL: &str = "internal-server-error";
 
+    /// The name of the error of a node whose log ends before the offset that was asked for.
+    pub(crate) const BEYOND_THE_END: &str = "offset-out-of-range";
+
     /// An error after which the operation certainly did not and never will take effect.
     pub const fn fail(pattern: &'static str, name: &'static str, reason: &'static str) -> Self {
         Self { pattern, name, is_definite: true, reason }

@@ -28,7 +28,7 @@ pub struct Endpoint {
 }
 
 /// What a server requires of clients.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Access {
     /// The user and the password.
     pub login: Option<Login>,
@@ -71,7 +71,7 @@ impl<S: AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send> Duplex for S {}
 
 /// TLS, which this build lacks.
 #[cfg(not(feature = "tls"))]
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 enum Tls {}
 
 #[cfg(not(feature = "tls"))]

@@ -11,6 +11,7 @@ mod script;
 
 pub use assignment::NodeAssignment;
 pub use faults::FaultWindow;
+pub(crate) use runner::{Ended, Load, Observed, Routing, Served, offer};
 pub use runner::{FinalReads, Recovery, SimulatedRun};
 
 use std::io::Write;

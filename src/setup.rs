@@ -20,6 +20,12 @@ pub struct Setup {
     pub settings: BTreeMap<String, String>,
     /// The nodes of the run, in order; empty if neither regions nor roles are known.
     pub nodes: Vec<Node>,
+    /// Whether the latencies of the workload's links are added to the real ones.
+    pub delays_links: bool,
+    /// Whether clients are timed, so that they must send nothing but their operations.
+    pub(crate) is_timed: bool,
+    /// The size of a value in bytes; 0 for a bare number.
+    pub(crate) value_size: usize,
     /// Whether no test data will be created, so that discovery must not even try the right to do so.
     pub is_read_only: bool,
     /// What a cluster that already runs has reported.
@@ -110,6 +116,7 @@ impl PartialEq for Setup {
         (&self.program, &self.release, &self.replicas, &self.settings)
             == (&other.program, &other.release, &other.replicas, &other.settings)
             && (&self.nodes, &self.discovered) == (&other.nodes, &other.discovered)
+            && (self.delays_links, self.value_size) == (other.delays_links, other.value_size)
     }
 }
 

@@ -47,6 +47,11 @@ impl Estimate {
         Self { value, low, high }
     }
 
+    /// Whether the intervals have a value in common.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        self.low <= other.high && other.low <= self.high
+    }
+
     /// Half the width of the interval.
     pub fn half_width(&self) -> f64 {
         (self.high - self.low) / 2.0

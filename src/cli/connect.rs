@@ -7,6 +7,7 @@ use clap::Args;
 
 use crate::endpoint::TlsFiles;
 use crate::systems::{Existing, HOSTNAME};
+use crate::workload::{File, Overrides};
 use crate::world::live::{Members, discover};
 
 #[derive(Debug, Clone, Args)]
@@ -45,6 +46,17 @@ impl TlsArgs {
             existing.set_option(HOSTNAME, "skip").map_err(anyhow::Error::msg)?;
         }
         Ok(existing)
+    }
+
+    /// Gives these options to a workload.
+    pub(super) fn set_up(&self, file: &mut File) {
+        let (tls_ca, tls_cert, tls_key) = (self.ca.clone(), self.cert.clone(), self.key.clone());
+        file.apply_overrides(Overrides { tls_ca, tls_cert, tls_key, ..Overrides::default() });
+        file.set_of_system(
+            "tls_skip_hostname",
+            "--tls-skip-hostname",
+            self.skips_hostname.then_some(true),
+        );
     }
 
     /// Fails if any of these options was given, because there is no cluster to connect to.

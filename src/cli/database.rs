@@ -1,7 +1,12 @@
 //! Options that describe a cluster of a database: its settings, such as Cassandra's consistency levels, and its nodes.
 
+mod lists;
+
+pub(super) use lists::{Factors, Vocabulary};
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
@@ -81,7 +86,11 @@ impl Modelled {
 fn read(path: &PathBuf) -> Result<(String, String)> {
     let name = path.display().to_string();
     let text = if name == "-" {
-        std::io::read_to_string(std::io::stdin())
+        // A list of settings makes a deployment of the same files several times.
+        static INPUT: OnceLock<String> = OnceLock::new();
+        let read =
+            || std::io::read_to_string(std::io::stdin()).map(|text| INPUT.get_or_init(|| text));
+        INPUT.get().map_or_else(read, Ok).cloned()
     } else {
         std::fs::read_to_string(path)
     };
@@ -183,13 +192,24 @@ impl DatabaseArgs {
         if !self.is_named(like) {
             return self.refuse().map(|()| None);
         }
-        let deployment = self.deployment(like, counts)?;
-        let (config, left_out) = deployment.simulated().map_err(Error::msg)?;
-        for note in deployment.notes.iter().chain(&left_out) {
+        let (modelled, notes) = self.model(like, counts, file)?;
+        for note in notes {
             tracing::warn!("{note}");
         }
+        Ok(Some(modelled))
+    }
+
+    /// Replaces the cluster of a workload by the model of the database. Returns notes on what that leaves out, too.
+    pub(super) fn model(
+        &self,
+        like: Option<&str>,
+        counts: Vec<String>,
+        file: &mut File,
+    ) -> Result<(Modelled, Vec<String>)> {
+        let deployment = self.deployment(like, counts)?;
+        let (config, left_out) = deployment.simulated().map_err(Error::msg)?;
         file.like(&config)?;
-        Ok(Some(Modelled(config)))
+        Ok((Modelled(config), deployment.notes.iter().chain(&left_out).cloned().collect()))
     }
 
     /// Takes the number of replicas from another option, such as `--n`. Fails if `--rf` is given, too.

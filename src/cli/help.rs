@@ -23,14 +23,14 @@ const SUBJECTS: [(&str, &str); 17] = [
     ),
     (
         "Cluster that already runs",
-        "connect dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples",
+        "connect dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
     ),
     (
         "Requirements",
         "consistency may_lose_writes failures lose_rack lose_data_centre max_latency percentile max_stale \
          clients_in",
     ),
-    ("Database settings", "like rf read write pr pw min_insync with set"),
+    ("Database settings", "like rf factors read write pr pw min_insync with set"),
     ("Deployment of a database", "deployment only racks node controllers down"),
     ("Questions about a database", "restart change details"),
     (
@@ -38,9 +38,12 @@ const SUBJECTS: [(&str, &str); 17] = [
         "model format initial failed_cas nil_read allow_internal_anomalies version_order key_order \
          stream",
     ),
-    ("Clients", "clients keys ops rate writers readers ops_per_client"),
+    (
+        "Clients",
+        "clients keys ops rate writers readers ops_per_client sweep ycsb share_of_reads distribution value_size duration warm_up threads",
+    ),
     ("Faults", "nemesis conditions crashes duplicates skews timers"),
-    ("World", "world hosts ssh_config start_timeout latencies seed"),
+    ("World", "world hosts ssh_config start_timeout latencies seed service_time node_model"),
     ("Nodes", "capacity fail latency"),
     ("Strategy", "read_fraction optimize load_limit network_limit latency_limit spare"),
     ("Search", "search resilience max_tried"),
@@ -49,7 +52,7 @@ const SUBJECTS: [(&str, &str); 17] = [
     ("Limits", "time_limit time rounds depth states memory budget"),
     (
         "Result",
-        "condition expect until_violation record_only store save certificate csv html svg junit \
+        "condition expect until_violation record_only store save certificate csv html svg hdr baseline tolerance junit \
          markdown output json quiet",
     ),
 ];

@@ -9,6 +9,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::Exit;
+use super::compare::Calibration;
 use super::connect::{TlsArgs, discover_for_test};
 use super::interrupt::Interrupt;
 use super::number::number_in;
@@ -19,6 +20,7 @@ use crate::judge::quantile;
 use crate::leftovers::TempDir;
 use crate::systems::{Existing, Mode, Modes, SystemWithModes};
 use crate::time::{MILLISECOND, Nanos};
+use crate::workload::{self, Overrides};
 use crate::world::live::{NodeLatencies, RunPaths, measure as measure_nodes};
 
 const EXAMPLES: &str = "Examples:
@@ -28,6 +30,8 @@ const EXAMPLES: &str = "Examples:
     --zone dc1=a1,a2,a3 --zone dc2=b1,b2,b3 --from dc1 --save network.csv
       from a machine in dc1; adds to a file that `quorate recommend --latencies`
       and `quorate compare --latencies` read. Repeat this in dc2, with --from dc2
+  quorate measure --connect cassandra://10.0.0.1 --save-model nodes.json
+      calibrates the simulator, for `quorate compare --like cassandra --model`
 
 Like `quorate run --connect`, this creates test data of its own, and removes it.";
 
@@ -57,6 +61,9 @@ pub(super) struct MeasureArgs {
     /// Add the round-trip times to this CSV file.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
+    /// Also fit the times of simulated nodes to this cluster, and write them to this file for `quorate compare --model`.
+    #[arg(long, value_name = "FILE")]
+    save_model: Option<PathBuf>,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -162,6 +169,11 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     let existing = discover_for_test(&existing)?;
     let choice = args.choice(&existing)?;
     let (from, zones) = args.zones(&existing)?;
+    let mut file = workload::File::default();
+    file.apply_overrides(Overrides { connect: Some(args.connect.clone()), ..Overrides::default() });
+    args.tls.set_up(&mut file);
+    file.set_discovered(existing.clone());
+    let probes = args.save_model.as_ref().map(|_| Calibration::of(file, &from)).transpose()?;
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
     let interrupt = Interrupt::listen()?;
     let mut place = RunPaths::new(this_program(), scratch.path().to_owned());
@@ -176,6 +188,9 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     }
     if let Some(path) = &args.save {
         save(path, &from, &zones, &measured)?;
+    }
+    if let Some((path, probes)) = args.save_model.as_ref().zip(probes) {
+        probes.run(path, scratch.path(), interrupt, args.output)?;
     }
     let rows = || existing.nodes.iter().zip(&zones).zip(&measured);
     let json = || {

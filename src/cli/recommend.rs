@@ -13,7 +13,7 @@ use super::requirements::{RequirementArgs, share, simulate};
 use crate::campaign::compare::{Comparison, ComparisonPlan, FaultScenario};
 use crate::campaign::recommend::{Candidate, Ranked, Requirements, candidates_of, rank};
 use crate::promise::Condition;
-use crate::report::{Background, Recommendation, comparison_page};
+use crate::report::{Background, Compared, PageAnswer, Recommendation};
 use crate::topology::Domain;
 
 const EXAMPLES: &str = "Examples:
@@ -162,7 +162,10 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     if let Some(path) = &args.html {
         let advice = recommendation.text_with(&background);
         let advice = advice.split("\n\n").take(2).collect::<Vec<_>>().join("\n\n");
-        write_file(path, &comparison_page(&plan, &comparison, Some(&advice)))?;
+        let chosen =
+            ranked.first().filter(|best| best.missed.is_empty()).map(|best| best.candidate);
+        let answer = Some(PageAnswer::of_text(&advice, chosen));
+        write_file(path, &Compared::with(&plan, &comparison, |compared| compared.page(answer)))?;
     }
     args.output.print(
         || recommendation.json_with(&background),

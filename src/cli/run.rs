@@ -12,6 +12,7 @@ use super::budget::BudgetArgs;
 use super::connect::{TlsArgs, discover_for_test};
 use super::database::{DatabaseArgs, Modelled};
 use super::interrupt::Interrupt;
+use super::latencies::{apply, measured};
 use super::number::{number, rate};
 use super::output::OutputArgs;
 use super::progress::Progress;
@@ -135,6 +136,10 @@ pub(super) struct RunArgs {
     /// Where the cluster runs (default: sim; netns for an installed database, processes for an external program).
     #[arg(long, value_enum)]
     world: Option<WorldKind>,
+    /// CSV file of round-trip times between nodes or zones, as for `quorate compare`. With --system, the real links are
+    /// delayed.
+    #[arg(long, value_name = "FILE")]
+    latencies: Option<PathBuf>,
     /// For --world remote: the ssh destination of each node, in order.
     #[arg(long, value_name = "[USER@]HOST", value_delimiter = ',')]
     hosts: Vec<String>,
@@ -296,9 +301,6 @@ impl RunArgs {
             system: self.system.clone(),
             connect: self.connect.clone(),
             commands: self.commands.clone(),
-            tls_ca: self.tls.ca.clone(),
-            tls_cert: self.tls.cert.clone(),
-            tls_key: self.tls.key.clone(),
             read: of_system(&self.database.read),
             write: of_system(&self.database.write),
             maelstrom: self.maelstrom.clone(),
@@ -318,13 +320,23 @@ impl RunArgs {
             "--program",
             self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
         );
-        file.set_of_system(
-            "tls_skip_hostname",
-            "--tls-skip-hostname",
-            self.tls.skips_hostname.then_some(true),
-        );
+        self.tls.set_up(&mut file);
+        if self.latencies.is_some() && has_system {
+            file.set_of_system("delay_links", "--latencies", Some(true));
+        }
         // Whatever is wrong without the cluster is found before it is contacted.
-        let workload = file.resolve_to_run()?;
+        let mut workload = file.resolve_to_run()?;
+        if let Some(path) = &self.latencies {
+            let world = world_of(self.world, &workload)?;
+            if workload.script.is_some()
+                || !has_system && matches!(world, WorldKind::Netns | WorldKind::Remote)
+            {
+                bail!(
+                    "--latencies: these links cannot be delayed; expected --system, or --world sim or processes without a script"
+                );
+            }
+            apply(&mut workload, path, &measured(path)?)?;
+        }
         let Some(existing) = workload.existing.as_ref().filter(|_| !self.dry_run) else {
             return Ok((workload, modelled));
         };

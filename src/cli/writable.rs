@@ -7,8 +7,18 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::ArgMatches;
 
 /// Options that name an output file.
-const FILES: [&str; 8] =
-    ["csv", "html", "svg", "junit", "markdown", "certificate", "output", "save"];
+const FILES: [&str; 10] = [
+    "csv",
+    "html",
+    "svg",
+    "hdr",
+    "save_model",
+    "junit",
+    "markdown",
+    "certificate",
+    "output",
+    "save",
+];
 /// Options that name an output directory.
 const DIRECTORIES: [&str; 2] = ["store", "into"];
 /// Commands that only read the store.
@@ -22,7 +32,8 @@ pub(super) fn refuse_unwritable(matches: &ArgMatches) -> Result<()> {
     let path = |name: &str| matches.try_get_one::<PathBuf>(name).ok().flatten();
     for name in FILES {
         if let Some(path) = path(name) {
-            try_file(path).with_context(|| format!("--{name} {}", path.display()))?;
+            try_file(path)
+                .with_context(|| format!("--{} {}", name.replace('_', "-"), path.display()))?;
         }
     }
     for name in DIRECTORIES.iter().filter(|_| !READERS.contains(&command)) {

@@ -23,6 +23,7 @@ use tokio_rustls::rustls::{
 use super::{Duplex, Stream, TlsFiles};
 
 /// How to connect to one server with TLS.
+#[derive(Clone)]
 pub(super) struct Tls {
     connector: TlsConnector,
     /// The name in the certificate of the server.

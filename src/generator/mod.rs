@@ -4,8 +4,12 @@
 //! A *worker* is one thread of clients. After an operation of unknown outcome it continues as a new process, with a new
 //! number, as in Jepsen.
 
+mod arrivals;
+mod keys;
 mod registers;
 
+pub(crate) use arrivals::{Arrival, Arrivals, Function, Shape};
+pub(crate) use keys::KeyDistribution;
 pub use registers::{Mix, RegisterSettings, Registers, Writers};
 
 use rand::RngExt as _;

@@ -2,7 +2,33 @@
 //! in one phase; a read queries a quorum and returns the value with the latest timestamp.
 
 use super::prelude::*;
-use super::versioned::{Goal, Versioning, store};
+use super::versioned::{self, Goal, Versioning, store};
+
+words! {
+    /// When a read with `write_back` stores its value before it returns.
+    WriteBackOn => {
+        /// Every time.
+        Always = "always",
+        /// Unless the replicas that answered agree, like Cassandra's blocking read repair.
+        Mismatch = "mismatch",
+    }
+}
+
+settings! { lww, |_n|
+    /// When a read writes back. With `mismatch`, it takes one round trip if the replicas agree.
+    write_back_on: WriteBackOn = WriteBackOn::Always;
+}
+
+/// Whether a read skips its write-back if all answers agree. Every later read must then meet one of those replicas, or
+/// with consistency levels, the write-back would only reach these anyway.
+pub(super) fn trusts_agreement(config: &Configuration) -> bool {
+    let Configuration { n, r, w, .. } = *config;
+    let is_enough = config.levels.is_some() || config.system.is_none() && (2 * r > n || r >= w);
+    config.protocol == Protocol::Lww
+        && config.write_back
+        && config.own.lww.write_back_on == WriteBackOn::Mismatch
+        && is_enough
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Lww;
@@ -15,6 +41,15 @@ impl Versioning for Lww {
     fn write(&mut self, now: Nanos, writer: u32, value: Value) -> (Goal, Phase<Stored>) {
         store(Stored::new(now, writer, value))
     }
+
+    fn go_on(config: &Configuration, goal: &mut Goal, gathered: &Gathered<Stored>) -> Next<Stored> {
+        let agree = || gathered.found.iter().all(|(_, found)| *found == gathered.merged);
+        if *goal == Goal::Read && trusts_agreement(config) && gathered.is_enough(config) && agree()
+        {
+            return Next::Reply(ClientReply::Value(gathered.merged.value));
+        }
+        versioned::go_on(config, goal, gathered)
+    }
 }
 
 pub(super) type StateMachine = Phases<Versions<Lww>>;
@@ -22,6 +57,7 @@ pub(super) type StateMachine = Phases<Versions<Lww>>;
 pub(super) const FACTS: ProtocolInfo = ProtocolInfo {
     quorums: Setting::LEVELS,
     mutants: &[mutant::LEVELS],
+    own: Settings::ALL,
     weaknesses: |config| Weaknesses { clocks: true, queries: false, ..usual_weaknesses(config) },
     ..ProtocolInfo::register(promise)
 };

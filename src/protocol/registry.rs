@@ -310,7 +310,7 @@ protocols! {
     /// The same with a single writer, which numbers its writes itself and so needs one phase.
     AbdSingleWriter = "abd-single-writer" in single_writer;
     /// Last writer wins: one phase, with a timestamp of the coordinator's clock.
-    Lww = "lww" in lww;
+    Lww = "lww" in lww, with settings lww;
     /// Last writer wins with sloppy quorums and hinted handoff.
     Sloppy = "sloppy" in sloppy, with settings sloppy;
     /// Vector clocks: concurrent values are kept as siblings.

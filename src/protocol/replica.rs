@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::keys::Keys;
+use super::lww::trusts_agreement;
 use super::mutant::{ACCEPTS_STALE_VALUES, FIRST_WRITE_ONLY, FORGETS_ON_RESTART};
 use super::{ByzantineReplies, Configuration, Durability, Key, Mutant, Value};
 
@@ -54,6 +55,8 @@ struct Register<H, T> {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Registers<H, T> {
     durability: Durability,
+    /// Whether reads only see what is on disk.
+    shows_synced: bool,
     mutant: Option<Mutant>,
     by_key: Keys<Register<H, T>>,
 }
@@ -74,7 +77,16 @@ impl<H: RegisterState, T: Clone> Registers<H, T> {
             |state: H| Register { state: state.clone(), synced: state, waiting: Vec::new() };
         let disk = disk.filter(|_| !config.is(FORGETS_ON_RESTART));
         let by_key = disk.map(|(key, state)| (key, register(state))).collect();
-        Self { durability: config.durability(), mutant: config.mutant, by_key }
+        let durability = config.durability();
+        // A read that skips its write-back must not return what a power failure can take back.
+        let shows_synced = durability == Durability::SyncBeforeAck && trusts_agreement(config);
+        Self { durability, shows_synced, mutant: config.mutant, by_key }
+    }
+
+    /// The content of a register as a read sees it.
+    pub(super) fn visible(&self, key: Key) -> H {
+        let Some(register) = self.by_key.get(key) else { return H::default() };
+        if self.shows_synced { register.synced.clone() } else { register.state.clone() }
     }
 
     /// The content of a register.

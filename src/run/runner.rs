@@ -3,6 +3,7 @@
 mod durability;
 mod ending;
 mod finish;
+mod load;
 mod locks;
 mod outages;
 mod pacing;
@@ -13,6 +14,7 @@ mod simulated;
 mod waiting;
 
 pub use finish::FinalReads;
+pub(crate) use load::{Ended, Load, Observed, Routing, Served, offer};
 pub use recovery::Recovery;
 pub use simulated::SimulatedRun;
 
@@ -105,6 +107,8 @@ pub(super) struct Runner<'w, 'f, W> {
     /// The number of events when the run was stopped early; `None` if it was not.
     stopped_at: Option<u32>,
     stage: Stage,
+    /// After a load, the nodes through which each object is read at the end, and only a few times.
+    final_nodes: Option<NodeSet>,
 }
 
 impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
@@ -157,6 +161,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             steps: 0,
             stopped_at: None,
             stage: Stage::Faults,
+            final_nodes: None,
         }
     }
 
@@ -215,21 +220,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     fn advance(&mut self, watch: Watch<'_>) -> Result<bool, RunError> {
         while !self.is_stopped(watch)? {
             let now = self.world.now();
-            self.start_pending_faults(now);
-            if let Some(link) = self.world.take_awaited() {
-                self.nemesis.message_arrived(now, link);
-            }
-            if self.hold_back(now) {
-                continue;
-            }
-            if self.nemesis.next_at().is_some_and(|at| at <= now) {
-                if let Some(kind) = self.nemesis.message_to_await(self.world.message_kinds()) {
-                    self.world.await_message(Some(kind));
-                    continue;
-                }
-                let fault = self.nemesis.take_next(&mut || self.world.leader());
-                fault.map_or(Ok(()), |(_, fault)| self.apply(&fault))?;
-                self.nemesis.postpone_overdue(self.world.now());
+            if self.inject(now)? {
                 continue;
             }
             let until = match self.ask(now) {
@@ -258,6 +249,28 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             return Ok(true);
         }
         Ok(false)
+    }
+
+    /// Begins, ends or postpones a fault that is due. Returns whether there was one.
+    fn inject(&mut self, now: Nanos) -> Result<bool, RecordError> {
+        self.start_pending_faults(now);
+        if let Some(link) = self.world.take_awaited() {
+            self.nemesis.message_arrived(now, link);
+        }
+        if self.hold_back(now) {
+            return Ok(true);
+        }
+        if self.nemesis.next_at().is_none_or(|at| at > now) {
+            return Ok(false);
+        }
+        if let Some(kind) = self.nemesis.message_to_await(self.world.message_kinds()) {
+            self.world.await_message(Some(kind));
+            return Ok(true);
+        }
+        let fault = self.nemesis.take_next(&mut || self.world.leader());
+        fault.map_or(Ok(()), |(_, fault)| self.apply(&fault))?;
+        self.nemesis.postpone_overdue(self.world.now());
+        Ok(true)
     }
 
     /// Whether to stop the run: `watch` returned false, there was a violation, or too many messages were sent.

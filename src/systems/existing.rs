@@ -67,6 +67,11 @@ pub trait TestData: Sync {
         None
     }
 
+    /// The number of its replicas, such as `3` or `dc1=3,dc2=3`; `None` for one on each node.
+    fn replicas(&self, _setup: &Setup, _nodes: usize) -> Option<String> {
+        None
+    }
+
     /// Whether even a node that is only killed loses acknowledged writes, as [`System::unsynced_in`] explains.
     fn is_buffered(&self, _modes: Modes, _setup: &Setup) -> bool {
         false

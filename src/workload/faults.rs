@@ -130,14 +130,13 @@ fn refuse_impossible(
     fault: &FaultKind,
     traits: &NodeTraits,
 ) -> Resolved<()> {
-    let (whom, other_links) = match traits.kind {
+    let whom = match traits.kind {
         Kind::ProtocolSettings => return Ok(()),
-        Kind::Installed => (traits.name.as_str(), Some("it uses real network links")),
-        Kind::Program(_) => ("an external program", None),
+        Kind::Installed => traits.name.as_str(),
+        Kind::Program(_) => "an external program",
     };
     let why_not = |kind: &FaultKind| match kind.part {
-        Part::Nodes | Part::Links => None,
-        Part::LinkSpeed => other_links,
+        Part::Nodes | Part::Links | Part::LinkSpeed => None,
         Part::Clocks => traits.clock_skew_unsupported,
         Part::Disks => Some("it uses the machine's disk"),
     };

@@ -13,7 +13,7 @@ use crate::systems::{Existing, Release, Setting, System, named};
 use crate::topology::Node;
 
 /// Their names.
-pub(super) const FIELDS: [&str; 4] = ["program", "rf", "node", "settings"];
+pub(super) const FIELDS: [&str; 5] = ["program", "rf", "node", "settings", "delay_links"];
 
 /// A system, and the release to run instead of the usual one.
 pub(super) type Selected = (&'static dyn System, Option<String>);
@@ -65,8 +65,9 @@ pub(super) fn read(
     setup: &mut Setup,
 ) -> Result<(), WorkloadError> {
     let (source, name) = (&file.source, system.facts().name);
-    if let Some((field, place)) =
-        file.first(["system.program", "system.node"]).filter(|_| existing.is_some())
+    if let Some((field, place)) = file
+        .first(["system.program", "system.node", "system.delay_links"])
+        .filter(|_| existing.is_some())
     {
         return Err(source.error(place, field, "does not apply to a cluster that already runs"));
     }
@@ -90,6 +91,7 @@ pub(super) fn read(
         // The workload is stored with the run, and may be repeated from another folder.
         setup.program = Some(std::path::absolute(&value).unwrap_or(value));
     }
+    setup.delays_links = file.get_or("system.delay_links", false)?;
     if let Some(Field { value, place }) = file.get::<toml::Value>("system.rf")? {
         let replicas: Result<Replication, String> = text(&value).parse();
         let replicas = replicas.map_err(|problem| source.error(&place, "system.rf", problem))?;
@@ -209,6 +211,9 @@ pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) -> fmt::R
         described.map(|node| format!("{}:role={}", node.name, roles(node))).collect();
     if !described.is_empty() {
         writeln!(out, "node = {}", toml::Value::from(described))?;
+    }
+    if setup.delays_links {
+        writeln!(out, "delay_links = true")?;
     }
     if !setup.settings.is_empty() {
         writeln!(out, "settings = {}", toml::Value::from(setup.settings.clone()))?;

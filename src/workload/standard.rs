@@ -35,6 +35,11 @@ impl File {
         }
     }
 
+    /// Whether the file or an option sets a field, such as `clients.rate`.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.place(name).is_some()
+    }
+
     /// Whether the workload has a script.
     pub fn has_script(&self) -> bool {
         self.place("script").is_some()

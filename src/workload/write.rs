@@ -7,6 +7,7 @@ use super::program::word;
 use super::{Workload, data_centres, objects, setup, slug};
 use crate::endpoint::TlsFiles;
 use crate::generator::{Pace, Values};
+use crate::nemesis::Part;
 use crate::nemesis::{FaultSchedule, SettingUnit};
 use crate::program::{Interface, Program};
 use crate::protocol::{Levels, Setting};
@@ -92,7 +93,9 @@ impl Workload {
             return Ok(());
         }
         self.write_clients(out)?;
-        if self.system.is_some() {
+        let has_delays = self.system.is_some_and(|real| real.system.setup().delays_links)
+            || self.nemesis.iter().any(|fault| fault.kind.part == Part::LinkSpeed);
+        if self.system.is_some() && !has_delays {
             writeln!(out, "\n[network]\nloss = {:?}", self.sim.network.loss)?;
         } else {
             self.write_network(out)?;

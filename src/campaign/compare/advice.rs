@@ -2,11 +2,11 @@
 
 use quorate_checker::Anomaly;
 
-use super::{Cell, Comparison, ComparisonPlan, promised};
+use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
+use crate::campaign::statistics::Estimate;
 use crate::judge::Judgement;
-use crate::promise::Condition;
-use crate::protocol::Configuration;
-use crate::workload::Workload;
+use crate::promise::{Condition, Survived, keeps_acknowledged};
+use crate::protocol::{Configuration, Object};
 
 /// The recommended configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,22 +27,21 @@ struct Merits {
     place: usize,
     guaranteed: Condition,
     failures: u16,
+    /// What comes before speed, the most important first: meeting the limit on latency, tolerating a failure, the
+    /// strength of the guarantee, and keeping acknowledged writes.
+    rank: (bool, bool, u8, bool),
+    /// With several rates, the highest one that it has borne under every condition.
+    capacity: f64,
     /// Expected wait of a client per operation, summed over all conditions.
     wait: f64,
 }
 
-impl Merits {
-    /// Tolerating a failure ranks first, then the stronger guarantee.
-    fn rank(&self) -> (bool, u8) {
-        (self.failures > 0, strength(self.guaranteed))
-    }
-}
-
-/// 2 for linearizability, 1 for no stale reads, 0 for less.
-fn strength(condition: Condition) -> u8 {
+/// 3 for the strongest guarantee of an object, 2 for no stale reads, 1 for less, 0 for none.
+fn strength(object: Object, condition: Condition) -> u8 {
     match condition {
-        Condition::Linearizable => 2,
-        other => u8::from(other.forbids(Anomaly::StaleRead)),
+        _ if condition.implies(Condition::strongest(object)) => 3,
+        _ if condition.forbids(Anomaly::StaleRead) => 2,
+        _ => u8::from(condition > Condition::WrittenValues),
     }
 }
 
@@ -59,43 +58,123 @@ fn failures(config: &Configuration) -> u16 {
     }
 }
 
-impl ComparisonPlan {
-    /// The guarantee of a configuration that holds under every condition.
-    fn guaranteed(&self, candidate: &Workload) -> Condition {
-        let conditions = self.conditions.iter();
-        let guaranteed = conditions.map(|condition| promised(candidate, *condition).condition);
-        guaranteed.min_by_key(|condition| strength(*condition)).unwrap_or(Condition::WrittenValues)
+impl Row {
+    /// How many arbitrary nodes may fail without stopping reads or writes, by the rule of its system if it has one.
+    pub(crate) fn failures(&self) -> u16 {
+        let workload = &self.workload;
+        let survived = match workload.system {
+            Some(real) => {
+                real.terms(workload.config.n).and_then(|terms| terms.choice().ok()?.survived())
+            }
+            None => workload.like.as_ref().and_then(|like| like.survived),
+        };
+        survived.map_or_else(
+            || failures(&workload.config),
+            |Survived { reads, writes }| reads.min(writes),
+        )
+    }
+
+    /// Whether a failover is known to lose acknowledged writes.
+    pub(crate) fn loses_writes(&self) -> bool {
+        let workload = &self.workload;
+        let keeps = match workload.system {
+            Some(real) => real
+                .terms(workload.config.n)
+                .and_then(|terms| keeps_acknowledged(&terms.choice().ok()?.config().ok()?)),
+            None => keeps_acknowledged(&workload.config),
+        };
+        workload.config.n > 1 && keeps == Some(false)
+    }
+
+    /// Whether no guarantee for its objects is stronger.
+    pub(crate) fn is_strongest(&self, guaranteed: Condition) -> bool {
+        strength(self.workload.clients.registers.object, guaranteed) == 3
+    }
+
+    /// Whether a guarantee rules out that reads miss acknowledged writes.
+    pub(crate) fn is_strong(&self, guaranteed: Condition) -> bool {
+        strength(self.workload.clients.registers.object, guaranteed) >= 2
     }
 }
 
-impl Comparison {
+impl Results {
     /// The fastest of the configurations with the highest rank; `None` if fewer than two are eligible.
-    pub fn advice(&self, question: &ComparisonPlan) -> Option<Advice> {
-        let merits = |place| self.merits(question, place);
-        let all: Vec<Merits> = (0..question.candidates.len()).filter_map(merits).collect();
+    pub(crate) fn advice(&self, plan: &Benchmark) -> Option<Advice> {
+        let all: Vec<Merits> =
+            (0..plan.rows.len()).filter_map(|place| self.merits(plan, place)).collect();
         let fastest = |some: &mut dyn Iterator<Item = &Merits>| {
-            some.min_by(|one, other| one.wait.total_cmp(&other.wait)).copied()
+            some.min_by(|one, other| {
+                other.capacity.total_cmp(&one.capacity).then(one.wait.total_cmp(&other.wait))
+            })
+            .copied()
         };
-        let best = all.iter().map(Merits::rank).max()?;
-        let chosen = fastest(&mut all.iter().filter(|merits| merits.rank() == best))?;
+        let best = all.iter().map(|merits| merits.rank).max()?;
+        let chosen = fastest(&mut all.iter().filter(|merits| merits.rank == best))?;
         let Merits { place: choice, guaranteed, failures, .. } = chosen;
         let fastest = fastest(&mut all.iter())?.place;
         (all.len() > 1).then_some(Advice { choice, guaranteed, failures, fastest })
     }
 
     /// The criteria of a configuration; `None` if it violated its guarantee, or if no operation succeeded under some
-    /// condition.
-    fn merits(&self, question: &ComparisonPlan, place: usize) -> Option<Merits> {
-        let cells = || self.cells.iter().filter(|cell| cell.candidate == place);
-        if cells().any(|cell| cell.measured.judgement == Some(Judgement::Broken)) {
+    /// condition that should have let it.
+    fn merits(&self, plan: &Benchmark, place: usize) -> Option<Merits> {
+        let is_broken = |point: &Point| {
+            point.row == place && point.measured.judgement == Some(Judgement::Broken)
+        };
+        if self.points.iter().any(is_broken) {
             return None;
         }
-        let workload = &question.candidates[place];
+        let row = &plan.rows[place];
+        let object = row.workload.clients.registers.object;
+        let guaranteed = plan.scenarios.iter().map(|scenario| row.guarantee(*scenario));
+        let guaranteed = guaranteed.min_by_key(|condition| strength(object, *condition))?;
+        let (mut failures, mut wait, mut capacity) = (row.failures(), 0.0, f64::MAX);
+        for scenario in &plan.scenarios {
+            let points = self.of(place, *scenario);
+            let first = points.first()?;
+            if first.standing(plan) == Standing::Unavailable {
+                (failures, wait) = (0, wait + first.timeout as f64);
+            } else {
+                wait += first.wait()?;
+            }
+            // Where operations fail at any rate, no rate is borne.
+            if *scenario != Scenario::Partitioned {
+                capacity = capacity.min(Capacity::of(&points, plan.objective).rate.unwrap_or(0.0));
+            }
+        }
+        let meets = plan.objective.is_none() || capacity > 0.0;
         Some(Merits {
             place,
-            guaranteed: question.guaranteed(workload),
-            failures: failures(&workload.config),
-            wait: cells().map(Cell::wait).sum::<Option<f64>>()?,
+            guaranteed,
+            failures,
+            rank: (meets, failures > 0, strength(object, guaranteed), !row.loses_writes()),
+            capacity: if plan.rates.are_several() { capacity } else { 0.0 },
+            wait,
         })
+    }
+
+    /// The other configurations whose medians do not differ measurably from those of a point: the intervals overlap, for
+    /// reads and for writes, in each zone.
+    pub(crate) fn alike(&self, point: &Point) -> Vec<&Point> {
+        let medians = |point: &Point| -> Vec<_> {
+            let all =
+                std::iter::once(&point.measured.all).filter(|_| point.measured.zones.is_empty());
+            let times =
+                all.chain(&point.measured.zones).flat_map(|seen| [&seen.reads, &seen.writes]);
+            times.map(|times| times.percentiles()[0]).collect()
+        };
+        let own = medians(point);
+        let is_alike = |other: &&Point| {
+            let others = medians(other);
+            let agree = |pair: (&Option<Estimate>, &Option<Estimate>)| match pair {
+                (Some(one), Some(other)) => one.overlaps(other),
+                (one, other) => one == other,
+            };
+            other.row != point.row
+                && own.len() == others.len()
+                && own.iter().zip(&others).all(agree)
+        };
+        let has_intervals = point.measured.runs() > 1 && own.iter().any(Option::is_some);
+        self.first(point.scenario).into_iter().filter(is_alike).filter(|_| has_intervals).collect()
     }
 }

@@ -1,18 +1,18 @@
 //! Runs a comparison in the simulator or on real processes.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use quorate_checker::Cancel;
-use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
-use crate::record::{RecordError, Recorder};
-use crate::rng::Seed;
-use crate::run::{Run, RunError, run_live, simulate_with};
-use crate::workload::Workload;
-use crate::world::WorldKind;
+use super::plan::Trial;
+use super::sample::Sample;
+use super::{Benchmark, Scenario};
+use crate::record::RecordError;
+use crate::run::{RunError, offer, start_live};
 use crate::world::live::RunPaths;
-use crate::world::sim::Detail;
+use crate::world::sim::{Detail, ServiceTimes, Simulation};
+use crate::world::{World, WorldError, WorldKind};
 
 /// Where the runs of a comparison take place.
 #[derive(Debug, Clone)]
@@ -29,59 +29,45 @@ pub enum Backend {
 }
 
 impl Backend {
-    /// Runs each workload once and returns the results of `measure` in the order of the workloads; `None` if it was
-    /// cancelled or `go_on`, called before each run, returned false. Every other round of real processes runs in
-    /// reverse order, so that a machine that slows down does not penalise the last workload.
-    pub(super) fn round<T: Send>(
+    /// Runs a trial on a new cluster. Returns `None` if it was cancelled.
+    pub(super) fn run(
         &self,
-        workloads: &[Workload],
-        seed: Seed,
-        number: u32,
+        plan: &Benchmark,
+        trial: &Trial<'_>,
+        service: ServiceTimes,
         cancel: Cancel,
-        go_on: &(dyn Fn() -> bool + Sync),
-        measure: &(dyn Fn(usize, Run) -> T + Sync),
-    ) -> Result<Option<Vec<T>>, RunError> {
-        let one = |place: usize| {
-            let run = go_on().then(|| self.run(&workloads[place], seed, cancel)).transpose()?;
-            Ok(run.map(|run| measure(place, run)).filter(|_| !cancel.is_requested()))
-        };
-        let places = 0..workloads.len();
-        match self {
-            Self::Simulated => places.into_par_iter().map(one).collect(),
-            Self::Processes { .. } if number.is_multiple_of(2) => places.map(one).collect(),
-            Self::Processes { .. } => {
-                let measured: Result<Option<Vec<T>>, RunError> = places.rev().map(one).collect();
-                let in_order = |measured: Vec<T>| measured.into_iter().rev().collect();
-                measured.map(|measured| measured.map(in_order))
+    ) -> Result<Option<Sample>, RunError> {
+        let (workload, load) = plan.load(trial);
+        let n = workload.config.n;
+        let run = |world: &mut dyn World| {
+            if let Some(kill) = trial
+                .scenario
+                .fault(trial.victim, n)
+                .filter(|_| trial.scenario == Scenario::NodeDown)
+            {
+                world.apply(&kill);
             }
-        }
-    }
-
-    fn run(&self, workload: &Workload, seed: Seed, cancel: Cancel) -> Result<Run, RunError> {
-        match self {
+            offer(world, &workload, &load, trial.seed, &mut |_| !cancel.is_requested())
+        };
+        let (run, observed) = match self {
             Self::Simulated => {
-                let go_on = &mut |_| !cancel.is_requested();
-                simulate_with(workload, seed, Recorder::new(None), Detail::TrafficTimeline, go_on)
+                let (config, count) = (workload.config.clone(), workload.clients.count);
+                // The bytes of messages are only counted with this detail.
+                let detail = Detail::TrafficTimeline;
+                let mut world =
+                    Simulation::detailed(config, &workload.sim, trial.seed, detail, count);
+                world.set_service_times(service, trial.seed);
+                run(&mut world)?
             }
             Self::Processes { program, scratch } => {
-                run_once(program, scratch, workload, seed, cancel)
+                let dir = tempfile::tempdir_in(scratch).map_err(RecordError::from)?;
+                let place =
+                    RunPaths { cancel, ..RunPaths::new(program.clone(), dir.path().to_owned()) };
+                fs::write(&place.workload, workload.to_toml()).map_err(RecordError::from)?;
+                let world = start_live(&place, WorldKind::Processes, &workload, trial.seed);
+                run(&mut world.map_err(WorldError::from)?)?
             }
-        }
+        };
+        Ok(Sample::of(trial, (&workload, &load), run, &observed, cancel))
     }
-}
-
-/// Runs a workload on processes in a temporary directory.
-fn run_once(
-    program: &Path,
-    scratch: &Path,
-    workload: &Workload,
-    seed: Seed,
-    cancel: Cancel,
-) -> Result<Run, RunError> {
-    let dir = tempfile::tempdir_in(scratch).map_err(RecordError::from)?;
-    let place = RunPaths::new(program.to_owned(), dir.path().to_owned());
-    fs::write(&place.workload, workload.to_toml()).map_err(RecordError::from)?;
-    let recorder = Recorder::new(None);
-    let watch = &mut |_| !cancel.is_requested();
-    run_live(&place, WorldKind::Processes, recorder, workload, seed, watch)
 }

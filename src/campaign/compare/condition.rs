@@ -1,7 +1,7 @@
 //! The conditions under which configurations are compared.
 
 use crate::latency::Latency;
-use crate::nemesis::{FaultKind, FaultSchedule, Targets};
+use crate::nemesis::{FaultAction, FaultKind, FaultSchedule, Targets};
 use crate::protocol::NodeId;
 use crate::workload::Workload;
 
@@ -40,12 +40,76 @@ impl FaultScenario {
             Self::OneSlowNode => "the links of the last node are ten times slower",
         }
     }
+}
 
-    /// The workload with the faults of this scenario instead of its own.
-    pub(super) fn impose(self, workload: &Workload) -> Workload {
+/// The condition of the cluster during a run. [`FaultScenario`] has those that programs can choose.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Scenario {
+    Healthy,
+    Partitioned,
+    OneSlowNode,
+    /// The last one, since a real node may take minutes to return.
+    NodeDown,
+}
+
+impl From<FaultScenario> for Scenario {
+    fn from(scenario: FaultScenario) -> Self {
+        match scenario {
+            FaultScenario::Healthy => Self::Healthy,
+            FaultScenario::Partitioned => Self::Partitioned,
+            FaultScenario::OneSlowNode => Self::OneSlowNode,
+        }
+    }
+}
+
+impl Scenario {
+    pub(crate) const ALL: [Self; 4] =
+        [Self::Healthy, Self::Partitioned, Self::OneSlowNode, Self::NodeDown];
+
+    fn of_programs(self) -> Option<FaultScenario> {
+        FaultScenario::ALL.into_iter().find(|other| self == (*other).into())
+    }
+
+    /// The name used on the command line and in reports.
+    pub(crate) fn name(self) -> &'static str {
+        self.of_programs().map_or("node-down", FaultScenario::name)
+    }
+
+    /// A short description. On a real system, the fault lasts, and hits the node with this name.
+    pub(crate) fn about(self, real: Option<&str>) -> String {
+        match (self, real) {
+            (Self::Partitioned, Some(node)) => {
+                format!("{node} is cut off from the other nodes, but not from its clients")
+            }
+            (Self::OneSlowNode, Some(node)) => format!("the links of {node} are ten times slower"),
+            (Self::NodeDown, node) => {
+                format!(
+                    "{} is down, and its clients use the others",
+                    node.unwrap_or("the last node")
+                )
+            }
+            _ => self.of_programs().map_or("", FaultScenario::about).to_owned(),
+        }
+    }
+
+    /// The lasting fault of a node among `n`.
+    pub(super) fn fault(self, node: NodeId, n: u16) -> Option<FaultAction> {
+        let others = (0..n).filter(|other| *other != node);
+        let links = others.flat_map(|other| [(other, node), (node, other)]).collect();
+        match self {
+            Self::Healthy => None,
+            Self::Partitioned => Some(FaultAction::Cut(links)),
+            Self::OneSlowNode => Some(FaultAction::SlowLinks { links, factor: SLOWNESS as u32 }),
+            Self::NodeDown => Some(FaultAction::Kill { nodes: vec![node], lose_unsynced: false }),
+        }
+    }
+
+    /// The workload with the faults of this scenario instead of its own, as far as a workload can have them.
+    pub(crate) fn impose(self, workload: &Workload) -> Workload {
         let mut workload = Workload { nemesis: Vec::new(), ..workload.clone() };
         match self {
-            Self::Healthy => {}
+            _ if workload.system.is_some() => {}
+            Self::Healthy | Self::NodeDown => {}
             Self::Partitioned => workload.nemesis.push(FaultSchedule {
                 kind: &FaultKind::PARTITION,
                 targets: vec![Targets::One],

@@ -1,19 +1,14 @@
-//! The measurements of one run, and their aggregation over many runs.
+//! The measurements of a configuration over many runs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
-use quorate_checker::{
-    Anomaly, Assessment, Budget, Cancel, Conclusion, Function, Gap, Op, Outcome, Tolerance,
-};
+use quorate_checker::{Anomaly, Assessment, Tolerance};
 
-use super::missed::missed;
+use super::sample::{Bottleneck, Group, Sample};
 use crate::campaign::statistics::Estimate;
-use crate::judge::{Judgement, Summary, summarize_with_grounds};
-use crate::quorum::Zone;
-use crate::run::Run;
-use crate::time::{Nanos, SECOND};
-use crate::workload::Workload;
+use crate::judge::Judgement;
+use crate::time::Nanos;
 
 /// Significant digits of recorded times.
 const DIGITS: u8 = 3;
@@ -39,15 +34,35 @@ impl Default for Times {
 }
 
 impl Times {
-    /// Adds the latencies of one run.
-    fn add(&mut self, mut times: Vec<Nanos>) {
-        times.sort_unstable();
-        for time in &times {
-            self.histogram.record(*time).expect("the histogram grows as it needs");
+    /// The latencies of one run.
+    pub(super) fn of(times: impl IntoIterator<Item = Nanos>) -> Self {
+        let mut all = Self::default();
+        for time in times {
+            all.histogram.record(time).expect("the histogram grows as it needs");
         }
-        let at = |share| crate::judge::quantile(&times, share).map(|time| time as f64);
-        self.medians.extend(at(0.5));
-        self.p99s.extend(at(0.99));
+        all.medians.extend(all.quantile(0.5).map(|time| time as f64));
+        all.p99s.extend(all.quantile(0.99).map(|time| time as f64));
+        all
+    }
+
+    fn add(&mut self, other: &Self) {
+        self.histogram.add(&other.histogram).expect("the histogram grows as it needs");
+        self.medians.extend(&other.medians);
+        self.p99s.extend(&other.p99s);
+    }
+
+    pub(crate) fn histogram(&self) -> &Histogram<u64> {
+        &self.histogram
+    }
+
+    /// The median and the 99th percentile over all runs. Their intervals follow from how much the runs differ, since
+    /// the operations of one run are not independent.
+    pub(crate) fn percentiles(&self) -> [Option<Estimate>; 2] {
+        [(0.5, self.median()), (0.99, self.p99())].map(|(share, of_runs)| {
+            let (value, half) = (self.quantile(share)? as f64, of_runs?.half_width());
+            let low = if half.is_finite() { (value - half).max(0.0) } else { f64::NEG_INFINITY };
+            Some(Estimate { value, low, high: value + half })
+        })
     }
 
     /// Number of recorded latencies.
@@ -87,6 +102,8 @@ pub struct ClientStats {
     availability: Vec<f64>,
     /// The fraction of stale reads in each run where staleness can be determined.
     stale: Vec<f64>,
+    /// For each stale read, the time since the first write that it missed was acknowledged.
+    pub(crate) ages: Times,
 }
 
 impl ClientStats {
@@ -110,16 +127,23 @@ impl ClientStats {
         (count > 0.0).then(|| both().map(|(part, median)| part * median / count).sum())
     }
 
-    fn add(&mut self, sample: Group) {
-        let Group { operations, ok, read, stale, reads, writes } = sample;
-        if operations > 0 {
-            self.availability.push(ok as f64 / operations as f64);
+    /// The medians and 99th percentiles of reads, then of writes.
+    pub(crate) fn percentiles(&self) -> [Option<Estimate>; 4] {
+        let ([a, b], [c, d]) = (self.reads.percentiles(), self.writes.percentiles());
+        [a, b, c, d]
+    }
+
+    fn add(&mut self, group: &Group) {
+        let Group { sent, ok, read, stale, .. } = *group;
+        if sent > 0 {
+            self.availability.push(ok as f64 / sent as f64);
         }
         if read > 0 {
             self.stale.push(stale as f64 / read as f64);
         }
-        self.reads.add(reads);
-        self.writes.add(writes);
+        self.reads.add(&group.reads);
+        self.writes.add(&group.writes);
+        self.ages.add(&group.ages);
     }
 
     fn is_tight(&self) -> bool {
@@ -159,8 +183,10 @@ pub struct Measurements {
     pub anomalies: BTreeSet<Anomaly>,
     /// The assessment of the guarantee in each run.
     assessments: Vec<Assessment>,
-    /// That of a run with final reads, if only such a run can decide the guarantee.
-    settled: Option<Assessment>,
+    /// For each run in which operations piled up, why.
+    bottlenecks: Vec<Bottleneck>,
+    /// The number of operations that ended with each error.
+    pub(crate) errors: BTreeMap<&'static str, u64>,
 }
 
 impl Measurements {
@@ -175,19 +201,26 @@ impl Measurements {
 
     /// The assessment of the guarantee over all runs.
     pub fn assessment(&self) -> Assessment {
-        let counts = |run: &Conclusion<'_>| self.settled.is_none() || *run == Conclusion::Violation;
-        let measured = self.assessments.iter().map(Assessment::conclusion).filter(counts);
-        let runs = measured.chain(self.settled.iter().map(Assessment::conclusion));
+        let runs = self.assessments.iter().map(Assessment::conclusion);
         Assessment::of_tests(runs.map(|run| (run, 1)), Tolerance::Half)
     }
 
-    /// Adds the result of a run with final reads, which was not measured.
-    pub(super) fn add_settled(&mut self, summary: Summary, assessment: Assessment) {
-        if summary.judgement == Judgement::Broken {
-            self.judgement = Some(Judgement::Broken);
-            self.anomalies.extend(summary.anomalies);
-        }
-        self.settled = Some(assessment);
+    /// Why the load was not sustained, if that happened in at least half of the runs.
+    pub(crate) fn bottleneck(&self) -> Option<Bottleneck> {
+        let count = |kind: &&Bottleneck| self.bottlenecks.iter().filter(|one| one == kind).count();
+        let most = self.bottlenecks.iter().max_by_key(count).copied();
+        most.filter(|_| 2 * self.bottlenecks.len() >= self.runs())
+    }
+
+    /// The expected wait per operation in nanoseconds; a failed operation counts as a full timeout.
+    pub(super) fn wait(&self, timeout: Nanos) -> Option<f64> {
+        let ok = self.all.availability()?.value;
+        Some(self.latency()? * ok + timeout as f64 * (1.0 - ok))
+    }
+
+    /// The fraction of stale reads; 1 if it cannot be determined.
+    pub(super) fn staleness(&self) -> f64 {
+        self.all.stale().map_or(1.0, |stale| stale.value)
     }
 
     /// Successful operations per second.
@@ -225,21 +258,30 @@ impl Measurements {
     }
 
     /// Adds a run.
-    pub(super) fn add(&mut self, sample: Sample) {
-        self.all.add(sample.all);
-        for (seen, group) in self.zones.iter_mut().zip(sample.zones) {
+    pub(super) fn add(&mut self, sample: &Sample) {
+        self.all.add(&sample.all);
+        for (seen, group) in self.zones.iter_mut().zip(&sample.zones) {
             seen.add(group);
         }
         self.throughput.push(sample.throughput);
-        self.messages.push(sample.messages);
-        self.bytes.push(sample.bytes);
-        self.ages.add(sample.ages);
+        self.messages.extend(sample.traffic.map(|[messages, _]| messages));
+        self.bytes.extend(sample.traffic.map(|[_, bytes]| bytes));
+        self.ages.add(&sample.all.ages);
         self.behind = self.behind.max(sample.behind);
+        self.bottlenecks.extend(sample.bottleneck);
+        for (error, count) in &sample.errors {
+            *self.errors.entry(error).or_default() += count;
+        }
+        self.add_verdict(sample);
+    }
+
+    /// Adds only what the checker has found in a run.
+    pub(super) fn add_verdict(&mut self, sample: &Sample) {
         let worst =
             self.judgement.map_or(sample.judgement, |before| worse(before, sample.judgement));
         self.judgement = Some(worst);
-        self.anomalies.extend(sample.anomalies);
-        self.assessments.push(sample.assessment);
+        self.anomalies.extend(&sample.anomalies);
+        self.assessments.push(sample.assessment.clone());
     }
 }
 
@@ -253,93 +295,4 @@ fn worse(one: Judgement, other: Judgement) -> Judgement {
         Judgement::Kept,
     ];
     order.into_iter().find(|judgement| [one, other].contains(judgement)).unwrap_or(one)
-}
-
-/// The measurements of a group of clients in one run.
-#[derive(Debug, Clone, Default)]
-struct Group {
-    operations: u64,
-    ok: u64,
-    /// Reads whose staleness can be determined.
-    read: u64,
-    stale: u64,
-    reads: Vec<Nanos>,
-    writes: Vec<Nanos>,
-}
-
-impl Group {
-    fn add(&mut self, op: &Op) {
-        self.operations += 1;
-        if op.outcome() == Outcome::Ok {
-            self.ok += 1;
-            let time = (op.ret_time - op.call_time) as Nanos;
-            let times =
-                if op.function() == Function::Read { &mut self.reads } else { &mut self.writes };
-            times.push(time);
-        }
-    }
-}
-
-/// The measurements of one run.
-pub(super) struct Sample {
-    all: Group,
-    zones: Vec<Group>,
-    throughput: f64,
-    messages: f64,
-    bytes: f64,
-    ages: Vec<Nanos>,
-    behind: u32,
-    judgement: Judgement,
-    anomalies: Vec<Anomaly>,
-    assessment: Assessment,
-}
-
-/// Measures a run whose clients are in these zones.
-pub(super) fn sample(workload: &Workload, zones: &[Zone], run: Run, cancel: Cancel) -> Sample {
-    let zone = |op: &Op| {
-        let node = usize::from(run.asked.node(op)?);
-        zones.iter().position(|zone| zone.nodes.contains(node))
-    };
-    let (mut all, mut groups) = (Group::default(), vec![Group::default(); zones.len()]);
-    let (mut ages, mut behind) = (Vec::new(), 0);
-    // Excludes the time before the first leader election: measures from the first successful operation.
-    let ops = run.history.keys.iter().flat_map(|key| &key.ops);
-    let answered = ops.filter(|op| op.outcome() == Outcome::Ok).map(|op| op.ret_time);
-    let first = answered.min().unwrap_or(i64::MIN);
-    for key in &run.history.keys {
-        for op in key.ops.iter().filter(|op| op.call_time >= first) {
-            all.add(op);
-            if let Some(zone) = zone(op) {
-                groups[zone].add(op);
-            }
-        }
-        for (read, missed) in missed(key).into_iter().flatten() {
-            let is_stale = missed.versions > 0;
-            let group = zone(read).map(|zone| &mut groups[zone]);
-            for group in std::iter::once(&mut all).chain(group) {
-                group.read += 1;
-                group.stale += u64::from(is_stale);
-            }
-            ages.extend(is_stale.then_some(missed.age));
-            behind = behind.max(missed.versions);
-        }
-    }
-    let of_each = |sum: u64| sum as f64 / all.operations.max(1) as f64;
-    let throughput = all.ok as f64 / (run.duration as f64 / SECOND as f64);
-    let (messages, bytes) = (of_each(run.traffic.messages), of_each(run.traffic.bytes));
-    let (summary, assessment) =
-        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-    Sample {
-        all,
-        zones: groups,
-        throughput,
-        messages,
-        bytes,
-        ages,
-        behind,
-        judgement: summary.judgement,
-        anomalies: summary.anomalies,
-        // Final reads would distort the measurements, so a run may end during a partition, which loses no data.
-        assessment: assessment.excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_))),
-    }
 }

@@ -1,40 +1,44 @@
-//! Compares the latency, availability and staleness of configurations.
+//! Compares the latency, availability and staleness of configurations, simulated or real.
 //!
-//! In each round all configurations run with the same seed: the same operations on the same registers in the same order
-//! and at the same rate, so that differences are due to the configurations. Rounds continue until every estimate is
-//! tight.
+//! In each round all configurations get the same operations on the same keys at the same times, so that differences are
+//! due to the configurations. Every history is checked. [`ComparisonPlan`] and [`compare`] cover the usual load;
+//! `Benchmark` has all options of the command line.
 
 mod advice;
 mod backend;
 mod condition;
-mod convergence;
 mod measure;
 mod missed;
-mod pace;
-
-use std::sync::Mutex;
+mod plan;
+mod predict;
+mod real;
+mod results;
+mod rounds;
+mod sample;
+mod sweep;
 
 pub use advice::Advice;
 pub use backend::Backend;
 pub use condition::FaultScenario;
+pub(crate) use condition::Scenario;
 pub use measure::{ClientStats, Measurements, Times};
+pub(crate) use plan::{Benchmark, Length, Objective, Row};
+pub(crate) use predict::NodeModel;
+pub(crate) use results::{Point, Results, Standing};
+pub(crate) use rounds::Step;
+pub(crate) use sample::{Bottleneck, Sample};
+pub(crate) use sweep::{Capacity, Rates};
 
-use measure::sample;
-use quorate_checker::Anomaly;
-
-use quorate_checker::Cancel;
+use quorate_checker::{Anomaly, Cancel};
 
 pub use crate::compat::api::paths::compare::*;
-use crate::promise::promise;
+use crate::promise::Promise;
 use crate::protocol::{Configuration, Protocol, Setting};
 use crate::quorum::{Zone, miss_probability};
 use crate::rng::Seed;
 use crate::run::RunError;
-use crate::time::Nanos;
+use crate::time::{Nanos, SECOND};
 use crate::workload::Workload;
-
-/// Minimum number of rounds for a meaningful confidence interval.
-const ROUNDS_LEAST: u32 = 3;
 
 /// The parameters of a comparison.
 #[derive(Debug, Clone)]
@@ -97,70 +101,95 @@ pub fn compare(
     cancel: Cancel,
     watch: &mut (dyn FnMut(u64) -> bool + Send),
 ) -> Result<Comparison, RunError> {
-    let mut cells: Vec<Cell> = (question.conditions.iter())
-        .flat_map(|condition| (0..question.candidates.len()).map(|place| (*condition, place)))
-        .map(|(condition, candidate)| Cell {
-            candidate,
-            condition,
-            interval: 0,
-            timeout: question.candidates[candidate].sim.timeout,
-            measured: Measurements::of_zones(question.zones[candidate].len()),
-            is_best: false,
+    let plan = Benchmark::from(question);
+    let mut runs = 0..;
+    let mut results = plan.run(cancel, &mut |step| match step {
+        Step::Begins { .. } => watch(runs.next().unwrap_or_default()),
+        Step::Measured { .. } => true,
+    });
+    if let Some(failure) = results.failure.take() {
+        return Err(failure);
+    }
+    let cell = |point: Point| {
+        Some(Cell {
+            candidate: point.row,
+            condition: FaultScenario::ALL
+                .into_iter()
+                .find(|one| point.scenario == (*one).into())?,
+            interval: point.client_interval(),
+            timeout: point.timeout,
+            is_best: point.is_best,
+            measured: point.measured,
         })
-        .collect();
-    let mut workloads: Vec<Workload> = (cells.iter())
-        .map(|cell| cell.condition.impose(&question.candidates[cell.candidate]))
-        .collect();
-    let watch = Mutex::new((0, watch));
-    let go_on = || {
-        if cancel.is_requested() {
-            return false;
-        }
-        let mut watch = watch.lock().expect("no thread panics while holding the lock");
-        watch.0 += 1;
-        let before = watch.0 - 1;
-        (watch.1)(before)
     };
-    let backend = &question.backend;
-    let (mut rounds, mut is_tight) = (0, false);
-    let has_pace = pace::find(question, &mut workloads, cancel, &go_on)?;
-    for (cell, workload) in cells.iter_mut().zip(&workloads) {
-        cell.interval = pace::interval(workload);
-    }
-    let zones: Vec<&[Zone]> =
-        cells.iter().map(|cell| question.zones[cell.candidate].as_slice()).collect();
-    let measure = |place: usize, run| sample(&workloads[place], zones[place], run, cancel);
-    if has_pace {
-        convergence::test(backend, &workloads, question.seed, cancel, &mut cells)?;
-    }
-    while has_pace && rounds < question.rounds && !is_tight {
-        let seed = Seed(question.seed.0.wrapping_add(rounds.into()));
-        let Some(samples) = backend.round(&workloads, seed, rounds, cancel, &go_on, &measure)?
-        else {
-            break;
-        };
-        for (cell, sample) in cells.iter_mut().zip(samples) {
-            cell.measured.add(sample);
+    let Results { points, rounds, is_tight, .. } = results;
+    Ok(Comparison {
+        cells: points.into_iter().filter_map(cell).collect(),
+        rounds,
+        is_tight,
+        is_interrupted: false,
+    })
+}
+
+impl From<&ComparisonPlan> for Benchmark {
+    fn from(plan: &ComparisonPlan) -> Self {
+        let row =
+            |(workload, zones): (&Workload, &Vec<Zone>)| Row::new(workload.clone(), zones.clone());
+        Self {
+            scenarios: plan.conditions.iter().map(|condition| (*condition).into()).collect(),
+            rounds: plan.rounds,
+            seed: plan.seed,
+            length: Length::Operations,
+            ..Self::new(
+                plan.candidates.iter().zip(&plan.zones).map(row).collect(),
+                plan.backend.clone(),
+            )
         }
-        rounds += 1;
-        is_tight = rounds >= ROUNDS_LEAST && cells.iter().all(|cell| cell.measured.is_tight());
     }
-    mark_best(&mut cells);
-    Ok(Comparison { cells, rounds, is_tight, is_interrupted: false })
+}
+
+impl Comparison {
+    /// The same as the results of a benchmark.
+    pub(crate) fn results(&self, plan: &Benchmark) -> Results {
+        let point = |cell: &Cell| {
+            let rate = plan.usual_rate(&plan.rows[cell.candidate]);
+            Point {
+                measured: cell.measured.clone(),
+                is_best: cell.is_best,
+                connections: (cell.interval as f64 * rate / SECOND as f64).round() as u32,
+                ..Point::new(plan, cell.candidate, cell.condition.into(), rate)
+            }
+        };
+        let Self { rounds, is_tight, is_interrupted, .. } = *self;
+        let points = self.cells.iter().map(point).collect();
+        Results { points, rounds, is_tight, is_interrupted, ..Results::default() }
+    }
+
+    /// The fastest of the configurations with the highest rank; `None` if fewer than two are eligible.
+    pub fn advice(&self, question: &ComparisonPlan) -> Option<Advice> {
+        let plan = Benchmark::from(question);
+        self.results(&plan).advice(&plan)
+    }
 }
 
 /// The theoretical upper bound of the fraction of stale reads: 0 if fresh reads are guaranteed, otherwise that of
 /// random quorums without propagation beyond the write quorum (Bailis et al. 2012). `None` if there is no bound, as
 /// with unequal links: quorums of nearby nodes miss each other more often than random ones.
 pub fn stale_at_most(workload: &Workload, condition: FaultScenario) -> Option<f64> {
-    if promised(workload, condition).condition.forbids(Anomaly::StaleRead) {
+    stale_bound(workload, condition.into())
+}
+
+/// Like [`stale_at_most`], under any condition.
+pub(crate) fn stale_bound(workload: &Workload, scenario: Scenario) -> Option<f64> {
+    let workload = &scenario.impose(workload);
+    if workload.promise().condition.forbids(Anomaly::StaleRead) {
         return Some(0.0);
     }
     let config = &workload.config;
     let is_counted =
         config.system.is_none() && config.quorum_sizes() == Some([config.n, config.r, config.w]);
     let has_versions = config.protocol != Protocol::Voting;
-    let is_random = condition.impose(workload).sim.network.links.is_empty();
+    let is_random = workload.sim.network.links.is_empty() && !workload.is_real();
     let [n, r, w] = [config.n, config.r, config.w].map(u32::from);
     (is_counted && has_versions && is_random && r + w <= n).then(|| miss_probability(n, r, w))
 }
@@ -171,9 +200,8 @@ fn is_counted(config: &Configuration) -> bool {
 }
 
 /// What a configuration guarantees under a condition.
-pub fn promised(workload: &Workload, condition: FaultScenario) -> crate::promise::Promise {
-    let workload = condition.impose(workload);
-    promise(&workload.config, workload.hazards())
+pub fn promised(workload: &Workload, condition: FaultScenario) -> Promise {
+    Scenario::from(condition).impose(workload).promise()
 }
 
 impl Cell {
@@ -184,28 +212,11 @@ impl Cell {
 
     /// The expected wait per operation in nanoseconds; a failed operation counts as a full client timeout.
     pub fn wait(&self) -> Option<f64> {
-        let ok = self.measured.all.availability()?.value;
-        Some(self.latency()? * ok + self.timeout as f64 * (1.0 - ok))
+        self.measured.wait(self.timeout)
     }
 
     /// The fraction of stale reads; 1 if it cannot be determined.
     pub fn staleness(&self) -> f64 {
-        self.measured.all.stale().map_or(1.0, |stale| stale.value)
-    }
-}
-
-/// Marks the Pareto front of expected wait and staleness under each condition.
-fn mark_best(cells: &mut [Cell]) {
-    let figures: Vec<_> =
-        cells.iter().map(|cell| (cell.condition, cell.wait(), cell.staleness())).collect();
-    for cell in cells {
-        let (Some(wait), stale) = (cell.wait(), cell.staleness()) else { continue };
-        let beats = |(condition, other, staleness): &(FaultScenario, Option<f64>, f64)| {
-            *condition == cell.condition
-                && other.is_some_and(|other| {
-                    other <= wait && *staleness <= stale && (other < wait || *staleness < stale)
-                })
-        };
-        cell.is_best = !figures.iter().any(beats);
+        self.measured.staleness()
     }
 }

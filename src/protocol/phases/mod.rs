@@ -321,11 +321,11 @@ impl<P: Phased> Machine for Phases<P> {
 
 impl<P: Phased> Phases<P> {
     fn found(&self, op: OpId, key: Key) -> Message<P::State> {
-        Message::Value { op, state: self.registers.get(key) }
+        Message::Value { op, state: self.registers.visible(key) }
     }
 
     fn digested(&self, op: OpId, key: Key) -> Message<P::State> {
-        Message::Digested { op, state: self.registers.get(key).without_value() }
+        Message::Digested { op, state: self.registers.visible(key).without_value() }
     }
 
     /// Writes a changed register to disk.

@@ -1,143 +1,299 @@
 //! The headline of a comparison, and its recommendation.
 
-use quorate_checker::{Anomaly, Assessment, Conclusion, Tolerance};
+use quorate_checker::Conclusion;
 
-use super::{millis, percent};
-use crate::campaign::compare::{
-    Advice, Cell, ClientStats, Comparison, ComparisonPlan, FaultScenario, Times, promised,
-};
-use crate::judge::{Headline, Judgement, NO_FAULTS};
-use crate::promise::Condition;
-use crate::report::{configuration, counted};
-use crate::time::Nanos;
+use super::names::database;
+use super::{Compared, millis, percent, rate};
+use crate::campaign::compare::{Advice, Capacity, ClientStats, Point, Scenario, Standing, Times};
+use crate::judge::{Headline, NO_FAULTS};
+use crate::protocol::list;
+use crate::report::counted;
+use crate::time::{Nanos, show_duration};
 
-const READS: fn(&ClientStats) -> &Times = |seen| &seen.reads;
-const WRITES: fn(&ClientStats) -> &Times = |seen| &seen.writes;
+type Of = fn(&ClientStats) -> &Times;
+pub(super) const READS: Of = |seen| &seen.reads;
+pub(super) const WRITES: Of = |seen| &seen.writes;
 
-/// Whether every configuration kept its guarantee.
-pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
-    let judged = |judgement| {
-        let is_it = |cell: &&Cell| cell.measured.judgement == Some(judgement);
-        let cell = comparison.cells.iter().find(is_it)?;
-        let workload = &question.candidates[cell.candidate];
-        let guaranteed = promised(workload, cell.condition).condition.name();
-        Some((configuration(&workload.config), guaranteed))
-    };
-    if let Some((name, guaranteed)) = judged(Judgement::Broken) {
-        let text = format!("BUG: {guaranteed} is guaranteed but was violated by {name}");
-        return Headline::violated(text, false);
-    }
-    if comparison.is_interrupted {
-        let rounds = counted(comparison.rounds.into(), "round");
-        return Headline::inconclusive(format!("interrupted after {rounds}"));
-    }
-    if comparison.rounds == 0 {
-        return Headline::inconclusive("stopped before the first round was complete");
-    }
-    if comparison.cells.iter().all(|cell| cell.latency().is_none()) {
-        return Headline::inconclusive("no operation succeeded");
-    }
-    for (times, what) in [(READS, "read"), (WRITES, "write")] {
-        if comparison.cells.iter().all(|cell| times(&cell.measured.all).count() == 0) {
-            return Headline::inconclusive(format!("no {what} succeeded"));
+impl Compared<'_> {
+    /// Whether every configuration kept its guarantee, and none became worse.
+    pub(crate) fn headline(&self) -> Headline {
+        let (plan, results) = (self.plan, self.results);
+        if let Some(point) = results
+            .points
+            .iter()
+            .chain(&results.probes)
+            .find(|point| point.standing(plan) == Standing::Violated)
+        {
+            let (guaranteed, name) =
+                (self.row(point).guarantee(point.scenario).name(), self.title(point.row));
+            return Headline::violated(
+                format!("BUG: {guaranteed} is guaranteed but was violated by {name}"),
+                false,
+            );
         }
+        if let Some(text) = self.regressions.and_then(super::Regressions::headline) {
+            return Headline::violated(text, false);
+        }
+        if let Some(why) = self.untested().or_else(|| self.regressions?.undecided.clone()) {
+            return Headline::inconclusive(why);
+        }
+        let (mut kept, mut without, mut unavailable) = (0, 0, 0);
+        for row in 0..plan.rows.len() {
+            let standings: Vec<Standing> = plan
+                .scenarios
+                .iter()
+                .map(|scenario| self.standing(&results.of(row, *scenario)))
+                .collect();
+            for (scenario, standing) in plan.scenarios.iter().zip(&standings) {
+                if let Standing::Inconclusive(why) = standing {
+                    let option = if plan.is_real() { "--duration" } else { "--ops" };
+                    let (name, scenario) = (self.title(row), scenario.name());
+                    return Headline::inconclusive(format!(
+                        "{name}, {scenario}: {why} (see {option})"
+                    ));
+                }
+            }
+            kept += u64::from(standings.contains(&Standing::Kept));
+            without += u64::from(
+                !standings.contains(&Standing::Kept)
+                    && standings.contains(&Standing::NothingGuaranteed),
+            );
+            unavailable += u64::from(standings.contains(&Standing::Unavailable));
+        }
+        let passed = results.points.iter().find(|point| point.standing(plan) == Standing::Kept);
+        let assessment = passed.map(|point| point.measured.assessment());
+        let Some(Conclusion::Pass(pass)) = assessment.as_ref().map(|one| one.conclusion()) else {
+            return Headline::inconclusive("nothing is guaranteed");
+        };
+        let all = plan.rows.len() as u64;
+        let mut text = match kept {
+            1 if all == 1 => "The configuration kept its guarantee".to_owned(),
+            1 => "1 configuration kept its guarantee".to_owned(),
+            _ if kept == all => format!("All {all} configurations kept their guarantees"),
+            _ => format!("{kept} configurations kept their guarantees"),
+        };
+        if without > 0 {
+            text += &format!(
+                ", and {without} guarantee{} nothing",
+                if without == 1 { "s" } else { "" }
+            );
+        }
+        if unavailable > 0 {
+            text += &format!("; {unavailable} could not serve under a fault");
+        }
+        let is_behind = |row: &usize| {
+            results
+                .points
+                .iter()
+                .any(|point| point.row == *row && point.measured.bottleneck().is_some())
+        };
+        if let (behind @ 1.., false) =
+            ((0..plan.rows.len()).filter(is_behind).count(), plan.rates.are_several())
+        {
+            text += &format!("; {behind} could not keep up with the load");
+        }
+        Headline::passed(
+            pass,
+            text + if plan.scenarios == [Scenario::Healthy] { NO_FAULTS } else { "" },
+        )
     }
-    if let Some((name, _)) = judged(Judgement::Undecided) {
-        return Headline::inconclusive(format!("the check of {name} ran out of budget"));
+
+    /// Why the whole comparison has tested too little, as a clause.
+    fn untested(&self) -> Option<String> {
+        let results = self.results;
+        if results.is_interrupted {
+            return Some(format!("interrupted after {}", counted(results.rounds.into(), "round")));
+        }
+        if let Some(failure) = &results.failure {
+            return Some(format!("ended early, since {failure}"));
+        }
+        if results.rounds == 0 {
+            return Some("stopped before the first round was complete".to_owned());
+        }
+        if results.points.iter().all(|point| point.measured.latency().is_none()) {
+            return Some("no operation succeeded".to_owned());
+        }
+        let mix = self.plan.rows.first()?.workload.clients.registers.mix;
+        for (times, what, weight) in
+            [(READS, "read", mix.read), (WRITES, "write", mix.write + mix.cas)]
+        {
+            if results.points.iter().all(|point| times(&point.measured.all).count() == 0) {
+                let why = if weight == 0 {
+                    ", since the load has none; only speed was measured"
+                } else {
+                    ""
+                };
+                return Some(format!("no {what} succeeded{why}"));
+            }
+        }
+        let scenario = results.unconfirmed.first()?.name();
+        Some(format!("the fault of the condition {scenario} was not seen to take effect"))
     }
-    let all = question.candidates.len();
-    let guarantees_nothing = |place: &usize| {
-        let mut cells = comparison.cells.iter().filter(|cell| cell.candidate == *place);
-        cells.all(|cell| {
-            promised(&question.candidates[*place], cell.condition).condition
-                <= Condition::WrittenValues
-        })
-    };
-    let without = (0..all).filter(guarantees_nothing).count();
-    if without == all {
-        return Headline::inconclusive("nothing is guaranteed");
-    }
-    let cells = comparison.cells.iter().filter(|cell| !guarantees_nothing(&cell.candidate));
-    let cells: Vec<(&Cell, Assessment)> =
-        cells.map(|cell| (cell, cell.measured.assessment())).collect();
-    let conclusions = cells.iter().map(|(_, assessment)| (assessment.conclusion(), 1));
-    let pass = match Assessment::of_tests(conclusions, Tolerance::None).conclusion() {
-        Conclusion::Pass(pass) => pass,
-        Conclusion::Violation => return Headline::violated("BUG: a guarantee was violated", false),
-        Conclusion::Undecided(why) => return Headline::inconclusive(why),
-        Conclusion::Inconclusive(gap) => {
-            let cell = cells.iter().find(|(_, assessment)| assessment.gaps().first() == Some(gap));
-            let name = cell.map(|(cell, _)| {
-                let name = configuration(&question.candidates[cell.candidate].config);
-                format!("{name}, {}: ", cell.condition.name())
-            });
-            return Headline::inconclusive(format!(
-                "{}{gap} (see --ops)",
-                name.unwrap_or_default()
+
+    /// The recommended configuration and why, followed by sentences on the others; `None` if there is only one.
+    pub(super) fn advice(&self) -> Option<(Option<usize>, String, Vec<String>)> {
+        let Advice { choice, guaranteed, failures, fastest } = self.results.advice(self.plan)?;
+        let (row, scenario) = (&self.plan.rows[choice], *self.plan.scenarios.first()?);
+        if !row.is_strong(guaranteed) && database(row).is_none() {
+            let text = "none of these: with each, reads can miss acknowledged writes. R + W > N prevents that.";
+            return Some((None, text.to_owned(), Vec::new()));
+        }
+        let first = |row: usize| self.results.of(row, scenario).first().copied();
+        let (point, rows) = (first(choice)?, &self.plan.rows);
+        let mut merits = vec![format!("guarantees {}", guaranteed.name())];
+        // A claim about a real cluster is only made where it explains the choice.
+        if failures > 0 && (!self.plan.is_real() || rows.iter().any(|other| other.failures() == 0))
+        {
+            merits.push("tolerates the failure of a node".to_owned());
+        }
+        if !row.loses_writes() && rows.iter().any(crate::campaign::compare::Row::loses_writes) {
+            merits.push("keeps acknowledged writes in a failover".to_owned());
+        }
+        let text = format!(
+            "{}: the fastest that {}; {}.",
+            self.title(choice),
+            merits.join(" and "),
+            self.costs(point)
+        );
+        let mut more = Vec::new();
+        if !row.is_strong(guaranteed) {
+            more.push("Its reads can miss acknowledged writes.".to_owned());
+        }
+        if point.measured.bottleneck().is_some() {
+            more.push(
+                "It could not keep up with this load, so these times are mostly spent in queues."
+                    .to_owned(),
+            );
+        } else if self.plan.objective.is_some() && !point.is_borne(self.plan.objective) {
+            more.push("No configuration meets the limit on latency.".to_owned());
+        }
+        let alike: Vec<usize> = self.results.alike(point).iter().map(|other| other.row).collect();
+        if choice != fastest && !alike.contains(&fastest) {
+            more.push(format!(
+                "With {}, {}{}.",
+                self.title(fastest),
+                self.costs(first(fastest)?),
+                self.risks(fastest, guaranteed)
             ));
         }
-    };
-    let text = match (all - without, without) {
-        (1, 0) => "The configuration kept its guarantee".to_owned(),
-        (_, 0) => format!("All {all} configurations kept their guarantees"),
-        (kept, _) => format!(
-            "{} kept their guarantees, and {without} guarantee nothing",
-            counted(kept as u64, "configuration")
-        ),
-    };
-    let end = if question.conditions == [FaultScenario::Healthy] { NO_FAULTS } else { "" };
-    Headline::passed(pass, text + end)
-}
-
-/// The recommended configuration, why, and what it costs; `None` if there is only one.
-pub(super) fn advice(question: &ComparisonPlan, comparison: &Comparison) -> Option<String> {
-    let Advice { choice, guaranteed, failures, fastest } = comparison.advice(question)?;
-    if !guaranteed.forbids(Anomaly::StaleRead) {
-        let text = "Recommended: none of these: with each, reads can miss acknowledged writes. R + W > N \
-                    prevents that.";
-        return Some(text.to_owned());
-    }
-    let name = |place: usize| configuration(&question.candidates[place].config);
-    let cells = |place: usize| comparison.cells.iter().filter(move |cell| cell.candidate == place);
-    let (chosen, guaranteed) = (name(choice), guaranteed.name());
-    let survives = if failures > 0 { " and tolerates the failure of a node" } else { "" };
-    let why = format!("the fastest that guarantees {guaranteed}{survives}");
-    let cost = costs(question, cells(choice).next()?);
-    if choice == fastest {
-        return Some(format!("Recommended: {chosen}: {why}; {cost}."));
-    }
-    let stale = cells(fastest).filter_map(|cell| Some(cell.measured.all.stale()?.value));
-    let stale = percent(stale.fold(0.0, f64::max));
-    let (other, cheaper) = (name(fastest), costs(question, cells(fastest).next()?));
-    Some(format!(
-        "Recommended: {chosen}: {why}; {cost}. With {other}, {cheaper}, but up to {stale} of reads are stale."
-    ))
-}
-
-/// The median latency of reads and writes.
-fn costs(question: &ComparisonPlan, cell: &Cell) -> String {
-    let reads = median(question, cell, |seen| &seen.reads);
-    let writes = median(question, cell, |seen| &seen.writes);
-    format!("reads take {reads} and writes {writes}")
-}
-
-/// The median latency; with clients in several zones, those of the fastest and the slowest zone.
-fn median(
-    question: &ComparisonPlan,
-    cell: &Cell,
-    times: impl Fn(&ClientStats) -> &Times,
-) -> String {
-    let of = |seen| times(seen).quantile(0.5).map(|time| format!("{} ms", millis(time)));
-    let zones = question.zones[cell.candidate].iter().zip(&cell.measured.zones);
-    let zones = zones.filter_map(|(zone, seen)| {
-        Some((times(seen).quantile(0.5)?, format!("{} ({})", of(seen)?, zone.name)))
-    });
-    let mut zones: Vec<(Nanos, String)> = zones.collect();
-    zones.sort_unstable();
-    match zones.as_slice() {
-        [(least, near), .., (most, far)] if millis(*least) != millis(*most) => {
-            format!("{near} to {far}")
+        if !alike.is_empty() {
+            let names: Vec<String> = alike.iter().map(|row| self.name(*row)).collect();
+            more.push(format!(
+                "Its medians show no measurable difference from those of {}.",
+                names.join("; ")
+            ));
         }
-        _ => of(&cell.measured.all).unwrap_or("an unknown time".to_owned()),
+        Some((Some(choice), text, more))
+    }
+
+    /// What a configuration gives up, as the end of a sentence.
+    fn risks(&self, place: usize, guaranteed: crate::promise::Condition) -> String {
+        let (row, points) =
+            (&self.plan.rows[place], self.results.points.iter().filter(|point| point.row == place));
+        let stale =
+            points.filter_map(|point| Some(point.measured.all.stale()?.value)).fold(0.0, f64::max);
+        let own = self
+            .plan
+            .scenarios
+            .iter()
+            .map(|scenario| row.guarantee(*scenario))
+            .min()
+            .unwrap_or(guaranteed);
+        let risks = [
+            (stale > 0.0).then(|| format!("up to {} of reads are stale", percent(stale))),
+            (stale == 0.0 && own != guaranteed).then(|| format!("it guarantees {}", own.name())),
+            row.loses_writes().then(|| "a failover can lose acknowledged writes".to_owned()),
+            (row.failures() == 0 && row.workload.config.n > 1)
+                .then(|| "one failed node can stop it".to_owned()),
+        ];
+        match risks.into_iter().flatten().collect::<Vec<_>>().join(", and ") {
+            risks if risks.is_empty() => risks,
+            risks => format!(", but {risks}"),
+        }
+    }
+
+    /// The median latency of reads and writes, and with several rates the highest one.
+    fn costs(&self, point: &Point) -> String {
+        let medians = [(READS, "reads"), (WRITES, "writes")]
+            .map(|(times, name)| Some((name, self.median(point, times)?)));
+        let text = match medians {
+            [Some((_, reads)), Some((_, writes))] => {
+                format!("reads take {reads} and writes {writes}")
+            }
+            [Some((name, time)), None] | [None, Some((name, time))] => {
+                format!("{name} take {time}")
+            }
+            [None, None] => "nothing succeeded".to_owned(),
+        };
+        let capacity =
+            Capacity::of(&self.results.of(point.row, point.scenario), self.plan.objective);
+        match capacity.rate.filter(|_| self.plan.rates.are_several()) {
+            Some(most) => {
+                format!("{text} at {}/s, and it bears {}/s", rate(point.rate), rate(most))
+            }
+            None => text,
+        }
+    }
+
+    /// The median latency; with clients in several zones, those of the fastest and the slowest zone.
+    fn median(&self, point: &Point, times: Of) -> Option<String> {
+        let show = |time: Nanos| format!("{} ms", millis(time as f64));
+        let zones = self.row(point).zones.iter().zip(&point.measured.zones);
+        let mut zones: Vec<(Nanos, &str)> = zones
+            .filter_map(|(zone, seen)| Some((times(seen).quantile(0.5)?, zone.name.as_str())))
+            .collect();
+        zones.sort_unstable();
+        match zones[..] {
+            [(least, near), .., (most, far)] if most - least > least / 10 => {
+                Some(format!("{} ({near}) to {} ({far})", show(least), show(most)))
+            }
+            _ => times(&point.measured.all).quantile(0.5).map(show),
+        }
+    }
+
+    /// The pairs of configurations whose latencies cannot be told apart under a condition, as a sentence.
+    pub(super) fn ties(&self, scenario: Scenario) -> Option<String> {
+        let (mut seen, mut ties) = (Vec::new(), Vec::new());
+        for point in self.results.first(scenario) {
+            seen.push(point.row);
+            let later =
+                self.results.alike(point).into_iter().filter(|other| !seen.contains(&other.row));
+            let names: Vec<String> =
+                later.map(|other| format!("[{}]", self.name(other.row))).collect();
+            if !names.is_empty() {
+                ties.push(format!("[{}] from {}", self.name(point.row), list(&names)));
+            }
+        }
+        (!ties.is_empty())
+            .then(|| format!("No measurable difference in the medians: {}.", ties.join("; ")))
+    }
+
+    /// With several rates or a limit on latency, a heading, and the highest rate of each configuration.
+    pub(super) fn capacities(&self, scenario: Scenario) -> Option<(String, Vec<(usize, String)>)> {
+        let objective = self.plan.objective;
+        let limit = objective.map(|one| {
+            format!(" with p{} within {}", one.quantile * 100.0, show_duration(one.latency))
+        });
+        let of = |row: usize| {
+            let text = match Capacity::of(&self.results.of(row, scenario), objective) {
+                Capacity { rate: Some(most), failed_at: Some(next) } => {
+                    format!("{}/s, but not {}/s", rate(most), rate(next))
+                }
+                Capacity { rate: Some(most), failed_at: None } => {
+                    format!("at least {}/s", rate(most))
+                }
+                Capacity { rate: None, failed_at: Some(least) } => {
+                    format!("not even {}/s", rate(least))
+                }
+                Capacity { rate: None, failed_at: None } => "not measured".to_owned(),
+            };
+            (row, text)
+        };
+        (self.plan.rates.are_several() || objective.is_some()).then(|| {
+            (
+                format!("Highest rate sustained{}", limit.unwrap_or_default()),
+                (0..self.plan.rows.len()).map(of).collect(),
+            )
+        })
     }
 }

@@ -1,9 +1,10 @@
-//! Heat maps over R and W, and the Pareto front, as SVG that uses the style sheet around it.
+//! Heat maps over R and W, as SVG that uses the style sheet around it. All maps of a quantity have the same scale.
 
 use std::fmt::Write;
 
-use super::{Group, groups, row_name};
-use crate::campaign::compare::{Cell, ComparisonPlan};
+use super::Compared;
+use super::names::Group;
+use crate::campaign::compare::{Point, Scenario};
 use crate::protocol::Configuration;
 use crate::report::markup::escaped;
 use crate::time::MILLISECOND;
@@ -17,104 +18,134 @@ const TITLE: usize = 208;
 /// A metric that is shown as a heat map.
 pub(super) struct Metric {
     pub(super) title: &'static str,
-    number: fn(&Cell) -> Option<f64>,
-    /// How bad a value is, from 0 to 1, given the least value of the map.
-    badness: fn(f64, f64) -> f64,
+    quantity: Quantity,
+    number: fn(&Point) -> Option<f64>,
     show: fn(f64) -> String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Quantity {
+    Share,
+    Latency,
+    Messages,
 }
 
 fn millis(nanos: f64) -> String {
     format!("{:.1}", nanos / MILLISECOND as f64)
 }
 
-/// Logarithmic: 0 for the least value, 1 for 100 times as much.
-fn times(number: f64, least: f64) -> f64 {
-    (libm::log10(number / least.max(f64::MIN_POSITIVE)) / 2.0).clamp(0.0, 1.0)
-}
-
-/// Linear: 1 for a share of 10 %.
-fn share(number: f64, _: f64) -> f64 {
-    (number * 10.0).clamp(0.0, 1.0)
-}
-
 pub(super) const METRICS: [Metric; 5] = [
     Metric {
         title: "stale reads",
-        number: |cell| cell.measured.all.stale().map(|stale| stale.value),
-        badness: share,
+        number: |point| point.measured.all.stale().map(|stale| stale.value),
+        quantity: Quantity::Share,
         show: super::percent,
     },
     Metric {
         title: "reads, p99 in ms",
-        number: |cell| cell.measured.all.reads.quantile(0.99).map(|time| time as f64),
-        badness: times,
+        number: |point| point.measured.all.reads.quantile(0.99).map(|time| time as f64),
+        quantity: Quantity::Latency,
         show: millis,
     },
     Metric {
         title: "writes, p99 in ms",
-        number: |cell| cell.measured.all.writes.quantile(0.99).map(|time| time as f64),
-        badness: times,
+        number: |point| point.measured.all.writes.quantile(0.99).map(|time| time as f64),
+        quantity: Quantity::Latency,
         show: millis,
     },
     Metric {
         title: "failed operations",
-        number: |cell| cell.measured.all.availability().map(|share| 1.0 - share.value),
-        badness: share,
+        number: |point| point.measured.all.availability().map(|share| 1.0 - share.value),
+        quantity: Quantity::Share,
         show: super::percent,
     },
     Metric {
         title: "messages per op",
-        number: |cell| cell.measured.messages().map(|count| count.value),
-        badness: times,
+        number: |point| point.measured.messages().map(|count| count.value),
+        quantity: Quantity::Messages,
         show: |count| format!("{count:.1}"),
     },
 ];
 
-pub(super) const LEGEND: &str = "Redder is worse. Full red: 100 times the least value of a map, or 10 % of \
-                                 operations. Blue border: R + W > N.";
+pub(super) const LEGEND: &str = "Redder is worse, on one scale for each quantity. Full red: 100 times the least value \
+                                 of any map, or 10 % of operations. Blue border: R + W > N.";
 
-/// Width and height of a heat map for N nodes.
-pub(super) fn size(n: u16) -> (usize, usize) {
-    let n = usize::from(n);
-    ((LEFT + n * TILE + 8).max(TITLE), TOP + n * TILE + 30)
-}
+impl Compared<'_> {
+    fn config(&self, point: &Point) -> &Configuration {
+        &self.row(point).workload.config
+    }
 
-/// The cells of a group as tiles, with R on the horizontal and W on the vertical axis.
-pub(super) fn heat_map(
-    metric: &Metric,
-    question: &ComparisonPlan,
-    group: &Group,
-    cells: &[&Cell],
-) -> String {
-    let numbers = cells.iter().filter_map(|cell| (metric.number)(cell));
-    let least = numbers.fold(f64::MAX, f64::min);
-    let (width, height) = size(group.n);
-    let mut out = format!(
-        "<svg class=\"heat\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
-         role=\"img\" aria-label=\"{0} over R and W\"><text x=\"{LEFT}\" y=\"18\" class=\"title\">{0}</text>",
-        metric.title
-    );
-    for place in 1..=usize::from(group.n) {
-        let middle = (place - 1) * TILE + TILE / 2;
-        let (across, down) = (LEFT + middle, TOP + middle + 5);
-        let _ = write!(
-            out,
-            "<text x=\"{across}\" y=\"{}\" class=\"middle soft\">R={place}</text>\
-             <text x=\"{}\" y=\"{down}\" class=\"end soft\">W={place}</text>",
-            height - 10,
-            LEFT - 8
+    /// The values of R, and those of W, that a group has.
+    fn sizes(&self, group: &Group) -> [Vec<u16>; 2] {
+        [|config: &Configuration| config.r, |config: &Configuration| config.w].map(|size| {
+            let mut sizes: Vec<u16> =
+                group.rows.iter().map(|row| size(&self.plan.rows[*row].workload.config)).collect();
+            sizes.sort_unstable();
+            sizes.dedup();
+            sizes
+        })
+    }
+
+    /// Width and height of the heat maps of a group.
+    pub(super) fn heat_size(&self, group: &Group) -> (usize, usize) {
+        let [rs, ws] = self.sizes(group);
+        ((LEFT + rs.len() * TILE + 8).max(TITLE), TOP + ws.len() * TILE + 30)
+    }
+
+    /// How bad a value is, from 0 to 1: linear for shares, and otherwise logarithmic.
+    fn badness(&self, quantity: Quantity, number: f64) -> f64 {
+        let metrics = || METRICS.iter().filter(|metric| metric.quantity == quantity);
+        let all = self
+            .results
+            .points
+            .iter()
+            .flat_map(|point| metrics().filter_map(|metric| (metric.number)(point)));
+        let least = all.filter(|number| *number > 0.0).fold(f64::MAX, f64::min);
+        let badness = if quantity == Quantity::Share {
+            number * 10.0
+        } else {
+            libm::log10(number / least) / 2.0
+        };
+        badness.clamp(0.0, 1.0)
+    }
+
+    /// The configurations of a group as tiles, with R on the horizontal and W on the vertical axis.
+    pub(super) fn heat_map(&self, metric: &Metric, group: &Group, scenario: Scenario) -> String {
+        let ([rs, ws], (width, height)) = (self.sizes(group), self.heat_size(group));
+        let mut out = format!(
+            "<svg class=\"heat\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
+             role=\"img\" aria-label=\"{0} over R and W\"><text x=\"{LEFT}\" y=\"18\" class=\"title\">{0}</text>",
+            metric.title
         );
+        for (place, r) in rs.iter().enumerate() {
+            let (x, y) = (LEFT + place * TILE + TILE / 2, height - 10);
+            let _ = write!(out, "<text x=\"{x}\" y=\"{y}\" class=\"middle soft\">R={r}</text>");
+        }
+        for (place, w) in ws.iter().enumerate() {
+            let (x, y) = (LEFT - 8, TOP + place * TILE + TILE / 2 + 5);
+            let _ = write!(out, "<text x=\"{x}\" y=\"{y}\" class=\"end soft\">W={w}</text>");
+        }
+        for point in
+            self.results.first(scenario).into_iter().filter(|point| group.rows.contains(&point.row))
+        {
+            let (Some(number), config) = ((metric.number)(point), self.config(point)) else {
+                continue;
+            };
+            let (column, line) =
+                (rs.partition_point(|r| *r < config.r), ws.partition_point(|w| *w < config.w));
+            let corner = (LEFT + column * TILE, TOP + line * TILE);
+            out += &tile(
+                corner,
+                config,
+                self.badness(metric.quantity, number),
+                &(metric.show)(number),
+            );
+        }
+        out + "</svg>"
     }
-    for cell in cells {
-        let Some(number) = (metric.number)(cell) else { continue };
-        let badness = (metric.badness)(number, least);
-        out += &tile(&question.candidates[cell.candidate].config, badness, &(metric.show)(number));
-    }
-    out + "</svg>"
 }
 
-fn tile(config: &Configuration, badness: f64, text: &str) -> String {
-    let (x, y) = (LEFT + usize::from(config.r - 1) * TILE, TOP + usize::from(config.w - 1) * TILE);
+fn tile((x, y): (usize, usize), config: &Configuration, badness: f64, text: &str) -> String {
     let ink = if badness > 0.55 { " on" } else { "" };
     let edge = if config.r + config.w > config.n { "meets" } else { "misses" };
     format!(
@@ -122,65 +153,9 @@ fn tile(config: &Configuration, badness: f64, text: &str) -> String {
          style=\"--heat:{badness:.3}\"/><text x=\"{4}\" y=\"{5}\" class=\"middle small{ink}\">{2}</text>",
         x + 2,
         y + 2,
-        text,
+        escaped(text),
         TILE - 4,
         x + TILE / 2,
         y + TILE / 2 + 4
     )
-}
-
-/// Staleness over latency. Configurations on the Pareto front are filled, and named beside the plot.
-pub(super) fn pareto(question: &ComparisonPlan, cells: &[&Cell]) -> String {
-    const WIDTH: usize = 680;
-    const PLOT: f64 = 400.0;
-    const LINE: usize = 20;
-    let latest = cells.iter().filter_map(|cell| cell.wait()).fold(1.0, f64::max);
-    let stalest = cells.iter().map(|cell| cell.staleness()).fold(0.01, f64::max);
-    let mut best: Vec<&&Cell> = cells.iter().filter(|cell| cell.is_best).collect();
-    best.sort_by(|one, other| other.staleness().total_cmp(&one.staleness()));
-    let height = (60 + LINE * best.len()).max(240);
-    let floor = height as f64 - 40.0;
-    let place = |cell: &Cell| {
-        let x = 30.0 + (PLOT - 50.0) * cell.wait()? / latest;
-        Some((x, floor - (floor - 40.0) * cell.staleness() / stalest))
-    };
-    let mut out = format!(
-        "<svg class=\"pareto\" width=\"{WIDTH}\" height=\"{height}\" viewBox=\"0 0 {WIDTH} {height}\" \
-         role=\"img\" aria-label=\"latency against staleness\">\
-         <path class=\"axis\" d=\"M30 24 V{floor} H{PLOT}\"/>\
-         <text x=\"{PLOT}\" y=\"{}\" class=\"end soft\">mean latency, up to {} ms →</text>\
-         <text x=\"36\" y=\"18\" class=\"soft\">↑ stale reads, up to {}</text>",
-        floor + 20.0,
-        millis(latest),
-        super::percent(stalest)
-    );
-    for cell in cells.iter().filter(|cell| !cell.is_best) {
-        let Some((x, y)) = place(cell) else { continue };
-        let name = escaped(&name(question, cell));
-        let _ = write!(
-            out,
-            "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"5\" class=\"dot\"><title>{name}</title></circle>"
-        );
-    }
-    for (line, cell) in best.into_iter().enumerate() {
-        let Some((x, y)) = place(cell) else { continue };
-        let (beside, name) = (36 + line * LINE, escaped(&name(question, cell)));
-        let _ = write!(
-            out,
-            "<path class=\"lead\" d=\"M{x:.1} {y:.1} L{} {beside}\"/>\
-             <circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"5\" class=\"dot best\"/>\
-             <text x=\"{}\" y=\"{}\" class=\"small\">{name}</text>",
-            PLOT + 20.0,
-            PLOT + 26.0,
-            beside + 4
-        );
-    }
-    out + "</svg>"
-}
-
-fn name(question: &ComparisonPlan, cell: &Cell) -> String {
-    let group = groups(question);
-    let group = group.iter().find(|group| group.candidates.contains(&cell.candidate));
-    let group = group.map_or("", |group| &group.name);
-    format!("{group}, {}", row_name(&question.candidates[cell.candidate]))
 }

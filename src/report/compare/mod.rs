@@ -1,168 +1,105 @@
-//! A comparison of configurations as a table, CSV, JSON, SVG and HTML.
+//! A comparison of configurations as a table, CSV, JSON, SVG, HTML and HdrHistogram logs.
 
 mod answer;
+mod baseline;
+mod chart;
 mod csv;
+mod hdr;
 mod heat;
+mod history;
+mod json;
+mod names;
 mod page;
 mod picture;
+mod plots;
 mod table;
 
-use serde_json::{Value as Json, json};
+pub(crate) use baseline::Baseline;
+use baseline::Regressions;
+pub(crate) use hdr::{HDR_HEADER, hdr_lines};
+pub(crate) use page::Answer;
 
-pub use answer::comparison_headline;
-pub use csv::comparison_csv;
-pub use page::comparison_page;
-pub use picture::comparison_picture;
-pub use table::comparison_table;
+use serde_json::Value as Json;
 
-use crate::campaign::compare::{
-    Cell, ClientStats, Comparison, ComparisonPlan, Times, promised, stale_at_most,
-};
+use crate::campaign::compare::{Benchmark, Comparison, ComparisonPlan, Point, Results, Row};
 use crate::campaign::statistics::Estimate;
-use crate::compat;
-use crate::protocol::{Configuration, Setting};
-use crate::time::{MILLISECOND, Nanos};
-use crate::workload::Workload;
+use crate::judge::Headline;
+use crate::time::MILLISECOND;
 
-/// Configurations that differ only in their quorums or read mode.
-struct Group {
-    /// The protocol and N, preceded by the workload's name if workloads differ.
-    name: String,
-    n: u16,
-    /// Whether its quorums are given by R and W.
-    is_counted: bool,
-    /// Indices into [`ComparisonPlan::candidates`].
-    candidates: Vec<usize>,
+/// A benchmark with its results.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Compared<'c> {
+    pub(crate) plan: &'c Benchmark,
+    pub(crate) results: &'c Results,
+    /// What has become worse since a baseline, if there is one.
+    pub(crate) regressions: Option<&'c Regressions>,
 }
 
-fn groups(question: &ComparisonPlan) -> Vec<Group> {
-    let mut groups: Vec<Group> = Vec::new();
-    for (place, workload) in question.candidates.iter().enumerate() {
-        let config = &workload.config;
-        let system = Some(&workload.name).filter(|name| **name != question.candidates[0].name);
-        let system = system.map(|name| format!("{name}: ")).unwrap_or_default();
-        let name = format!("{system}{}, N = {}", config.protocol.name(), config.n);
-        match groups.iter_mut().find(|group| group.name == name) {
-            Some(group) => group.candidates.push(place),
-            None => groups.push(Group {
-                name,
-                n: config.n,
-                is_counted: is_counted(config) && workload.like.is_none(),
-                candidates: vec![place],
-            }),
-        }
+impl Compared<'_> {
+    /// Calls `report` with a comparison of the library.
+    pub(crate) fn with<T>(
+        question: &ComparisonPlan,
+        comparison: &Comparison,
+        report: impl FnOnce(Compared<'_>) -> T,
+    ) -> T {
+        let plan = Benchmark::from(question);
+        report(Compared { plan: &plan, results: &comparison.results(&plan), regressions: None })
     }
-    groups
-}
 
-/// The cells of a group.
-fn of_group<'a>(group: &Group, cells: impl IntoIterator<Item = &'a Cell>) -> Vec<&'a Cell> {
-    cells.into_iter().filter(|cell| group.candidates.contains(&cell.candidate)).collect()
-}
-
-/// Whether quorums are any R and any W nodes.
-fn is_counted(config: &Configuration) -> bool {
-    config.system.is_none() && config.protocol.has(Setting::R)
-}
-
-/// The name of a configuration within its group, such as `R = 1, W = 2`, `reads = log` or `QUORUM/ONE`.
-fn row_name(workload: &Workload) -> String {
-    let config = &workload.config;
-    match &config.system {
-        _ if workload.like.as_ref().is_some_and(|like| !like.settings.is_empty()) => {
-            workload.like.as_ref().map(|like| like.settings.clone()).unwrap_or_default()
-        }
-        Some(system) => system.to_string(),
-        None if is_counted(config) => format!("R = {}, W = {}", config.r, config.w),
-        None => format!("reads = {}", config.reads.name()),
+    fn row(&self, point: &Point) -> &Row {
+        self.plan.row(point.row)
     }
+}
+
+/// Whether every configuration kept its guarantee.
+pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
+    Compared::with(question, comparison, |compared| compared.headline())
+}
+
+/// The headline, a table for each condition, and the recommendation.
+pub fn comparison_table(question: &ComparisonPlan, comparison: &Comparison) -> String {
+    Compared::with(question, comparison, |compared| compared.table())
 }
 
 /// A comparison as JSON. Times are in nanoseconds; estimates have 95 % confidence intervals.
 pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Json {
-    let cell = |cell: &Cell| {
-        let workload = &question.candidates[cell.candidate];
-        let measured = &cell.measured;
-        let zones = question.zones[cell.candidate].iter().zip(&measured.zones);
-        let zones =
-            zones.map(|(zone, zone_seen)| json!({ "zone": zone.name, "seen": seen(zone_seen) }));
-        compat::output::cell(json!({
-            "configuration": configuration(workload),
-            "condition": cell.condition.name(),
-            "rounds": measured.runs(),
-            "client_interval_ns": cell.interval,
-            "throughput": measured.throughput(),
-            "all": seen(&measured.all),
-            "zones": zones.collect::<Vec<_>>(),
-            "stale_at_most": stale_at_most(workload, cell.condition),
-            "versions_behind_at_most": measured.behind,
-            "age_ns": times(&measured.ages),
-            "messages_per_operation": measured.messages(),
-            "bytes_per_operation": measured.bytes(),
-            "promise": promised(workload, cell.condition).condition,
-            "judgement": measured.judgement,
-            "anomalies": measured.anomalies,
-            "on_pareto_front": cell.is_best,
-        }))
-    };
-    json!({
-        "version": 2,
-        "headline": comparison_headline(question, comparison),
-        "recommendation": comparison.advice(question).map(|advice| json!({
-            "configuration": configuration(&question.candidates[advice.choice]),
-            "guaranteed": advice.guaranteed,
-            "fastest": configuration(&question.candidates[advice.fastest]),
-        })),
-        "rounds": comparison.rounds,
-        "tight": comparison.is_tight,
-        "first_seed": question.seed,
-        "cells": comparison.cells.iter().map(cell).collect::<Vec<_>>(),
-    })
+    Compared::with(question, comparison, |compared| compared.json())
 }
 
-fn seen(seen: &ClientStats) -> Json {
-    json!({
-        "read_ns": times(&seen.reads),
-        "write_ns": times(&seen.writes),
-        "availability": seen.availability(),
-        "stale": seen.stale(),
-    })
+/// A comparison as CSV, with a confidence interval beside each estimate.
+pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
+    Compared::with(question, comparison, |compared| compared.csv())
 }
 
-fn configuration(workload: &Workload) -> Json {
-    let config = &workload.config;
-    let has = |setting| config.protocol.has(setting);
-    json!({
-        "name": workload.name,
-        "protocol": config.protocol.name(),
-        "n": config.n,
-        "r": has(Setting::R).then_some(config.r),
-        "w": has(Setting::W).then_some(config.w),
-        "reads": has(Setting::READS).then(|| config.reads.name()),
-        "write_back": has(Setting::WRITE_BACK).then_some(config.write_back),
-    })
+/// A row of heat maps for each protocol, N and condition; for the settings of a database, their latencies.
+pub fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
+    Compared::with(question, comparison, |compared| compared.picture())
 }
 
-fn times(times: &Times) -> Json {
-    json!({
-        "p50": times.quantile(0.5),
-        "p95": times.quantile(0.95),
-        "p99": times.quantile(0.99),
-        "p999": times.quantile(0.999),
-        "p50_of_a_run": times.median(),
-        "p99_of_a_run": times.p99(),
-    })
+/// A comparison as an HTML page. `result` replaces its headline and its recommendation.
+pub fn comparison_page(
+    question: &ComparisonPlan,
+    comparison: &Comparison,
+    result: Option<&str>,
+) -> String {
+    let answer = result.map(|text| Answer::of_text(text, None));
+    Compared::with(question, comparison, |compared| compared.page(answer))
 }
 
 /// A time in milliseconds, without the unit.
-fn millis(time: Nanos) -> String {
-    format!("{:.2}", time as f64 / MILLISECOND as f64)
+fn millis(nanos: f64) -> String {
+    match nanos / MILLISECOND as f64 {
+        time if time < 0.9995 => format!("{time:.3}"),
+        time if time < 999.995 => format!("{time:.2}"),
+        time => format!("{time:.0}"),
+    }
 }
 
 /// A share in percent.
 fn percent(share: f64) -> String {
     match share * 100.0 {
         0.0 => "0%".to_owned(),
+        p if p < 0.005 => "<0.01%".to_owned(),
         p if p < 9.995 => format!("{p:.2}%"),
         p if p < 99.95 => format!("{p:.1}%"),
         p if p < 100.0 => format!("{p:.2}%"),
@@ -170,6 +107,19 @@ fn percent(share: f64) -> String {
     }
 }
 
-fn shared(estimate: Option<Estimate>) -> String {
-    estimate.map_or("-".to_owned(), |estimate| percent(estimate.value))
+/// A rate, without the unit.
+fn rate(per_second: f64) -> String {
+    if per_second < 9.95 { format!("{per_second:.1}") } else { format!("{per_second:.0}") }
+}
+
+/// A figure, or a dash if there is none.
+fn shown(figure: Option<f64>, show: fn(f64) -> String) -> String {
+    figure.map_or("-".to_owned(), show)
+}
+
+/// Half the interval of an estimate, relative to its value; empty if it has none.
+fn margin(estimate: Option<Estimate>) -> String {
+    let share =
+        estimate.map(|one| (one.high - one.value) / one.value).filter(|share| share.is_finite());
+    share.map_or_else(String::new, |share| format!("±{}%", (share * 100.0).ceil()))
 }

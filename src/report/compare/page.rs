@@ -1,18 +1,16 @@
-//! A comparison as a self-contained page without scripts: the Pareto front, heat maps and all figures, for each
+//! A comparison as a self-contained page without scripts: the recommendation, and then charts and all figures for each
 //! condition.
 
 use std::fmt::Write;
 
-use super::answer::{advice, comparison_headline};
-use super::heat::{LEGEND, METRICS, heat_map, pareto};
-use super::{Group, groups, millis, of_group, percent, row_name, shared};
-use crate::campaign::compare::{
-    Cell, ClientStats, Comparison, ComparisonPlan, FaultScenario, Times, promised, stale_at_most,
-};
-use crate::judge::Judgement;
-use crate::report::counted;
+use super::chart::{inked, path, svg};
+use super::heat::{LEGEND, METRICS};
+use super::names::{row_name, troubles};
+use super::{Compared, margin, millis, percent, rate, shown};
+use crate::campaign::compare::{ClientStats, Point, Scenario};
+use crate::campaign::statistics::Estimate;
+use crate::judge::Mark;
 use crate::report::markup::escaped;
-use crate::time::show_duration;
 
 const STYLE: &str = concat!(
     include_str!("../style/theme.css"),
@@ -21,121 +19,205 @@ const STYLE: &str = concat!(
     include_str!("heat.css"),
 );
 
-/// A comparison as an HTML page. `result` replaces its headline and its recommendation.
-pub fn comparison_page(
-    question: &ComparisonPlan,
-    comparison: &Comparison,
-    result: Option<&str>,
-) -> String {
-    let (title, result) = match result {
-        Some(result) => ("Recommended settings", format!("<pre>{}</pre>", escaped(result))),
-        None => {
-            let headline = comparison_headline(question, comparison).to_string();
-            let advice = advice(question, comparison).unwrap_or_default();
-            let paragraphs = [headline, advice];
-            let paragraphs =
-                paragraphs.map(|text| format!("<p class=\"answer\">{}</p>\n", escaped(&text)));
-            ("Latency and consistency by R and W", paragraphs.concat())
+/// The top of a page.
+#[derive(Debug, Clone)]
+pub(crate) struct Answer {
+    title: String,
+    /// As HTML.
+    body: String,
+    /// The row that is marked in the charts.
+    chosen: Option<usize>,
+}
+
+impl Answer {
+    /// From a text for the terminal: a headline, an empty line, and entries whose labels stand in a margin.
+    pub(crate) fn of_text(text: &str, chosen: Option<usize>) -> Self {
+        let (title, rest) = text.split_once("\n\n").unwrap_or((text, ""));
+        let mut entries: Vec<(&str, String)> = Vec::new();
+        for line in rest.lines().filter(|line| !line.trim().is_empty()) {
+            match (entries.last_mut(), line.split_once("  ").unwrap_or(("", line))) {
+                (Some((_, text)), ("", more)) => *text += &format!(" {}", more.trim()),
+                (_, (label, text)) => entries.push((label, text.trim().to_owned())),
+            }
         }
-    };
-    let mut out = format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta name=\"color-scheme\" content=\"light dark\">\n\
-         <title>Quorate: comparison</title>\n<style>{STYLE}</style>\n</head>\n<body>\n<main>\n\
-         <h1>{title}</h1>\n{result}\
-         <p>{}, with the same seeds for every configuration; {}.</p>\n",
-        counted(comparison.rounds.into(), "round"),
-        if comparison.is_tight { "estimates are precise" } else { "estimates are rough" }
-    );
-    for condition in &question.conditions {
-        out += &section(question, comparison, *condition);
+        let title = title.split_whitespace().collect::<Vec<_>>().join(" ");
+        Self { title, body: definitions(&entries), chosen }
     }
-    out + "</main>\n</body>\n</html>\n"
 }
 
-fn section(question: &ComparisonPlan, comparison: &Comparison, condition: FaultScenario) -> String {
-    let cells: Vec<&Cell> =
-        comparison.cells.iter().filter(|cell| cell.condition == condition).collect();
-    let mut out = format!(
-        "<section>\n<h2>{}</h2>\n<p>{}; with every configuration, each client starts an operation every {} on \
-         average</p>\n{}\n",
-        condition.name(),
-        condition.about(),
-        show_duration(cells.first().map_or(0, |cell| cell.interval)),
-        pareto(question, &cells)
-    );
-    let groups = groups(question);
-    let has_map = |group: &&Group| group.is_counted && group.candidates.len() > 1;
-    for group in groups.iter().filter(has_map) {
-        let of_group = of_group(group, cells.iter().copied());
-        let map = |metric| heat_map(metric, question, group, &of_group);
-        let maps: Vec<String> = METRICS.iter().map(map).collect();
-        let name = escaped(&group.name);
-        let _ = write!(out, "<h3>{name}</h3>\n<div class=\"maps\">{}</div>\n", maps.join("\n"));
-    }
-    if groups.iter().any(|group| has_map(&group)) {
-        let _ = writeln!(out, "<p>{}</p>", escaped(LEGEND));
-    }
-    out + &table(question, &groups, &cells, condition) + "</section>\n"
+fn definitions(entries: &[(&str, String)]) -> String {
+    let entries = entries
+        .iter()
+        .map(|(label, text)| format!("<dt>{}</dt><dd>{}</dd>\n", escaped(label), escaped(text)));
+    format!("<dl>\n{}</dl>\n", entries.collect::<String>())
 }
 
-fn table(
-    question: &ComparisonPlan,
-    groups: &[Group],
-    cells: &[&Cell],
-    condition: FaultScenario,
-) -> String {
-    let mut out = "<h3>All figures</h3>\n<table>\n<thead>\n\
-                   <tr><th rowspan=\"2\">clients</th><th colspan=\"3\">reads, ms</th>\
-                   <th colspan=\"3\">writes, ms</th><th rowspan=\"2\">ok</th><th rowspan=\"2\">stale</th>\
-                   <th rowspan=\"2\">bound</th><th rowspan=\"2\">mes&shy;sages</th>\
-                   <th rowspan=\"2\">guaranteed</th></tr>\n\
-                   <tr><th>p50</th><th>p99</th><th>p99.9</th><th>p50</th><th>p99</th><th>p99.9</th></tr>\n\
-                   </thead>\n"
-        .to_owned();
-    for group in groups {
-        let _ = writeln!(out, "<tr><th colspan=\"12\">{}</th></tr>", escaped(&group.name));
-        for cell in of_group(group, cells.iter().copied()) {
-            out += &rows(question, cell, condition);
+fn paragraph(class: &str, text: &str) -> String {
+    format!("<p class=\"{class}\">{}</p>\n", escaped(text))
+}
+
+impl Compared<'_> {
+    /// `answer` replaces the headline and the recommendation.
+    pub(crate) fn page(&self, answer: Option<Answer>) -> String {
+        let Answer { title, body, chosen } = answer.unwrap_or_else(|| self.answer());
+        let sections: String = self
+            .plan
+            .scenarios
+            .iter()
+            .map(|scenario| self.section_of_page(*scenario, chosen))
+            .collect();
+        format!(
+            "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+             <meta name=\"color-scheme\" content=\"light dark\">\n\
+             <title>Quorate: comparison</title>\n<style>{STYLE}</style>\n</head>\n<body>\n<main>\n\
+             <header>\n<h1>{}</h1>\n{body}{}</header>\n{sections}</main>\n</body>\n</html>\n",
+            escaped(&title),
+            definitions(&self.facts()),
+        )
+    }
+
+    fn answer(&self) -> Answer {
+        let (headline, advice) = (self.headline(), self.advice());
+        let chosen = advice.as_ref().and_then(|(chosen, ..)| *chosen);
+        let tone = match headline.mark {
+            Mark::Holds => "verdict good",
+            Mark::Violated => "verdict bad",
+            Mark::Inconclusive => "verdict open",
+        };
+        let title = match chosen {
+            Some(row) => format!("Recommended: {}", self.title(row)),
+            None => "Latency and consistency by configuration".to_owned(),
+        };
+        let mut body = String::new();
+        if let Some((_, choice, more)) = advice {
+            let own = chosen.and_then(|row| choice.strip_prefix(&format!("{}: ", self.title(row))));
+            let why =
+                own.map_or_else(|| format!("Recommended: {choice}"), |why| format!("It is {why}"));
+            body += &paragraph("answer", &format!("{why} {}", more.join(" ")));
         }
+        body += &paragraph(tone, &headline.to_string());
+        body.extend(
+            self.regressions
+                .iter()
+                .flat_map(|all| all.lines())
+                .map(|line| paragraph("answer", &line)),
+        );
+        Answer { title, body, chosen }
     }
-    out + "</table>\n"
-}
 
-/// A row for a configuration, followed by one for each zone, if there are several.
-fn rows(question: &ComparisonPlan, cell: &Cell, condition: FaultScenario) -> String {
-    let workload = &question.candidates[cell.candidate];
-    let most = stale_at_most(workload, condition).map_or("-".to_owned(), percent);
-    let messages = cell.measured.messages();
-    let messages = messages.map_or("-".to_owned(), |count| format!("{:.1}", count.value));
-    let judgement = match cell.measured.judgement {
-        Some(Judgement::Broken) => ": violated",
-        _ => "",
-    };
-    let guaranteed = format!("{}{judgement}", promised(workload, condition).condition.name());
-    let zones = &question.zones[cell.candidate];
-    let of_all = zones.is_empty().then_some(&cell.measured.all);
-    let mut out = row(&row_name(workload), of_all, [most, messages, guaranteed]);
-    for (zone, seen) in zones.iter().zip(&cell.measured.zones) {
-        out += &row(&format!("– {}", zone.name), Some(seen), Default::default());
+    fn section_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> String {
+        let mut out = format!(
+            "<section>\n<h2>{}</h2>\n{}",
+            scenario.name(),
+            paragraph("note", &self.condition(scenario))
+        );
+        if let Some((heading, capacities)) = self.capacities(scenario) {
+            let lines = capacities
+                .iter()
+                .map(|(row, rate)| format!("<li>{}: {rate}</li>", escaped(&self.name(*row))));
+            let _ = writeln!(out, "<h3>{heading}</h3>\n<ul>{}</ul>", lines.collect::<String>());
+            out +=
+                &paragraph("note", "Charts without an axis for throughput show the lowest rate.");
+        }
+        let _ = writeln!(out, "<div class=\"wide\">{}</div>", self.overview(scenario, chosen).0);
+        out.extend(self.ties(scenario).map(|ties| paragraph("note", &ties)));
+        let key = (0..self.plan.rows.len()).map(|row| {
+            let line = svg(
+                "key",
+                "",
+                (26.0, 10.0),
+                &inked(row, &self.name(row), &path("curve", "M0 5 H26")),
+            );
+            format!("<li>{line} {}&ensp;{}</li>", row + 1, escaped(&self.name(row)))
+        });
+        let charts = [self.load_curves(scenario), self.percentile_curves(scenario)].concat();
+        let charts: String =
+            charts.into_iter().chain(self.staleness_chart(scenario, chosen)).collect();
+        let _ = writeln!(
+            out,
+            "<ul class=\"keys\">{}</ul>\n<div class=\"maps\">{charts}</div>",
+            key.collect::<String>()
+        );
+        let mut groups = self.groups();
+        groups.retain(|group| group.is_counted && group.rows.len() > 1);
+        for group in &groups {
+            let maps: Vec<String> =
+                METRICS.iter().map(|metric| self.heat_map(metric, group, scenario)).collect();
+            let _ = writeln!(
+                out,
+                "<h3>{}</h3>\n<div class=\"maps\">{}</div>",
+                escaped(&group.name),
+                maps.join("\n")
+            );
+        }
+        out.extend(groups.first().map(|_| paragraph("note", LEGEND)));
+        out + &self.figures_of_page(scenario, chosen) + "</section>\n"
     }
-    out
+
+    fn figures_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> String {
+        let mut out = "<h3>All figures</h3>\n<div class=\"wide\"><table>\n<thead>\n\
+                       <tr><th rowspan=\"2\">configuration</th><th colspan=\"2\">per second</th>\
+                       <th colspan=\"3\">reads, ms</th><th colspan=\"3\">writes, ms</th><th rowspan=\"2\">errors</th>\
+                       <th colspan=\"2\">stale reads</th><th rowspan=\"2\">guarantee and verdict</th></tr>\n\
+                       <tr><th>offered</th><th>achieved</th><th>p50</th><th>p99</th><th>p99.9</th>\
+                       <th>p50</th><th>p99</th><th>p99.9</th><th>share</th><th>by, ms</th></tr>\n</thead>\n"
+            .to_owned();
+        for group in self.groups() {
+            let _ = writeln!(out, "<tr><th colspan=\"13\">{}</th></tr>", escaped(&group.name));
+            for point in group.rows.iter().flat_map(|row| self.results.of(*row, scenario)) {
+                out += &self.lines(point, chosen == Some(point.row));
+            }
+        }
+        out + "</table></div>\n"
+    }
+
+    /// A line for a point, followed by one for each zone and each prediction.
+    fn lines(&self, point: &Point, is_chosen: bool) -> String {
+        let row = self.row(point);
+        let rates = [
+            rate(point.rate),
+            shown(point.measured.throughput().map(|achieved| achieved.value), rate),
+        ];
+        let messages = point
+            .measured
+            .messages()
+            .map(|count| format!("{:.1} messages per operation", count.value));
+        let remarks: Vec<String> =
+            [self.verdict(&[point])].into_iter().chain(troubles(point)).chain(messages).collect();
+        let class = if is_chosen { "chosen" } else { "" };
+        let mut out = line(class, &row_name(row), rates, &point.measured.all, &remarks.join("; "));
+        let predicted = |seen: Option<&ClientStats>| {
+            seen.map(|seen| line("predicted", "predicted", Default::default(), seen, "simulated"))
+                .unwrap_or_default()
+        };
+        out += &predicted(point.predicted.as_ref().map(|model| &model.all));
+        for (zone, seen) in row
+            .zones
+            .iter()
+            .zip(&point.measured.zones)
+            .filter(|(_, seen)| seen.availability().is_some())
+        {
+            out += &line("zone", &format!("in {}", zone.name), Default::default(), seen, "");
+            out += &predicted(point.predicted_in(row, &zone.name));
+        }
+        out
+    }
 }
 
-fn row(name: &str, seen: Option<&ClientStats>, end: [String; 3]) -> String {
-    let figures = seen.map_or_else(
-        || vec![String::new(); 8],
-        |seen| {
-            let shares = vec![shared(seen.availability()), shared(seen.stale())];
-            [quantiles(&seen.reads), quantiles(&seen.writes), shares].concat()
-        },
-    );
-    let fields = std::iter::once(name.to_owned()).chain(figures).chain(end);
-    let fields: Vec<_> = fields.map(|field| escaped(&field)).collect();
-    format!("<tr><td>{}</td></tr>\n", fields.join("</td><td>"))
-}
-
-fn quantiles(times: &Times) -> Vec<String> {
-    [0.5, 0.99, 0.999].map(|share| times.quantile(share).map_or("-".to_owned(), millis)).into()
+fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark: &str) -> String {
+    let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
+    let mut cells: Vec<String> = [escaped(name)].into_iter().chain(rates).collect();
+    for times in [&seen.reads, &seen.writes] {
+        cells.extend(
+            times.percentiles().map(|time| {
+                format!("{} <small>{}</small>", shown(value(time), millis), margin(time))
+            }),
+        );
+        cells.push(shown(times.quantile(0.999).map(|time| time as f64), millis));
+    }
+    let shares = [value(seen.availability()).map(|ok| 1.0 - ok), value(seen.stale())];
+    cells.extend(shares.map(|share| escaped(&shown(share, percent))));
+    cells.extend([shown(seen.ages.quantile(0.99).map(|age| age as f64), millis), escaped(remark)]);
+    format!("<tr class=\"{class}\"><td>{}</td></tr>\n", cells.join("</td><td>"))
 }

@@ -1,47 +1,61 @@
-//! The heat maps of a comparison as one SVG file.
+//! A comparison as one SVG file.
 
-use std::fmt::Write;
-
-use super::heat::{METRICS, heat_map, size};
-use super::{groups, of_group};
-use crate::campaign::compare::{Comparison, ComparisonPlan};
-use crate::report::markup::escaped;
+use super::Compared;
+use super::chart::{LETTER, text};
+use super::heat::METRICS;
 
 const STYLE: &str = concat!(
     include_str!("../style/theme.css"),
     "svg { font-family: system-ui, \"DejaVu Sans\", sans-serif; }\n.paper { fill: var(--surface); }\n",
     include_str!("heat.css"),
 );
-/// Space around the picture and between maps.
-const MARGIN: usize = 12;
-const HEADING: usize = 30;
+/// Space around the picture and between its parts.
+const MARGIN: f64 = 12.0;
+const HEADING: f64 = 30.0;
 
-/// A row of heat maps for each protocol, N and condition.
-pub fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    let (mut out, mut y, mut width) = (String::new(), MARGIN, 0);
-    for condition in &question.conditions {
-        let cells = || comparison.cells.iter().filter(|cell| cell.condition == *condition);
-        for group in groups(question).iter().filter(|group| group.is_counted) {
-            let (across, down) = size(group.n);
-            let _ = writeln!(
-                out,
-                "<text x=\"{MARGIN}\" y=\"{}\" class=\"title\">{}: {}</text>",
-                y + 16,
-                condition.name(),
-                escaped(&group.name)
-            );
-            for (place, metric) in METRICS.iter().enumerate() {
-                let x = MARGIN + place * (across + MARGIN);
-                let map = heat_map(metric, question, group, &of_group(group, cells()));
-                let _ = writeln!(out, "<g transform=\"translate({x} {})\">{map}</g>", y + HEADING);
+impl Compared<'_> {
+    /// For each condition, a row of heat maps for each protocol and N. Other configurations have their overview.
+    pub(crate) fn picture(&self) -> String {
+        let (groups, chosen) = (self.groups(), self.advice().and_then(|(chosen, ..)| chosen));
+        // Each row has a heading, and parts of one size.
+        let mut rows: Vec<(String, Vec<String>, (f64, f64))> = Vec::new();
+        for scenario in &self.plan.scenarios {
+            for group in groups.iter().filter(|group| group.is_counted) {
+                let maps = METRICS.iter().map(|metric| self.heat_map(metric, group, *scenario));
+                let (across, down) = self.heat_size(group);
+                rows.push((
+                    format!("{}: {}", scenario.name(), group.name),
+                    maps.collect(),
+                    (across as f64, down as f64),
+                ));
+            }
+            if let Some(group) = groups.iter().find(|group| !group.is_counted) {
+                let (overview, size) = self.overview(*scenario, chosen);
+                let name =
+                    if groups.len() == 1 { format!("{}; ", group.name) } else { String::new() };
+                rows.push((
+                    format!("{name}{}: {}", scenario.name(), self.condition(*scenario)),
+                    vec![overview],
+                    size,
+                ));
+            }
+        }
+        let (mut out, mut y, mut width) = (String::new(), MARGIN, 0.0_f64);
+        for (heading, parts, (across, down)) in rows {
+            out += &text((MARGIN, y + 16.0), "title", &heading);
+            width =
+                width.max((2.0 * MARGIN + 1.1 * LETTER * heading.chars().count() as f64).round());
+            for (place, part) in parts.iter().enumerate() {
+                let x = MARGIN + place as f64 * (across + MARGIN);
+                out += &format!("\n<g transform=\"translate({x} {})\">{part}</g>\n", y + HEADING);
                 width = width.max(x + across + MARGIN);
             }
             y += HEADING + down + MARGIN;
         }
+        format!(
+            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {y}\" width=\"{width}\" height=\"{y}\" \
+             role=\"img\" aria-label=\"Latency and consistency by configuration\">\n<style>\n{STYLE}</style>\n\
+             <rect class=\"paper\" width=\"{width}\" height=\"{y}\"/>\n{out}</svg>\n"
+        )
     }
-    format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {y}\" width=\"{width}\" height=\"{y}\" \
-         role=\"img\" aria-label=\"Latency and consistency by R and W\">\n<style>\n{STYLE}</style>\n\
-         <rect class=\"paper\" width=\"{width}\" height=\"{y}\"/>\n{out}</svg>\n"
-    )
 }

@@ -64,7 +64,7 @@ impl Ending {
 
 impl Phase for Ending {
     fn next(&mut self, worker: u32) -> Option<(NodeId, Operation)> {
-        let Reader { node, left, .. } = &self.readers[worker as usize];
+        let Reader { node, left, .. } = self.readers.get(worker as usize)?;
         let Left { key, offset, .. } = *left.front()?;
         let action =
             if self.object == Object::Log { Action::Poll(offset) } else { Action::Dequeue };

@@ -171,6 +171,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let counts = (clients.count as usize, usize::from(self.workload.config.n));
         let is_by_all = object.kind().final_reads == ReadAtTheEnd::ThroughEveryNode;
         let reads_least = if is_by_all { (self.keys.len() * counts.1) as u64 } else { 0 };
+        let is_left_out = |node: &NodeId| {
+            silent.contains(*node) || self.final_nodes.is_some_and(|nodes| !nodes.contains(*node))
+        };
+        let silent: NodeSet = (0..self.workload.config.n).filter(is_left_out).collect();
         reads.quiet = 0;
         loop {
             let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
@@ -181,7 +185,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             reads.quiet += quiet;
             self.settle()?;
             let keys: Vec<Key> = self.keys.iter().copied().collect();
-            let ops = self.ops.max(reads_least);
+            let ops = match self.final_nodes {
+                None => self.ops.max(reads_least),
+                Some(_) => (2 * keys.len() * counts.1) as u64,
+            };
             let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, ops);
             let until = self.world.now().saturating_add(limit);
             self.carry_out(&mut reading, until, watch)?;
@@ -206,7 +213,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         self.settle()?;
         let keys: Vec<Key> = self.keys.iter().copied().collect();
         let (object, n) = (clients.registers.object, self.workload.config.n);
-        let mut ending = Ending::new(object, &keys, clients.count, n);
+        let readers = self.final_nodes.map_or(clients.count, |_| clients.count.min(n.into()));
+        let mut ending = Ending::new(object, &keys, readers, n);
         let until = self.world.now().saturating_add(clients.time_limit);
         self.carry_out(&mut ending, until, watch)?;
         reads.read = ending.count();

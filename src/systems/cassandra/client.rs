@@ -13,6 +13,7 @@ use crate::client::{Action, KnownError, Operation, Request, Response};
 use crate::protocol::{NodeId, Value};
 use crate::systems::Cluster;
 use crate::systems::client::{self, Broken};
+use crate::systems::padding::payload;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Statement {
@@ -26,13 +27,17 @@ enum Statement {
 impl Statement {
     const ALL: [Self; 4] = [Self::Read, Self::Write, Self::Transaction, Self::Cas];
 
-    fn text(self) -> &'static str {
+    /// With a payload, that is the first parameter of a write.
+    fn text(self, has_payload: bool) -> String {
+        let (column, assignment) =
+            if has_payload { (", payload", "payload = ?, ") } else { ("", "") };
+        let write = format!("UPDATE quorate.registers SET {assignment}v = ? WHERE k = ?");
         match self {
-            Self::Read => "SELECT v FROM quorate.registers WHERE k = ?",
-            Self::Write => "UPDATE quorate.registers SET v = ? WHERE k = ?",
+            Self::Read => format!("SELECT v{column} FROM quorate.registers WHERE k = ?"),
+            Self::Write => write,
             // The condition always holds.
-            Self::Transaction => "UPDATE quorate.registers SET v = ? WHERE k = ? IF absent = null",
-            Self::Cas => "UPDATE quorate.registers SET v = ? WHERE k = ? IF v = ?",
+            Self::Transaction => write + " IF absent = null",
+            Self::Cas => write + " IF v = ?",
         }
     }
 }
@@ -58,11 +63,16 @@ impl client::Session for Client {
         let Some((statement, mut parameters)) = statement(request.operation, levels) else {
             return Ok(Response::Unavailable);
         };
+        let size = cluster.setup().value_size;
+        if statement != Statement::Read {
+            let salt = parameters.values.iter().flatten().fold(0, |salt, value| salt ^ value);
+            parameters.payload = payload(salt, size);
+        }
         let slot = &mut self.prepared[statement as usize];
         let prepared = match slot {
             Some(prepared) => prepared,
             None => {
-                let prepared = self.session.prepare(statement.text()).await;
+                let prepared = self.session.prepare(&statement.text(size > 0)).await;
                 slot.insert(prepared.map_err(|_| Broken(Response::Refused))?)
             }
         };

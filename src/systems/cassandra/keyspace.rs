@@ -55,8 +55,9 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
     })?;
     // `absent` is never written.
     let table = format!(
-        "CREATE TABLE IF NOT EXISTS {NAME}.registers (k bigint PRIMARY KEY, v bigint, absent int) \
+        "CREATE TABLE IF NOT EXISTS {NAME}.registers (k bigint PRIMARY KEY, v bigint, absent int{}) \
          WITH speculative_retry = '50ms'{}",
+        if setup.value_size == 0 { "" } else { ", payload blob" },
         if keeps_snapshots(setup) { "" } else { " AND allow_auto_snapshot = false" }
     );
     session.query(&table, Level::ONE).await??;

@@ -59,7 +59,7 @@ const SETTINGS: &[Setting] = &[
     Setting::new(
         replicas::TIMESTAMPS,
         &["client", "server"],
-        "whose clock orders plain writes; by default client with several data centres, and server with one",
+        "whose clock orders plain writes; by default client with several data centres and in `compare`, else server",
     ),
 ];
 
@@ -188,6 +188,10 @@ impl TestData for Cassandra {
 
     fn dataset(&self, modes: Modes, setup: &Setup, nodes: usize) -> Option<Stored> {
         guarantee::dataset(modes, setup, nodes)
+    }
+
+    fn replicas(&self, setup: &Setup, nodes: usize) -> Option<String> {
+        Some(replicas::Replicas::of(setup, nodes).to_string())
     }
 
     fn is_buffered(&self, modes: Modes, setup: &Setup) -> bool {

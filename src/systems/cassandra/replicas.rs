@@ -94,7 +94,9 @@ pub(super) fn spans_centres(setup: &Setup) -> bool {
 
 /// Whether clients send timestamps with their plain writes.
 pub(super) fn has_client_timestamps(setup: &Setup) -> bool {
-    setup.setting(TIMESTAMPS).map_or_else(|| spans_centres(setup), |whose| whose == "client")
+    setup
+        .setting(TIMESTAMPS)
+        .map_or_else(|| setup.is_timed || spans_centres(setup), |whose| whose == "client")
 }
 
 /// Checks that the cluster can hold the replicas, and that these can serve the levels.

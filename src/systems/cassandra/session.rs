@@ -77,6 +77,8 @@ pub(super) struct Prepared(Bytes);
 pub(super) struct Parameters {
     /// For a lightweight transaction, the level of its commit.
     pub(super) level: Level,
+    /// A value before the others, unless it is empty.
+    pub(super) payload: &'static [u8],
     pub(super) values: Vec<Option<Value>>,
     /// The level of Paxos, for a lightweight transaction.
     pub(super) serial: Option<Level>,
@@ -86,7 +88,7 @@ pub(super) struct Parameters {
 
 impl Parameters {
     pub(super) fn new(level: Level, values: &[Option<Value>]) -> Self {
-        Self { level, values: values.to_vec(), serial: None, timestamp: None }
+        Self { level, payload: &[], values: values.to_vec(), serial: None, timestamp: None }
     }
 
     fn put(&self, body: &mut BytesMut) {
@@ -99,7 +101,10 @@ impl Parameters {
                 | flag(TIMESTAMP, self.timestamp.is_some()),
         );
         if !self.values.is_empty() {
-            body.put_u16(self.values.len() as u16);
+            body.put_u16(self.values.len() as u16 + u16::from(!self.payload.is_empty()));
+        }
+        if !self.payload.is_empty() {
+            put_long(body, self.payload);
         }
         for value in &self.values {
             match value {

@@ -21,6 +21,7 @@ use crate::http::{Answer, Http, NoAnswer};
 use crate::promise::{Condition, Promise};
 use crate::protocol::{Key, NodeId, Object, Value};
 use crate::setup::{View, host_and_port};
+use crate::systems::padding::padded;
 
 const CLIENTS: u16 = 8500;
 
@@ -322,7 +323,8 @@ impl ConsulClient {
 
     async fn put(&mut self, node: NodeId, path: &str, value: Value) -> Result<Answer, NoAnswer> {
         let request = HttpRequest::builder().method(Method::PUT).uri(path);
-        self.http.send(self.cluster.node(node).endpoint(CLIENTS), request, value.to_string()).await
+        let text = padded(value, self.cluster.setup().value_size);
+        self.http.send(self.cluster.node(node).endpoint(CLIENTS), request, text).await
     }
 }
 

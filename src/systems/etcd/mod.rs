@@ -21,6 +21,7 @@ use crate::http::{Answer, Http, NoAnswer};
 use crate::promise::{Condition, Promise};
 use crate::protocol::{Key, NodeId, Object, Value};
 use crate::setup::View;
+use crate::systems::padding::padded;
 
 const CLIENTS: u16 = 2379;
 const PEERS: u16 = 2380;
@@ -297,7 +298,10 @@ impl Client for EtcdClient {
         let is_serializable = self.cluster.modes.read == SERIALIZABLE;
         let (path, document) = match request.operation.action {
             Action::Read => ("/v3/kv/range", range(key, is_serializable)),
-            Action::Write(value) => ("/v3/kv/put", put(key, value)),
+            Action::Write(value) => {
+                let text = padded(value, self.cluster.setup().value_size);
+                ("/v3/kv/put", put(key, &text))
+            }
             Action::Cas { expected, new } => ("/v3/kv/txn", compare_and_set(key, expected, new)),
             Action::Lock(action) => {
                 return self.lock(request.node, key, action).await.unwrap_or_else(|error| error);
@@ -358,8 +362,8 @@ fn range(key: Key, is_serializable: bool) -> Json {
     json!({ "key": name(key), "serializable": is_serializable })
 }
 
-fn put(key: Key, value: Value) -> Json {
-    json!({ "key": name(key), "value": encoded(value) })
+fn put(key: Key, value: &str) -> Json {
+    json!({ "key": name(key), "value": BASE64.encode(value) })
 }
 
 /// Writes a value if the key holds the expected one; otherwise returns the current value.
@@ -371,7 +375,7 @@ fn compare_and_set(key: Key, expected: Option<Value>, new: Value) -> Json {
     };
     json!({
         "compare": [holds],
-        "success": [{ "requestPut": put(key, new) }],
+        "success": [{ "requestPut": put(key, &new.to_string()) }],
         "failure": [{ "requestRange": range(key, false) }],
     })
 }

@@ -1,5 +1,6 @@
 //! The client, and what the errors of brokers mean for its operations.
 
+use std::collections::BTreeSet;
 use std::io;
 
 use super::records::{self, Fetched, Records};
@@ -8,6 +9,7 @@ use super::{CLIENTS, LEADER, NONE, ONE, login, topics};
 use crate::client::{Action, KnownError, Request, Response, Version};
 use crate::protocol::{Key, NodeId, Value};
 use crate::systems::client::{self, Broken};
+use crate::systems::padding::padded;
 use crate::systems::{Cluster, Modes};
 
 /// What stands for a code in the errors that have none.
@@ -31,7 +33,7 @@ pub(super) const ERRORS: &[KnownError] = &[
     KnownError::fail("3", "unknown-topic", "the broker has no such log yet"),
     KnownError::fail("6", "not-leader", "another broker leads the log"),
     KnownError::fail("19", "not-enough-replicas", "refused before it was appended"),
-    KnownError::fail("1", "offset-out-of-range", "the broker's log ends before this offset"),
+    KnownError::fail("1", KnownError::BEYOND_THE_END, "the broker's log ends before this offset"),
     KnownError::fail("29", "not-authorized", "the user has no right to the topic"),
     KnownError::fail(
         "32",
@@ -56,12 +58,14 @@ pub(super) const ERRORS: &[KnownError] = &[
 pub(super) struct Open {
     session: Session,
     fetched: (Key, Records),
+    /// The logs that the node was seen to lead, if clients are timed.
+    led: BTreeSet<Key>,
 }
 
 impl client::Session for Open {
     async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
         let session = login::open(cluster.node(node).endpoint(CLIENTS)).await?;
-        Ok(Self { session, fetched: Default::default() })
+        Ok(Self { session, fetched: Default::default(), led: BTreeSet::new() })
     }
 
     async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
@@ -87,8 +91,14 @@ impl Open {
             _ => -1,
         };
         // Without acknowledgements, a follower would not say that it discards the record.
+        let is_unknown = acks == 0 && !self.led.contains(&key);
         let before =
-            if acks == 0 { records::ask_as_leader(session, &topic).await? } else { NO_ERROR };
+            if is_unknown { records::ask_as_leader(session, &topic).await? } else { NO_ERROR };
+        // Asking every time would add the round trip that acks=0 is meant to save.
+        if is_unknown && before == NO_ERROR && cluster.setup().is_timed {
+            self.led.insert(key);
+        }
+        let value = padded(value, cluster.setup().value_size);
         let outcome = match before {
             NO_ERROR => records::produce(session, &topic, value, acks).await?,
             code => (code, None),

@@ -50,7 +50,7 @@ pub(super) enum Fetched {
 pub(super) async fn produce(
     session: &mut Session,
     topic: &str,
-    value: Value,
+    value: String,
     acks: i16,
 ) -> io::Result<(i16, Option<Version>)> {
     let partition = PartitionProduceData::default().with_records(Some(batch(value, now())?));
@@ -118,7 +118,7 @@ fn now() -> i64 {
 }
 
 /// A batch with one record, from a producer that is not idempotent. The time is in milliseconds since 1970.
-fn batch(value: Value, timestamp: i64) -> io::Result<Bytes> {
+fn batch(value: String, timestamp: i64) -> io::Result<Bytes> {
     let record = Record {
         transactional: false,
         control: false,
@@ -131,7 +131,7 @@ fn batch(value: Value, timestamp: i64) -> io::Result<Bytes> {
         sequence: NO_SEQUENCE,
         timestamp,
         key: None,
-        value: Some(value.to_string().into()),
+        value: Some(value.into()),
         headers: IndexMap::new(),
     };
     let options = RecordEncodeOptions { version: 2, compression: Compression::None };
@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn batches_are_those_of_kafka() {
-        let sent = batch(13, 0x01a2_96b0_e5cf).expect("it is valid");
+        let sent = batch("13".to_owned(), 0x01a2_96b0_e5cf).expect("it is valid");
         // The leader sets the offset and its epoch, which the checksum does not cover.
         assert_eq!(stored()[16..], sent[16..]);
         assert_eq!(parse(Bytes::new(), 2).ok(), Some(Fetched::Records(Records::new())));

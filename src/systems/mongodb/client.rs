@@ -3,7 +3,8 @@
 use std::io;
 use std::sync::Arc;
 
-use bson::{Document, Timestamp, doc};
+use bson::spec::BinarySubtype;
+use bson::{Binary, Document, Timestamp, doc};
 
 use super::concerns::Concerns;
 use super::wire::{Connection, Failure, batch, is_set, number};
@@ -12,6 +13,7 @@ use crate::client::{Action, Client, KnownError, Operation, Request, Response};
 use crate::promise::Condition;
 use crate::protocol::NodeId;
 use crate::systems::Cluster;
+use crate::systems::padding::payload;
 
 const DUPLICATE_KEY: &str = "11000";
 const WRITE_CONCERN: &str = "writeConcernError";
@@ -49,6 +51,8 @@ pub(super) struct Registers {
     is_causal: bool,
     /// The time of its last successful operation.
     seen: Option<Timestamp>,
+    /// Whether the member of this connection was a secondary when it was last asked.
+    is_at_secondary: bool,
 }
 
 fn concerns(cluster: &Cluster) -> Concerns<'static> {
@@ -58,7 +62,13 @@ fn concerns(cluster: &Cluster) -> Concerns<'static> {
 impl Registers {
     pub(super) fn new(cluster: &Arc<Cluster>) -> Self {
         let is_causal = concerns(cluster).promise().condition == Condition::Sequential;
-        Self { cluster: Arc::clone(cluster), open: None, is_causal, seen: None }
+        Self {
+            cluster: Arc::clone(cluster),
+            open: None,
+            is_causal,
+            seen: None,
+            is_at_secondary: false,
+        }
     }
 
     async fn carry_out(
@@ -71,9 +81,11 @@ impl Registers {
             return Ok(Response::Unavailable);
         };
         // Servers leave it to drivers to choose the members that a preference allows.
-        if action == Action::Read && concerns.preference() == "secondary" {
+        let is_known = self.is_at_secondary && self.cluster.setup().is_timed;
+        if action == Action::Read && concerns.preference() == "secondary" && !is_known {
             let hello = connection.send("admin", doc! { "hello": 1 }).await?;
-            if !is_set(&hello, "secondary") {
+            self.is_at_secondary = is_set(&hello, "secondary");
+            if !self.is_at_secondary {
                 return Ok(Response::Unavailable);
             }
         }
@@ -92,7 +104,10 @@ impl Client for Registers {
         let mut connection = match self.open.take() {
             Some((node, connection)) if node == request.node => connection,
             _ => match Connection::open(&self.cluster.node(request.node).endpoint(PORT)).await {
-                Ok(connection) => connection,
+                Ok(connection) => {
+                    self.is_at_secondary = false;
+                    connection
+                }
                 Err(_) => return Response::Refused,
             },
         };
@@ -124,7 +139,16 @@ fn command(
 ) -> Option<Document> {
     let key = i64::from(key);
     // An update that changes nothing is not replicated, so even a replaced primary could acknowledge it.
-    let update = |value: i64| doc! { "$set": { "value": value }, "$inc": { "writes": 1 } };
+    let update = |value: i64| {
+        let mut set = doc! { "value": value };
+        if let bytes @ [_, ..] = payload(key ^ value, concerns.setup.value_size) {
+            set.insert(
+                "payload",
+                Binary { subtype: BinarySubtype::Generic, bytes: bytes.to_vec() },
+            );
+        }
+        doc! { "$set": set, "$inc": { "writes": 1 } }
+    };
     Some(match action {
         Action::Read => {
             let mut concern = doc! { "level": concerns.modes.read };

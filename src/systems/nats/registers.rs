@@ -12,6 +12,7 @@ use crate::client::{Action, KnownError, Request, Response, Version};
 use crate::protocol::{Key, NodeId, Value};
 use crate::systems::Cluster;
 use crate::systems::client::{self, Broken};
+use crate::systems::padding::padded;
 
 /// The subject of the writes that confirm reads. It is no key.
 pub(super) const CONFIRMATION: &str = "$KV.quorate.confirmation";
@@ -26,7 +27,7 @@ impl client::Session for Connection {
     }
 
     async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
-        Ok(carry_out(self, request, cluster.modes.read).await?)
+        Ok(carry_out(self, request, cluster.modes.read, cluster.setup().value_size).await?)
     }
 }
 
@@ -34,7 +35,12 @@ fn subject(key: Key) -> String {
     format!("$KV.quorate.k{key}")
 }
 
-async fn carry_out(server: &mut Connection, request: Request, read: &str) -> io::Result<Response> {
+async fn carry_out(
+    server: &mut Connection,
+    request: Request,
+    read: &str,
+    value_size: usize,
+) -> io::Result<Response> {
     let subject = subject(request.operation.key);
     match request.operation.action {
         Action::Read if read == DIRECT => {
@@ -57,7 +63,9 @@ async fn carry_out(server: &mut Connection, request: Request, read: &str) -> io:
                 other => other,
             })
         }
-        Action::Write(value) => Ok(server.ask(&subject, "", &value.to_string()).await?.written()),
+        Action::Write(value) => {
+            Ok(server.ask(&subject, "", &padded(value, value_size)).await?.written())
+        }
         Action::Cas { expected, new } => {
             let answer = get(server, &subject).await?;
             let Some(found) = answer.stored() else { return Ok(answer.error()) };

@@ -14,6 +14,7 @@ use crate::client::{Action, KnownError, Operation, Request, Response};
 use crate::protocol::{Key, NodeId, Value};
 use crate::systems::Cluster;
 use crate::systems::client::{self, Broken};
+use crate::systems::padding::payload;
 use crate::systems::sql::{Transactional, call, transact};
 
 /// A statement with the types of its parameters. These and the casts fit any table of the user with integers.
@@ -32,6 +33,15 @@ const SUM: Query = (
 const WRITE: Query = (
     "INSERT INTO quorate_registers VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = excluded.value",
     &[Type::INT4, Type::INT8],
+);
+const READ_PAYLOAD: Query = (
+    "SELECT pg_is_in_recovery(), value, payload FROM (SELECT) AS one LEFT JOIN quorate_registers ON key = $1",
+    &[Type::INT4],
+);
+const WRITE_PAYLOAD: Query = (
+    "INSERT INTO quorate_registers VALUES ($1, $2, $3) \
+     ON CONFLICT (key) DO UPDATE SET value = excluded.value, payload = excluded.payload",
+    &[Type::INT4, Type::INT8, Type::BYTEA],
 );
 const FIRST_CAS: Query = (
     "INSERT INTO quorate_registers VALUES ($1, $2) ON CONFLICT (key) DO NOTHING",
@@ -103,7 +113,13 @@ impl Transactional for Registers {
             };
         }
         let key = operation.key.cast_signed();
+        let size = cluster.setup().value_size;
         let result = match operation.action {
+            Action::Read if size > 0 => self.read(cluster, READ_PAYLOAD, &[&key]).await,
+            Action::Write(value) if size > 0 => {
+                let bytes = payload(Value::from(key) ^ value, size);
+                self.change(WRITE_PAYLOAD, &[&key, &value, &bytes]).await
+            }
             Action::Read => self.read(cluster, READ, &[&key]).await,
             Action::Write(value) => self.change(WRITE, &[&key, &value]).await,
             Action::Cas { expected: None, new } => self.change(FIRST_CAS, &[&key, &new]).await,

@@ -258,9 +258,12 @@ impl TestData for PostgreSql {
     }
 
     fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        const TABLE: &str =
-            "CREATE TABLE quorate_registers (key int PRIMARY KEY, value bigint NOT NULL)";
-        let statement = cluster.statements.get("create").unwrap_or(TABLE);
+        let usual = if cluster.setup().value_size == 0 {
+            "CREATE TABLE quorate_registers (key int PRIMARY KEY, value bigint NOT NULL)"
+        } else {
+            "CREATE TABLE quorate_registers (key int PRIMARY KEY, value bigint NOT NULL, payload bytea)"
+        };
+        let statement = cluster.statements.get("create").unwrap_or(usual);
         // The table must survive a crash, but need not wait for standbys that the clients do without.
         let commit = if guarantee::waits(cluster.modes) { ON } else { locally(cluster) };
         let created = ask_once(cluster, node, Some(commit), statement);

@@ -195,6 +195,7 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
         greeting: (cluster.modes.read == ANY).then_some("READONLY"),
         reads_like_writes: false,
         replicas: usize::from(cluster.modes.write == WAIT_ONE),
+        value_size: cluster.setup().value_size,
         errors: FACTS.errors,
     }
 }

@@ -15,7 +15,7 @@ use crate::protocol::{Key, NodeId};
 use crate::systems::Cluster;
 
 /// The number of hashes: enough for each shard of a cluster to get some.
-const HASHES: Key = 256;
+pub(in crate::systems) const HASHES: Key = 256;
 
 /// The name of the hash with a register.
 pub(super) fn hash_of(register: Key) -> String {

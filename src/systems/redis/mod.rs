@@ -12,4 +12,5 @@ mod watchers;
 mod wire;
 
 pub(super) use cluster::RedisCluster;
+pub(super) use keys::HASHES;
 pub(super) use sentinel::Redis;

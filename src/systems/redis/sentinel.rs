@@ -159,6 +159,7 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
         greeting: None,
         reads_like_writes: cluster.modes.read != ANY,
         replicas: existing::awaited(cluster.modes, cluster.setup(), cluster.nodes.len()),
+        value_size: cluster.setup().value_size,
         errors: FACTS.errors,
     }
 }

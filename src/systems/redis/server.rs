@@ -10,6 +10,7 @@ use crate::client::{Action, KnownError, Operation, Response};
 use crate::endpoint::Endpoint;
 use crate::promise::{Condition, Promise};
 use crate::protocol::{Key, NodeId, Value};
+use crate::systems::padding::padded;
 use crate::systems::{Cluster, Member};
 
 /// The usual port of a server.
@@ -174,6 +175,8 @@ pub(super) struct CommandOptions {
     pub(super) reads_like_writes: bool,
     /// How many replicas must have a write before it counts as done.
     pub(super) replicas: usize,
+    /// The size of written values; 0 for bare numbers.
+    pub(super) value_size: usize,
     /// The meaning of error messages.
     pub(super) errors: &'static [KnownError],
 }
@@ -222,7 +225,7 @@ impl Line {
 pub(super) fn rehearsal(options: CommandOptions) -> Vec<Command> {
     let remove = command("DEL").arg(hash_of(0));
     let mut all: Vec<Command> = options.greeting.map(command).into_iter().collect();
-    all.extend([remove.clone(), read(options, 0), write(0, 0), remove]);
+    all.extend([remove.clone(), read(options, 0), write(options, 0, 0), remove]);
     all.extend((options.replicas > 0).then(|| command("WAIT 0 1")));
     all
 }
@@ -236,8 +239,8 @@ fn read(options: CommandOptions, register: Key) -> Command {
     of(if options.reads_like_writes { script(GET) } else { command("HGET") }, register)
 }
 
-fn write(register: Key, value: Value) -> Command {
-    of(command("HSET"), register).arg(value)
+fn write(options: CommandOptions, register: Key, value: Value) -> Command {
+    of(command("HSET"), register).arg(padded(value, options.value_size))
 }
 
 async fn ask(
@@ -248,7 +251,7 @@ async fn ask(
     match action {
         Action::Read => Ok(found(&connection.call(&read(options, key)).await?, Response::Value)),
         Action::Write(value) => {
-            connection.call(&write(key, value)).await?;
+            connection.call(&write(options, key, value)).await?;
             acknowledge(connection, options).await
         }
         Action::Cas { expected, new } => {
@@ -317,8 +320,13 @@ mod tests {
             stream.read_to_end(&mut Vec::new()).await
         });
         let errors = super::super::RedisCluster.facts().errors;
-        let options =
-            CommandOptions { greeting: None, reads_like_writes: false, replicas: 1, errors };
+        let options = CommandOptions {
+            greeting: None,
+            reads_like_writes: false,
+            replicas: 1,
+            value_size: 0,
+            errors,
+        };
         Line::default().ask(address, options, Operation { key: 0, action: Action::Write(1) }).await
     }
 

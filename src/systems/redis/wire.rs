@@ -1,7 +1,7 @@
 //! A connection that speaks RESP, the protocol of Redis. <https://redis.io/docs/latest/develop/reference/protocol-spec/>
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
+use std::fmt::{Display, Write as _};
 use std::io::{self, ErrorKind};
 use std::pin::Pin;
 
@@ -13,27 +13,37 @@ use crate::endpoint::{Endpoint, Login, Stream};
 
 /// The largest reply and the longest array that are accepted.
 const LONGEST: usize = 1 << 24;
+/// Room for a read or a write of a register.
+const USUAL: usize = 64;
 
 /// A command: its name and its arguments.
 #[derive(Debug, Clone)]
-pub(super) struct Command(Vec<String>);
+pub(super) struct Command {
+    count: usize,
+    /// The words, as bulk strings.
+    words: String,
+}
 
 /// Builds a command from words separated by spaces.
 pub(super) fn command(words: &str) -> Command {
-    Command(words.split(' ').map(str::to_owned).collect())
+    let empty = Command { count: 0, words: String::with_capacity(USUAL) };
+    words.split(' ').fold(empty, Command::arg)
 }
 
 impl Command {
     /// Adds an argument, which may contain any character.
     pub(super) fn arg(mut self, argument: impl Display) -> Self {
-        self.0.push(argument.to_string());
+        let word = argument.to_string();
+        let _ = write!(self.words, "${}\r\n{word}\r\n", word.len());
+        self.count += 1;
         self
     }
 
     /// The command as an array of strings.
     fn encode(&self) -> String {
-        let words = self.0.iter().map(|word| format!("${}\r\n{word}\r\n", word.len()));
-        format!("*{}\r\n{}", self.0.len(), words.collect::<String>())
+        let mut text = String::with_capacity(self.words.len() + 8);
+        let _ = write!(text, "*{}\r\n{}", self.count, self.words);
+        text
     }
 }
 

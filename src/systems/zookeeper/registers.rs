@@ -9,6 +9,7 @@ use super::{CLIENTS, FACTS, NOT_AS_EXPECTED, PREFIX, SYNC};
 use crate::client::{Action, Client, KnownError, Request, Response};
 use crate::protocol::{NodeId, Value};
 use crate::systems::Cluster;
+use crate::systems::padding::padded;
 
 pub(super) struct ZooKeeperClient {
     cluster: Arc<Cluster>,
@@ -35,7 +36,7 @@ impl Client for ZooKeeperClient {
         }
         let Some((_, session)) = &mut self.open else { return Response::Refused };
         let syncs = self.cluster.modes.read == SYNC;
-        let answer = carry_out(session, request, syncs).await;
+        let answer = carry_out(session, request, syncs, self.cluster.setup().value_size).await;
         self.seen = self.seen.max(session.seen);
         answer.unwrap_or_else(|_| {
             self.open = None;
@@ -55,14 +56,19 @@ impl Client for ZooKeeperClient {
     }
 }
 
-async fn carry_out(session: &mut Session, request: Request, syncs: bool) -> io::Result<Response> {
+async fn carry_out(
+    session: &mut Session,
+    request: Request,
+    syncs: bool,
+    value_size: usize,
+) -> io::Result<Response> {
     let path = session.child(&format!("{PREFIX}{}", request.operation.key));
     match request.operation.action {
         Action::Read => match read(session, &path, syncs).await? {
             Ok(entry) => Ok(Response::Value(entry.map(|(value, _)| value))),
             Err(code) => Ok(error(code)),
         },
-        Action::Write(value) => write(session, &path, &value.to_string()).await,
+        Action::Write(value) => write(session, &path, &padded(value, value_size)).await,
         Action::Cas { expected, new } => {
             let new = new.to_string();
             let found = match read(session, &path, syncs).await? {

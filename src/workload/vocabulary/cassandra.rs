@@ -201,7 +201,10 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     let cluster = match (read.is_serial(), write.is_serial()) {
         (true, true) => cluster,
         (true, false) => cluster.set("plain_writes", true),
-        _ if repairs_first => cluster.set("write_back", true).set("anti_entropy", true),
+        _ if repairs_first => cluster
+            .set("write_back", true)
+            .mode("write_back_on", "mismatch")
+            .set("anti_entropy", true),
         _ => cluster.set("read_repair", true).set("anti_entropy", true),
     };
     Ok(cluster.synced(is_synced(choice)).because(remarks).buffering(!has_log(choice)))

@@ -47,6 +47,28 @@ impl SystemWithModes {
         Some(config)
     }
 
+    /// The settings that `quorate explain` takes for `n` such nodes, as far as the cluster has reported them; `None` if it
+    /// has none for these modes.
+    pub(crate) fn terms(&self, n: u16) -> Option<DatabaseConfig> {
+        const STANDBYS: &str = "synchronous_standby_names";
+        let (Modes { read, write, .. }, setup) = (self.modes, self.system.setup());
+        if self.system.facts().name == "cassandra" {
+            let stored = self.system.test_data()?.replicas(setup, n.into())?;
+            let settings = [("read", read), ("write", write)];
+            return Some(DatabaseConfig {
+                system: "cassandra".to_owned(),
+                replicas: stored.parse().ok()?,
+                settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+            });
+        }
+        let mut config = config(*self, n)?;
+        let standbys = config.settings.iter_mut().find(|(name, _)| name == STANDBYS);
+        if let Some(((_, value), reported)) = standbys.zip(setup.reported(STANDBYS)) {
+            reported.clone_into(value);
+        }
+        Some(config)
+    }
+
     /// The strongest guarantee that the system documents or its settings allow, and the assumption on which the one
     /// differs from the other; `None` if they are the same.
     pub fn conditional_guarantee(&self) -> Option<(Condition, Assumption)> {

@@ -23,6 +23,11 @@ pub struct System {
 }
 
 impl System {
+    /// The setting with this name, either as an option or in the system.
+    pub(crate) fn setting(&self, name: &str) -> Option<&'static DatabaseSetting> {
+        self.settings.iter().find(|setting| setting.is_called(name))
+    }
+
     /// Whether its users count nodes rather than replicas, since every node usually holds all data.
     pub(crate) fn is_sized_in_nodes(&self) -> bool {
         self.size == Size::Nodes
@@ -322,6 +327,15 @@ impl DatabaseSettings<'_> {
         out
     }
 
+    /// The number of replicas as users of the system state it, such as `RF 3` or `5 nodes`.
+    pub(crate) fn size(&self) -> String {
+        match self.system.size {
+            Size::ReplicationFactor => format!("RF {}", self.replicas),
+            Size::Nodes if self.n() == 1 => "1 node".to_owned(),
+            Size::Nodes => format!("{} nodes", self.n()),
+        }
+    }
+
     /// The configuration as it can be given again.
     pub fn database_config(&self) -> DatabaseConfig {
         let settings = self.system.settings.iter().zip(&self.values);
@@ -347,11 +361,7 @@ impl DatabaseSettings<'_> {
 /// Defaults are omitted, except for the levels of reads and writes.
 impl fmt::Display for DatabaseSettings<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.system.size {
-            Size::ReplicationFactor => write!(f, "{} RF {}", self.system.name, self.replicas)?,
-            Size::Nodes if self.n() == 1 => write!(f, "{} 1 node", self.system.name)?,
-            Size::Nodes => write!(f, "{} {} nodes", self.system.name, self.n())?,
-        }
+        write!(f, "{} {}", self.system.name, self.size())?;
         let settings = self.settings();
         if settings.is_empty() { Ok(()) } else { write!(f, " {settings}") }
     }

@@ -15,6 +15,13 @@ use tokio::time::timeout;
 
 use super::netns::NAMESPACES;
 
+/// Moves this thread into a network namespace, if one is named. A thread creates its sockets and devices there.
+pub(super) fn enter(namespace: Option<&str>) -> io::Result<()> {
+    let Some(name) = namespace else { return Ok(()) };
+    let namespace = File::open(Path::new(NAMESPACES).join(name))?;
+    Ok(move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?)
+}
+
 /// A thread with a runtime. Dropping it stops its tasks.
 #[derive(Debug)]
 pub(super) struct Background {
@@ -26,20 +33,13 @@ pub(super) struct Background {
 impl Background {
     /// Starts a thread called `name`, in a network namespace if one is named.
     pub(super) fn start(name: &str, namespace: Option<&str>) -> io::Result<Self> {
-        let namespace = match namespace {
-            Some(name) => Some(File::open(Path::new(NAMESPACES).join(name))?),
-            None => None,
-        };
+        let namespace = namespace.map(str::to_owned);
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let handle = runtime.handle().clone();
         let (stop, stopped) = oneshot::channel::<()>();
         let (entered, has_entered) = sync_channel(1);
         let work = move || {
-            // A thread creates its sockets in its own network namespace.
-            let is_in = namespace.map_or(Ok(()), |namespace| {
-                move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))
-            });
-            let _ = entered.send(is_in);
+            let _ = entered.send(enter(namespace.as_deref()));
             let _ = runtime.block_on(stopped);
         };
         let thread = thread::Builder::new().name(name.to_owned()).spawn(work)?;

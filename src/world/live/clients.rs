@@ -47,7 +47,8 @@ impl Clients {
     }
 }
 
-async fn serve(
+/// Carries out the requests of one client, until there are no more or `tell` returns false.
+pub(super) async fn serve(
     mut client: impl Client,
     mut queue: mpsc::UnboundedReceiver<Request>,
     max_wait: Duration,

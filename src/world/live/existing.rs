@@ -270,6 +270,10 @@ impl ExistingNodes {
         self.choice.system.client(&self.cluster)
     }
 
+    pub(super) fn cluster(&self) -> &Arc<Cluster> {
+        &self.cluster
+    }
+
     /// Begins a fault for each target that does not have it, once it is [watched](Hosts::watch). True if any changed.
     fn begin(&mut self, effect: Effect, targets: &[Target]) -> bool {
         let new = targets.iter().filter(|target| !self.faults.contains_key(&(effect, **target)));

@@ -22,7 +22,10 @@ pub(super) trait Hosts: Debug {
         match change {
             FaultAction::Cut(links) => self.set_cuts(links, true).map_err(LiveError::partition),
             FaultAction::Heal(links) => self.set_cuts(links, false).map_err(LiveError::partition),
-            FaultAction::SlowLinks { links, factor } => Ok(self.set_slowness(links, *factor)),
+            FaultAction::SlowLinks { links, factor } => {
+                let slowed = self.set_slowness(links, *factor);
+                slowed.map_err(|error| LiveError::SetUp { what: "slow links", error })
+            }
             FaultAction::Kill { nodes, lose_unsynced } => {
                 let killed: Vec<NodeId> =
                     nodes.iter().copied().filter(|node| self.kill(*node, *lose_unsynced)).collect();
@@ -86,8 +89,8 @@ pub(super) trait Hosts: Debug {
     fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool>;
 
     /// Sets the slowdown factor of links.
-    fn set_slowness(&mut self, _links: &[Link], _slowness: u32) -> bool {
-        false
+    fn set_slowness(&mut self, _links: &[Link], _slowness: u32) -> io::Result<bool> {
+        Ok(false)
     }
 
     /// Sets the clock skew of a node, in nanoseconds.

@@ -214,9 +214,9 @@ impl Hosts for HttpNodes {
         Ok(changed && self.links.are_used())
     }
 
-    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> bool {
+    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> io::Result<bool> {
         let changed = each(links, |(from, to)| self.links.set_slowness(*from, *to, slowness));
-        changed && self.links.are_used()
+        Ok(changed && self.links.are_used())
     }
 
     fn failure(&mut self) -> Option<LiveError> {

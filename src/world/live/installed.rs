@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use quorate_checker::Cancel;
 
 use super::background::Background;
+use super::delay::Delays;
 use super::faketime::FakeTime;
 use super::hosts::{Hosts, LOGS, file_name, make_dir, remove_dir};
 use super::netns::Netns;
@@ -27,6 +28,7 @@ use crate::systems::{
     System, SystemWithModes,
 };
 use crate::world::each;
+use crate::world::sim::NetworkSettings;
 
 /// Timeout of a health check.
 const MAX_WAIT: Duration = Duration::from_millis(500);
@@ -50,6 +52,7 @@ pub(super) struct Installed {
     cancel: Cancel,
     /// Runs requests to the nodes, in the namespace of the clients.
     health_checks: Background,
+    delays: Delays,
     netns: Netns,
     /// Present if the run skews clocks.
     fake_time: Option<FakeTime>,
@@ -81,7 +84,7 @@ impl Installed {
         choice: SystemWithModes,
         place: &RunPaths,
         names: &[String],
-        loss: f64,
+        network: &NetworkSettings,
         live: LiveSettings,
         hazards: Hazards,
     ) -> Result<Self, LiveError> {
@@ -98,7 +101,9 @@ impl Installed {
         let no_dir = |error| LiveError::Dir { dir: place.dir.clone(), error };
         let dir = place.dir.canonicalize().map_err(no_dir)?;
         let set_up = |what| move |error| LiveError::SetUp { what, error };
-        let netns = Netns::start(names.len() as u16, loss).map_err(set_up("network namespaces"))?;
+        let netns = Netns::start(names.len() as u16, network.loss);
+        let netns = netns.map_err(set_up("network namespaces"))?;
+        let delays = Delays::new(names.len() as u16, network, system.setup().delays_links);
         let member = |id| {
             let name = file_name(names, id);
             let dir = dir.join(DISKS).join(&name);
@@ -131,6 +136,7 @@ impl Installed {
             max_wait,
             cancel: place.cancel,
             health_checks,
+            delays,
             netns,
             fake_time,
             disks,
@@ -138,12 +144,17 @@ impl Installed {
             cuts: Vec::new(),
             unconfirmed: Vec::new(),
         };
+        installed.delays.apply(&installed.netns).map_err(set_up("the delays of links"))?;
         installed.start_all()?;
         Ok(installed)
     }
 
     pub(super) fn client(&self) -> AnyClient {
         self.system.client(&self.cluster)
+    }
+
+    pub(super) fn cluster(&self) -> &Arc<Cluster> {
+        &self.cluster
     }
 
     /// The network namespace of the clients.
@@ -338,6 +349,11 @@ impl Hosts for Installed {
         }
         self.new_cut = is_cut.then(|| links.to_vec());
         self.netns.set_cuts(links, is_cut)
+    }
+
+    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> io::Result<bool> {
+        let has_changed = self.delays.set_slowness(links, slowness);
+        self.delays.apply(&self.netns).map(|()| has_changed)
     }
 
     fn watch(&mut self, number: usize) {

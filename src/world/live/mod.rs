@@ -3,11 +3,14 @@
 //! One thread drives the run and never waits for a client: it passes each operation to the client's task.
 //! Clients and links have a thread each. A completion gets its timestamp where it arrives.
 
+mod alarm;
 mod background;
 mod certificates;
 mod clients;
 mod cluster_network;
 mod connection;
+mod delay;
+mod direct;
 mod error;
 mod existing;
 mod external_store;
@@ -25,6 +28,7 @@ mod programs;
 mod remote;
 mod shared_ledger;
 mod stdout;
+mod testbed;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -38,6 +42,7 @@ pub use external_store::ExternalStore;
 pub use links::{Cut, Links};
 pub use power::enter_own_mounts;
 pub use remote::RemoteSettings;
+pub(crate) use testbed::Testbed;
 
 use connection::NodeClient;
 use existing::ExistingNodes;
@@ -213,8 +218,7 @@ impl Live {
                 Self::of(hosts, all, namespace.as_deref(), max_wait, sender, events)
             }
             LiveNodes::System { choice, hazards } => {
-                let loss = network.loss;
-                let nodes = Installed::start(choice, place, node_names, loss, live, hazards)?;
+                let nodes = Installed::start(choice, place, node_names, network, live, hazards)?;
                 let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
                 let namespace = nodes.of_clients();
                 Self::of((disks, Box::new(nodes)), all, Some(&namespace), max_wait, sender, events)

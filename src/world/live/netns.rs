@@ -188,7 +188,7 @@ fn is_left_behind(name: &str) -> bool {
 }
 
 /// Runs `ip` commands in a namespace, one per line.
-fn ip_batch(namespace: &str, lines: &str) -> io::Result<()> {
+pub(super) fn ip_batch(namespace: &str, lines: &str) -> io::Result<()> {
     feed(Command::new("ip").args(["-n", namespace, "-batch", "-"]), lines)
 }
 
@@ -205,7 +205,7 @@ pub(super) fn call(program: &str, arguments: &[&str]) -> io::Result<String> {
 }
 
 /// Runs a program with `text` as its standard input.
-fn feed(command: &mut Command, text: &str) -> io::Result<()> {
+pub(super) fn feed(command: &mut Command, text: &str) -> io::Result<()> {
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let input = child.stdin.take();

@@ -316,8 +316,8 @@ impl Hosts for EmbeddedNodes {
         self.network.set_cuts(links, is_cut)
     }
 
-    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> bool {
-        self.network.set_slowness(links, slowness)
+    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> io::Result<bool> {
+        Ok(self.network.set_slowness(links, slowness))
     }
 
     fn set_clock_offset(&mut self, id: NodeId, offset: i64) -> bool {

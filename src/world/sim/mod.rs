@@ -9,6 +9,7 @@ mod faults;
 mod network;
 mod priorities;
 mod queue;
+mod service;
 mod stepwise;
 
 use std::collections::VecDeque;
@@ -17,11 +18,13 @@ use std::sync::Arc;
 
 pub use coverage::{Coverage, number};
 pub use network::NetworkSettings;
+pub(crate) use service::ServiceTimes;
 pub use stepwise::NodeStep;
 
 pub(super) use network::Network;
 use priorities::Priorities;
 use queue::Queue;
+use service::Processors;
 
 use super::host::Host;
 use super::trace::{LossReason, Recording};
@@ -87,6 +90,8 @@ enum Event {
     Timer { node: NodeId, incarnation: u32, timer: Timer },
     /// The message or sync with the highest priority is delivered.
     Turn,
+    /// A node has spent its service time on a message or a request.
+    Served(Box<Event>),
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -139,6 +144,8 @@ pub struct Simulation {
     step: Option<NodeStep>,
     /// Set while priorities, rather than latencies, decide the order of messages and syncs.
     priorities: Option<Box<Priorities<Event>>>,
+    /// Set if nodes take time for their work.
+    processors: Option<Box<Processors>>,
     /// Trace of the run, if requested.
     recording: Option<Recording>,
     /// Coverage, if requested.
@@ -203,6 +210,7 @@ impl Simulation {
             is_stepwise: false,
             step: None,
             priorities: None,
+            processors: None,
             awaited: None,
             arrived: None,
             recording: None,
@@ -234,7 +242,11 @@ impl Simulation {
     /// Processes the next event. Returns the operation that it completes, if any.
     #[inline]
     fn happen(&mut self) -> Option<Completion> {
-        match self.queue.pop()? {
+        let mut event = self.queue.pop()?;
+        if self.processors.is_some() {
+            event = self.serve(event)?;
+        }
+        match event {
             Event::Message { from, to, message } => {
                 if self.network.is_cut(from, to) {
                     self.network.traffic.cut += 1;
@@ -251,6 +263,7 @@ impl Simulation {
                 }
             }
             Event::Turn => self.take_turn(),
+            Event::Served(_) => unreachable!("only nodes with processors queue their work"),
             Event::Response { id, response } => return self.respond(id, response),
             Event::Synced { node, incarnation, number } => {
                 while self.hosts[usize::from(node)].incarnation == incarnation

@@ -144,8 +144,8 @@ impl Hosts for Maelstrom {
         Ok(self.network.change(links, |network, from, to| network.set_cut(from, to, is_cut)))
     }
 
-    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> bool {
-        self.network.change(links, |network, from, to| network.set_slowness(from, to, slowness))
+    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> io::Result<bool> {
+        Ok(self.network.change(links, |network, from, to| network.set_slowness(from, to, slowness)))
     }
 
     fn failure(&mut self) -> Option<LiveError> {

@@ -1,0 +1,244 @@
+//! The options for the load of a comparison.
+
+use anyhow::{Context, Result, bail};
+use clap::{Args, ValueEnum};
+
+use crate::campaign::compare::{Benchmark, Length, Objective, Rates, Row};
+use crate::cli::number::{number, number_in, rate};
+use crate::cli::requirements::share;
+use crate::generator::{KeyDistribution, Mix, Shape};
+use crate::protocol::{Object, list};
+use crate::systems::{Existing, VALUE_SIZE_MAX};
+use crate::time::{Nanos, parse_duration};
+use crate::workload::{File, Overrides};
+
+const RATES: std::ops::RangeInclusive<f64> = 0.001..=10_000_000.0;
+/// The keys of YCSB's workloads, and the bytes of their ten fields.
+const YCSB_KEYS: i64 = 1000;
+const YCSB_BYTES: usize = 1000;
+/// The keys of a real system: few, so that reads meet writes, or in a sweep many, so that writes do not wait for locks.
+const REAL_KEYS: [u32; 2] = [10, 1000];
+/// Each log or queue is a topic of its own, and each run has new ones.
+const TOPICS: u32 = 3;
+const TOPICS_MOST: u32 = 64;
+
+#[derive(Debug, Clone, Default, Args)]
+pub(super) struct LoadArgs {
+    /// Operations per second: one rate, a list such as 100,1k, or a sweep such as 100..20k (default: 100 on a cluster
+    /// that already runs, 200 with --system, about 1000 if simulated).
+    #[arg(long, value_name = "PER_SECOND", value_parser = rates, allow_negative_numbers = true)]
+    rate: Option<Rates>,
+    /// Double the rate until each configuration is saturated, and find the highest that it sustains.
+    #[arg(long)]
+    sweep: bool,
+    /// Find the highest rate at which reads and writes stay within this latency, such as 20ms. Implies --sweep, unless
+    /// there is a --rate or the cluster already runs.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    max_latency: Option<Nanos>,
+    /// The percentile that --max-latency applies to.
+    #[arg(long, value_name = "PERCENT", default_value_t = 99.0, requires = "max_latency")]
+    percentile: f64,
+    /// A workload of YCSB, on 1000 Zipfian keys with values of 1000 bytes.
+    #[arg(long, value_enum, value_name = "WORKLOAD", ignore_case = true)]
+    ycsb: Option<Ycsb>,
+    /// Share of reads among the operations (default: 0.5).
+    #[arg(id = "share_of_reads", long = "read-fraction", value_name = "SHARE", value_parser = share)]
+    reads: Option<f64>,
+    /// Number of keys (default: 5 if simulated; 10 on a real system, and 1000 with several rates).
+    #[arg(long, value_name = "COUNT", value_parser = number::<i64>)]
+    keys: Option<i64>,
+    /// How often each key is used (default: uniform).
+    #[arg(long, value_enum)]
+    distribution: Option<KeyDistribution>,
+    /// Size of the values on a real system, such as 100 or 4k (default: only a number).
+    #[arg(long, value_name = "BYTES", value_parser = number_in(0_u32..=VALUE_SIZE_MAX as u32))]
+    value_size: Option<u32>,
+    /// Number of connections, spread over the nodes (default: as many as the rate needs).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u32..=100_000))]
+    clients: Option<u32>,
+    /// Use only the nodes of this data centre or zone.
+    #[arg(long, value_name = "NAME")]
+    clients_in: Option<String>,
+    /// Number of measured operations of a configuration in each round (default: at least 1000 if simulated).
+    #[arg(long, value_name = "COUNT", value_parser = number::<i64>)]
+    ops: Option<i64>,
+    /// Their duration instead (default on a real system: 5s).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "ops")]
+    duration: Option<Nanos>,
+    /// Unmeasured load before each run (default: 1s on a real system, else a tenth of the run).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    warm_up: Option<Nanos>,
+    /// Threads of the clients of a real system (default: one, and more if that is too slow).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
+    threads: Option<u16>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Ycsb {
+    /// Half reads, half updates.
+    A,
+    /// 95 % reads.
+    B,
+    /// Only reads.
+    C,
+    /// Half reads, half read-modify-writes.
+    F,
+}
+
+fn rates(text: &str) -> Result<Rates, String> {
+    let one = |text: &str| {
+        let rate = Some(rate(text.trim())?).filter(|rate| RATES.contains(rate));
+        rate.ok_or_else(|| {
+            format!("expected {} to {} operations per second", RATES.start(), RATES.end())
+        })
+    };
+    if let Some((from, to)) = text.split_once("..") {
+        let (from, to) = (one(from)?, one(to)?);
+        let sweep = (from < to).then_some(Rates::Sweep { from: Some(from), to });
+        return sweep
+            .ok_or_else(|| "expected a lower rate and a higher one, such as 100..20k".to_owned());
+    }
+    let mut rates = text.split(',').map(one).collect::<Result<Vec<f64>, String>>()?;
+    rates.sort_by(f64::total_cmp);
+    rates.dedup();
+    Ok(Rates::These(rates))
+}
+
+impl LoadArgs {
+    /// The usual load, from the nodes of a zone.
+    pub(super) fn in_zone(clients_in: Option<String>) -> Self {
+        Self { clients_in, ..Self::default() }
+    }
+
+    pub(super) fn overrides(&self) -> Overrides {
+        let keys = self.keys.or(self.ycsb.map(|_| YCSB_KEYS));
+        Overrides { ops: self.ops, keys, nemesis: Some(Vec::new()), ..Overrides::default() }
+    }
+
+    /// The size of values, for a system that can or cannot pad them.
+    pub(super) fn value_size(&self, can_pad: bool, whom: &str) -> Result<usize> {
+        match (self.value_size, self.ycsb) {
+            (Some(1..), _) if !can_pad => {
+                bail!("--value-size: {whom} only writes numbers; expected no size")
+            }
+            (Some(size), _) => Ok(size as usize),
+            (None, Some(_)) if can_pad => Ok(YCSB_BYTES),
+            (None, Some(_)) => {
+                tracing::warn!("{whom} writes numbers instead of the {YCSB_BYTES} bytes of YCSB");
+                Ok(0)
+            }
+            (None, None) => Ok(0),
+        }
+    }
+
+    /// The loads for a cluster that does or does not already run.
+    pub(super) fn rates(&self, is_existing: bool) -> Result<Rates> {
+        let sweeps =
+            self.sweep || self.max_latency.is_some() && self.rate.is_none() && !is_existing;
+        let from = match self.rate.clone() {
+            Some(sweep @ Rates::Sweep { .. }) => return Ok(sweep),
+            rates if !sweeps => return Ok(rates.unwrap_or(Rates::Usual)),
+            _ if is_existing => {
+                bail!(
+                    "--sweep would saturate a cluster that others may use; expected a limit, such as --rate 100..5k"
+                )
+            }
+            Some(Rates::These(rates)) if rates.len() > 1 => {
+                bail!("--sweep chooses the rates; expected at most one --rate, the first")
+            }
+            Some(Rates::These(rates)) => rates.first().copied(),
+            Some(Rates::Usual) | None => None,
+        };
+        Ok(Rates::Sweep { from, to: *RATES.end() })
+    }
+
+    /// Gives a row the operations and the clients of these options, and otherwise those of the file.
+    pub(super) fn finish(&self, file: &File, mut row: Row) -> Result<Row> {
+        let is_real = row.workload.system.is_some();
+        let has_rates = self.rates(row.workload.existing.is_some())?.are_several();
+        let settings = &mut row.workload.clients.registers;
+        let reads = self.reads.or(self.ycsb.map(|workload| match workload {
+            Ycsb::A | Ycsb::F => 0.5,
+            Ycsb::B => 0.95,
+            Ycsb::C => 1.0,
+        }));
+        // The usual mix depends on the protocol, but all rows must have the same.
+        if let Some(reads) = reads.or((!file.has("clients.mix")).then_some(0.5)) {
+            let read = (reads * 1e6).round() as u32;
+            settings.mix = Mix { read, write: 1_000_000 - read, cas: 0 };
+        }
+        let is_register = settings.object == Object::Register;
+        if is_real && self.keys.is_none() && !file.has("clients.keys") {
+            settings.keys = match self.ycsb {
+                _ if !is_register => TOPICS,
+                Some(_) => settings.keys,
+                None => REAL_KEYS[usize::from(has_rates)],
+            };
+        }
+        if !is_register && settings.keys > TOPICS_MOST {
+            bail!(
+                "--keys {}: each is a {} of its own; expected at most {TOPICS_MOST}",
+                settings.keys,
+                settings.object.noun()
+            );
+        }
+        let keeps_clients = file.has("clients.rate") && self.rate.is_none() && !has_rates;
+        row.connections = self.clients.or(row.connections.filter(|_| keeps_clients));
+        let n = row.workload.config.n;
+        if let Some(count) = row
+            .connections
+            .filter(|count| (is_real || self.clients_in.is_some()) && *count < n.into())
+        {
+            bail!("{count} clients cannot reach {n} nodes; expected --clients {n} or more");
+        }
+        // Zones are only known once a cluster is discovered.
+        let is_known = |existing: &Existing| existing.system.setup().discovered.is_some();
+        if let Some(name) =
+            self.clients_in.as_ref().filter(|_| row.workload.existing.as_ref().is_none_or(is_known))
+        {
+            let names: Vec<&str> = row.zones.iter().map(|zone| zone.name.as_str()).collect();
+            let zone = row.zones.iter().find(|zone| zone.name == *name).with_context(
+                || match names[..] {
+                    [] => format!(
+                        "--clients-in {name}: needs several data centres, or zones in --latencies"
+                    ),
+                    _ => format!("--clients-in {name}: expected {}", list(&names)),
+                },
+            )?;
+            row.clients_in = Some(zone.clone());
+        }
+        Ok(row)
+    }
+
+    /// Gives a benchmark the rest of these options.
+    pub(super) fn set_up(&self, plan: &mut Benchmark) -> Result<()> {
+        if !(0.0..=100.0).contains(&self.percentile) {
+            bail!("--percentile {}: expected 0 to 100, such as 99.9", self.percentile);
+        }
+        if self.duration == Some(0) {
+            bail!("--duration is 0; expected one such as 5s");
+        }
+        if !plan.is_real() && (self.threads.is_some() || self.value_size.is_some()) {
+            bail!(
+                "--threads and --value-size apply to a real system; expected --system or --connect as well"
+            );
+        }
+        plan.rates = self.rates(plan.rows.iter().any(|row| row.workload.existing.is_some()))?;
+        plan.objective = self
+            .max_latency
+            .map(|latency| Objective { latency, quantile: self.percentile / 100.0 });
+        plan.length = match (self.ops, self.duration) {
+            (Some(_), _) => Length::Operations,
+            (None, time) => time.map_or(Length::Usual, Length::Time),
+        };
+        plan.shape = Shape {
+            distribution: self
+                .distribution
+                .or(self.ycsb.map(|_| KeyDistribution::Zipfian))
+                .unwrap_or_default(),
+            reads_before_writes: self.ycsb == Some(Ycsb::F),
+        };
+        (plan.warm_up, plan.threads) = (self.warm_up, self.threads.map(usize::from));
+        Ok(())
+    }
+}

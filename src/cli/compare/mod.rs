@@ -1,0 +1,269 @@
+//! `quorate compare`.
+
+mod calibration;
+mod load;
+mod real;
+mod session;
+mod simulated;
+
+pub(super) use calibration::Calibration;
+pub(super) use simulated::{resolve, with_limits};
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use clap::{Args, ValueEnum};
+
+use self::load::LoadArgs;
+use self::simulated::Sizes;
+use super::connect::TlsArgs;
+use super::database::{DatabaseArgs, Factors, Modelled};
+use super::latencies::measured;
+use super::number::{number, number_in};
+use super::output::OutputArgs;
+use super::requirements::share;
+use super::run::this_program;
+use super::workloads::load;
+use super::{Exit, find_named};
+use crate::campaign::compare::{Backend, Benchmark, NodeModel, Scenario};
+use crate::leftovers::TempDir;
+use crate::rng::Seed;
+use crate::time::{MILLISECOND, Nanos, parse_duration};
+use crate::workload::File;
+use crate::world::sim::ServiceTimes;
+
+const EXAMPLES: &str = "Examples:
+  quorate compare --n 3 --r all --w all
+      every R and W of three nodes: healthy, partitioned, and with one slow node
+  quorate compare --like cassandra --rf 3 --read ONE,QUORUM,ALL \\
+    --write ONE,QUORUM --ycsb b --html compare.html
+      the levels of a simulated database, with a page to share
+  quorate compare --connect cassandra://10.0.0.1 --read ONE,QUORUM \\
+    --write ONE,QUORUM --dry-run
+      the same on a cluster that already runs; without --dry-run, it is measured
+  quorate compare --protocol lww --n 3 --r 1,2 --w 2 --max-latency 10ms
+      the highest rate at which p99 stays within 10 ms
+  quorate compare --protocol lww,abd,raft --n 3,5 --conditions healthy \\
+    --csv table.csv
+      protocols side by side, with majority quorums
+  quorate compare --protocol abd,raft --n 3 --latencies rtt.csv
+      with measured network latencies
+  quorate compare --protocol lww --n 3 --r 1,2 --w 1,2 --world processes \\
+    --time-limit 5m
+      real processes, one cluster after another
+  quorate compare workload.toml --like cassandra --rf 3 --read ONE \\
+    --write QUORUM
+      with the clients and network of a workload, and the settings of a database
+
+Each setting of a database takes a list, or all. Where all is a value, as in
+Kafka's acks=all, every stands for all values.
+
+Exit codes: 0 every configuration kept its guarantee, 1 a guarantee was
+violated or a figure has regressed, 2 inconclusive.";
+
+/// The time that a simulated node takes for a request or a message.
+const SERVICE_TIME: Nanos = MILLISECOND / 50;
+/// The most rounds that are simulated, and the rounds of a real system or a sweep.
+const ROUNDS: [u32; 2] = [20, 5];
+
+#[derive(Debug, Clone, Args)]
+// This command has an `--rf` that takes a list.
+#[command(after_help = EXAMPLES, mut_arg("rf", |single| single.long("replication-factor").hide(true)))]
+pub(super) struct CompareArgs {
+    /// Workload file with the clients, network and disks of all configurations; its faults are ignored.
+    workload: Option<PathBuf>,
+
+    /// Numbers of nodes, such as 3 or 3,5.
+    #[arg(long, visible_alias = "nodes", value_name = "LIST", value_delimiter = ',',
+          value_parser = number::<i64>)]
+    n: Vec<i64>,
+    /// Read quorum sizes, such as 1,2, or all for 1 to N (default: the workload's, or a majority).
+    #[arg(long, value_name = "LIST")]
+    r: Option<Sizes>,
+    /// Write quorum sizes, likewise.
+    #[arg(long, value_name = "LIST")]
+    w: Option<Sizes>,
+    /// Protocols, such as lww,abd (default: the workload's).
+    #[arg(long, value_name = "LIST", value_delimiter = ',')]
+    protocol: Vec<String>,
+    /// Simulate a database: cassandra, riak, etcd, redis, kafka, …
+    #[arg(long, value_name = "SYSTEM")]
+    like: Option<String>,
+    /// Start an installed database on this machine, and measure it; `quorate systems` lists all.
+    #[arg(long, value_name = "SYSTEM")]
+    system: Option<String>,
+    /// With --system: the program of the server, or a folder with the programs, instead of the installed ones.
+    #[arg(long, value_name = "PATH")]
+    program: Option<PathBuf>,
+    /// Measure a cluster that already runs, as `quorate run --connect` tests one: on data of its own, which it removes.
+    #[arg(long, value_name = "URL", conflicts_with = "system")]
+    connect: Option<String>,
+    /// Print what would be measured, and do nothing.
+    #[arg(long, conflicts_with = "json")]
+    dry_run: bool,
+    /// How to cut off or stop a node of a cluster that already runs: docker, podman, systemd or chaos-mesh.
+    #[arg(long, value_name = "PLATFORM")]
+    commands: Option<String>,
+    #[command(flatten)]
+    tls: TlsArgs,
+    /// Replication factors, such as 3 or 3,5, or one by data centre, such as dc1=3,dc2=3.
+    #[arg(id = "factors", long = "rf", value_name = "LIST")]
+    factors: Option<Factors>,
+    #[command(flatten)]
+    database: DatabaseArgs,
+    #[command(flatten)]
+    load: LoadArgs,
+    /// Conditions to test under: healthy, partitioned, one-slow-node, node-down (default: the first three; only healthy
+    /// on a real system, and with several rates).
+    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = condition)]
+    conditions: Vec<Scenario>,
+    /// CSV file of measured round-trip times: `rtt_ms` for all links, `from,to,rtt_ms` for single ones, or a matrix
+    /// of zones, among which nodes and their clients are distributed in turn. With --system, the real links are delayed.
+    #[arg(long, value_name = "FILE")]
+    latencies: Option<PathBuf>,
+    /// Time that a simulated node takes for each request and message; 0ms for unlimited capacity (default: 20us).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    service_time: Option<Nanos>,
+    /// The times of simulated nodes, as `quorate measure --save-model` has fitted them to a cluster.
+    #[arg(id = "node_model", long = "model", value_name = "FILE", conflicts_with = "service_time")]
+    node_model: Option<PathBuf>,
+    /// Where the clusters of protocols run.
+    #[arg(long, value_enum, default_value_t)]
+    world: World,
+    /// Time that a node of a real system may take to become ready (default: 2m).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    start_timeout: Option<Nanos>,
+    /// Seed of the first round.
+    #[arg(long, default_value = "1")]
+    seed: Seed,
+    /// Number of rounds; a simulation stops earlier once all estimates are precise enough (default: 20; 5 on a real
+    /// system, and with several rates).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u32..=100_000))]
+    rounds: Option<u32>,
+    /// Time limit, such as 5m.
+    #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
+    time: Option<Nanos>,
+    /// Also write all figures as CSV.
+    #[arg(long, value_name = "FILE")]
+    csv: Option<PathBuf>,
+    /// Also write an HTML page with the recommendation, charts and all figures.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Also write a picture: heat maps over R and W, or the latencies of a database.
+    #[arg(long, value_name = "FILE")]
+    svg: Option<PathBuf>,
+    /// Also write the latencies of each run as a log of HdrHistogram.
+    #[arg(long, value_name = "FILE")]
+    hdr: Option<PathBuf>,
+    /// Also write what --json prints, as a baseline.
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
+    /// Exit with 1 if a figure is significantly worse than in this file of --save.
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
+    /// By how much a figure may be worse than the baseline.
+    #[arg(long, value_name = "SHARE", default_value = "10%", value_parser = share, requires = "baseline")]
+    tolerance: f64,
+    /// Directory for a history that violates a guarantee (default: store).
+    #[arg(long, value_name = "DIR")]
+    store: Option<PathBuf>,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+enum World {
+    /// Simulated, in virtual time.
+    #[default]
+    Sim,
+    /// Processes on this machine, one cluster after another, each run in real time.
+    Processes,
+}
+
+fn condition(name: &str) -> Result<Scenario, String> {
+    find_named(&Scenario::ALL, Scenario::name, name.trim())
+}
+
+impl CompareArgs {
+    /// The benchmark, and for each row the database that it models, if any.
+    fn plan(&self, scratch: &Path) -> Result<(Benchmark, Vec<Option<Modelled>>)> {
+        let file = self.workload.as_deref().map_or_else(|| Ok(File::default()), load)?;
+        if let Some(path) = self.workload.as_ref().filter(|_| file.has_script()) {
+            let path = path.display();
+            bail!("{path}: a script determines every event; expected a workload without a script");
+        }
+        let measured = self.latencies.as_deref().map(measured).transpose()?;
+        let model = self.node_model.as_deref().map(calibration::read).transpose()?;
+        let nodes = model.as_ref().map(|(_, nodes)| *nodes);
+        let processes = Backend::Processes { program: this_program(), scratch: scratch.to_owned() };
+        let (mut plan, modelled) = if self.system.is_some()
+            || self.connect.is_some()
+            || file.has_system()
+        {
+            let [rows, probes] = self.real_rows(file, measured.as_ref())?;
+            (Benchmark { probes, nodes, ..Benchmark::new(rows, processes) }, Vec::new())
+        } else {
+            self.refuse_options_of_systems()?;
+            let (rows, modelled) =
+                self.simulated_rows(file, measured.as_ref(), nodes)?.into_iter().unzip();
+            let backend = if self.world == World::Sim { Backend::Simulated } else { processes };
+            (Benchmark { service: self.service(nodes), ..Benchmark::new(rows, backend) }, modelled)
+        };
+        if let Some((system, _)) = &model {
+            plan.rows.iter().try_for_each(|row| calibration::check(system, row))?;
+        }
+        self.load.set_up(&mut plan)?;
+        let is_long = plan.is_real() || plan.rates.are_several();
+        plan.scenarios = self.scenarios(&plan, is_long)?;
+        (plan.rounds, plan.seed) = (self.rounds.unwrap_or(ROUNDS[usize::from(is_long)]), self.seed);
+        let predicts = plan.scenarios.contains(&Scenario::Healthy)
+            && plan.rows.iter().any(|row| row.model.is_some());
+        if !predicts || nodes.is_some() {
+            plan.probes.clear();
+        }
+        Ok((plan, modelled))
+    }
+
+    fn refuse_options_of_systems(&self) -> Result<()> {
+        if self.program.is_some() || self.commands.is_some() || self.start_timeout.is_some() {
+            bail!(
+                "--program, --commands and --start-timeout apply to a real system; expected --system or --connect as well"
+            );
+        }
+        if self.world == World::Processes
+            && (self.service_time.is_some() || self.node_model.is_some())
+        {
+            bail!("--service-time and --model apply to simulated nodes; expected --world sim");
+        }
+        Ok(())
+    }
+
+    fn service(&self, nodes: Option<NodeModel>) -> ServiceTimes {
+        let time = self.service_time.unwrap_or(SERVICE_TIME);
+        let usual =
+            ServiceTimes { read: time, write: time, message: time, cores: u16::from(time > 0) };
+        nodes.map_or(usual, NodeModel::service)
+    }
+
+    fn scenarios(&self, plan: &Benchmark, is_long: bool) -> Result<Vec<Scenario>> {
+        let sizes = || plan.rows.iter().map(|row| row.workload.config.n);
+        // The members of a cluster are only known once it is discovered.
+        let has_links = sizes().any(|n| n > 1) || self.dry_run && self.connect.is_some();
+        if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
+            bail!(
+                "a single node has no links to break; expected --conditions healthy, or more nodes"
+            );
+        }
+        let is_asked = |one: &Scenario| match self.conditions.as_slice() {
+            [] => *one == Scenario::Healthy || has_links && !is_long && *one != Scenario::NodeDown,
+            conditions => conditions.contains(one),
+        };
+        Ok(Scenario::ALL.into_iter().filter(is_asked).collect())
+    }
+}
+
+pub(super) fn compare(args: &CompareArgs) -> Result<Exit> {
+    let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
+    let (plan, modelled) = args.plan(scratch.path())?;
+    session::run(args, &plan, &modelled)
+}

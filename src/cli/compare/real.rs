@@ -1,0 +1,302 @@
+//! The rows of a real system: one that Quorate starts, or a cluster that already runs.
+
+use std::path::Path;
+
+use anyhow::{Error, Result, bail};
+
+use super::load::LoadArgs;
+use super::simulated::{resolve, with_limits};
+use super::{CompareArgs, World};
+use crate::campaign::compare::{Row, Scenario};
+use crate::cli::connect::discover_for_test;
+use crate::cli::database::{DatabaseArgs, Vocabulary};
+use crate::cli::latencies::apply;
+use crate::cli::worlds::{reject_unsupported, world_of};
+use crate::latency::LatencyMatrix;
+use crate::protocol::Object;
+use crate::systems::{Existing, SystemWithModes, UnderLoad, configured};
+use crate::time::{MILLISECOND, Nanos, SECOND};
+use crate::workload::{File, Overrides, System, Workload};
+
+/// Long enough that a pause of a second shows as latency, not as errors.
+const TIMEOUT: Nanos = 2 * SECOND;
+/// The limit of the final reads.
+const TIME_LIMIT: Nanos = 60 * SECOND;
+/// The pause before these. It doubles for as long as registers disagree, but logs are only read once.
+const SETTLE: [Nanos; 2] = [200 * MILLISECOND, SECOND];
+
+/// Makes the rows of one cluster.
+#[derive(Debug, Clone)]
+pub(super) struct RealRows<'a> {
+    pub(super) file: File,
+    pub(super) load: &'a LoadArgs,
+    pub(super) latencies: Option<(&'a Path, &'a LatencyMatrix)>,
+    pub(super) value_size: usize,
+}
+
+impl RealRows<'_> {
+    /// The row with these modes, where `None` is the usual one.
+    fn row(&self, mut file: File, [read, write]: [Option<String>; 2]) -> Result<Row> {
+        let is_given = [read.is_some(), write.is_some()];
+        file.apply_overrides(Overrides { read, write, ..self.load.overrides() });
+        let slowest = self.latencies.map_or(0, |(_, measured)| measured.slowest());
+        file.set_defaults(Some(TIMEOUT.max(20 * slowest)), TIME_LIMIT);
+        let mut workload = file.resolve_to_run()?;
+        let Some(real) = workload.system else { bail!("expected --system or --connect") };
+        let object = workload.clients.registers.object;
+        if ![Object::Register, Object::Log, Object::Queue].contains(&object) {
+            bail!(
+                "quorate compare supports registers, logs and queues, but this workload uses a {}",
+                object.name()
+            );
+        }
+        let mut setup = real.system.setup().clone();
+        (setup.is_timed, setup.value_size) = (true, self.value_size);
+        let system = configured(real.system, setup);
+        workload.system = Some(SystemWithModes { system, ..real });
+        workload.existing = workload.existing.map(|existing| Existing { system, ..existing });
+        workload.clients.final_reads = false;
+        if !file.has("clients.settle") {
+            workload.clients.settle = SETTLE[usize::from(object != Object::Register)];
+        }
+        let zones = match self.latencies.filter(|_| workload.existing.is_none()) {
+            Some((path, measured)) => apply(&mut workload, path, measured)?,
+            None => workload.config.data_centres.clone(),
+        };
+        let row = Row { label: Some(label(real, is_given)), ..Row::new(workload, zones) };
+        let row = self.load.finish(&file, row)?;
+        let has_statements =
+            row.workload.existing.as_ref().is_some_and(|one| !one.statements.0.is_empty());
+        if self.value_size > 0 && (has_statements || row.workload.clients.registers.mix.cas > 0) {
+            bail!(
+                "values of a size work neither with [sql] nor with compare-and-sets; expected --value-size 0"
+            );
+        }
+        Ok(Row { model: self.model(&row).map(Box::new), ..row })
+    }
+
+    /// The simulated cluster that predicts a row; `None` if there is none.
+    fn model(&self, row: &Row) -> Option<Row> {
+        let real =
+            row.workload.system.filter(|real| !UnderLoad::of(real.system).probes.is_empty())?;
+        let mut file = with_limits(File::default(), None);
+        file.like(&real.terms(row.workload.config.n)?).ok()?;
+        let mut workload = resolve(file, Overrides::default()).ok()?;
+        (workload.clients.registers, workload.sim.timeout) =
+            (row.workload.clients.registers, row.workload.sim.timeout);
+        workload.sim.network.links.clear();
+        let zones = match self.latencies {
+            Some((path, measured)) => apply(&mut workload, path, measured).ok()?,
+            None if real.system.setup().delays_links => return None,
+            None => workload.config.data_centres.clone(),
+        };
+        let clients_in = match &row.clients_in {
+            Some(own) => Some(zones.iter().find(|zone| zone.name == own.name)?.clone()),
+            None => None,
+        };
+        Some(Row { clients_in, ..Row::new(workload, zones) })
+    }
+
+    /// The configurations that calibrate the model, as far as the cluster can run them.
+    pub(super) fn probes(&self) -> Result<Vec<Row>> {
+        let system = self.file.resolve_to_run()?.system;
+        let modes = system.map_or(&[][..], |real| UnderLoad::of(real.system).probes).iter();
+        let rows = modes.map(|(read, write)| {
+            self.row(self.file.clone(), [read, write].map(|mode| Some((*mode).to_owned())))
+        });
+        Ok(rows.flatten().filter(|row| row.model.is_some()).collect())
+    }
+}
+
+/// The modes that were asked for, or else all that could be, and the other settings, as the system writes them.
+fn label(real: SystemWithModes, is_given: [bool; 2]) -> String {
+    let (facts, vocabulary) = (real.system.facts(), System::named(real.system.facts().name));
+    let modes = [("read", real.modes.read, facts.reads), ("write", real.modes.write, facts.writes)];
+    let modes = modes
+        .into_iter()
+        .zip(is_given)
+        .filter(|((.., all), is)| *is || is_given == [false; 2] && all.len() > 1);
+    let mut parts: Vec<String> = modes
+        .map(|((option, mode, _), _)| {
+            let setting = vocabulary.and_then(|system| system.setting(option));
+            let is_native = |setting: &&crate::workload::DatabaseSetting| {
+                setting.written.ends_with('=')
+                    && setting.values(u16::MAX).any(|value| value.to_string() == mode)
+            };
+            setting.filter(is_native).map_or_else(
+                || format!("{option}={mode}"),
+                |setting| format!("{}{mode}", setting.written),
+            )
+        })
+        .collect();
+    if facts.name == "cassandra" {
+        parts = vec![format!("{}/{}", real.modes.read, real.modes.write)];
+    }
+    let setup = real.system.setup();
+    parts.extend(setup.settings.iter().map(|(name, value)| format!("{name}={value}")));
+    parts.join(" ")
+}
+
+impl CompareArgs {
+    /// The rows, and the probes that calibrate their models.
+    pub(super) fn real_rows(
+        &self,
+        mut file: File,
+        measured: Option<&LatencyMatrix>,
+    ) -> Result<[Vec<Row>; 2]> {
+        let foreign = [
+            ("--like", self.like.is_some()),
+            (
+                "--protocol, --r or --w",
+                !self.protocol.is_empty() || self.r.is_some() || self.w.is_some(),
+            ),
+            ("--world", self.world != World::Sim),
+            ("--service-time", self.service_time.is_some()),
+        ];
+        if let Some((option, _)) = foreign.iter().find(|(_, is_given)| *is_given) {
+            bail!("{option} does not apply to a real database; expected --read and --write");
+        }
+        let (system, connect, commands) =
+            (self.system.clone(), self.connect.clone(), self.commands.clone());
+        let (start_timeout, nemesis) = (self.start_timeout, Some(Vec::new()));
+        file.apply_overrides(Overrides {
+            start_timeout,
+            system,
+            connect,
+            commands,
+            nemesis,
+            ..Overrides::default()
+        });
+        let program = self.program.as_ref().map(|path| path.to_string_lossy().into_owned());
+        file.set_of_system("program", "--program", program);
+        self.tls.set_up(&mut file);
+        if measured.is_some() && !file.has("system.url") {
+            file.set_of_system("delay_links", "--latencies", Some(true));
+        }
+        let latencies = self.latencies.as_deref().zip(measured);
+        let plain = file.resolve_to_run()?;
+        self.check(&file, &plain)?;
+        // Whatever is wrong without the cluster is found before it is contacted.
+        let mut rows = self.rows_of(&file, &plain, latencies, 0)?;
+        let plain = match &plain.existing {
+            Some(_) if self.dry_run => return Ok(rows),
+            Some(existing) => {
+                file.set_discovered(discover_for_test(existing)?);
+                file.resolve_to_run()?
+            }
+            None => plain,
+        };
+        if let Some(real) = plain.system {
+            let name = real.system.facts().name;
+            let size = self.load.value_size(UnderLoad::of(real.system).pads_values, name)?;
+            if size > 0 || plain.existing.is_some() {
+                rows = self.rows_of(&file, &plain, latencies, size)?;
+            }
+        }
+        if plain.existing.is_some()
+            && latencies.is_some()
+            && rows[0].iter().all(|row| row.model.is_none())
+        {
+            bail!(
+                "--latencies: the links of a running cluster cannot be delayed, and this one has no predictions that would use them"
+            );
+        }
+        Ok(rows)
+    }
+
+    /// Fails if the cluster cannot run here, or cannot be brought into the conditions.
+    fn check(&self, file: &File, plain: &Workload) -> Result<()> {
+        reject_unsupported(plain, world_of(None, plain)?)?;
+        if plain.existing.is_none() {
+            return plain.system.map_or(Ok(()), |real| real.find().map(drop).map_err(Error::from));
+        }
+        self.load.rates(true)?;
+        for scenario in &self.conditions {
+            let fault = match scenario {
+                Scenario::Healthy => continue,
+                Scenario::Partitioned => "partition",
+                Scenario::NodeDown => "crash",
+                Scenario::OneSlowNode => {
+                    bail!(
+                        "--conditions: the links of a running cluster cannot be slowed; expected --system for that"
+                    )
+                }
+            };
+            let mut file = file.clone();
+            file.apply_overrides(Overrides {
+                nemesis: Some(vec![fault.to_owned()]),
+                ..Overrides::default()
+            });
+            let problem = |error: crate::workload::WorkloadError| {
+                error.to_string().replacen("--nemesis: ", "", 1)
+            };
+            file.resolve_to_run().map_err(|error| {
+                anyhow::anyhow!("--conditions {}: {}", scenario.name(), problem(error))
+            })?;
+        }
+        Ok(())
+    }
+
+    fn rows_of(
+        &self,
+        file: &File,
+        plain: &Workload,
+        latencies: Option<(&Path, &LatencyMatrix)>,
+        value_size: usize,
+    ) -> Result<[Vec<Row>; 2]> {
+        let Some(real) = plain.system else { return Ok(Default::default()) };
+        let sizes: Vec<Option<i64>> =
+            if self.n.is_empty() { vec![None] } else { self.n.iter().copied().map(Some).collect() };
+        let databases = self
+            .database
+            .clone()
+            .with_native_modes(real.system)?
+            .with_factors(self.factors.as_ref());
+        let (mut rows, mut probes): (Vec<Row>, _) = Default::default();
+        for (n, database) in
+            sizes.iter().flat_map(|n| databases.iter().map(move |database| (*n, database)))
+        {
+            let mut maker =
+                RealRows { file: file.clone(), load: &self.load, latencies, value_size };
+            maker.file.apply_overrides(Overrides { n, ..Overrides::default() });
+            database.without_settings().set_up(&mut maker.file)?;
+            let row = |settings: &DatabaseArgs| {
+                let mut file = maker.file.clone();
+                settings.set_up(&mut file)?;
+                let mut row = maker.row(file, [settings.read.clone(), settings.write.clone()])?;
+                if let (Some(label), Some(real), true) =
+                    (&mut row.label, row.workload.system, databases.len() > 1)
+                {
+                    label.extend(
+                        real.system
+                            .setup()
+                            .replicas
+                            .iter()
+                            .map(|(_, count)| format!(" RF {count}")),
+                    );
+                }
+                Ok(row)
+            };
+            for row in database.each_combination(Vocabulary::Real(real.system), row)? {
+                let is_same = |other: &Row| {
+                    other.label == row.label && other.workload.config.n == row.workload.config.n
+                };
+                if !rows.iter().any(is_same) {
+                    rows.push(row);
+                }
+            }
+            // Probes run on the cluster of the rows, which is only kept if there is one.
+            if sizes.len() * databases.len() == 1 {
+                probes = maker.probes()?;
+            }
+        }
+        // How far this machine is from the other data centres, and these from each other, would be a guess.
+        let is_known = |row: &Row| {
+            row.workload.existing.is_none()
+                || row.zones.is_empty()
+                || row.clients_in.is_some() && latencies.is_some()
+        };
+        rows.iter_mut().filter(|row| !is_known(row)).for_each(|row| row.model = None);
+        Ok([rows, probes])
+    }
+}

@@ -1,0 +1,148 @@
+//! Runs a comparison, shows its progress, and writes its results.
+
+use std::fs::{self, File};
+use std::io::{BufWriter, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Error, Result};
+
+use super::CompareArgs;
+use crate::campaign::compare::{Benchmark, Results, Step};
+use crate::cli::database::Modelled;
+use crate::cli::interrupt::Interrupt;
+use crate::cli::output::write_file;
+use crate::cli::progress::Progress;
+use crate::cli::{Exit, print};
+use crate::promise::Hazards;
+use crate::report::{Baseline, Compared, HDR_HEADER, entry, hdr_lines};
+
+pub(super) fn run(
+    args: &CompareArgs,
+    plan: &Benchmark,
+    modelled: &[Option<Modelled>],
+) -> Result<Exit> {
+    let planned = Compared { plan, results: &Results::default(), regressions: None };
+    let baseline = args.baseline.as_ref().map(|path| {
+        let text = fs::read_to_string(path).map_err(Error::from);
+        let baseline = text
+            .and_then(|text| Baseline::parse(&text, args.tolerance, planned).map_err(Error::msg));
+        baseline.with_context(|| format!("--baseline {}", path.display()))
+    });
+    let baseline = baseline.transpose()?;
+    if args.dry_run {
+        print(&planned.plan_as_text())?;
+        return Ok(Exit::AsExpected);
+    }
+    let mut results = measure(args, planned)?;
+    if let Some(failure) =
+        results.failure.take_if(|_| results.rounds == 0 && results.violation.is_none())
+    {
+        return Err(failure.into());
+    }
+    let compared = Compared { results: &results, ..planned };
+    let regressions = baseline.map(|baseline| baseline.regressions(compared));
+    let compared = Compared { regressions: regressions.as_ref(), ..compared };
+    let history = results.violation.as_ref().map(|_| save_violation(args, compared)).transpose()?;
+    let json = || {
+        let mut json = compared.json();
+        json["violating_history"] = history.as_ref().map(|path| path.display().to_string()).into();
+        json
+    };
+    let files: [(&Option<PathBuf>, &dyn Fn() -> String); 4] = [
+        (&args.csv, &|| compared.csv()),
+        (&args.html, &|| compared.page(None)),
+        (&args.svg, &|| compared.picture()),
+        (&args.save, &|| format!("{:#}\n", json())),
+    ];
+    for (path, contents) in files {
+        path.iter().try_for_each(|path| write_file(path, &contents()))?;
+    }
+    let text = || {
+        let mut text = compared.table() + &assumptions(compared, modelled);
+        if let Some(path) = &history {
+            text.push('\n');
+            entry(&mut text, "evidence", &format!("quorate check {}", path.display()));
+        }
+        text
+    };
+    args.output.print(json, text)?;
+    Ok(Exit::of_headline(&compared.headline()))
+}
+
+/// Runs all rounds. The log of histograms grows with each, so that it survives a kill.
+fn measure(args: &CompareArgs, planned: Compared<'_>) -> Result<Results> {
+    let plan = planned.plan;
+    let in_log =
+        || format!("cannot write {}", args.hdr.as_deref().unwrap_or(Path::new("")).display());
+    let mut log = args.hdr.as_ref().map(File::create).transpose().with_context(in_log)?;
+    log.iter_mut().try_for_each(|log| log.write_all(HDR_HEADER.as_bytes())).with_context(in_log)?;
+    let interrupt = Interrupt::listen()?;
+    let limit = interrupt.limit(args.time.map(Duration::from_nanos));
+    let total = plan.run_count();
+    let mut progress = Progress::begin("comparing", total, args.output.hides_progress());
+    let (mut runs, mut start, mut logged) = (0.., Duration::ZERO, Ok(()));
+    let begun = Instant::now();
+    let results = plan.run(limit.cancel(), &mut |step| {
+        match step {
+            Step::Begins { point, round } => {
+                let done = runs.next().unwrap_or_default();
+                if total.is_some() {
+                    progress.set(done);
+                }
+                progress.describe(|| {
+                    let round =
+                        if round == 0 { "warm-up".to_owned() } else { format!("round {round}") };
+                    let (name, condition) = (planned.name(point.row), point.scenario.name());
+                    format!(
+                        "{name}, {condition}, {:.0}/s, {round}, after {} s",
+                        point.rate,
+                        begun.elapsed().as_secs()
+                    )
+                });
+            }
+            Step::Measured { point, sample } => {
+                if let Some(log) = &mut log {
+                    logged = hdr_lines(planned, point, sample, start)
+                        .and_then(|lines| Ok(log.write_all(&lines)?));
+                    start += Duration::from_nanos(sample.duration);
+                }
+            }
+        }
+        logged.is_ok()
+    });
+    logged.with_context(in_log)?;
+    Ok(Results { is_interrupted: interrupt.pressed(), ..results })
+}
+
+/// Writes the history that has violated a guarantee to a new file, and returns its path.
+fn save_violation(args: &CompareArgs, compared: Compared<'_>) -> Result<PathBuf> {
+    let store = args.store.as_deref().unwrap_or(Path::new("store"));
+    let save = || {
+        fs::create_dir_all(store)?;
+        let (file, path) = tempfile::Builder::new()
+            .prefix("violation-")
+            .suffix(".jsonl")
+            .tempfile_in(store)?
+            .keep()?;
+        let mut out = BufWriter::new(file);
+        compared.write_violation(&mut out)?;
+        out.flush().map(|()| store.join(path.file_name().unwrap_or_default()))
+    };
+    save().with_context(|| format!("cannot save the history of a violation in {}", store.display()))
+}
+
+/// What the guarantee of the recommended database, or of the only one, takes for granted.
+fn assumptions(compared: Compared<'_>, modelled: &[Option<Modelled>]) -> String {
+    let chosen = compared.results.advice(compared.plan).map(|advice| advice.choice);
+    let chosen = chosen.filter(|row| modelled.get(*row).is_some_and(Option::is_some));
+    let Some(row) = chosen.or_else(|| modelled.iter().position(Option::is_some)) else {
+        return String::new();
+    };
+    match modelled[row].as_ref().map(|modelled| modelled.assumed(Hazards::default())) {
+        Some(text) if !text.is_empty() => {
+            format!("\nThe guarantee of {}\n{text}", compared.name(row))
+        }
+        _ => String::new(),
+    }
+}

@@ -1,0 +1,225 @@
+//! The rows of protocols, and of the models of databases.
+
+use anyhow::{Result, bail};
+
+use super::{CompareArgs, World};
+use crate::campaign::compare::{NodeModel, Row};
+use crate::cli::database::{DatabaseArgs, Modelled, Vocabulary};
+use crate::cli::latencies::apply;
+use crate::cli::number::number;
+use crate::cli::worlds::reject_unsupported;
+use crate::latency::LatencyMatrix;
+use crate::protocol::{Protocol, Setting};
+use crate::time::{MILLISECOND, Nanos, SECOND};
+use crate::workload::{File, Overrides, System, Workload};
+use crate::world::WorldKind;
+
+/// Default client timeout.
+const USUAL_TIMEOUT: Nanos = 100 * MILLISECOND;
+/// With measured latencies, the client timeout as a multiple of the latency of the slowest link.
+const TIMEOUT: u64 = 100;
+/// Effectively unlimited, since runs end after a number of operations.
+const TIME_LIMIT: Nanos = 24 * 3600 * SECOND;
+
+/// The quorum sizes given by `--r` or `--w`.
+#[derive(Debug, Clone)]
+pub(super) enum Sizes {
+    /// From 1 to N.
+    All,
+    These(Vec<i64>),
+}
+
+impl std::str::FromStr for Sizes {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text == "all" {
+            return Ok(Self::All);
+        }
+        let sizes: Result<Vec<i64>, _> = text.split(',').map(number).collect();
+        sizes.map(Self::These).map_err(|_| "expected all, or numbers such as 1,2".to_owned())
+    }
+}
+
+impl CompareArgs {
+    /// The rows, and for each what it models.
+    pub(super) fn simulated_rows(
+        &self,
+        base: File,
+        measured: Option<&LatencyMatrix>,
+        nodes: Option<NodeModel>,
+    ) -> Result<Vec<(Row, Option<Modelled>)>> {
+        self.tls.refuse()?;
+        let base = with_limits(base, measured);
+        let has_database = self.database.is_named(self.like.as_deref());
+        let has_protocols = !self.protocol.is_empty() || self.r.is_some() || self.w.is_some();
+        if has_database && has_protocols && self.protocol.is_empty() {
+            tracing::warn!(
+                "--r and --w vary a protocol besides the database, whose levels are --read and --write"
+            );
+        }
+        let mut all = Vec::new();
+        if has_protocols || !has_database {
+            all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
+        }
+        if has_database {
+            let sizes = if has_protocols { &[][..] } else { &self.n };
+            all.extend(
+                self.databases(&base, sizes)?
+                    .into_iter()
+                    .map(|(workload, model)| (workload, Some(model))),
+            );
+        } else {
+            self.database
+                .with_factors(self.factors.as_ref())
+                .iter()
+                .try_for_each(DatabaseArgs::refuse)?;
+        }
+        let row = |(mut workload, modelled): (Workload, Option<Modelled>)| {
+            if nodes.is_some() {
+                NodeModel::prepare(&mut workload);
+            }
+            let zones = match self.latencies.as_ref().zip(measured) {
+                Some((path, measured)) => apply(&mut workload, path, measured)?,
+                None if workload.config.data_centres.len() > 1 => {
+                    workload.config.data_centres.clone()
+                }
+                None => Vec::new(),
+            };
+            if self.world == World::Processes {
+                reject_unsupported(&workload, WorldKind::Processes)?;
+            }
+            let size =
+                modelled.as_ref().and_then(|Modelled(config)| Some(config.choice().ok()?.size()));
+            let row = self.load.finish(&base, Row { size, ..Row::new(workload, zones) })?;
+            Ok((row, modelled))
+        };
+        all.into_iter().map(row).collect()
+    }
+
+    /// Every requested combination of the settings of a database, with each of these numbers of nodes.
+    fn databases(&self, base: &File, sizes: &[i64]) -> Result<Vec<(Workload, Modelled)>> {
+        let like = self.like.as_deref();
+        let counts: Vec<Vec<String>> = if sizes.is_empty() {
+            vec![Vec::new()]
+        } else {
+            sizes.iter().map(|n| vec![n.to_string()]).collect()
+        };
+        let (mut all, mut notes): (Vec<(Workload, Modelled)>, Vec<String>) = Default::default();
+        for database in self.database.with_factors(self.factors.as_ref()) {
+            for counts in &counts {
+                let deployment = database.without_settings().deployment(like, counts.clone());
+                let (name, n) = match &deployment {
+                    Ok(deployment) => (
+                        Some(deployment.system.as_str()),
+                        deployment.simulated().map_or(3, |(config, _)| config.replicas.total()),
+                    ),
+                    Err(_) => (like, 3),
+                };
+                let vocabulary = Vocabulary::Simulated(name.and_then(System::named), n);
+                let models = database.each_combination(vocabulary, |settings| {
+                    let mut file = base.clone();
+                    let (modelled, new) = settings.model(like, counts.clone(), &mut file)?;
+                    let name = like.unwrap_or(&modelled.0.system).to_ascii_lowercase();
+                    let workload = Workload { name, ..resolve(file, self.load.overrides())? };
+                    for note in new {
+                        if !notes.contains(&note) {
+                            tracing::warn!("{note}");
+                            notes.push(note);
+                        }
+                    }
+                    Ok((workload, modelled))
+                })?;
+                for model in models {
+                    if all.iter().all(|(other, _)| *other != model.0) {
+                        all.push(model);
+                    }
+                }
+            }
+        }
+        if sizes.len() > 1 && all.iter().all(|(workload, _)| workload.config.n == all[0].0.config.n)
+        {
+            bail!(
+                "--n: the simulator runs the replicas of one key, whatever the number of nodes; expected a list in --rf"
+            );
+        }
+        Ok(all)
+    }
+
+    /// Every requested combination of protocol, N, R and W, without duplicates.
+    fn grid(&self, base: &File) -> Result<Vec<Workload>> {
+        let ns: Vec<Option<i64>> =
+            if self.n.is_empty() { vec![None] } else { self.n.iter().copied().map(Some).collect() };
+        let protocols: Vec<Option<String>> = match self.protocol.as_slice() {
+            [] => vec![None],
+            some => some.iter().cloned().map(Some).collect(),
+        };
+        let is_counted = |name: &String| {
+            let found = Protocol::ALL.iter().find(|protocol| protocol.name() == name);
+            found.is_some_and(|protocol| protocol.has(Setting::R))
+        };
+        let some_are_counted = self.protocol.iter().any(is_counted);
+        let mut grid: Vec<Workload> = Vec::new();
+        for protocol in &protocols {
+            for n in &ns {
+                let overrides =
+                    Overrides { n: *n, protocol: protocol.clone(), ..self.load.overrides() };
+                for workload in self.sizes(base, &overrides, some_are_counted)? {
+                    if grid.iter().all(|other| other.config != workload.config) {
+                        grid.push(workload);
+                    }
+                }
+            }
+        }
+        // Programs tell them from the clusters of `--like` by their common name.
+        let name = grid[0].name.clone();
+        for workload in &mut grid {
+            workload.name.clone_from(&name);
+        }
+        Ok(grid)
+    }
+
+    /// Every requested combination of R and W. A protocol without them is accepted if another one has them.
+    fn sizes(
+        &self,
+        base: &File,
+        overrides: &Overrides,
+        some_are_counted: bool,
+    ) -> Result<Vec<Workload>> {
+        let plain = resolve(base.clone(), overrides.clone())?;
+        let is_counted = plain.config.protocol.has(Setting::R);
+        if !is_counted && some_are_counted {
+            return Ok(vec![plain]);
+        }
+        let sizes = |sizes: &Option<Sizes>| match sizes {
+            None => vec![None],
+            Some(Sizes::All) => (1..=i64::from(plain.config.n)).map(Some).collect(),
+            Some(Sizes::These(sizes)) => sizes.iter().copied().map(Some).collect(),
+        };
+        let mut grid = Vec::new();
+        for r in sizes(&self.r) {
+            for w in sizes(&self.w) {
+                grid.push(resolve(base.clone(), Overrides { r, w, ..overrides.clone() })?);
+            }
+        }
+        Ok(grid)
+    }
+}
+
+/// Sets the time limits of a base for comparisons.
+pub(in crate::cli) fn with_limits(mut base: File, measured: Option<&LatencyMatrix>) -> File {
+    let slowest = measured.map(|measured| TIMEOUT * measured.slowest());
+    base.set_defaults(slowest.filter(|timeout| *timeout > USUAL_TIMEOUT), TIME_LIMIT);
+    base
+}
+
+/// Resolves a configuration to compare.
+pub(in crate::cli) fn resolve(mut file: File, overrides: Overrides) -> Result<Workload> {
+    file.apply_overrides(overrides);
+    let mut workload = file.resolve()?;
+    workload.need_registers("quorate compare")?;
+    // A comparison adds final reads where a guarantee needs them.
+    workload.clients.final_reads = false;
+    workload.clients.recovery = None;
+    Ok(workload)
+}

@@ -1,0 +1,189 @@
+//! Settings that are given as lists, such as `--read ONE,QUORUM`, and their combinations.
+
+use std::str::FromStr;
+
+use anyhow::{Result, bail};
+
+use super::DatabaseArgs;
+use crate::systems;
+use crate::workload::{Replication, System};
+
+/// More would take days on a real cluster, and fill no readable page.
+const COMBINATIONS_MOST: usize = 1000;
+
+/// Replication factors, such as `3,5`, or a single one by data centre.
+#[derive(Debug, Clone, Default)]
+pub(in crate::cli) struct Factors(Vec<Replication>);
+
+impl FromStr for Factors {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parts = if text.contains('=') { vec![text] } else { text.split(',').collect() };
+        parts.into_iter().map(|part| part.trim().parse()).collect::<Result<_, _>>().map(Self)
+    }
+}
+
+/// What knows the values of settings.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::cli) enum Vocabulary {
+    /// A database with so many replicas, if its name is known.
+    Simulated(Option<&'static System>, u16),
+    Real(&'static dyn systems::System),
+}
+
+impl Vocabulary {
+    /// All values of a setting; none if they cannot be listed.
+    fn values(self, name: &str) -> Vec<String> {
+        let names: Vec<&str> = match (self, name) {
+            (Self::Simulated(system, n), _) => {
+                let setting = system.and_then(|system| system.setting(name));
+                return setting
+                    .into_iter()
+                    .flat_map(|one| one.values(n))
+                    .map(|value| value.to_string())
+                    .collect();
+            }
+            (Self::Real(system), "read") => {
+                system.facts().reads.iter().map(|mode| mode.name).collect()
+            }
+            (Self::Real(system), "write") => {
+                system.facts().writes.iter().map(|mode| mode.name).collect()
+            }
+            (Self::Real(system), _) => {
+                let setting =
+                    system.settings().iter().find(|one| one.name.eq_ignore_ascii_case(name));
+                setting.map_or(Vec::new(), |setting| setting.values.to_vec())
+            }
+        };
+        names.into_iter().map(str::to_owned).collect()
+    }
+
+    /// The values that a text stands for, and whether it only says "all of them".
+    fn expand(self, name: &str, text: &str) -> (Vec<String>, bool) {
+        let known = self.values(name);
+        // Where a value is spelled `all`, as Kafka's is, that word keeps its meaning.
+        let is_every =
+            text == "every" || text == "all" && !known.iter().any(|value| value == "all");
+        if is_every && !known.is_empty() {
+            return (known, true);
+        }
+        // Some values have commas, such as the names of PostgreSQL's standbys.
+        let is_one = match self {
+            Self::Simulated(Some(system), n) => {
+                let are_values =
+                    text.split(',').all(|part| known.iter().any(|value| value == part.trim()));
+                !are_values && system.resolve(name, text, n, &Vec::new()).is_ok()
+            }
+            _ => false,
+        };
+        if is_one || text.contains(['=', '(']) {
+            return (vec![text.to_owned()], false);
+        }
+        (text.split(',').map(|part| part.trim().to_owned()).collect(), false)
+    }
+}
+
+impl DatabaseArgs {
+    /// These options with each of the factors.
+    pub(in crate::cli) fn with_factors(&self, factors: Option<&Factors>) -> Vec<Self> {
+        match factors {
+            None => vec![self.clone()],
+            Some(Factors(all)) => {
+                all.iter().map(|rf| Self { rf: Some(rf.clone()), ..self.clone() }).collect()
+            }
+        }
+    }
+
+    /// These options without those that may be lists.
+    pub(in crate::cli) fn without_settings(&self) -> Self {
+        Self {
+            read: None,
+            write: None,
+            pr: None,
+            pw: None,
+            min_insync: None,
+            set: Vec::new(),
+            ..self.clone()
+        }
+    }
+
+    /// Takes the modes of a real system from `--set`, where they have their native names, such as `acks`.
+    pub(in crate::cli) fn with_native_modes(
+        mut self,
+        system: &dyn systems::System,
+    ) -> Result<Self> {
+        let vocabulary = System::named(system.facts().name);
+        for (name, value) in std::mem::take(&mut self.set) {
+            let (option, mode) =
+                match vocabulary.and_then(|known| known.setting(&name)).map(|one| one.option) {
+                    Some("read") => ("--read", &mut self.read),
+                    Some("write") => ("--write", &mut self.write),
+                    _ => {
+                        self.set.push((name, value));
+                        continue;
+                    }
+                };
+            if mode.replace(value).is_some() {
+                bail!("--set {name} conflicts with {option}; expected one of the two");
+            }
+        }
+        Ok(self)
+    }
+
+    /// The name and the value of each setting that is given.
+    fn settings_mut(&mut self) -> Vec<(&str, &mut String)> {
+        let own = [
+            ("read", &mut self.read),
+            ("write", &mut self.write),
+            ("pr", &mut self.pr),
+            ("pw", &mut self.pw),
+            ("min-insync", &mut self.min_insync),
+        ];
+        let own = own.into_iter().filter_map(|(name, value)| Some((name, value.as_mut()?)));
+        own.chain(self.set.iter_mut().map(|(name, value)| (name.as_str(), value))).collect()
+    }
+
+    /// Calls `make` with each combination of the values. With `all` among them, those that fail are left out with a
+    /// warning, unless all do.
+    pub(in crate::cli) fn each_combination<T>(
+        &self,
+        vocabulary: Vocabulary,
+        mut make: impl FnMut(&Self) -> Result<T>,
+    ) -> Result<Vec<T>> {
+        let (mut all, mut may_fail) = (vec![self.clone()], false);
+        for (place, (name, text)) in self.clone().settings_mut().into_iter().enumerate() {
+            let (values, is_every) = vocabulary.expand(name, text);
+            may_fail |= is_every;
+            if all.len() * values.len() > COMBINATIONS_MOST {
+                bail!(
+                    "the lists have more than {COMBINATIONS_MOST} combinations; expected fewer values"
+                );
+            }
+            let with = |one: &Self, value: &String| {
+                let mut one = one.clone();
+                one.settings_mut()[place].1.clone_from(value);
+                one
+            };
+            all = all.iter().flat_map(|one| values.iter().map(|value| with(one, value))).collect();
+        }
+        let (mut made, mut failures) = (Vec::new(), Vec::new());
+        for one in &all {
+            match make(one) {
+                Ok(row) => made.push(row),
+                Err(error) if may_fail => failures.push(error),
+                Err(error) => return Err(error),
+            }
+        }
+        let count = failures.len();
+        match failures.into_iter().next() {
+            Some(first) if made.is_empty() => return Err(first),
+            Some(first) => tracing::warn!(
+                "{count} of {} combinations are impossible, and left out; the first: {first}",
+                all.len()
+            ),
+            None => {}
+        }
+        Ok(made)
+    }
+}
