@@ -16,6 +16,9 @@ use crate::time::Nanos;
 use crate::topology::Domain;
 use crate::workload::{DatabaseConfig, DatabaseSettings};
 
+/// A difference in latency that does not count, as a share.
+const NEGLIGIBLE: f64 = 0.05;
+
 /// What settings must achieve.
 #[derive(Debug, Clone, Copy)]
 pub struct Requirements {
@@ -213,7 +216,8 @@ impl Candidate {
 }
 
 /// Ranks candidates by a comparison of their clusters, which must have the same order: first those that meet all
-/// requirements, then those that miss fewer, and the fastest first. Only clients in `zone` count, if it is given.
+/// requirements, then those that miss fewer, and the fastest first, unless a stronger guarantee costs next to nothing.
+/// Only clients in `zone` count, if it is given.
 pub fn rank(
     candidates: &[Candidate],
     plan: &ComparisonPlan,
@@ -273,6 +277,13 @@ pub fn rank(
         let missed = one.missed.len().cmp(&other.missed.len());
         missed.then(nearest(one).cmp(&nearest(other))).then(mean(one).total_cmp(&mean(other)))
     });
+    // A guarantee is not given up for a gain that is within the noise.
+    if let Some(fastest) = ranked.first().filter(|first| first.missed.is_empty()).map(mean) {
+        let is_close =
+            |one: &&Ranked| one.missed.is_empty() && mean(one) <= fastest * (1.0 + NEGLIGIBLE);
+        let close = ranked.iter().take_while(is_close).count();
+        ranked[..close].sort_by_key(|one| Reverse(candidates[one.candidate].promise.condition));
+    }
     ranked
 }
 

@@ -3,6 +3,7 @@
 mod agreement;
 mod bad_workloads;
 mod campaigns;
+mod compare;
 mod conditions;
 mod data_centres;
 mod deployments;

@@ -6,6 +6,7 @@ mod at_length;
 #[path = "../common/attempts.rs"]
 mod attempts;
 mod bad;
+mod compare;
 mod confirmed;
 mod existing;
 mod invariants;

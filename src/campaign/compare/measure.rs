@@ -60,6 +60,8 @@ impl Times {
     pub(crate) fn percentiles(&self) -> [Option<Estimate>; 2] {
         [(0.5, self.median()), (0.99, self.p99())].map(|(share, of_runs)| {
             let (value, half) = (self.quantile(share)? as f64, of_runs?.half_width());
+            // Runs that fall into the same bucket of the histogram still differ.
+            let half = half.max(value / 10_f64.powi(DIGITS.into()));
             let low = if half.is_finite() { (value - half).max(0.0) } else { f64::NEG_INFINITY };
             Some(Estimate { value, low, high: value + half })
         })

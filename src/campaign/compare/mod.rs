@@ -220,3 +220,6 @@ impl Cell {
         self.measured.staleness()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,7 +11,7 @@ use crate::rng::Seed;
 use crate::run::{Load, Routing};
 use crate::systems::{Shards, UnderLoad};
 use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::workload::Workload;
+use crate::workload::{Assumption, Workload};
 use crate::world::sim::ServiceTimes;
 
 /// Operations per second on a real system that Quorate starts.
@@ -22,6 +22,9 @@ const REAL_WARM_UP: Nanos = SECOND;
 /// operations.
 const TIMEOUTS: u64 = 10;
 const SIMULATED_OPS: [u64; 2] = [1000, 50_000];
+/// The usual rate has so many operations in that time, and at most one per round trip. At twice this rate, Paxos on five
+/// keys is stalled by conflicts.
+const OPS_IN_TIMEOUTS: u64 = 500;
 /// The most operations of a run on registers, and on other objects, whose events are larger. A longer round consists of
 /// several runs, each of which is checked and then forgotten.
 const OPS_MOST: [u64; 2] = [1_000_000, 100_000];
@@ -37,6 +40,8 @@ pub(crate) struct Row {
     pub(crate) label: Option<String>,
     /// The size of a simulated database, in its own terms, such as `RF 3`.
     pub(crate) size: Option<String>,
+    /// What the guarantee of a simulated database takes for granted.
+    pub(crate) assumptions: Vec<Assumption>,
     /// The zone whose nodes get all operations; `None` for all nodes.
     pub(crate) clients_in: Option<Zone>,
     /// The number of connections; `None` for as many as the rate needs.
@@ -109,6 +114,7 @@ impl Row {
             zones,
             label: None,
             size: None,
+            assumptions: Vec::new(),
             clients_in: None,
             connections,
             model: None,
@@ -193,9 +199,7 @@ impl Benchmark {
             None if self.is_real() => return REAL_RATE,
             None => {
                 let ops = if self.length == Length::Operations { clients.ops } else { u64::MAX };
-                let most =
-                    if self.is_simulated() { SIMULATED_OPS[0] } else { SIMULATED_OPS[0] / 2 };
-                row.distance().max(TIMEOUTS * sim.timeout / ops.clamp(1, most))
+                (2 * row.distance()).max(TIMEOUTS * sim.timeout / ops.clamp(1, OPS_IN_TIMEOUTS))
             }
         };
         SECOND as f64 / interval.max(1) as f64

@@ -25,7 +25,7 @@ const TOPICS_MOST: u32 = 64;
 #[derive(Debug, Clone, Default, Args)]
 pub(super) struct LoadArgs {
     /// Operations per second: one rate, a list such as 100,1k, or a sweep such as 100..20k (default: 100 on a cluster
-    /// that already runs, 200 with --system, about 1000 if simulated).
+    /// that already runs, 200 with --system, 500 or less if simulated).
     #[arg(long, value_name = "PER_SECOND", value_parser = rates, allow_negative_numbers = true)]
     rate: Option<Rates>,
     /// Double the rate until each configuration is saturated, and find the highest that it sustains.

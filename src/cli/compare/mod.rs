@@ -17,7 +17,7 @@ use clap::{Args, ValueEnum};
 use self::load::LoadArgs;
 use self::simulated::Sizes;
 use super::connect::TlsArgs;
-use super::database::{DatabaseArgs, Factors, Modelled};
+use super::database::{DatabaseArgs, Factors};
 use super::latencies::measured;
 use super::number::{number, number_in};
 use super::output::OutputArgs;
@@ -185,8 +185,7 @@ fn condition(name: &str) -> Result<Scenario, String> {
 }
 
 impl CompareArgs {
-    /// The benchmark, and for each row the database that it models, if any.
-    fn plan(&self, scratch: &Path) -> Result<(Benchmark, Vec<Option<Modelled>>)> {
+    fn plan(&self, scratch: &Path) -> Result<Benchmark> {
         let file = self.workload.as_deref().map_or_else(|| Ok(File::default()), load)?;
         if let Some(path) = self.workload.as_ref().filter(|_| file.has_script()) {
             let path = path.display();
@@ -196,18 +195,15 @@ impl CompareArgs {
         let model = self.node_model.as_deref().map(calibration::read).transpose()?;
         let nodes = model.as_ref().map(|(_, nodes)| *nodes);
         let processes = Backend::Processes { program: this_program(), scratch: scratch.to_owned() };
-        let (mut plan, modelled) = if self.system.is_some()
-            || self.connect.is_some()
-            || file.has_system()
-        {
+        let is_real = self.system.is_some() || self.connect.is_some() || file.has_system();
+        let mut plan = if is_real {
             let [rows, probes] = self.real_rows(file, measured.as_ref())?;
-            (Benchmark { probes, nodes, ..Benchmark::new(rows, processes) }, Vec::new())
+            Benchmark { probes, nodes, ..Benchmark::new(rows, processes) }
         } else {
             self.refuse_options_of_systems()?;
-            let (rows, modelled) =
-                self.simulated_rows(file, measured.as_ref(), nodes)?.into_iter().unzip();
+            let rows = self.simulated_rows(file, measured.as_ref(), nodes)?;
             let backend = if self.world == World::Sim { Backend::Simulated } else { processes };
-            (Benchmark { service: self.service(nodes), ..Benchmark::new(rows, backend) }, modelled)
+            Benchmark { service: self.service(nodes), ..Benchmark::new(rows, backend) }
         };
         if let Some((system, _)) = &model {
             plan.rows.iter().try_for_each(|row| calibration::check(system, row))?;
@@ -221,7 +217,7 @@ impl CompareArgs {
         if !predicts || nodes.is_some() {
             plan.probes.clear();
         }
-        Ok((plan, modelled))
+        Ok(plan)
     }
 
     fn refuse_options_of_systems(&self) -> Result<()> {
@@ -264,6 +260,5 @@ impl CompareArgs {
 
 pub(super) fn compare(args: &CompareArgs) -> Result<Exit> {
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
-    let (plan, modelled) = args.plan(scratch.path())?;
-    session::run(args, &plan, &modelled)
+    session::run(args, &args.plan(scratch.path())?)
 }

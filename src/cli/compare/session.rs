@@ -9,19 +9,13 @@ use anyhow::{Context, Error, Result};
 
 use super::CompareArgs;
 use crate::campaign::compare::{Benchmark, Results, Step};
-use crate::cli::database::Modelled;
 use crate::cli::interrupt::Interrupt;
 use crate::cli::output::write_file;
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
-use crate::promise::Hazards;
 use crate::report::{Baseline, Compared, HDR_HEADER, entry, hdr_lines};
 
-pub(super) fn run(
-    args: &CompareArgs,
-    plan: &Benchmark,
-    modelled: &[Option<Modelled>],
-) -> Result<Exit> {
+pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     let planned = Compared { plan, results: &Results::default(), regressions: None };
     let baseline = args.baseline.as_ref().map(|path| {
         let text = fs::read_to_string(path).map_err(Error::from);
@@ -59,7 +53,7 @@ pub(super) fn run(
         path.iter().try_for_each(|path| write_file(path, &contents()))?;
     }
     let text = || {
-        let mut text = compared.table() + &assumptions(compared, modelled);
+        let mut text = compared.table();
         if let Some(path) = &history {
             text.push('\n');
             entry(&mut text, "evidence", &format!("quorate check {}", path.display()));
@@ -130,19 +124,4 @@ fn save_violation(args: &CompareArgs, compared: Compared<'_>) -> Result<PathBuf>
         out.flush().map(|()| store.join(path.file_name().unwrap_or_default()))
     };
     save().with_context(|| format!("cannot save the history of a violation in {}", store.display()))
-}
-
-/// What the guarantee of the recommended database, or of the only one, takes for granted.
-fn assumptions(compared: Compared<'_>, modelled: &[Option<Modelled>]) -> String {
-    let chosen = compared.results.advice(compared.plan).map(|advice| advice.choice);
-    let chosen = chosen.filter(|row| modelled.get(*row).is_some_and(Option::is_some));
-    let Some(row) = chosen.or_else(|| modelled.iter().position(Option::is_some)) else {
-        return String::new();
-    };
-    match modelled[row].as_ref().map(|modelled| modelled.assumed(Hazards::default())) {
-        Some(text) if !text.is_empty() => {
-            format!("\nThe guarantee of {}\n{text}", compared.name(row))
-        }
-        _ => String::new(),
-    }
 }

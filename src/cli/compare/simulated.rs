@@ -9,9 +9,10 @@ use crate::cli::latencies::apply;
 use crate::cli::number::number;
 use crate::cli::worlds::reject_unsupported;
 use crate::latency::LatencyMatrix;
+use crate::promise::Hazards;
 use crate::protocol::{Protocol, Setting};
 use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::workload::{File, Overrides, System, Workload};
+use crate::workload::{DatabaseSettings, File, Overrides, System, Workload};
 use crate::world::WorldKind;
 
 /// Default client timeout.
@@ -42,13 +43,13 @@ impl std::str::FromStr for Sizes {
 }
 
 impl CompareArgs {
-    /// The rows, and for each what it models.
+    /// The rows of the protocols that were asked for, followed by those of the database.
     pub(super) fn simulated_rows(
         &self,
         base: File,
         measured: Option<&LatencyMatrix>,
         nodes: Option<NodeModel>,
-    ) -> Result<Vec<(Row, Option<Modelled>)>> {
+    ) -> Result<Vec<Row>> {
         self.tls.refuse()?;
         let base = with_limits(base, measured);
         let has_database = self.database.is_named(self.like.as_deref());
@@ -89,10 +90,11 @@ impl CompareArgs {
             if self.world == World::Processes {
                 reject_unsupported(&workload, WorldKind::Processes)?;
             }
-            let size =
-                modelled.as_ref().and_then(|Modelled(config)| Some(config.choice().ok()?.size()));
-            let row = self.load.finish(&base, Row { size, ..Row::new(workload, zones) })?;
-            Ok((row, modelled))
+            let choice = modelled.as_ref().and_then(|Modelled(config)| config.choice().ok());
+            let size = choice.as_ref().map(DatabaseSettings::size);
+            let assumptions =
+                choice.map(|choice| choice.assumptions(Hazards::default())).unwrap_or_default();
+            self.load.finish(&base, Row { size, assumptions, ..Row::new(workload, zones) })
         };
         all.into_iter().map(row).collect()
     }

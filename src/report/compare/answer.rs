@@ -6,7 +6,6 @@ use super::names::database;
 use super::{Compared, millis, percent, rate};
 use crate::campaign::compare::{Advice, Capacity, ClientStats, Point, Scenario, Standing, Times};
 use crate::judge::{Headline, NO_FAULTS};
-use crate::protocol::list;
 use crate::report::counted;
 use crate::time::{Nanos, show_duration};
 
@@ -69,6 +68,7 @@ impl Compared<'_> {
         let mut text = match kept {
             1 if all == 1 => "The configuration kept its guarantee".to_owned(),
             1 => "1 configuration kept its guarantee".to_owned(),
+            2 if all == 2 => "Both configurations kept their guarantees".to_owned(),
             _ if kept == all => format!("All {all} configurations kept their guarantees"),
             _ => format!("{kept} configurations kept their guarantees"),
         };
@@ -168,6 +168,13 @@ impl Compared<'_> {
             more.push("No configuration meets the limit on latency.".to_owned());
         }
         let alike: Vec<usize> = self.results.alike(point).iter().map(|other| other.row).collect();
+        if !alike.is_empty() {
+            let names: Vec<String> = alike.iter().map(|row| self.name(*row)).collect();
+            more.push(format!(
+                "Its medians show no measurable difference from those of {}.",
+                names.join("; ")
+            ));
+        }
         if choice != fastest && !alike.contains(&fastest) {
             more.push(format!(
                 "With {}, {}{}.",
@@ -176,14 +183,30 @@ impl Compared<'_> {
                 self.risks(fastest, guaranteed)
             ));
         }
-        if !alike.is_empty() {
-            let names: Vec<String> = alike.iter().map(|row| self.name(*row)).collect();
-            more.push(format!(
-                "Its medians show no measurable difference from those of {}.",
-                names.join("; ")
-            ));
-        }
         Some((Some(choice), text, more))
+    }
+
+    /// What the guarantee of the recommended database, or else of the first, rests on: its name, and a labelled text.
+    pub(super) fn grounds(&self) -> Option<(String, (&'static str, String))> {
+        let chosen = self.results.advice(self.plan).map(|advice| advice.choice);
+        let place = chosen
+            .into_iter()
+            .chain(0..self.plan.rows.len())
+            .find(|row| database(&self.plan.rows[*row]).is_some())?;
+        let row = &self.plan.rows[place];
+        let entry = if row.workload.system.is_some() {
+            let promise = row.workload.promise();
+            (
+                "guaranteed",
+                format!("{}: {}. {}", promise.condition.name(), promise.because, promise.reason),
+            )
+        } else {
+            (
+                "assumes",
+                row.assumptions.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),
+            )
+        };
+        (!entry.1.is_empty()).then(|| (self.name(place), entry))
     }
 
     /// What a configuration gives up, as the end of a sentence.
@@ -229,7 +252,7 @@ impl Compared<'_> {
             Capacity::of(&self.results.of(point.row, point.scenario), self.plan.objective);
         match capacity.rate.filter(|_| self.plan.rates.are_several()) {
             Some(most) => {
-                format!("{text} at {}/s, and it bears {}/s", rate(point.rate), rate(most))
+                format!("{text} at {}/s, and it sustains {}/s", rate(point.rate), rate(most))
             }
             None => text,
         }
@@ -251,19 +274,21 @@ impl Compared<'_> {
         }
     }
 
-    /// The pairs of configurations whose latencies cannot be told apart under a condition, as a sentence.
+    /// The groups of configurations whose latencies cannot be told apart under a condition, as a sentence.
     pub(super) fn ties(&self, scenario: Scenario) -> Option<String> {
-        let (mut seen, mut ties) = (Vec::new(), Vec::new());
+        let mut groups: Vec<Vec<usize>> = Vec::new();
         for point in self.results.first(scenario) {
-            seen.push(point.row);
-            let later =
-                self.results.alike(point).into_iter().filter(|other| !seen.contains(&other.row));
-            let names: Vec<String> =
-                later.map(|other| format!("[{}]", self.name(other.row))).collect();
-            if !names.is_empty() {
-                ties.push(format!("[{}] from {}", self.name(point.row), list(&names)));
+            let alike: Vec<usize> =
+                self.results.alike(point).iter().map(|other| other.row).collect();
+            match groups.iter_mut().find(|group| group.iter().all(|row| alike.contains(row))) {
+                Some(group) => group.push(point.row),
+                None => groups.push(vec![point.row]),
             }
         }
+        let names = |group: &Vec<usize>| {
+            group.iter().map(|row| self.name(*row)).collect::<Vec<_>>().join(" ≈ ")
+        };
+        let ties: Vec<String> = groups.iter().filter(|group| group.len() > 1).map(names).collect();
         (!ties.is_empty())
             .then(|| format!("No measurable difference in the medians: {}.", ties.join("; ")))
     }

@@ -1,8 +1,6 @@
 //! Axes and marks of charts, as SVG that takes its colours from the style sheet around it, so that it suits a light and
 //! a dark page.
 
-use std::fmt::Write;
-
 use crate::campaign::statistics::Estimate;
 use crate::report::markup::escaped;
 
@@ -195,8 +193,8 @@ impl Chart {
         path("bar", &format!("M{:.1} {low:.1} h6 m-3 0 V{high:.1} m-3 0 h6", self.x.at(x) - 3.0))
     }
 
-    /// Puts a number at the nearest free place beside a point, if there is one.
-    pub(super) fn label(&mut self, (x, y): (f64, f64), number: usize) {
+    /// Puts the number of a row at the nearest free place beside a point, if there is one, with a line in its colour.
+    pub(super) fn label(&mut self, (x, y): (f64, f64), row: usize) {
         let rings = (1..=5).flat_map(|ring| {
             [(0.8, -1.0), (-0.8, -1.0), (1.3, 0.0), (0.8, 1.0), (-0.8, 1.0)]
                 .map(|way| (f64::from(ring), way))
@@ -213,14 +211,12 @@ impl Chart {
         };
         let Some((ring, place)) = places.find(is_free) else { return };
         self.labels.push(place);
-        if ring > 1.0 {
-            let _ = write!(
-                self.content,
-                "{}",
-                path("grid", &format!("M{x:.1} {y:.1} L{:.1} {:.1}", place.0, place.1))
-            );
-        }
-        self.content += &text((place.0, place.1 + 4.0), "middle small", &number.to_string());
+        // The line ends before the number.
+        let share = 1.0 - 0.5 / ring;
+        let line =
+            format!("M{x:.1} {y:.1} l{:.1} {:.1}", share * (place.0 - x), share * (place.1 - y));
+        self.content += &inked(row, "", &path("lead", &line));
+        self.content += &text((place.0, place.1 + 4.0), "middle small", &(row + 1).to_string());
     }
 
     pub(super) fn finish(self) -> String {

@@ -229,6 +229,9 @@ impl Compared<'_> {
         let guaranteed = row.guarantee(first.scenario);
         let name = guaranteed.name();
         let mut text = match self.standing(points) {
+            Standing::Inconclusive(_) if first.measured.runs() == 0 => {
+                return "not measured".to_owned();
+            }
             Standing::Kept => format!("{name}: kept"),
             Standing::Violated => return format!("{name}: VIOLATED"),
             Standing::NothingGuaranteed => "nothing guaranteed".to_owned(),
@@ -281,7 +284,7 @@ pub(super) fn troubles(point: &Point) -> Vec<String> {
             )
         }
         Bottleneck::Client => {
-            format!("the client could not keep up: {rates}; the cluster may bear more")
+            format!("the client could not keep up: {rates}; the cluster may sustain more")
         }
     });
     let all: u64 = measured.errors.values().sum();

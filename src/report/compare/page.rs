@@ -96,6 +96,9 @@ impl Compared<'_> {
                 own.map_or_else(|| format!("Recommended: {choice}"), |why| format!("It is {why}"));
             body += &paragraph("answer", &format!("{why} {}", more.join(" ")));
         }
+        if let Some((name, (label, text))) = self.grounds() {
+            body += &paragraph("note", &format!("{name}, {label}: {text}"));
+        }
         body += &paragraph(tone, &headline.to_string());
         body.extend(
             self.regressions

@@ -155,9 +155,7 @@ impl Compared<'_> {
                     marks += &dot(chart.at(*place), point.measured.bottleneck().is_none());
                 }
                 chart.content += &inked(row, &self.name(row), &marks);
-                own.last()
-                    .into_iter()
-                    .for_each(|(_, place)| chart.label(chart.at(*place), row + 1));
+                own.last().into_iter().for_each(|(_, place)| chart.label(chart.at(*place), row));
             }
             chart.finish()
         };
@@ -200,9 +198,7 @@ impl Compared<'_> {
                     .filter(|(_, nines)| own.last().is_some_and(|(most, _)| most >= nines));
                 marks.extend(estimates.map(|(time, nines)| chart.bar_up(nines, in_millis(time))));
                 chart.content += &inked(point.row, &self.name(point.row), &marks);
-                own.last()
-                    .into_iter()
-                    .for_each(|place| chart.label(chart.at(*place), point.row + 1));
+                own.last().into_iter().for_each(|place| chart.label(chart.at(*place), point.row));
             }
             chart.finish()
         };
@@ -252,7 +248,7 @@ impl Compared<'_> {
                 marks += &format!("<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"8\" class=\"ring\"/>");
             }
             chart.content += &inked(point.row, &self.name(point.row), &marks);
-            chart.label((x, y), point.row + 1);
+            chart.label((x, y), point.row);
         }
         (!points.is_empty()).then(|| chart.finish())
     }

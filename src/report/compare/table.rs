@@ -40,6 +40,10 @@ impl Compared<'_> {
             out +=
                 &format!("\n{}", wrap(&format!("Recommended: {choice} {}", more.join(" ")), 0, 0));
         }
+        if let Some((name, (label, text))) = self.grounds() {
+            out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
+            entry(&mut out, label, &text);
+        }
         out
     }
 

@@ -52,7 +52,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let clients = &self.workload.clients;
         let has_end = clients.registers.object.kind().final_reads == ReadAtTheEnd::ToTheEnd;
         let is_read = clients.final_reads || has_end;
-        if self.stopped_at.is_some() || !is_read && clients.recovery.is_none() {
+        let is_unreadable = self.final_nodes.is_some_and(NodeSet::is_empty);
+        if self.stopped_at.is_some() || is_unreadable || !is_read && clients.recovery.is_none() {
             return Ok((None, None));
         }
         let recovered = self.recover_without_some(watch)?;

@@ -109,6 +109,20 @@ pub(super) async fn create(
     if let Some(tested) = tested(cluster.setup()) {
         live.retain(|broker| tested.contains(&broker.node_id));
     }
+    // Each run of a benchmark has new topics, which stand for those that a broker had before it went down.
+    if cluster.setup().is_timed {
+        let started = || cluster.ids().map(|node| BrokerId(super::broker(node))).collect();
+        let all = if cluster.setup().view().is_some() {
+            tested(cluster.setup()).unwrap_or_default()
+        } else {
+            started()
+        };
+        for id in all {
+            if live.iter().all(|broker| broker.node_id != id) {
+                live.push(MetadataResponseBroker::default().with_node_id(id));
+            }
+        }
+    }
     if live.len() < replication.replicas {
         let reason = format!(
             "{} replicas need as many brokers, but {} are up",

@@ -1,0 +1,231 @@
+//! `quorate compare` in the simulator: lists of settings, loads, exports and baselines.
+
+use std::fs;
+
+use base64::Engine as _;
+use hdrhistogram::Histogram;
+use hdrhistogram::serialization::Deserializer;
+use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
+use serde_json::Value;
+
+use super::Shell;
+
+const SHORT: &str = "--conditions healthy --rounds 3 --ops 400";
+
+fn cells(shell: &Shell, options: &str) -> Vec<Value> {
+    let called = shell.quorate(&format!("compare {options} --save saved.json --quiet"));
+    assert!(matches!(called.code, Some(0 | 2)), "{called:?}");
+    shell.json("saved.json")["cells"].as_array().expect("there are cells").clone()
+}
+
+fn names(cells: &[Value]) -> Vec<&str> {
+    cells.iter().filter_map(|cell| cell["configuration"]["settings"].as_str()).collect()
+}
+
+fn millis(time: &Value) -> f64 {
+    time.as_f64().expect("a time") / 1e6
+}
+
+#[test]
+fn any_setting_takes_a_list_and_nothing_is_added() {
+    let shell = Shell::new();
+    let rows = |options: &str| {
+        cells(&shell, &format!("{options} --conditions healthy --rounds 1 --ops 50"))
+    };
+    let levels = rows("--like cassandra --read one,QUORUM --write ONE,ALL");
+    assert_eq!(names(&levels), ["ONE/ONE", "ONE/ALL", "QUORUM/ONE", "QUORUM/ALL"]);
+    assert_eq!(names(&rows("--like cassandra --read ALL")), ["ALL/QUORUM"]);
+    assert_eq!(rows("--like cassandra --read all").len(), 10);
+    assert_eq!(rows("--like cassandra --read all --rf 2").len(), 9, "THREE is impossible");
+    assert_eq!(names(&rows("--like kafka --write all")), ["acks=all"]);
+    assert_eq!(rows("--like kafka --set acks=every").len(), 3);
+    assert_eq!(rows("--like kafka --min-insync 1,2 --rf 3,5").len(), 4);
+    assert_eq!(rows("--like postgresql --set synchronous_standby_names=a,b").len(), 1);
+    let text =
+        shell.quorate(&format!("compare --like cassandra --read ONE,QUORUM {SHORT}")).ends(0).out;
+    assert!(text.contains("\nCassandra, RF 3\n") && text.contains("\nsimulated "), "{text}");
+    assert!(text.contains("Recommended: QUORUM/QUORUM: ") && !text.contains("lww"), "{text}");
+}
+
+#[test]
+fn a_row_does_not_depend_on_the_others() {
+    let shell = Shell::new();
+    let row = |others: &str| {
+        let options = format!(
+            "--protocol {others} --conditions one-slow-node,node-down --rounds 2 --ops 300"
+        );
+        let own = cells(&shell, &options)
+            .into_iter()
+            .filter(|cell| cell["name"] == "lww with N = 3, R = 1, W = 1");
+        own.map(|cell| (cell["offered_rate"].clone(), cell["all"].clone())).collect::<Vec<_>>()
+    };
+    let alone = row("lww --r 1 --w 1");
+    assert_eq!(alone.len(), 2);
+    assert_eq!(alone, row("lww,abd --r 1,3 --w 1,3"));
+}
+
+#[test]
+fn overload_is_flagged_and_shows_in_the_latencies() {
+    let shell = Shell::new();
+    let options = "compare --protocol lww --conditions healthy --rounds 2 --ops 1000 --clients 10";
+    let called = shell.quorate(&format!("{options} --rate 100k --save over.json")).ends(0);
+    assert!(called.out.contains("could not keep up: "), "{}", called.out);
+    let cell = &shell.json("over.json")["cells"][0];
+    let achieved = cell["throughput"]["value"].as_f64().expect("a rate");
+    // The last of 1,100 operations waits for all others.
+    let (p99, expected) =
+        (millis(&cell["all"]["read_ns"]["p99"]), 1100.0 * (1e3 / achieved - 0.01));
+    assert!(achieved < 10_000.0 && (p99 / expected - 1.0).abs() < 0.1, "{p99} ms at {achieved}/s");
+    let called = shell.quorate(&format!("{options} --rate 1k")).ends(0);
+    assert!(!called.out.contains("keep up"), "{}", called.out);
+}
+
+#[test]
+fn a_limit_on_latency_lowers_the_highest_rate() {
+    let shell = Shell::new();
+    let highest = |limit: &str| {
+        cells(
+            &shell,
+            &format!("--protocol lww --service-time 300us --rounds 2 --ops 1500 {limit}"),
+        );
+        shell.json("saved.json")["highest_rates"][0]["rate"].as_f64()
+    };
+    let (saturated, limited) = (highest("--sweep"), highest("--max-latency 9ms"));
+    // Each of three nodes has a third of the requests, and four thirds of a message for each, at 325 us on average.
+    assert!(saturated.is_some_and(|rate| (1400.0..1950.0).contains(&rate)), "{saturated:?}");
+    assert!(limited.is_some() && limited < saturated, "{limited:?}");
+    assert_eq!(highest("--max-latency 1ms"), None);
+}
+
+#[test]
+fn a_read_of_cassandra_takes_one_round_trip_unless_the_replicas_differ() {
+    let shell = Shell::new();
+    shell.write("rtt.csv", "rtt_ms\n30\n");
+    let options = "--like cassandra --latencies rtt.csv --keys 1 --read-fraction 0.95 --rate 100";
+    let reads = &cells(&shell, &format!("{options} {SHORT}"))[0]["all"]["read_ns"];
+    assert!((30.0..31.0).contains(&millis(&reads["p50"])), "{reads}");
+    assert!((60.0..61.0).contains(&millis(&reads["max"])), "{reads}");
+}
+
+#[test]
+fn reads_that_skip_their_write_back_are_linearizable_in_every_schedule() {
+    let shell = Shell::new();
+    let cluster =
+        "[cluster]\nprotocol = \"lww\"\nwrite_back = true\nwrite_back_on = \"mismatch\"\n";
+    shell.write(
+        "w.toml",
+        format!("{cluster}[[nemesis]]\nfault = \"crash\"\nlose_unsynced = true\n"),
+    );
+    shell.quorate("prove w.toml --writers 1 --readers 1 --crashes 1 --quiet").ends(0);
+    shell.quorate("torture w.toml --runs 40 --ops 300 --quiet").ends(0);
+}
+
+#[test]
+fn presets_set_the_mix_and_skew_raises_staleness() {
+    let shell = Shell::new();
+    let of = |load: &str| {
+        cells(&shell, &format!("--protocol lww --r 1 --w 1 --rate 3k {SHORT} {load}")).remove(0)["all"].clone()
+    };
+    let count = |all: &Value, times: &str| all[times]["count"].as_u64().expect("a count");
+    let [a, b, c, f] = ["a", "B", "c", "f"].map(|preset| of(&format!("--ycsb {preset}")));
+    assert!(
+        (540..660).contains(&count(&a, "write_ns")) && (35..90).contains(&count(&b, "write_ns"))
+    );
+    assert_eq!((count(&c, "read_ns"), count(&c, "write_ns")), (1200, 0));
+    assert!(millis(&f["write_ns"]["p50"]) > millis(&a["write_ns"]["p50"]) + 0.3, "it reads first");
+    let stale = |distribution: &str| {
+        of(&format!("--keys 1k --distribution {distribution}"))["stale"]["value"].as_f64()
+    };
+    assert!(stale("uniform") < stale("zipfian") && stale("zipfian") < stale("latest"));
+}
+
+#[test]
+fn a_setting_that_needs_the_node_that_is_down_is_unavailable() {
+    let shell = Shell::new();
+    let call = "compare --like cassandra --write QUORUM,ALL --conditions healthy,node-down --rounds 1 --ops 200";
+    let called = shell.quorate(&format!("{call} --save saved.json")).ends(0);
+    let json = shell.json("saved.json");
+    let verdicts: Vec<&Value> = (0..4).map(|place| &json["cells"][place]["verdict"]).collect();
+    assert_eq!(verdicts, ["kept", "kept", "kept", "unavailable"]);
+    assert!(called.out.contains("1 could not serve under a fault"), "{}", called.out);
+}
+
+#[test]
+fn a_violation_leaves_its_history() {
+    let shell = Shell::new();
+    shell.write("bug.toml", "[cluster]\nmutant = \"reads-one-replica\"\n");
+    let json = shell.quorate(&format!("compare bug.toml --keys 1 {SHORT} --json")).ends(1).json();
+    let path = json["violating_history"].as_str().expect("it is saved");
+    let checked = shell.quorate(&format!("check {path}")).ends(1);
+    assert!(checked.out.starts_with("✗ Not linearizable"), "{}", checked.out);
+}
+
+#[test]
+fn only_a_significant_regression_fails() {
+    let shell = Shell::new();
+    let call = format!("compare --protocol lww {SHORT}");
+    shell.quorate(&format!("{call} --save base.json --quiet")).ends(0);
+    let call = format!("{call} --baseline base.json");
+    assert!(
+        shell.quorate(&format!("{call} --seed 77")).ends(0).out.contains("no regression in 1 row")
+    );
+    let slower = shell.quorate(&format!("{call} --service-time 400us")).ends(1).out;
+    assert!(slower.starts_with("✗ Regression: p50 of reads went from "), "{slower}");
+    shell.quorate(&format!("{call} --service-time 0ms")).ends(0);
+    shell.quorate(&call.replace("--rounds 3", "--rounds 1")).ends(2);
+    for (other, expected) in [("--ycsb b", "the same load"), ("--rate 7", "none of these settings")]
+    {
+        let called = shell.quorate(&format!("{call} {other}")).ends(254);
+        assert!(called.err.contains(expected), "{}", called.err);
+    }
+}
+
+#[test]
+fn the_log_of_histograms_has_every_measured_operation() {
+    let shell = Shell::new();
+    let reads =
+        cells(&shell, &format!("--protocol lww {SHORT} --hdr l.hlog"))[0]["all"]["read_ns"].clone();
+    let (log, mut all) = (
+        fs::read(shell.path("l.hlog")).expect("it is written"),
+        Histogram::<u64>::new(3).expect("digits"),
+    );
+    for entry in IntervalLogIterator::new(&log) {
+        if let LogEntry::Interval(interval) = entry.expect("it is valid")
+            && interval.tag().is_some_and(|tag| tag.as_str() == "R=2;W=2:healthy:400:read")
+        {
+            let bytes = base64::prelude::BASE64_STANDARD
+                .decode(interval.encoded_histogram())
+                .expect("Base64");
+            let one: Histogram<u64> =
+                Deserializer::new().deserialize(&mut &bytes[..]).expect("a histogram");
+            all.add(one).expect("it grows");
+        }
+    }
+    assert_eq!(
+        (&reads["count"], &reads["p99"]),
+        (&all.len().into(), &all.value_at_quantile(0.99).into())
+    );
+}
+
+#[test]
+fn a_running_cluster_is_not_loaded_unasked() {
+    let shell = Shell::new();
+    let call = "compare --connect postgresql://127.0.0.1:1 --set synchronous_commit=on,off";
+    let plan = shell.quorate(&format!("{call} --max-latency 5ms --dry-run")).ends(0).out;
+    assert!(
+        plan.contains("synchronous_commit=on; synchronous_commit=off")
+            && plan.contains(" 100 operations"),
+        "{plan}"
+    );
+    for (options, expected) in [
+        ("--sweep", "expected a limit"),
+        ("--conditions node-down", "needs commands"),
+        ("--conditions one-slow-node", "cannot be slowed"),
+        ("--read nearest", "expected one of primary, any"),
+        ("--rate 5..1", "a lower rate and a higher one"),
+        ("--like kafka", "does not apply to a real database"),
+    ] {
+        let called = shell.quorate(&format!("{call} {options}")).ends(254);
+        assert!(called.err.contains(expected), "{options}: {}", called.err);
+    }
+}
