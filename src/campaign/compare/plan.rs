@@ -262,7 +262,7 @@ impl Benchmark {
             arrivals,
             first_key: 0,
             routing: self.routing(trial),
-            patience: match (trial.is_awaited, is_real) {
+            ready_timeout: match (trial.is_awaited, is_real) {
                 (false, _) => 0,
                 (true, true) => 20 * SECOND,
                 (true, false) => TIMEOUTS * timeout,

@@ -13,6 +13,8 @@ use crate::time::{Nanos, parse_duration};
 use crate::workload::{File, Overrides};
 
 const RATES: std::ops::RangeInclusive<f64> = 0.001..=10_000_000.0;
+/// The sum of the weights of reads and writes. A workload file, as a violation is saved with, allows no larger weight.
+const WEIGHTS: u32 = 1000;
 /// The keys of YCSB's workloads, and the bytes of their ten fields.
 const YCSB_KEYS: i64 = 1000;
 const YCSB_BYTES: usize = 1000;
@@ -164,8 +166,13 @@ impl LoadArgs {
         }));
         // The usual mix depends on the protocol, but all rows must have the same.
         if let Some(reads) = reads.or((!file.has("clients.mix")).then_some(0.5)) {
-            let read = (reads * 1e6).round() as u32;
-            settings.mix = Mix { read, write: 1_000_000 - read, cas: 0 };
+            let read = (reads * f64::from(WEIGHTS)).round() as u32;
+            if [0, WEIGHTS].contains(&read) && reads.fract() > 0.0 {
+                bail!(
+                    "--read-fraction {reads} is too close to 0 or 1; expected one of these, or 0.001 to 0.999"
+                );
+            }
+            settings.mix = Mix { read, write: WEIGHTS - read, cas: 0 };
         }
         let is_register = settings.object == Object::Register;
         if is_real && self.keys.is_none() && !file.has("clients.keys") {

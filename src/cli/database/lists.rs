@@ -66,7 +66,8 @@ impl Vocabulary {
         let is_every =
             text == "every" || text == "all" && !known.iter().any(|value| value == "all");
         if is_every && !known.is_empty() {
-            return (known, true);
+            // Kafka's `-1` is another name for `all`.
+            return (known.into_iter().filter(|value| value != "-1").collect(), true);
         }
         // Some values have commas, such as the names of PostgreSQL's standbys.
         let is_one = match self {

@@ -38,7 +38,7 @@ pub(crate) struct Load {
     pub(crate) first_key: Key,
     pub(crate) routing: Routing,
     /// How long to wait for the cluster to serve reads and writes, before the load begins anyway.
-    pub(crate) patience: Nanos,
+    pub(crate) ready_timeout: Nanos,
     /// The time between the first writes of two keys.
     pub(crate) preload_interval: Nanos,
     /// How long after the last arrival operations are still sent.
@@ -138,7 +138,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         load: &Load,
         watch: Watch<'_>,
     ) -> Result<(), RunError> {
-        let deadline = self.world.now().saturating_add(load.patience);
+        let deadline = self.world.now().saturating_add(load.ready_timeout);
         let shards = clients.routes.shards();
         loop {
             self.probe(clients, shards, watch)?;
