@@ -296,7 +296,9 @@ fn not_survived(case: &Case) -> Vec<String> {
             wrong.push(format!("{action:?} stops with {claimed} down"));
         }
         // One node must be left to serve requests, and no claim exceeds the number of replicas of a register.
-        if claimed < replicas.min(n - 1) && goes_on(claimed + 1) {
+        // Nor is the claim for reads exact here, where replicas agree, if only others make them write back.
+        let is_exact = action != Action::Read || !case.cluster.contains("write_back_on");
+        if is_exact && claimed < replicas.min(n - 1) && goes_on(claimed + 1) {
             wrong.push(format!("{action:?} also works with more than {claimed} down"));
         }
     }

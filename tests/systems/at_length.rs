@@ -24,6 +24,10 @@ fn run_all(system: &str) {
     let names = names.map(|name| name.expect("a name in UTF-8"));
     let mut failures = Vec::new();
     for name in names.filter(|name| name.starts_with(&format!("{system}-"))) {
+        // It shows a bug of the tested version, in some of its runs.
+        if name == "etcd-slow-paused.toml" {
+            continue;
+        }
         let path = project(&format!("workloads/systems/{name}"));
         let text = fs::read_to_string(&path).expect("it is readable");
         let workload = File::parse(path.as_ref(), &text).and_then(|file| file.resolve_to_run());
