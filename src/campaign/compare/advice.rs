@@ -1,5 +1,7 @@
 //! Recommends one of the compared configurations.
 
+use std::cmp::Reverse;
+
 use quorate_checker::Anomaly;
 
 use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
@@ -7,6 +9,9 @@ use crate::campaign::statistics::Estimate;
 use crate::judge::Judgement;
 use crate::promise::{Condition, Survived, keeps_acknowledged};
 use crate::protocol::{Configuration, Object};
+
+/// With an interval beyond this share of a median, a tie says more about the rounds than about the configurations.
+const WIDE: f64 = 0.25;
 
 /// The recommended configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,7 +63,28 @@ fn failures(config: &Configuration) -> u16 {
     }
 }
 
+impl Point {
+    /// Whether its rounds differ so much that it would tie with a much slower configuration.
+    pub(crate) fn is_noisy(&self) -> bool {
+        let seen = &self.measured.all;
+        let mut medians =
+            [&seen.reads, &seen.writes].into_iter().filter_map(|times| times.percentiles()[0]);
+        medians.any(|median| median.high - median.value > WIDE * median.value)
+    }
+}
+
 impl Row {
+    /// How many of the modes of a real system are its defaults.
+    fn default_modes(&self) -> usize {
+        let Some(real) = self.workload.system else { return 0 };
+        let facts = real.system.facts();
+        let modes = [(facts.reads, real.modes.read), (facts.writes, real.modes.write)];
+        modes
+            .iter()
+            .filter(|(all, own)| all.first().is_some_and(|usual| usual.name == *own))
+            .count()
+    }
+
     /// How many arbitrary nodes may fail without stopping reads or writes, by the rule of its system if it has one.
     pub(crate) fn failures(&self) -> u16 {
         let workload = &self.workload;
@@ -110,9 +136,47 @@ impl Results {
         };
         let best = all.iter().map(|merits| merits.rank).max()?;
         let chosen = fastest(&mut all.iter().filter(|merits| merits.rank == best))?;
-        let Merits { place: choice, guaranteed, failures, .. } = chosen;
+        let Merits { place: choice, guaranteed, failures, .. } =
+            self.among_ties(plan, chosen, &all);
         let fastest = fastest(&mut all.iter())?.place;
         (all.len() > 1).then_some(Advice { choice, guaranteed, failures, fastest })
+    }
+
+    /// On a real system, noise must not choose between equals. Of those that are as good and as fast as this one, returns
+    /// the one that tolerates the most failures, has the most default modes, and comes first.
+    fn among_ties(&self, plan: &Benchmark, fastest: Merits, all: &[Merits]) -> Merits {
+        let is_tied = |other: &Merits| {
+            plan.scenarios.iter().all(|scenario| {
+                let own = self.of(fastest.place, *scenario)[0];
+                let is_sharp = |point: &&Point| {
+                    point.row == other.place && !point.is_noisy() && !own.is_noisy()
+                };
+                self.alike(own).iter().any(is_sharp)
+            })
+        };
+        let equals = all.iter().filter(|other| {
+            other.place == fastest.place
+                || plan.is_real()
+                    && other.rank == fastest.rank
+                    && other.capacity >= fastest.capacity
+                    && is_tied(other)
+        });
+        let order = |one: &&Merits| {
+            (one.failures, plan.rows[one.place].default_modes(), Reverse(one.place))
+        };
+        equals.max_by_key(order).copied().unwrap_or(fastest)
+    }
+
+    /// The configurations that would rank above the recommended one, if they met the limit on latency.
+    pub(crate) fn too_slow(&self, plan: &Benchmark, choice: usize) -> Vec<usize> {
+        let ranks = |place: usize| {
+            let (meets, tolerates, strength, keeps) = self.merits(plan, place)?.rank;
+            Some((meets, (tolerates, strength, keeps)))
+        };
+        let Some((true, own)) = ranks(choice) else { return Vec::new() };
+        (0..plan.rows.len())
+            .filter(|place| ranks(*place).is_some_and(|(_, other)| other > own))
+            .collect()
     }
 
     /// The criteria of a configuration; `None` if it violated its guarantee, or if no operation succeeded under some

@@ -98,7 +98,9 @@ impl<'b> RealCluster<'b> {
         // The figures of a cluster that has lost a node are not those of its condition.
         running.testbed.check().map_err(WorldError::from)?;
         let mut sample = Sample::of(&trial, (&workload, &load), run, &observed, cancel);
-        sample.iter_mut().for_each(|sample| sample.blame(&observed, threads));
+        if let Some(sample) = &mut sample {
+            sample.blame(&observed, threads);
+        }
         Ok(sample)
     }
 

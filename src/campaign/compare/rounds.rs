@@ -160,7 +160,7 @@ impl Rounds<'_, '_> {
         seed: Seed,
     ) -> Result<bool, RunError> {
         let Self { plan, cancel, watch, real, results } = self;
-        let (plan, cancel) = (*plan, *cancel);
+        let (plan, cancel, watch) = (*plan, *cancel, &*watch);
         let tell = |step: Step<'_>| watch.lock().unwrap_or_else(PoisonError::into_inner)(step);
         let trial = |place: usize| {
             let point = &points[place];

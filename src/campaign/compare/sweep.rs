@@ -87,8 +87,12 @@ impl Rates {
         };
         // Under a fault, a share of the operations may fail at any rate.
         let is_served = highest.measured.all.availability().is_some_and(|ok| ok.value > 0.5);
-        // Others may use a cluster that already runs, so it is not pushed beyond what was asked.
-        let may_rise = row.workload.existing.is_none() || highest.is_borne(plan.objective);
+        // Others may use a cluster that already runs, so it is not pushed beyond what was asked. A single miss of the
+        // limit may be a hiccup, though.
+        let is_borne = |point: &&&Point| point.is_borne(plan.objective);
+        let may_rise = row.workload.existing.is_none()
+            || highest.is_borne(plan.objective)
+            || highest.is_borne(None) && points.len() == 1 + points.iter().filter(is_borne).count();
         if highest.measured.bottleneck().is_none() && is_served && may_rise && highest.rate < to {
             return Some(to.min(2.0 * highest.rate));
         }

@@ -219,8 +219,8 @@ impl LoadArgs {
 
     /// Gives a benchmark the rest of these options.
     pub(super) fn set_up(&self, plan: &mut Benchmark) -> Result<()> {
-        if !(0.0..=100.0).contains(&self.percentile) {
-            bail!("--percentile {}: expected 0 to 100, such as 99.9", self.percentile);
+        if !(50.0..=100.0).contains(&self.percentile) {
+            bail!("--percentile {}: expected 50 to 100, such as 99.9", self.percentile);
         }
         if self.duration == Some(0) {
             bail!("--duration is 0; expected one such as 5s");

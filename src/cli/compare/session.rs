@@ -43,11 +43,12 @@ pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
         json["violating_history"] = history.as_ref().map(|path| path.display().to_string()).into();
         json
     };
+    let save = args.save.as_deref().map(|path| beside_complete(path, &results));
     let files: [(&Option<PathBuf>, &dyn Fn() -> String); 4] = [
         (&args.csv, &|| compared.csv()),
         (&args.html, &|| compared.page(None)),
         (&args.svg, &|| compared.picture()),
-        (&args.save, &|| format!("{:#}\n", json())),
+        (&save, &|| format!("{:#}\n", json())),
     ];
     for (path, contents) in files {
         path.iter().try_for_each(|path| write_file(path, &contents()))?;
@@ -62,6 +63,22 @@ pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     };
     args.output.print(json, text)?;
     Ok(Exit::of_headline(&compared.headline()))
+}
+
+/// Where results are saved. Those that were interrupted do not replace a file, which may be a baseline.
+fn beside_complete(path: &Path, results: &Results) -> PathBuf {
+    if !path.is_file() || !results.is_interrupted && results.failure.is_none() {
+        return path.to_owned();
+    }
+    let mut partial = path.as_os_str().to_owned();
+    partial.push(".partial");
+    let partial = PathBuf::from(partial);
+    tracing::warn!(
+        "{} stays as it is; the incomplete results are in {}",
+        path.display(),
+        partial.display()
+    );
+    partial
 }
 
 /// Runs all rounds. The log of histograms grows with each, so that it survives a kill.

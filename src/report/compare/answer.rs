@@ -3,15 +3,21 @@
 use quorate_checker::Conclusion;
 
 use super::names::database;
-use super::{Compared, millis, percent, rate};
+use super::{Compared, millis, percent, percentile, rate};
 use crate::campaign::compare::{Advice, Capacity, ClientStats, Point, Scenario, Standing, Times};
 use crate::judge::{Headline, NO_FAULTS};
 use crate::report::counted;
 use crate::time::{Nanos, show_duration};
 
-type Of = fn(&ClientStats) -> &Times;
+/// Selects the latencies of reads, or of writes.
+pub(super) type Of = fn(&ClientStats) -> &Times;
 pub(super) const READS: Of = |seen| &seen.reads;
 pub(super) const WRITES: Of = |seen| &seen.writes;
+
+/// A sentence names no more configurations than this.
+const NAMED_MOST: usize = 3;
+/// The share of errors that a recommendation mentions.
+const ERRORS_LEAST: f64 = 0.01;
 
 impl Compared<'_> {
     /// Whether every configuration kept its guarantee, and none became worse.
@@ -92,6 +98,11 @@ impl Compared<'_> {
         {
             text += &format!("; {behind} could not keep up with the load");
         }
+        if plan.objective.is_some()
+            && !results.points.iter().any(|point| point.is_borne(plan.objective))
+        {
+            text += "; none meets the limit on latency";
+        }
         Headline::passed(
             pass,
             text + if plan.scenarios == [Scenario::Healthy] { NO_FAULTS } else { "" },
@@ -147,7 +158,13 @@ impl Compared<'_> {
             merits.push("tolerates the failure of a node".to_owned());
         }
         if !row.loses_writes() && rows.iter().any(crate::campaign::compare::Row::loses_writes) {
-            merits.push("keeps acknowledged writes in a failover".to_owned());
+            // Whether a real failover keeps them also depends on what is promoted, and on restarts.
+            let merit = if self.plan.is_real() {
+                "replicates a write before acknowledging it"
+            } else {
+                "keeps acknowledged writes in a failover"
+            };
+            merits.push(merit.to_owned());
         }
         let text = format!(
             "{}: the fastest that {}; {}.",
@@ -167,12 +184,33 @@ impl Compared<'_> {
         } else if self.plan.objective.is_some() && !point.is_borne(self.plan.objective) {
             more.push("No configuration meets the limit on latency.".to_owned());
         }
-        let alike: Vec<usize> = self.results.alike(point).iter().map(|other| other.row).collect();
-        if !alike.is_empty() {
-            let names: Vec<String> = alike.iter().map(|row| self.name(*row)).collect();
+        let too_slow = self.results.too_slow(self.plan, choice);
+        if !too_slow.is_empty() {
             more.push(format!(
-                "Its medians show no measurable difference from those of {}.",
-                names.join("; ")
+                "Safer, but not within the limit on latency in these rounds: {}.",
+                self.names(&too_slow)
+            ));
+        }
+        more.extend(self.errors(choice));
+        let alike: Vec<usize> = self.results.alike(point).iter().map(|other| other.row).collect();
+        let is_noisy = |row: &usize| first(*row).is_some_and(Point::is_noisy);
+        let (noisy, alike): (Vec<usize>, Vec<usize>) =
+            alike.into_iter().partition(|row| point.is_noisy() || is_noisy(row));
+        let when = if self.plan.scenarios.len() > 1 {
+            format!(" ({})", scenario.name())
+        } else {
+            String::new()
+        };
+        if !alike.is_empty() {
+            more.push(format!(
+                "Its medians show no measurable difference from those of {}{when}.",
+                self.names(&alike)
+            ));
+        }
+        if !noisy.is_empty() {
+            more.push(format!(
+                "The rounds differ too much to tell its speed from that of {}{when}.",
+                self.names(&noisy)
             ));
         }
         if choice != fastest && !alike.contains(&fastest) {
@@ -184,6 +222,25 @@ impl Compared<'_> {
             ));
         }
         Some((Some(choice), text, more))
+    }
+
+    /// The names of some configurations, or of the first few.
+    fn names(&self, rows: &[usize]) -> String {
+        let (named, rest) =
+            rows.split_at(if rows.len() > NAMED_MOST { NAMED_MOST - 1 } else { rows.len() });
+        let names = named.iter().map(|row| self.name(*row)).collect::<Vec<_>>().join("; ");
+        if rest.is_empty() { names } else { format!("{names}; and {} others", rest.len()) }
+    }
+
+    /// The conditions under which operations of a configuration have failed, as a sentence.
+    fn errors(&self, row: usize) -> Option<String> {
+        let share = |scenario: &Scenario| {
+            let failed =
+                1.0 - self.results.of(row, *scenario).first()?.measured.all.availability()?.value;
+            (failed >= ERRORS_LEAST).then(|| format!("{} ({})", percent(failed), scenario.name()))
+        };
+        let shares: Vec<String> = self.plan.scenarios.iter().filter_map(share).collect();
+        (!shares.is_empty()).then(|| format!("Of its operations, {} failed.", shares.join(" and ")))
     }
 
     /// What the guarantee of the recommended database, or else of the first, rests on: its name, and a labelled text.
@@ -274,7 +331,7 @@ impl Compared<'_> {
         }
     }
 
-    /// The groups of configurations whose latencies cannot be told apart under a condition, as a sentence.
+    /// The groups of configurations whose latencies cannot be told apart under a condition, in words.
     pub(super) fn ties(&self, scenario: Scenario) -> Option<String> {
         let mut groups: Vec<Vec<usize>> = Vec::new();
         for point in self.results.first(scenario) {
@@ -285,19 +342,36 @@ impl Compared<'_> {
                 None => groups.push(vec![point.row]),
             }
         }
-        let names = |group: &Vec<usize>| {
-            group.iter().map(|row| self.name(*row)).collect::<Vec<_>>().join(" ≈ ")
+        let is_noisy = |row: &usize| self.results.of(*row, scenario)[0].is_noisy();
+        let sentence = |are_noisy: bool, start: &str, sign: &str| {
+            let groups = groups
+                .iter()
+                .filter(|group| group.len() > 1 && group.iter().any(is_noisy) == are_noisy);
+            let names = |group: &Vec<usize>| match group.len() {
+                count @ 3.. if count == self.plan.rows.len() => {
+                    format!("all {count} configurations")
+                }
+                _ => group.iter().map(|row| self.name(*row)).collect::<Vec<_>>().join(sign),
+            };
+            let ties: Vec<String> = groups.map(names).collect();
+            (!ties.is_empty()).then(|| format!("{start}: {}.", ties.join("; ")))
         };
-        let ties: Vec<String> = groups.iter().filter(|group| group.len() > 1).map(names).collect();
-        (!ties.is_empty())
-            .then(|| format!("No measurable difference in the medians: {}.", ties.join("; ")))
+        let sentences = [
+            sentence(false, "No measurable difference in the medians", " ≈ "),
+            sentence(
+                true,
+                "Too noisy to tell apart, without more --rounds or a longer --duration",
+                " and ",
+            ),
+        ];
+        sentences.into_iter().flatten().reduce(|one, other| format!("{one} {other}"))
     }
 
     /// With several rates or a limit on latency, a heading, and the highest rate of each configuration.
     pub(super) fn capacities(&self, scenario: Scenario) -> Option<(String, Vec<(usize, String)>)> {
         let objective = self.plan.objective;
         let limit = objective.map(|one| {
-            format!(" with p{} within {}", one.quantile * 100.0, show_duration(one.latency))
+            format!(" with {} within {}", percentile(one.quantile), show_duration(one.latency))
         });
         let of = |row: usize| {
             let text = match Capacity::of(&self.results.of(row, scenario), objective) {

@@ -12,6 +12,13 @@ use crate::report::counted;
 /// A share of errors or stale reads must grow by at least this much.
 const SHARE_LEAST: f64 = 0.01;
 
+/// A latency that is so many times worse, or a share that is worse by so much, does not pass for being noisy.
+const SUSPECT_FACTOR: f64 = 3.0;
+const SUSPECT_SHARE: f64 = 0.05;
+
+/// A figure that is worse: its name, both values, and whether their intervals are apart.
+type Worse = (&'static str, String, String, bool);
+
 /// An earlier comparison.
 #[derive(Debug, Clone)]
 pub(crate) struct Baseline {
@@ -103,31 +110,33 @@ impl Baseline {
                 );
             }
             let (name, condition) = (full_name(compared.row(point)), point.scenario.name());
-            all.found.extend(
-                self.worse(cell, point, compared.plan.rates.are_several()).into_iter().map(
-                    |(figure, before, now)| Regression {
-                        name: name.clone(),
+            for (figure, before, now, is_apart) in
+                self.worse(cell, point, compared.plan.rates.are_several())
+            {
+                if is_apart {
+                    let (name, offered_rate) = (name.clone(), Some(point.rate));
+                    all.found.push(Regression {
+                        name,
                         condition,
-                        offered_rate: Some(point.rate),
+                        offered_rate,
                         figure,
                         before,
                         now,
-                    },
-                ),
-            );
+                    });
+                } else {
+                    all.undecided.get_or_insert(format!(
+                        "{figure} went from {before} to {now} with {name}, but the rounds differ too much to call that a regression"
+                    ));
+                }
+            }
         }
         all.unmatched[1] = (cells.len() as u64).saturating_sub(all.compared);
         all.found.extend(self.lower_rates(compared));
         all
     }
 
-    /// The figures of a point that are worse than in a cell, each with both values.
-    fn worse(
-        &self,
-        cell: &Json,
-        point: &Point,
-        is_sweep: bool,
-    ) -> Vec<(&'static str, String, String)> {
+    /// The figures of a point that are worse than in a cell.
+    fn worse(&self, cell: &Json, point: &Point, is_sweep: bool) -> Vec<Worse> {
         let (before, now) = (&cell["all"], &point.measured.all);
         let is_behind = [!cell["bottleneck"].is_null(), point.measured.bottleneck().is_some()];
         if is_sweep && is_behind.contains(&true) {
@@ -141,6 +150,7 @@ impl Baseline {
                 "throughput",
                 format!("{}/s", rate(point.rate)),
                 format!("{}/s", rate(achieved)),
+                true,
             ));
         }
         let fields = [
@@ -152,13 +162,14 @@ impl Baseline {
         let names = ["p50 of reads", "p99 of reads", "p50 of writes", "p99 of writes"];
         for ((name, (times, field)), now) in names.into_iter().zip(fields).zip(now.percentiles()) {
             if let Some((before, now)) = estimate(&before[times][field]).zip(now)
-                && now.low > before.high
+                && (now.low > before.high || now.value > SUSPECT_FACTOR * before.high)
                 && now.value > before.value * (1.0 + self.tolerance)
             {
                 worse.push((
                     name,
                     format!("{} ms", millis(before.value)),
                     format!("{} ms", millis(now.value)),
+                    now.low > before.high,
                 ));
             }
         }
@@ -173,10 +184,15 @@ impl Baseline {
             [("errors", errors), ("stale reads", (estimate(&before["stale"]), now.stale()))]
         {
             if let Some((before, now)) = before.zip(now)
-                && now.low > before.high
+                && (now.low > before.high || now.value > before.high + SUSPECT_SHARE)
                 && now.value > before.value * (1.0 + self.tolerance) + SHARE_LEAST
             {
-                worse.push((name, percent(before.value), percent(now.value)));
+                worse.push((
+                    name,
+                    percent(before.value),
+                    percent(now.value),
+                    now.low > before.high,
+                ));
             }
         }
         worse
@@ -232,7 +248,8 @@ impl Regressions {
     /// A summary, and a line for each regression.
     pub(super) fn lines(&self) -> Vec<String> {
         let found = if self.found.is_empty() {
-            "no regression".to_owned()
+            if self.undecided.is_some() { "no certain regression" } else { "no regression" }
+                .to_owned()
         } else {
             counted(self.found.len() as u64, "regression")
         };

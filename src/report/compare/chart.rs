@@ -195,9 +195,11 @@ impl Chart {
 
     /// Puts the number of a row at the nearest free place beside a point, if there is one, with a line in its colour.
     pub(super) fn label(&mut self, (x, y): (f64, f64), row: usize) {
-        let rings = (1..=5).flat_map(|ring| {
-            [(0.8, -1.0), (-0.8, -1.0), (1.3, 0.0), (0.8, 1.0), (-0.8, 1.0)]
-                .map(|way| (f64::from(ring), way))
+        // Curves come from the left, so that side is the last choice.
+        let sides: [&[(f64, f64)]; 2] =
+            [&[(0.8, -1.0), (1.3, 0.0), (0.8, 1.0)], &[(-0.8, -1.0), (-0.8, 1.0)]];
+        let rings = sides.into_iter().flat_map(|ways| {
+            (1..=5).flat_map(move |ring| ways.iter().map(move |way| (f64::from(ring), *way)))
         });
         let mut places = rings
             .map(|(ring, (right, down))| (ring, (x + 14.0 * ring * right, y + 14.0 * ring * down)));

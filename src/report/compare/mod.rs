@@ -112,6 +112,11 @@ fn rate(per_second: f64) -> String {
     if per_second < 9.95 { format!("{per_second:.1}") } else { format!("{per_second:.0}") }
 }
 
+/// The name of a quantile, such as `p99.9`.
+fn percentile(quantile: f64) -> String {
+    format!("p{}", (quantile * 1e8).round() / 1e6)
+}
+
 /// A figure, or a dash if there is none.
 fn shown(figure: Option<f64>, show: fn(f64) -> String) -> String {
     figure.map_or("-".to_owned(), show)
@@ -121,5 +126,9 @@ fn shown(figure: Option<f64>, show: fn(f64) -> String) -> String {
 fn margin(estimate: Option<Estimate>) -> String {
     let share =
         estimate.map(|one| (one.high - one.value) / one.value).filter(|share| share.is_finite());
-    share.map_or_else(String::new, |share| format!("±{}%", (share * 100.0).ceil()))
+    match share.map(|share| (share * 100.0).ceil()) {
+        None => String::new(),
+        Some(1000.0..) => "±>999%".to_owned(),
+        Some(percent) => format!("±{percent}%"),
+    }
 }

@@ -3,7 +3,7 @@
 use super::{Compared, millis, percent, rate};
 use crate::campaign::compare::{Bottleneck, Point, Row, Scenario, Standing};
 use crate::generator::Mix;
-use crate::protocol::{Configuration, Setting};
+use crate::protocol::{Configuration, Object, Setting};
 use crate::report::tested::Tested;
 use crate::report::{configuration, counted};
 use crate::time::{Nanos, SECOND, show_duration};
@@ -84,9 +84,10 @@ impl Compared<'_> {
     /// The shortest name that tells a configuration from the others.
     pub(crate) fn name(&self, place: usize) -> String {
         let row = self.plan.row(place);
-        match self.plan.rows.iter().all(|other| group_name(other) == group_name(row)) {
-            true => row_name(row),
-            false => format!("{}, {}", group_name(row), row_name(row)),
+        if self.plan.rows.iter().all(|other| group_name(other) == group_name(row)) {
+            row_name(row)
+        } else {
+            format!("{}, {}", group_name(row), row_name(row))
         }
     }
 
@@ -244,10 +245,16 @@ impl Compared<'_> {
             local.map(|one| one.condition).min().filter(|local| *local > guaranteed)
         {
             text += &format!("; {} within a data centre", local.name());
-        } else if points.iter().any(|point| !point.measured.anomalies.is_empty())
+        } else if let Some(anomaly) =
+            points.iter().find_map(|point| point.measured.anomalies.iter().next())
             && !row.is_strongest(guaranteed)
         {
-            text += "; not linearizable";
+            let is_stale = points.iter().any(|point| point.measured.ages.count() > 0);
+            text += &match row.workload.clients.registers.object {
+                Object::Register if is_stale => "; not linearizable".to_owned(),
+                Object::Register => format!("; not linearizable: {anomaly}"),
+                _ => format!("; seen: {anomaly}"),
+            };
         }
         text + if row.loses_writes() { "; a failover can lose writes" } else { "" }
     }

@@ -1,13 +1,13 @@
 //! The charts of a comparison. A configuration has the same colour and number in all of them.
 
-use super::answer::{READS, WRITES};
+use super::answer::{Of, READS, WRITES};
 use super::chart::{Axis, Chart, LETTER, bar_across, cross, dot, inked, path, svg, text};
-use super::{Compared, percent, shown};
+use super::{Compared, percent, percentile, shown};
 use crate::campaign::compare::{ClientStats, Point, Scenario, Times};
 use crate::campaign::statistics::Estimate;
 use crate::time::MILLISECOND;
 
-const FUNCTIONS: [(&str, fn(&ClientStats) -> &Times); 2] = [("Reads", READS), ("Writes", WRITES)];
+const FUNCTIONS: [(&str, Of); 2] = [("Reads", READS), ("Writes", WRITES)];
 /// The sizes in the overview.
 const LINE: f64 = 30.0;
 const PANEL: f64 = 250.0;
@@ -129,8 +129,10 @@ impl Compared<'_> {
         let x = Axis::of(points.iter().filter_map(|point| achieved(point)), true, Chart::ACROSS);
         let y = Axis::of(latencies.flatten().chain(limit), true, Chart::UP);
         let chart = |(title, times): (&str, fn(&ClientStats) -> &Times)| {
-            let (title, label) =
-                (format!("{title}: latency against throughput"), format!("p{}, ms", share * 100.0));
+            let (title, label) = (
+                format!("{title}: latency against throughput"),
+                format!("{}, ms", percentile(share)),
+            );
             let across = "operations per second achieved; hollow: could not keep up";
             let mut chart = Chart::new(&title, (x.clone(), across), (y.clone(), &label));
             let [left, right] = Chart::ACROSS;

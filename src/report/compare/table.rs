@@ -3,10 +3,11 @@
 use std::fmt::Write;
 
 use super::names::{row_name, troubles};
-use super::{Compared, margin, millis, percent, rate, shown};
+use super::{Compared, margin, millis, percent, percentile, rate, shown};
 use crate::campaign::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
 use crate::campaign::statistics::Estimate;
 use crate::report::{counted, entry, wrap};
+use crate::time::show_duration;
 
 /// The width of the first column, and of the whole table.
 const NAME: usize = 20;
@@ -75,6 +76,13 @@ impl Compared<'_> {
             Rates::Sweep { to, .. } => format!("doubling until saturation, up to {}", rate(*to)),
         };
         entry(&mut out, "rate", &format!("{rates} operations per second"));
+        if let Some(limit) = plan.objective {
+            entry(
+                &mut out,
+                "limit",
+                &format!("{} within {}", percentile(limit.quantile), show_duration(limit.latency)),
+            );
+        }
         let runs = plan
             .run_count()
             .map(|count| format!(", {} in all", counted(count, "run")))

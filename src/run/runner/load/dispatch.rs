@@ -98,9 +98,9 @@ impl<'l> Dispatcher<'l> {
         let Some(node) = self.routes.choose(key, is_write, job.nodes, turn) else { return false };
         let queue = &mut self.queues[usize::from(node)];
         if is_new {
-            queue.push_back(job)
+            queue.push_back(job);
         } else {
-            queue.push_front(job)
+            queue.push_front(job);
         }
         true
     }
