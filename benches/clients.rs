@@ -164,8 +164,9 @@ fn postgresql(dir: &Path) {
         count.trim().parse().expect("a number")
     };
     let peer = |commit: &str, load: &str| {
+        // Linux lets timers be 50 us late, which pgbench counts as latency. Those of Quorate are exact.
         format!(
-            "PGOPTIONS='-c synchronous_commit={commit}' pgbench {login} -n -M prepared -f read.sql -f write.sql {load} peer"
+            "echo 1 > /proc/$$/timerslack_ns && PGOPTIONS='-c synchronous_commit={commit}' pgbench {login} -n -M prepared -f read.sql -f write.sql {load} peer"
         )
     };
     let own = |commit: &str, load: &str| {

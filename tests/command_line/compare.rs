@@ -1,6 +1,8 @@
 //! `quorate compare` in the simulator: lists of settings, loads, exports and baselines.
 
 use std::fs;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use hdrhistogram::Histogram;
@@ -9,6 +11,7 @@ use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
 use serde_json::Value;
 
 use super::Shell;
+use super::interrupted::{finish, signal};
 
 const SHORT: &str = "--conditions healthy --rounds 3 --ops 400";
 
@@ -181,6 +184,39 @@ fn only_a_significant_regression_fails() {
 }
 
 #[test]
+fn noise_is_neither_a_pass_nor_a_tie() {
+    let shell = Shell::new();
+    shell.quorate(&format!("compare --protocol lww {SHORT} --save base.json --quiet")).ends(0);
+    // Near saturation, two rounds differ a lot. Only the median of writes is left to compare.
+    let mut base = shell.json("base.json");
+    let all = &mut base["cells"][0]["all"];
+    all["read_ns"].take();
+    all["write_ns"]["p99_interval"].take();
+    shell.write("base.json", base.to_string());
+    let call = "compare --conditions healthy --ops 400 --rounds 2 --service-time 1200us";
+    let out = shell.quorate(&format!("{call} --protocol lww --baseline base.json")).ends(2).out;
+    assert!(out.starts_with("? Inconclusive: p50 of writes went from "), "{out}");
+    let out = shell.quorate(&format!("{call} --like cassandra --read QUORUM,TWO")).ends(0).out;
+    assert!(out.contains("Too noisy to tell apart") && !out.contains("measurable"), "{out}");
+}
+
+#[test]
+fn an_interrupted_comparison_does_not_replace_a_baseline() {
+    let shell = Shell::new();
+    shell.write("base.json", "complete");
+    let call = "compare --protocol lww --rate 100k --ops 1000M --save base.json --hdr l.hlog";
+    let (child, begun) = (shell.command(call).spawn().expect("it starts"), Instant::now());
+    while !fs::read_to_string(shell.path("l.hlog")).is_ok_and(|log| log.contains("Tag=")) {
+        assert!(begun.elapsed() < Duration::from_secs(300), "nothing is measured");
+        sleep(Duration::from_millis(10));
+    }
+    signal(&child, "-INT");
+    assert!(finish(child).ends(2).err.contains("base.json stays as it is"));
+    assert_eq!(fs::read_to_string(shell.path("base.json")).expect("it is there"), "complete");
+    assert!(shell.json("base.json.partial")["cells"].is_array());
+}
+
+#[test]
 fn the_log_of_histograms_has_every_measured_operation() {
     let shell = Shell::new();
     let reads =
@@ -223,6 +259,8 @@ fn a_running_cluster_is_not_loaded_unasked() {
         ("--conditions one-slow-node", "cannot be slowed"),
         ("--read nearest", "expected one of primary, any"),
         ("--rate 5..1", "a lower rate and a higher one"),
+        ("--max-latency 5ms --percentile 0.99", "expected 50 to 100"),
+        ("--read-fraction 0.9999", "too close to 0 or 1"),
         ("--like kafka", "does not apply to a real database"),
     ] {
         let called = shell.quorate(&format!("{call} {options}")).ends(254);

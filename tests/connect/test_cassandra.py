@@ -206,6 +206,23 @@ def test_what_cannot_work_is_refused(hosts, options, problem):
     assert problem in run.text, run
 
 
+def test_levels_are_compared_and_calibrate_the_model(hosts):
+    url, model, rtt = ["--connect", URL], hosts.dir / "nodes.json", hosts.write("rtt.csv", "rtt_ms\n0.1\n")
+    load = ["--read", "ONE,QUORUM", "--latencies", rtt, "--clients-in", "east", "--rounds", "2", "--duration", "2s"]
+    called = hosts.quorate("compare", *url, *load, "--value-size", "1k", "--json")
+    assert called.code == 0, called
+    cells = json.loads(called.out)["cells"]
+    assert [cell["configuration"]["settings"] for cell in cells] == ["ONE/QUORUM", "QUORUM/QUORUM"]
+    assert [cell["offered_rate"] for cell in cells] == [100, 100]
+    assert all(cell["predicted"]["read_ns"]["p50"] > 0 for cell in cells)
+    called = hosts.quorate("measure", *url, "--from", "east", "--save-model", model)
+    assert called.code == 0, called
+    called = hosts.quorate("compare", "--like", "cassandra", "--model", model, "--read", "ONE", "--json")
+    simulated = json.loads(called.out)["cells"][0]["all"]["read_ns"]["p50"]
+    assert 0.8 < simulated / json.loads(model.read_text())["read_ns"] < 2
+    assert_clean(hosts)
+
+
 def test_doctor_removes_what_a_run_has_left(hosts):
     cql(hosts, "CREATE KEYSPACE quorate WITH replication = {'class': 'NetworkTopologyStrategy', 'east': 2}")
     assert remains(hosts)

@@ -23,7 +23,7 @@ pub(super) fn hash_of(register: Key) -> String {
 }
 
 fn name(number: Key) -> String {
-    format!("quorate:{number}")
+    ["quorate:", itoa::Buffer::new().format(number)].concat()
 }
 
 /// Sends one command for each key, since a cluster refuses a command whose keys are in several slots.

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 use std::pin::Pin;
+use std::string::FromUtf8Error;
 
 use tokio::io::{
     AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader,
@@ -20,30 +22,40 @@ const USUAL: usize = 64;
 #[derive(Debug, Clone)]
 pub(super) struct Command {
     count: usize,
-    /// The words, as bulk strings.
-    words: String,
+    /// The array of bulk strings that is sent.
+    encoded: String,
 }
 
 /// Builds a command from words separated by spaces.
 pub(super) fn command(words: &str) -> Command {
-    let empty = Command { count: 0, words: String::with_capacity(USUAL) };
-    words.split(' ').fold(empty, Command::arg)
+    let mut encoded = String::with_capacity(USUAL);
+    encoded.push_str("*0\r\n");
+    words.split(' ').fold(Command { count: 0, encoded }, Command::arg)
 }
 
 impl Command {
     /// Adds an argument, which may contain any character.
     pub(super) fn arg(mut self, argument: impl Display) -> Self {
-        let word = argument.to_string();
-        let _ = write!(self.words, "${}\r\n{word}\r\n", word.len());
+        // Lengths are filled in afterwards, since a string for each word costs a twentieth of the client's time.
+        self.encoded.push_str("$0\r\n");
+        let start = self.encoded.len();
+        let _ = write!(self.encoded, "{argument}");
+        let length = self.encoded.len() - start;
+        self.encoded.push_str("\r\n");
+        self.fill_in(start - 3..start - 2, length);
+        let digits = self.count.checked_ilog10().unwrap_or(0) as usize + 1;
         self.count += 1;
+        self.fill_in(1..1 + digits, self.count);
         self
     }
 
-    /// The command as an array of strings.
-    fn encode(&self) -> String {
-        let mut text = String::with_capacity(self.words.len() + 8);
-        let _ = write!(text, "*{}\r\n{}", self.count, self.words);
-        text
+    /// Replaces some digits by a number.
+    fn fill_in(&mut self, digits: Range<usize>, number: usize) {
+        self.encoded.replace_range(digits, itoa::Buffer::new().format(number));
+    }
+
+    fn encode(&self) -> &str {
+        &self.encoded
     }
 }
 
@@ -197,7 +209,7 @@ impl Connection {
 
     /// Sends a command, and waits for its reply. If this future is dropped early, the connection must be closed.
     pub(super) async fn call(&mut self, command: &Command) -> Result<Reply, CommandError> {
-        self.send(&command.encode()).await?;
+        self.send(command.encode()).await?;
         read(&mut self.0).await
     }
 
@@ -243,7 +255,9 @@ fn read<R: AsyncBufRead + Unpin + Send>(from: &mut R) -> Reading<'_> {
                 from.read_exact(&mut text).await?;
                 text.truncate(length);
                 // INFO has paths, which may be in any encoding.
-                Ok(Reply::Text(String::from_utf8_lossy(&text).into_owned()))
+                let lossy =
+                    |error: FromUtf8Error| String::from_utf8_lossy(error.as_bytes()).into_owned();
+                Ok(Reply::Text(String::from_utf8(text).unwrap_or_else(lossy)))
             }
             "*" => {
                 let Some(length) = length()? else { return Ok(Reply::Nil) };
@@ -270,6 +284,14 @@ mod tests {
     fn arguments_may_contain_anything() {
         let set = command("SET k1").arg("a b\r\n");
         assert_eq!(set.encode(), "*3\r\n$3\r\nSET\r\n$2\r\nk1\r\n$5\r\na b\r\n\r\n");
+    }
+
+    #[test]
+    fn lengths_may_have_several_digits() {
+        let words: Vec<String> = (0..120).map(|length| "é".repeat(length)).collect();
+        let strings = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len()));
+        let expected = format!("*121\r\n$3\r\nDEL\r\n{}", strings.collect::<Vec<_>>().concat());
+        assert_eq!(words.iter().fold(command("DEL"), Command::arg).encode(), expected);
     }
 
     #[tokio::test]
