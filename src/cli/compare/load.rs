@@ -38,7 +38,7 @@ pub(super) struct LoadArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_latency: Option<Nanos>,
     /// The percentile that --max-latency applies to.
-    #[arg(long, value_name = "PERCENT", default_value_t = 99.0, requires = "max_latency")]
+    #[arg(long, value_name = "PERCENT", default_value_t = 99.0, value_parser = percentile, requires = "max_latency")]
     percentile: f64,
     /// A workload of YCSB, on 1000 Zipfian keys with values of 1000 bytes.
     #[arg(long, value_enum, value_name = "WORKLOAD", ignore_case = true)]
@@ -104,6 +104,14 @@ fn rates(text: &str) -> Result<Rates, String> {
     rates.sort_by(f64::total_cmp);
     rates.dedup();
     Ok(Rates::These(rates))
+}
+
+/// A lower one would be a share that was taken for a percentage.
+fn percentile(text: &str) -> Result<f64, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|percent| (50.0..=100.0).contains(percent))
+        .ok_or("expected 50 to 100, such as 99.9")
 }
 
 impl LoadArgs {
@@ -219,9 +227,6 @@ impl LoadArgs {
 
     /// Gives a benchmark the rest of these options.
     pub(super) fn set_up(&self, plan: &mut Benchmark) -> Result<()> {
-        if !(50.0..=100.0).contains(&self.percentile) {
-            bail!("--percentile {}: expected 50 to 100, such as 99.9", self.percentile);
-        }
         if self.duration == Some(0) {
             bail!("--duration is 0; expected one such as 5s");
         }
