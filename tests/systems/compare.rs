@@ -165,7 +165,8 @@ fn repeated(system: &str, options: &str) -> Vec<Value> {
     }
     let shell = Shell::new();
     shell.write("rtt.csv", TWO_CENTRES);
-    let [first, second] = [(); 2].map(|()| cells(&shell, &format!("--system {system} {options}")));
+    let [first, second] =
+        [(); 2].map(|()| cells(&shell, &format!("--system {system} --duration 3s {options}")));
     let mut apart = Vec::new();
     for (one, other) in first.iter().zip(&second) {
         for (times, field) in PERCENTILES {
