@@ -212,7 +212,7 @@ def test_levels_are_compared_and_calibrate_the_model(hosts):
     called = hosts.quorate("compare", *url, *load, "--value-size", "1k", "--json")
     assert called.code == 0, called
     cells = json.loads(called.out)["cells"]
-    assert [cell["configuration"]["settings"] for cell in cells] == ["ONE/QUORUM", "QUORUM/QUORUM"]
+    assert [cell["configuration"]["settings"] for cell in cells] == ["ONE/ONE", "QUORUM/ONE"]
     assert [cell["offered_rate"] for cell in cells] == [100, 100]
     assert all(cell["predicted"]["read_ns"]["p50"] > 0 for cell in cells)
     called = hosts.quorate("measure", *url, "--from", "east", "--save-model", model)

@@ -5,12 +5,11 @@ use std::path::Path;
 use anyhow::{Error, Result, bail};
 
 use super::load::LoadArgs;
-use super::simulated::{resolve, with_limits};
+use super::simulated::{place, resolve, with_limits};
 use super::{CompareArgs, World};
 use crate::campaign::compare::{Row, Scenario};
 use crate::cli::connect::discover_for_test;
 use crate::cli::database::{DatabaseArgs, Vocabulary};
-use crate::cli::latencies::apply;
 use crate::cli::worlds::{reject_unsupported, world_of};
 use crate::latency::LatencyMatrix;
 use crate::protocol::Object;
@@ -59,10 +58,8 @@ impl RealRows<'_> {
         if !file.has("clients.settle") {
             workload.clients.settle = SETTLE[usize::from(object != Object::Register)];
         }
-        let zones = match self.latencies.filter(|_| workload.existing.is_none()) {
-            Some((path, measured)) => apply(&mut workload, path, measured)?,
-            None => workload.config.data_centres.clone(),
-        };
+        let delays = self.latencies.filter(|_| workload.existing.is_none());
+        let zones = place(&mut workload, delays)?;
         let row = Row { label: Some(label(real, is_given)), ..Row::new(workload, zones) };
         let row = self.load.finish(&file, row)?;
         let has_statements =
@@ -85,11 +82,10 @@ impl RealRows<'_> {
         (workload.clients.registers, workload.sim.timeout) =
             (row.workload.clients.registers, row.workload.sim.timeout);
         workload.sim.network.links.clear();
-        let zones = match self.latencies {
-            Some((path, measured)) => apply(&mut workload, path, measured).ok()?,
-            None if real.system.setup().delays_links => return None,
-            None => workload.config.data_centres.clone(),
-        };
+        if self.latencies.is_none() && real.system.setup().delays_links {
+            return None;
+        }
+        let zones = place(&mut workload, self.latencies).ok()?;
         let clients_in = match &row.clients_in {
             Some(own) => Some(zones.iter().find(|zone| zone.name == own.name)?.clone()),
             None => None,

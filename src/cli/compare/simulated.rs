@@ -1,5 +1,7 @@
 //! The rows of protocols, and of the models of databases.
 
+use std::path::Path;
+
 use anyhow::{Result, bail};
 
 use super::{CompareArgs, World};
@@ -11,6 +13,7 @@ use crate::cli::worlds::reject_unsupported;
 use crate::latency::LatencyMatrix;
 use crate::promise::Hazards;
 use crate::protocol::{Protocol, Setting};
+use crate::quorum::Zone;
 use crate::time::{MILLISECOND, Nanos, SECOND};
 use crate::workload::{DatabaseSettings, File, Overrides, System, Workload};
 use crate::world::WorldKind;
@@ -40,6 +43,17 @@ impl std::str::FromStr for Sizes {
         let sizes: Result<Vec<i64>, _> = text.split(',').map(number).collect();
         sizes.map(Self::These).map_err(|_| "expected all, or numbers such as 1,2".to_owned())
     }
+}
+
+/// Gives the links these latencies, and returns the zones: those of the file, or else the data centres.
+pub(super) fn place(
+    workload: &mut Workload,
+    latencies: Option<(&Path, &LatencyMatrix)>,
+) -> Result<Vec<Zone>> {
+    let zones = latencies.map(|(path, measured)| apply(workload, path, measured)).transpose()?;
+    Ok(zones
+        .filter(|zones| !zones.is_empty())
+        .unwrap_or_else(|| workload.config.data_centres.clone()))
 }
 
 impl CompareArgs {
@@ -80,13 +94,8 @@ impl CompareArgs {
             if nodes.is_some() {
                 NodeModel::prepare(&mut workload);
             }
-            let zones = match self.latencies.as_ref().zip(measured) {
-                Some((path, measured)) => apply(&mut workload, path, measured)?,
-                None if workload.config.data_centres.len() > 1 => {
-                    workload.config.data_centres.clone()
-                }
-                None => Vec::new(),
-            };
+            let zones = place(&mut workload, self.latencies.as_deref().zip(measured))?;
+            let zones = if zones.len() > 1 { zones } else { Vec::new() };
             if self.world == World::Processes {
                 reject_unsupported(&workload, WorldKind::Processes)?;
             }
