@@ -10,6 +10,7 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
@@ -96,12 +97,11 @@ pub enum Status {
 
 impl RunInfo {
     /// The information about a run that starts now.
-    #[expect(clippy::disallowed_types, reason = "only the name of the run depends on it")]
     pub fn begin(world: WorldKind, seed: Seed) -> Self {
         Self {
             version: VERSION,
             quorate: version::VERSION.to_owned(),
-            started: humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string(),
+            started: date(now()),
             world,
             hosts: Vec::new(),
             seed,
@@ -112,6 +112,33 @@ impl RunInfo {
             digest: String::new(),
         }
     }
+}
+
+/// The time since 1970.
+#[expect(clippy::disallowed_types, reason = "only the dates of runs and campaigns depend on it")]
+pub(crate) fn now() -> Duration {
+    std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+}
+
+/// A time since 1970 as a date in UTC, such as `2026-11-23T20:15:00Z`.
+pub(crate) fn date(time: Duration) -> String {
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + time).to_string()
+}
+
+/// Replaces a file atomically: after a crash it has either the old or the new contents.
+pub(crate) fn replace(
+    path: &Path,
+    write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> Result<()> {
+    let mut unfinished = path.as_os_str().to_owned();
+    unfinished.push(".unfinished");
+    let replace = || {
+        let mut file = BufWriter::new(File::create(&unfinished)?);
+        write(&mut file)?;
+        file.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()?;
+        fs::rename(&unfinished, path)
+    };
+    replace().with_context(|| format!("cannot write {}", path.display()))
 }
 
 impl RunDir {
@@ -171,15 +198,7 @@ impl RunDir {
         name: &str,
         write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<()> {
-        let path = self.file(name);
-        let unfinished = self.file(&format!("{name}.unfinished"));
-        let replace = || {
-            let mut file = BufWriter::new(File::create(&unfinished)?);
-            write(&mut file)?;
-            file.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()?;
-            fs::rename(&unfinished, &path)
-        };
-        replace().with_context(|| format!("cannot write {}", path.display()))
+        replace(&self.file(name), write)
     }
 
     /// Replaces a file atomically by `value` as JSON.

@@ -1,8 +1,9 @@
-//! Analyses that take many runs: torture, calibrate, compare, recommend, prove and shrink.
+//! Analyses that take many runs: torture and its nights, calibrate, compare, recommend, prove and shrink.
 
 pub mod calibrate;
 pub mod compare;
 pub mod guided;
+pub(crate) mod nightly;
 pub mod prove;
 pub mod recommend;
 mod shorten;

@@ -8,7 +8,10 @@ use super::terminal::columns;
 use crate::report::entry_at;
 
 const TASKS: [(&str, &[&str]); 5] = [
-    ("Test a configuration", &["run", "torture", "merge", "calibrate", "compare", "measure"]),
+    (
+        "Test a configuration",
+        &["run", "torture", "merge", "regress", "calibrate", "compare", "measure"],
+    ),
     ("Analyze a configuration", &["explain", "recommend", "prove"]),
     ("Investigate a failure", &["shrink", "replay", "report", "serve"]),
     ("Check recorded histories", &["check", "verify", "convert"]),
@@ -16,7 +19,7 @@ const TASKS: [(&str, &[&str]); 5] = [
 ];
 
 /// Options by subject, separated by spaces. An option has the same meaning in every command.
-const SUBJECTS: [(&str, &str); 17] = [
+const SUBJECTS: [(&str, &str); 18] = [
     (
         "Cluster",
         "n r w protocol system program maelstrom maelstrom_workload f reads writes nodes quorums zone",
@@ -48,11 +51,12 @@ const SUBJECTS: [(&str, &str); 17] = [
     ("Strategy", "read_fraction optimize load_limit network_limit latency_limit spare"),
     ("Search", "search resilience max_tried"),
     ("Runs", "runs jobs shard seed_from calibration mutants max_runs"),
+    ("Many nights", "archive label known regressions max_size max_age"),
     ("Real systems and external programs", "run_time shrink_runs bugs"),
     ("Limits", "time_limit time rounds depth states memory budget"),
     (
         "Result",
-        "condition expect until_violation record_only store save certificate csv html svg hdr baseline tolerance junit \
+        "condition expect until_violation record_only store into save certificate csv html svg hdr baseline tolerance junit \
          markdown output json quiet",
     ),
 ];

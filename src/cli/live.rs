@@ -51,16 +51,12 @@ pub(super) fn prepare(
         if !names.insert(name.clone()) {
             bail!("duplicate workload name {name}; expected distinct names");
         }
-        if workload.existing.is_some() {
-            bail!(
-                "{name} uses a cluster that already runs, but a campaign starts its own; expected `quorate run`"
-            );
-        }
         if jobs > 1 && !can_run_in_parallel(workload) {
-            bail!("--jobs {jobs}: the clusters of {name} would share addresses; expected --jobs 1");
+            let shared = if workload.existing.is_some() { "one cluster" } else { "addresses" };
+            bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
         reject_unsupported(workload, world_of(None, workload)?)?;
-        if let Some(choice) = &workload.system {
+        if let (Some(choice), None) = (&workload.system, &workload.existing) {
             choice.find()?;
             if workload.hazards().lost_unsynced {
                 enter_own_mounts().context("power failures need root, and a mount namespace")?;

@@ -8,13 +8,24 @@ use clap::Args;
 
 use super::Exit;
 use super::interrupt::Interrupt;
-use super::outcome::{Outcome, OutcomeArgs};
+use super::nights::Nights;
+use super::outcome::{Outcome, OutcomeArgs, Reported};
 use super::shard::Shard;
-use crate::campaign::torture::{CampaignStore, Stop, Tally, merge as merged, read_workloads};
+use crate::campaign::nightly::{About, Campaign, Regressions, copy_tree};
+use crate::campaign::torture::{
+    CampaignManifest, CampaignStore, Row, Stop, Tally, merge as merged, read_manifest,
+    read_workloads,
+};
+use crate::leftovers::TempDir;
 
 const EXAMPLES: &str = "Examples:
   quorate merge shard-1 shard-2 shard-3 --into night --junit torture.xml
       the combined result of a campaign's shards
+  quorate merge shard-1 shard-2 shard-3 --archive nights
+      the same, as a night of an archive
+
+With --archive alone, the stores may be of different campaigns. Each becomes a
+night, and the result is that of the latest.
 
 Shards may overlap, such as after a machine was replaced, but must agree on runs
 that they share. If a shard is missing or was interrupted, the campaign is
@@ -30,28 +41,72 @@ pub(super) struct MergeArgs {
     #[arg(required = true, value_name = "DIR|URL")]
     stores: Vec<PathBuf>,
     /// New directory for the merged campaign.
-    #[arg(long, value_name = "DIR")]
-    into: PathBuf,
+    #[arg(long, value_name = "DIR", required_unless_present = "archive")]
+    into: Option<PathBuf>,
     #[command(flatten)]
     outcome: OutcomeArgs,
 }
 
 /// Merges the shards of a campaign and reports the combined result.
 pub(super) fn merge(args: &MergeArgs) -> Result<Exit> {
-    if args.into.exists() {
-        bail!("--into: {} already exists; expected a new directory", args.into.display());
+    if let Some(into) = args.into.as_ref().filter(|into| into.exists()) {
+        bail!("--into: {} already exists; expected a new directory", into.display());
     }
+    let nights = args.outcome.nights.open(true)?;
     let shards = args.stores.iter().map(|name| Shard::open(name)).collect::<Result<Vec<_>>>()?;
     let stores: Vec<PathBuf> = shards.iter().map(|shard| shard.path().to_owned()).collect();
-    merge_stores(args, &stores)
+    merge_all(args, stores, &nights)
         .map_err(|error| shards.iter().fold(error, |error, shard| shard.name_in(error)))
 }
 
-fn merge_stores(args: &MergeArgs, stores: &[PathBuf]) -> Result<Exit> {
+fn merge_all(args: &MergeArgs, stores: Vec<PathBuf>, nights: &Nights) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
+    let campaigns = if args.into.is_some() { vec![stores] } else { by_campaign(stores)? };
+    nights.recover(interrupt)?;
+    let (mut last, mut worst) = (None::<Reported>, Exit::AsExpected);
+    for stores in &campaigns {
+        if let Some(earlier) = last.take() {
+            let night = &earlier.concluded.night;
+            eprintln!("{}: {}", night.about.started, night.headline);
+            worst = worst.or_worse(Exit::of_headline(&night.headline));
+        }
+        let temporary = TempDir::anywhere().context("cannot create a temporary directory")?;
+        let into = args.into.clone().unwrap_or_else(|| temporary.path().join("merged"));
+        let outcome = Outcome {
+            is_temporary: args.into.is_none(),
+            ..merge_stores(stores, into, nights, interrupt)?
+        };
+        last = Some(outcome.conclude(nights, interrupt, args.outcome.hides_progress())?);
+    }
+    Ok(worst.or_worse(args.outcome.print(&last.context("nothing to merge")?, nights)?))
+}
+
+/// The stores of each campaign, the earliest campaign first. A store that is no shard is a campaign of its own.
+fn by_campaign(stores: Vec<PathBuf>) -> Result<Vec<Vec<PathBuf>>> {
+    let mut campaigns: Vec<(String, CampaignManifest, Vec<PathBuf>)> = Vec::new();
+    for store in stores {
+        let manifest = read_manifest(&store)?;
+        match campaigns
+            .iter_mut()
+            .find(|(_, other, _)| manifest.shards > 1 && manifest.is_part_of(other))
+        {
+            Some((.., shards)) => shards.push(store),
+            None => campaigns.push((About::of(&store)?.started, manifest, vec![store])),
+        }
+    }
+    campaigns.sort_by(|one, other| one.0.cmp(&other.0));
+    Ok(campaigns.into_iter().map(|(.., stores)| stores).collect())
+}
+
+fn merge_stores(
+    stores: &[PathBuf],
+    dir: PathBuf,
+    nights: &Nights,
+    interrupt: Interrupt,
+) -> Result<Outcome> {
     let (manifest, mut rows) = merged(stores)?;
     let workloads = read_workloads(&stores[0], &manifest)?;
-    let (mut store, _) = CampaignStore::open(&args.into, &manifest, &workloads)?;
+    let (mut store, _) = CampaignStore::open(&dir, &manifest, &workloads)?;
     for place in 0..rows.len() {
         if interrupt.pressed() {
             rows.truncate(place);
@@ -59,28 +114,39 @@ fn merge_stores(args: &MergeArgs, stores: &[PathBuf]) -> Result<Exit> {
         }
         store.add(&rows[place])?;
     }
+    let (mut about, mut regressions) = (About::of(&stores[0])?, Regressions::default());
     for store in stores {
-        take_over(store, &args.into)?;
+        take_over(store, &dir)?;
+        about = about.join(About::of(store)?);
+        regressions.join(Regressions::read(store)?);
+    }
+    nights.labelled(about).save(&dir)?;
+    if !regressions.tests.is_empty() {
+        regressions.save(&dir)?;
     }
     let tally = Tally::of(&workloads, &rows);
     let stop = interrupt.pressed().then_some(Stop::Interrupted);
     let missing = manifest.missing_shards().or_else(|| manifest.missing_runs(&tally, stop));
-    let power = Vec::new();
-    args.outcome.report(Outcome { time: None, workloads, store, tally, missing, power }, interrupt)
+    rows.retain(Row::is_failure);
+    let campaign = Campaign { dir, manifest, workloads, tally, failed: rows, missing };
+    Ok(Outcome { campaign, store, power: Vec::new(), time: None, is_temporary: false })
 }
 
-/// Copies the reproductions that a shard has already saved.
+/// Copies the reproductions and the evidence that a shard has already saved.
 fn take_over(store: &Path, into: &Path) -> Result<()> {
     let entries =
         fs::read_dir(store).with_context(|| format!("cannot read {}", store.display()))?;
     for entry in entries {
         let path = entry.with_context(|| format!("cannot read {}", store.display()))?.path();
-        let Some(name) = path.file_name().filter(|name| name.to_string_lossy().ends_with(".toml"))
-        else {
-            continue;
-        };
-        fs::copy(&path, into.join(name))
-            .with_context(|| format!("cannot copy {}", path.display()))?;
+        let copy = into.join(path.file_name().unwrap_or_default());
+        if path.ends_with("runs") && path.is_dir() {
+            copy_tree(&path, &copy)?;
+        } else if path
+            .extension()
+            .is_some_and(|end| ["toml", "txt", "svg"].iter().any(|it| end == *it))
+        {
+            fs::copy(&path, copy).with_context(|| format!("cannot copy {}", path.display()))?;
+        }
     }
     Ok(())
 }

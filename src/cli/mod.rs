@@ -23,6 +23,7 @@ mod latencies;
 mod live;
 mod measure;
 mod merge;
+mod nights;
 mod node;
 mod number;
 mod outcome;
@@ -31,6 +32,7 @@ mod progress;
 mod prove;
 mod reading;
 mod recommend;
+mod regress;
 mod replay;
 mod report;
 mod requirements;
@@ -43,6 +45,7 @@ mod source;
 mod stream;
 mod supervise;
 mod systems;
+mod target;
 mod terminal;
 mod torture;
 mod verify;
@@ -115,11 +118,13 @@ enum Command {
     Measure(measure::MeasureArgs),
     /// Shrink a failing run to a short script that reproduces the failure.
     Shrink(shrink::ShrinkArgs),
-    /// Merge the shards of a campaign that ran on several machines.
+    /// Merge the shards of a campaign, or add campaigns to an archive.
     Merge(merge::MergeArgs),
-    /// Write an HTML report of a run or history.
+    /// Run saved findings as regression tests.
+    Regress(regress::RegressArgs),
+    /// Write an HTML report of runs, a history, a campaign or an archive.
     Report(report::ReportArgs),
-    /// Browse the runs in a store with a web browser.
+    /// Browse runs, a campaign or an archive with a web browser.
     Serve(serve::ServeArgs),
     /// Repeat a simulated run and compare the histories.
     Replay(replay::ReplayArgs),
@@ -161,6 +166,11 @@ impl Exit {
             1 => Self::NotAsExpected,
             _ => Self::Unknown,
         }
+    }
+
+    /// The outcome of both: a violation outranks an inconclusive result.
+    fn or_worse(self, other: Self) -> Self {
+        if self == Self::AsExpected || other == Self::NotAsExpected { other } else { self }
     }
 
     fn code(self) -> u8 {
@@ -219,6 +229,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Measure(args) => measure::measure(&args),
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Merge(args) => merge::merge(&args),
+        Command::Regress(args) => regress::regress(&args),
         Command::Report(args) => report::report(&args),
         Command::Serve(args) => serve::serve(&args),
         Command::Replay(args) => replay::replay(&args),

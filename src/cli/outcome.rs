@@ -1,52 +1,160 @@
 //! Stores and prints the result of a campaign, for `torture` and `merge`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::Args;
-use quorate_checker::Anomaly;
+use serde_json::{Value as Json, json};
 
 use super::Exit;
 use super::interrupt::Interrupt;
+use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
-use crate::campaign::shrink::{self, Size, Unshrinkable};
-use crate::campaign::torture::{
-    self, CampaignStore, Group, Search, Tally, UNAVAILABLE, live, read_rows,
-};
+use crate::campaign::nightly::{Campaign, Concluded, FINDINGS, shrink_to_script};
+use crate::campaign::shrink;
+use crate::campaign::torture::{self, CampaignStore, Group, Search, UNAVAILABLE, live, read_rows};
 use crate::compat;
 use crate::judge::Mark;
 use crate::report::{
-    campaign_json, campaign_junit, campaign_markdown, campaign_text, counted, entry,
-    near_misses_text,
+    NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
 };
 use crate::time::show_duration;
-use crate::workload::Workload;
+use crate::workload::{Workload, slug};
 
-/// Time limit for shrinking a finding.
+/// Time limit for shrinking a run in which a client stays unavailable.
 const SHRINKING_MOST: Duration = Duration::from_secs(30);
 
-/// Output options of campaigns.
+/// What becomes of the result of a campaign.
 #[derive(Debug, Clone, Args)]
 pub(super) struct OutcomeArgs {
+    #[command(flatten)]
+    pub(super) nights: NightsArgs,
     #[command(flatten)]
     ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
 
-/// The result of a campaign.
+/// A campaign whose runs have ended.
 pub(super) struct Outcome {
-    pub(super) workloads: Vec<Workload>,
+    pub(super) campaign: Campaign,
     pub(super) store: CampaignStore,
-    pub(super) tally: Tally,
-    /// Why the campaign is incomplete, as a clause; `None` if it is complete.
-    pub(super) missing: Option<String>,
     /// How likely the runs were to catch bugs, if calibrated.
     pub(super) power: Vec<String>,
     /// How long this command simulated runs, and how much of that came after the last new behaviour.
     pub(super) time: Option<[Duration; 2]>,
+    /// Whether only its copy in the archive stays.
+    pub(super) is_temporary: bool,
+}
+
+/// A campaign whose result is stored.
+pub(super) struct Reported {
+    outcome: Outcome,
+    pub(super) concluded: Concluded,
+    misses: live::NearMisses,
+    /// The folder with its saved findings.
+    findings: PathBuf,
+}
+
+impl Outcome {
+    /// Shrinks, identifies and saves the findings, and adds the campaign to the archive.
+    pub(super) fn conclude(
+        mut self,
+        nights: &Nights,
+        interrupt: Interrupt,
+        quiet: bool,
+    ) -> Result<Reported> {
+        let mut groups = std::mem::take(&mut self.campaign.tally.groups);
+        for group in &mut groups {
+            group.file = saved(&self, group, interrupt, quiet)?;
+        }
+        self.campaign.tally.groups = groups;
+        let dir = self.campaign.dir.clone();
+        let progress = Progress::begin("identifying findings", None, quiet);
+        let mut concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
+        if interrupt.pressed() && self.campaign.missing.is_none() {
+            self.campaign.missing = Some("interrupted while shrinking findings".to_owned());
+            concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
+        }
+        drop(progress);
+        let (headline, manifest) = (&mut concluded.night.headline, &self.campaign.manifest);
+        if headline.mark == Mark::Holds && manifest.missing_shards().is_some() {
+            let end = headline.text.find(';').unwrap_or(headline.text.len());
+            headline.text.insert_str(end, &format!(" of shard {}", manifest.shown_parts()));
+        }
+        let mut misses = live::NearMisses::default();
+        if self.campaign.workloads.iter().any(Workload::is_real) {
+            misses = live::nearest_misses(&self.store, &read_rows(&dir)?.0);
+        }
+        concluded.save_findings(&dir)?;
+        let mut reported =
+            Reported { outcome: self, concluded, misses, findings: dir.join(FINDINGS) };
+        reported.outcome.store.save("result.json", &compat::output::to_json(&reported.json())?)?;
+        // An interrupted campaign has no summary, so that it is continued, or concluded by the next night.
+        if !interrupt.pressed()
+            && let Some((archive, copy)) = nights.record(&dir, &reported.concluded)?
+        {
+            reported.findings = archive.join(FINDINGS);
+            if reported.outcome.is_temporary {
+                let campaign = &mut reported.outcome.campaign;
+                for file in campaign.tally.groups.iter_mut().filter_map(|group| group.file.as_mut())
+                {
+                    *file = file.replace(&*dir.to_string_lossy(), &copy.to_string_lossy());
+                }
+                campaign.dir = copy;
+            }
+        }
+        Ok(reported)
+    }
+}
+
+impl Reported {
+    fn json(&self) -> Json {
+        let (Campaign { manifest, tally, workloads, .. }, night) =
+            (&self.outcome.campaign, &self.concluded.night);
+        let mut json = campaign_json(manifest, tally, &night.headline);
+        if workloads.iter().any(Workload::is_real) {
+            json["near_misses"] = json!(self.misses);
+        }
+        (json["findings"], json["regressions"]) = (json!(night.findings), json!(night.regressions));
+        json
+    }
+
+    /// `findings` is the text about these, and `page` that of the archive.
+    fn text(&self, findings: &str, page: Option<PathBuf>) -> String {
+        let Outcome { campaign, power, time, .. } = &self.outcome;
+        let Campaign { workloads, tally, missing, manifest, dir, .. } = campaign;
+        let Concluded { night, remembers, .. } = &self.concluded;
+        let mut shown = tally.clone();
+        shown.groups.retain(|group| !(*remembers && group.is_failure));
+        let mut text = campaign_text(workloads, &shown, &night.headline, missing.as_deref());
+        for (place, line) in power.iter().enumerate() {
+            entry(&mut text, if place == 0 { "power" } else { "" }, line);
+        }
+        text += findings;
+        text.push('\n');
+        if tally.groups.iter().any(|group| group.file.is_none()) {
+            let version = &manifest.quorate;
+            let why =
+                format!("only quorate {version}, which found them, can reproduce some findings");
+            entry(&mut text, "note", &why);
+        }
+        if let Some(time) = time {
+            let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
+            let is_long = time[1] >= Duration::from_secs(1);
+            let more = if is_long {
+                format!(", the last {last} without a new behaviour")
+            } else {
+                String::new()
+            };
+            entry(&mut text, "time", &format!("{all}{more}"));
+        }
+        text += &near_misses_text(self.misses);
+        text += &format!("stored       {}\n", dir.join("rows.jsonl").display());
+        text + &page.map(|page| format!("page         {}\n", page.display())).unwrap_or_default()
+    }
 }
 
 impl OutcomeArgs {
@@ -55,57 +163,22 @@ impl OutcomeArgs {
         self.output.hides_progress()
     }
 
-    /// Shrinks and saves the findings, and prints the result.
-    pub(super) fn report(&self, mut outcome: Outcome, interrupt: Interrupt) -> Result<Exit> {
-        let mut groups = std::mem::take(&mut outcome.tally.groups);
-        for group in &mut groups {
-            group.file = saved(&outcome, group, interrupt, self.hides_progress())?;
-        }
-        outcome.tally.groups = groups;
-        let Outcome { workloads, store, tally, mut missing, power, time } = outcome;
-        if interrupt.pressed() {
-            missing.get_or_insert_with(|| "interrupted while shrinking findings".to_owned());
-        }
-        let missing = missing.as_deref();
-        let mut headline = tally.headline(&workloads, missing);
-        if headline.mark == Mark::Holds && store.manifest().missing_shards().is_some() {
-            headline.text += &format!(" of shard {}", store.manifest().shown_parts());
-        }
-        let mut json = campaign_json(store.manifest(), &tally, &headline);
-        let mut misses = live::NearMisses::default();
-        if workloads.iter().any(Workload::is_real) {
-            misses = live::nearest_misses(&store, &read_rows(&store.file(""))?.0);
-            json["near_misses"] = serde_json::to_value(misses)?;
-        }
-        store.save("result.json", &compat::output::to_json(&json)?)?;
-        let junit = campaign_junit(&workloads, &tally, missing);
-        self.ci.write(&junit, &campaign_markdown(&workloads, &tally, &headline))?;
-        let text = || {
-            let mut text = campaign_text(&workloads, &tally, &headline, missing);
-            for (place, line) in power.iter().enumerate() {
-                entry(&mut text, if place == 0 { "power" } else { "" }, line);
-            }
-            text.push('\n');
-            if tally.groups.iter().any(|group| group.file.is_none()) {
-                let version = &store.manifest().quorate;
-                let why = format!(
-                    "only quorate {version}, which found them, can reproduce some findings"
-                );
-                entry(&mut text, "note", &why);
-            }
-            if let Some(time) = time {
-                let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
-                entry(
-                    &mut text,
-                    "time",
-                    &format!("{all}, the last {last} without a new behaviour"),
-                );
-            }
-            let store = store.file("rows.jsonl");
-            text + &format!("{}stored       {}\n", near_misses_text(misses), store.display())
+    /// Prints the result, and writes the files for continuous integration.
+    pub(super) fn print(&self, reported: &Reported, nights: &Nights) -> Result<Exit> {
+        let Concluded { night, remembers, .. } = &reported.concluded;
+        let saved =
+            reported.concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
+        let report = NightReport { night, saved: &saved, folder: &reported.findings };
+        let Campaign { workloads, tally, .. } = &reported.outcome.campaign;
+        let markdown = if *remembers {
+            report.markdown()
+        } else {
+            campaign_markdown(workloads, tally, &night.headline) + &report.counterexamples()
         };
-        self.output.print(|| json, text)?;
-        Ok(Exit::of_headline(&headline))
+        self.ci.write(&report.junit(), &markdown)?;
+        let findings = if *remembers { report.text() } else { report.identifiers() };
+        self.output.print(|| reported.json(), || reported.text(&findings, nights.page()))?;
+        Ok(Exit::of_headline(&night.headline))
     }
 }
 
@@ -117,13 +190,15 @@ fn saved(
     interrupt: Interrupt,
     quiet: bool,
 ) -> Result<Option<String>> {
-    let Outcome { workloads, store, .. } = outcome;
+    let Outcome { campaign: Campaign { workloads, .. }, store, .. } = outcome;
     if workloads[group.workload_index].is_real() {
         return Ok(Some(live::reproduction(store, group)));
     }
     let Group { finding, seed, .. } = group;
-    let name = format!("{}-{finding}-{seed}", group.workload);
-    let path = store.file(&format!("{name}-shrunk.toml"));
+    // Any other name is safe as that of a file, and earlier releases have used it.
+    let is_path = group.workload.contains(['/', '\\']) || group.workload.starts_with('.');
+    let name = if is_path { slug(&group.workload) } else { group.workload.clone() };
+    let path = store.file(&format!("{name}-{finding}-{seed}-shrunk.toml"));
     let is_run = finding == UNAVAILABLE;
     let again = |path: &Path| {
         let seed = if is_run { format!(" --seed {seed}") } else { String::new() };
@@ -131,7 +206,7 @@ fn saved(
     };
     // It may exist from an earlier session of the campaign.
     let earlier = compat::campaign::finding_names(finding)
-        .map(|finding| store.file(&format!("{}-{finding}-{seed}-shrunk.toml", group.workload)));
+        .map(|finding| store.file(&format!("{name}-{finding}-{seed}-shrunk.toml")));
     if let Some(path) = earlier.iter().find(|path| path.exists()) {
         return Ok(Some(again(path)));
     }
@@ -146,11 +221,16 @@ fn saved(
         }
     }
     let (drawn, seed) = torture::reproduction(workload, *seed, store.manifest().ops);
-    let whole = format!("{}-{finding}-{seed}.toml", group.workload);
-    let whole = store.save(&whole, &drawn.to_toml())?;
+    let whole = format!("{name}-{finding}-{seed}.toml");
+    let whole = store.save(&whole, &drawn.to_toml_with_seed(seed))?;
     let story = shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, quiet);
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
-        return Ok(Some(again(&super::script::save(&story, path)?.path)));
+        if story.script.is_some() {
+            super::script::save(&story, path.clone())?;
+        } else {
+            super::output::write_file(&path, &story.to_toml_with_seed(seed))?;
+        }
+        return Ok(Some(again(&path)));
     }
     Ok(Some(format!("{} --seed {seed}", whole.display())))
 }
@@ -169,12 +249,8 @@ fn shrunk(drawn: &Workload, group: &Group, interrupt: Interrupt, quiet: bool) ->
         let mut go_on = |workload: &Workload| go_on(workload.clients.ops, "operation");
         return shrink::shrink_unavailable(drawn, *seed, cancel, &mut go_on);
     }
-    let anomaly = Anomaly::REGISTER.into_iter().find(|anomaly| anomaly.name() == finding)?;
-    let mut go_on = |size: Size| go_on(size.steps as u64, "step");
-    let mut shrunk = shrink::shrink(drawn, *seed, Some(anomaly), cancel, &mut go_on);
-    // The trial stopped at the first violation; the complete run may report a different anomaly.
-    if let Err(Unshrinkable::Another { .. }) = shrunk {
-        shrunk = shrink::shrink(drawn, *seed, None, cancel, &mut go_on);
-    }
-    shrunk.ok().map(|shrunk| shrunk.workload)
+    let mut story =
+        shrink_to_script(drawn, *seed, finding, &mut |left| _ = go_on(left, "step"), cancel)?;
+    story.script = story.script.map(|script| script.lenient());
+    Some(story)
 }

@@ -13,8 +13,8 @@ use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::OutputArgs;
 use super::progress::Progress;
-use super::run::ClusterArgs;
 use super::script::{Saved, save, script_text};
+use super::target::ClusterArgs;
 use super::workloads::load;
 use crate::campaign::prove::{
     self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,

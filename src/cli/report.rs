@@ -17,10 +17,12 @@ use super::replay::why_not_repeatable;
 use super::source::{Source, load};
 use super::writable::try_file;
 use super::{Exit, print};
-use crate::judge::{CheckedProperty, Until, combined, examine};
+use crate::campaign::nightly::{FINDINGS, Trend, has_nights};
+use crate::judge::{CheckedProperty, Headline, Until, combined, examine};
 use crate::report::{
-    SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions, diagram_count,
-    isolation_levels, junit, markdown, one_line, page, plots,
+    ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions,
+    diagram_count, fit, isolation_levels, junit, markdown, one_line, page, plots, runs_junit,
+    runs_page, trend_page,
 };
 use crate::store::{RunDir, RunInfo};
 use crate::world::WorldKind;
@@ -33,15 +35,20 @@ const EXAMPLES: &str = "Examples:
   quorate report store/20261123T201500-majority-abd-42 --junit run.xml \\
     --markdown summary.md
       for continuous integration: one test for the expected outcome, one for the
-      guarantee";
+      guarantee
+  quorate report store/* --junit all.xml
+      several runs: one page that links to their reports, and one test for each
+  quorate report nightly -o trend.html
+      a campaign, or the trend over the nights of an archive";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ReportArgs {
-    /// A run directory, whose stored verdict is shown, or a history in any format, which is checked first.
-    #[arg(value_name = "RUN|HISTORY")]
-    path: PathBuf,
-    /// File for the page (default: report.html in the run directory, or in the current directory).
+    /// Run directories, whose stored verdicts are shown; campaigns or an archive; or a history in any format, which is
+    /// checked first.
+    #[arg(required = true, value_name = "RUN|CAMPAIGN|HISTORY")]
+    paths: Vec<PathBuf>,
+    /// File for the page (default: report.html in the directory of one run or campaign, or in the current directory).
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     #[command(flatten)]
@@ -52,21 +59,98 @@ pub(super) struct ReportArgs {
     budget: BudgetArgs,
 }
 
-/// Writes the report of a run or history. The exit code does not depend on the verdict.
+/// Writes a report. The exit code does not depend on the verdict.
 pub(super) fn report(args: &ReportArgs) -> Result<Exit> {
-    let is_run = args.path.is_dir();
-    if is_run && args.reading.is_any() {
+    let paths: Vec<&Path> = args.paths.iter().map(PathBuf::as_path).collect();
+    if let Some(dir) = paths.iter().find(|path| path.is_dir() && args.reading.is_any()) {
         bail!(
             "{0} is a run, whose stored verdict is shown; expected {0}/history.jsonl to check its history with \
              these options",
-            args.path.display()
+            dir.display()
         );
     }
-    let beside = if is_run { args.path.join("report.html") } else { PathBuf::from("report.html") };
+    let beside = match paths[..] {
+        [dir] if dir.is_dir() => dir.join("report.html"),
+        _ => PathBuf::from("report.html"),
+    };
     let path = args.output.as_ref().unwrap_or(&beside);
     try_file(path).with_context(|| path.display().to_string())?;
-    let subject = if is_run { of_run(&RunDir::open(&args.path)?)? } else { of_history(args)? };
-    let stored = fs::read_to_string(&beside).ok().filter(|_| is_run && is_same_file(path, &beside));
+    match (paths.iter().find(|path| has_nights(path)), paths.iter().find(|path| !has_nights(path)))
+    {
+        (Some(campaign), Some(other)) => bail!(
+            "{} is a campaign, but {} is none; expected a report for each",
+            campaign.display(),
+            other.display()
+        ),
+        (Some(_), None) => of_nights(args, &paths, path),
+        (None, _) if paths.len() > 1 => of_runs(args, &paths, path),
+        (None, _) => of_one(args, paths[0], path, &beside),
+    }
+}
+
+/// Writes the page of campaigns or an archive. The files for continuous integration are those of the latest night.
+fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
+    let trend = Trend::read(dirs)?;
+    let night =
+        trend.nights.last().with_context(|| format!("{} has no nights yet", dirs[0].display()))?;
+    write_file(path, &trend_page(&trend))?;
+    let folders = dirs.iter().map(|dir| dir.join(FINDINGS));
+    let has_all =
+        |folder: &PathBuf| night.seen().all(|it| folder.join(format!("{}.toml", it.id)).exists());
+    let folder = folders.rev().find(has_all).unwrap_or_default();
+    let report = NightReport { night, saved: &trend.saved, folder: &folder };
+    args.ci.write(&report.junit(), &report.markdown())?;
+    print(&format!("{}: {}\n", path.display(), fit(&night.headline.to_string())))?;
+    Ok(Exit::AsExpected)
+}
+
+/// Writes a page that lists runs. One that was not checked is listed as inconclusive.
+fn of_runs(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
+    let mut runs = Vec::new();
+    for dir in dirs {
+        ensure!(
+            dir.is_dir(),
+            "{} is no run directory; expected several runs, or one history",
+            dir.display()
+        );
+        let run = RunDir::open(dir)?;
+        let verdict = run.info().map(|_| run.file("verdict.json"))?;
+        let unchecked = || {
+            let mut result = VerdictFile::default();
+            result.headline = Headline::inconclusive("the run has no verdict");
+            Ok(result)
+        };
+        let result = if verdict.exists() { VerdictFile::read(&verdict) } else { unchecked() }?;
+        let report = Some(run.file("report.html")).filter(|report| report.exists());
+        let name = dir.file_name().unwrap_or(dir.as_os_str()).to_string_lossy().into_owned();
+        runs.push(ListedRun {
+            name,
+            result,
+            report: report.map(|report| relative(&report, path)).transpose()?,
+        });
+    }
+    write_file(path, &runs_page(&runs))?;
+    let summaries: String =
+        runs.iter().map(|run| markdown(&run.name, &run.result) + "\n").collect();
+    args.ci.write(&runs_junit(&runs), &summaries)?;
+    let lines = runs.iter().map(|run| format!("{}: {}\n", fit(&run.name), one_line(&run.result)));
+    print(&format!("{}{}: {} runs\n", lines.collect::<String>(), path.display(), runs.len()))?;
+    Ok(Exit::AsExpected)
+}
+
+/// The path by which a page links to a file, so that both can be moved together.
+fn relative(file: &Path, page: &Path) -> Result<PathBuf> {
+    let page = std::path::absolute(page)?;
+    let (file, base) = (file.canonicalize()?, page.parent().unwrap_or(&page).canonicalize()?);
+    let shared = file.iter().zip(&base).take_while(|(one, other)| one == other).count();
+    Ok(base.iter().skip(shared).map(|_| "..".as_ref()).chain(file.iter().skip(shared)).collect())
+}
+
+/// Writes the report of one run or history to `path`. `beside` is its default.
+fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Result<Exit> {
+    let is_run = source.is_dir();
+    let subject = if is_run { of_run(&RunDir::open(source)?)? } else { of_history(args, source)? };
+    let stored = fs::read_to_string(beside).ok().filter(|_| is_run && is_same_file(path, beside));
     match stored {
         // Only the simulator that made the run can draw them.
         Some(stored) if diagram_count(&stored) > subject.spacetimes.len() => eprintln!(
@@ -74,7 +158,7 @@ pub(super) fn report(args: &ReportArgs) -> Result<Exit> {
              new page without them",
             path.display()
         ),
-        Some(_) => save_page(&RunDir::open(&args.path)?, &subject)?,
+        Some(_) => save_page(&RunDir::open(source)?, &subject)?,
         None => write_file(path, &page(&subject))?,
     }
     let Subject { title, result, .. } = &subject;
@@ -176,8 +260,7 @@ fn spacetimes(
 }
 
 /// The report of a history, which is checked for all conditions.
-fn of_history(args: &ReportArgs) -> Result<Subject> {
-    let path = &args.path;
+fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
     ensure_readable_twice(path)?;
     let reading = args.reading.for_history(path);
     let loaded = load(path, args.reading.format(), &reading, false)?;

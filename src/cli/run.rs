@@ -3,23 +3,19 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use clap::Args;
 use quorate_checker::{Budget, Cancel, Event, Gap, Verdict};
 use rand::TryRng as _;
 
 use super::budget::BudgetArgs;
-use super::connect::{TlsArgs, discover_for_test};
-use super::database::{DatabaseArgs, Modelled};
 use super::interrupt::Interrupt;
-use super::latencies::{apply, measured};
-use super::number::{number, rate};
+use super::number::number;
 use super::output::OutputArgs;
 use super::progress::Progress;
-use super::workloads::load;
+use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
-use crate::generator::Pace;
 use crate::judge::{checked_as, gaps_of_streamed, judge_with_grounds, streamed};
 use crate::nemesis::FaultKind;
 use crate::protocol::Object;
@@ -30,9 +26,8 @@ use crate::report::{
 use crate::rng::Seed;
 use crate::run::{self, Run, RunError, Stage, run_live, simulate_with};
 use crate::store::{HistoryFile, RunDir, RunInfo, Status};
-use crate::systems::{COMMANDS, Modes};
-use crate::time::{Nanos, SECOND, parse_duration, show_duration};
-use crate::workload::{File, Overrides, Workload};
+use crate::time::{Nanos, parse_duration, show_duration};
+use crate::workload::{Overrides, Workload};
 use crate::world::WorldKind;
 use crate::world::live::{RemoteSettings, RunPaths, enter_own_mounts};
 use crate::world::sim::Detail;
@@ -74,85 +69,25 @@ pub(super) struct RunArgs {
     workload: Option<PathBuf>,
 
     #[command(flatten)]
-    cluster: ClusterArgs,
-    /// Test an installed database instead of Quorate's own nodes: etcd, etcd@3.7, …; `quorate systems` lists all.
-    #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["like", "protocol", "r", "w"])]
-    system: Option<String>,
-    /// With --system: the program of the server, or a folder with the programs, instead of the installed ones.
-    #[arg(long, value_name = "PATH")]
-    program: Option<PathBuf>,
-    /// Test a cluster that already runs: etcd://HOST, or cassandra, consul, kafka, mongodb, mysql, nats, postgres, redis,
-    /// valkey or zookeeper. The other members are discovered. Quorate only touches data of its own, which it removes, and injects no faults unless asked.
-    #[arg(long, value_name = "URL", conflicts_with_all = ["like", "protocol", "r", "w", "system"])]
-    connect: Option<String>,
-    /// With --connect: print what would be done, and do nothing.
-    #[arg(long)]
-    dry_run: bool,
-    /// How to inject faults into a cluster that already runs: docker, podman, systemd or chaos-mesh. A workload file can
-    /// have other commands.
-    #[arg(long, value_name = "PLATFORM")]
-    commands: Option<String>,
-    #[command(flatten)]
-    tls: TlsArgs,
-    /// Test a program that speaks Maelstrom's protocol over standard input and output. The command starts one node.
-    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "system", "connect"])]
-    maelstrom: Option<String>,
-    /// The workload of Maelstrom that the program implements: lin-kv, broadcast, g-set, kafka, g-counter, pn-counter,
-    /// unique-ids, txn-list-append, txn-rw-register, lin-mutex or echo (default: lin-kv).
-    #[arg(long, value_name = "NAME", requires = "maelstrom")]
-    maelstrom_workload: Option<String>,
-    /// Consistency model or isolation level that the Maelstrom program must satisfy, such as serializable (default: the
-    /// one that Maelstrom checks).
-    #[arg(long)]
-    condition: Option<String>,
-    /// Model a cluster of a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
-    #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["protocol", "r", "w"])]
-    like: Option<String>,
-    #[command(flatten)]
-    database: DatabaseArgs,
-    /// Number of clients, each with one operation at a time.
-    #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
-    clients: Option<i64>,
-    /// Number of registers.
-    #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
-    keys: Option<i64>,
+    target: TargetArgs,
     /// Number of operations, such as 500 or 10k.
     #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
     ops: Option<i64>,
-    /// Number of operations started per second (default: each client starts one as soon as its last one completes).
-    #[arg(long, value_name = "PER_SECOND", value_parser = rate, allow_negative_numbers = true)]
-    rate: Option<f64>,
     /// Time limit, such as 30s; in virtual time if simulated.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     time_limit: Option<Nanos>,
-    /// Faults to inject, instead of the workload's: partition, crash, wipe, pause, slow-links,
-    /// clock-skew, slow-disks, full-disks, or none. Without a workload file, the default is partition,crash for
-    /// --system and partition for --maelstrom.
-    #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
-    nemesis: Option<Vec<String>>,
-    /// Seed of all random choices: a number, 0x… or a git commit (default: random).
+    /// Seed of all random choices: a number, 0x… or a git commit (default: that of the workload file, or random).
     #[arg(long)]
     seed: Option<Seed>,
     /// Where the cluster runs (default: sim; netns for an installed database, processes for an external program).
     #[arg(long, value_enum)]
     world: Option<WorldKind>,
-    /// CSV file of round-trip times between nodes or zones, as for `quorate compare`. With --system, the real links are
-    /// delayed.
-    #[arg(long, value_name = "FILE")]
-    latencies: Option<PathBuf>,
     /// For --world remote: the ssh destination of each node, in order.
     #[arg(long, value_name = "[USER@]HOST", value_delimiter = ',')]
     hosts: Vec<String>,
     /// Configuration file for ssh, instead of the user's.
     #[arg(long, value_name = "FILE", requires = "hosts")]
     ssh_config: Option<PathBuf>,
-    /// Time that a node process may take to become ready (default: 60s).
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
-    start_timeout: Option<Nanos>,
-    /// The expected outcome: linearizable, promise (whatever theory guarantees), violation, or an anomaly such as
-    /// stale-read.
-    #[arg(long, value_name = "OUTCOME")]
-    expect: Option<String>,
     /// Directory in which the run directory is created.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
@@ -162,66 +97,6 @@ pub(super) struct RunArgs {
     budget: BudgetArgs,
     #[command(flatten)]
     output: OutputArgs,
-}
-
-/// The replicas of a cluster.
-#[derive(Debug, Clone, Args)]
-pub(super) struct ClusterArgs {
-    /// Number of nodes; for a database also per region, such as us=6,eu=6.
-    #[arg(long, visible_alias = "nodes", value_name = "N", value_parser = nodes, allow_negative_numbers = true)]
-    n: Option<Nodes>,
-    /// Read quorum size (default: a majority).
-    #[arg(long, value_name = "R", value_parser = number::<i64>, allow_negative_numbers = true)]
-    r: Option<i64>,
-    /// Write quorum size (default: a majority).
-    #[arg(long, value_name = "W", value_parser = number::<i64>, allow_negative_numbers = true)]
-    w: Option<i64>,
-    /// Replication protocol: abd, lww, caspaxos, raft, … (all are listed in workloads/README.md).
-    #[arg(long)]
-    protocol: Option<String>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Nodes {
-    Count(i64),
-    ByRegion(String),
-}
-
-fn nodes(text: &str) -> Result<Nodes, String> {
-    if text.contains('=') {
-        Ok(Nodes::ByRegion(text.to_owned()))
-    } else {
-        number(text).map(Nodes::Count)
-    }
-}
-
-impl ClusterArgs {
-    /// The given options, to replace those of a workload. For a database, they describe its nodes instead.
-    pub(super) fn overrides(&self, is_database: bool) -> Result<Overrides> {
-        let (r, w, protocol) = (self.r, self.w, self.protocol.clone());
-        if is_database && (r.is_some() || w.is_some() || protocol.is_some()) {
-            bail!(
-                "--protocol, --r and --w do not apply to a database; expected --read and --write"
-            );
-        }
-        let n = match &self.n {
-            Some(Nodes::Count(count)) if !is_database => Some(*count),
-            Some(Nodes::ByRegion(text)) if !is_database => {
-                bail!("--nodes {text}: expected a number, or --like SYSTEM as well")
-            }
-            _ => None,
-        };
-        Ok(Overrides { n, r, w, protocol, ..Overrides::default() })
-    }
-
-    /// The nodes of a database.
-    pub(super) fn counts(&self) -> Vec<String> {
-        match &self.n {
-            Some(Nodes::Count(count)) => vec![count.to_string()],
-            Some(Nodes::ByRegion(text)) => text.split(',').map(str::to_owned).collect(),
-            None => Vec::new(),
-        }
-    }
 }
 
 /// How operations are recorded. By default they are kept in memory and checked at the end.
@@ -252,42 +127,14 @@ impl Keep {
 }
 
 impl RunArgs {
-    /// The faults for an external program without a workload file. `None` leaves the workload as it is.
-    fn usual_faults(&self) -> Option<Vec<String>> {
-        let faults: &[&str] = match (&self.system, &self.maelstrom) {
-            _ if self.workload.is_some() => return None,
-            (Some(_), _) => &["partition", "crash"],
-            // Nodes written for Maelstrom keep their state in memory.
-            (_, Some(_)) if self.cluster.n != Some(Nodes::Count(1)) => &["partition"],
-            _ => return None,
-        };
-        Some(faults.iter().map(ToString::to_string).collect())
-    }
-
     /// The hosts of remote nodes, if any.
     fn remote(&self) -> Option<RemoteSettings> {
         let (hosts, config) = (self.hosts.clone(), self.ssh_config.clone());
         (!hosts.is_empty()).then_some(RemoteSettings { hosts, config })
     }
 
-    fn resolve(&self) -> Result<(Workload, Option<Modelled>)> {
-        let mut file = match &self.workload {
-            None if [&self.system, &self.maelstrom, &self.connect]
-                .iter()
-                .any(|one| one.is_some()) =>
-            {
-                File::default()
-            }
-            None => File::standard(),
-            Some(path) => load(path)?,
-        };
-        let has_system = self.system.is_some() || self.connect.is_some() || file.has_system();
-        let modelled = match self.like.as_deref() {
-            None if has_system => self.database.set_up(&mut file).map(|()| None)?,
-            None if self.maelstrom.is_some() => self.database.refuse().map(|()| None)?,
-            like => self.database.simulate(like, self.cluster.counts(), &mut file)?,
-        };
-        if self.keep.record_only && !self.keep.until_violation && self.expect.is_some() {
+    fn resolve(&self) -> Result<Resolved> {
+        if self.keep.record_only && !self.keep.until_violation && self.target.expect.is_some() {
             tracing::warn!(
                 "--expect is only stored, since --record-only checks nothing without --until-violation"
             );
@@ -295,72 +142,15 @@ impl RunArgs {
         if self.keep.record_only && self.budget.budget != Budget::GENEROUS {
             tracing::warn!("--budget has no effect with --record-only");
         }
-        let of_system = |mode: &Option<String>| mode.clone().filter(|_| modelled.is_none());
-        file.apply_overrides(Overrides {
-            start_timeout: self.start_timeout,
-            system: self.system.clone(),
-            connect: self.connect.clone(),
-            commands: self.commands.clone(),
-            read: of_system(&self.database.read),
-            write: of_system(&self.database.write),
-            maelstrom: self.maelstrom.clone(),
-            maelstrom_workload: self.maelstrom_workload.clone(),
-            condition: self.condition.clone(),
-            clients: self.clients,
-            keys: self.keys,
-            ops: self.ops,
-            time_limit: self.time_limit,
-            rate: self.rate,
-            nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults()), faults)?,
-            expect: self.expect.clone(),
-            ..self.cluster.overrides(modelled.is_some())?
-        });
-        file.set_of_system(
-            "program",
-            "--program",
-            self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
-        );
-        self.tls.set_up(&mut file);
-        if self.latencies.is_some() && has_system {
-            file.set_of_system("delay_links", "--latencies", Some(true));
-        }
-        // Whatever is wrong without the cluster is found before it is contacted.
-        let mut workload = file.resolve_to_run()?;
-        if let Some(path) = &self.latencies {
-            let world = world_of(self.world, &workload)?;
-            if workload.script.is_some()
-                || !has_system && matches!(world, WorldKind::Netns | WorldKind::Remote)
-            {
-                bail!(
-                    "--latencies: these links cannot be delayed; expected --system, or --world sim or processes without a script"
-                );
-            }
-            apply(&mut workload, path, &measured(path)?)?;
-        }
-        let Some(existing) = workload.existing.as_ref().filter(|_| !self.dry_run) else {
-            return Ok((workload, modelled));
-        };
-        reject_unsupported(&workload, world_of(self.world, &workload)?)?;
-        file.set_discovered(discover_for_test(existing)?);
-        Ok((file.resolve_to_run()?, modelled))
-    }
-}
-
-/// The faults of `--nemesis`; none for `none`.
-fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
-    match named {
-        [none] if none == "none" => Ok(Some(Vec::new())),
-        _ if named.iter().any(|fault| fault == "none") => {
-            bail!("--nemesis {}: expected faults, or none alone", named.join(","))
-        }
-        _ => Ok(Some(named.to_vec())),
+        let more = Overrides { ops: self.ops, time_limit: self.time_limit, ..Overrides::default() };
+        self.target.resolve(self.workload.as_deref(), more, self.world)
     }
 }
 
 /// Runs a workload and checks its history.
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
-    let (workload, modelled) = args.resolve()?;
-    let seed = match args.seed {
+    let Resolved { workload, modelled, seed } = args.resolve()?;
+    let seed = match args.seed.or(seed) {
         Some(seed) => seed,
         // 32 bits are easier to type than 64.
         None => {
@@ -371,7 +161,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if args.keep.until_violation {
         workload.need_registers("--until-violation")?;
     }
-    if args.dry_run {
+    if args.target.dry_run {
         return plan(&workload);
     }
     if let (Some(choice), None) = (&workload.system, &workload.existing) {
@@ -441,57 +231,6 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     };
     args.output.print(|| &verdict, text)?;
     Ok(Exit::of_headline(&result.headline))
-}
-
-/// Prints what a run would do in a cluster that already runs.
-fn plan(workload: &Workload) -> Result<Exit> {
-    let Some(existing) = &workload.existing else {
-        bail!("--dry-run only applies to a cluster that already runs; expected --connect as well");
-    };
-    let mut text = String::new();
-    entry(&mut text, "connect", &format!("to {}", existing.url));
-    let members = if existing.nodes.len() == 1 { ", and test all members" } else { "" };
-    entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
-    let home = existing.system.test_data().map_or("", |test_data| test_data.home());
-    entry(&mut text, "create", &format!("{home}; remove this at the end, and touch no other data"));
-    if let Some(choice) = &workload.system {
-        let Modes { read, write, isolation } = choice.modes;
-        let isolation = isolation.map(|isolation| format!(", isolation = {}", isolation.name));
-        let modes = format!("read = {read}, write = {write}{}", isolation.unwrap_or_default());
-        entry(&mut text, "modes", &modes);
-    }
-    let clients = &workload.clients;
-    let pace = clients.pace.map_or_else(String::new, |pace| {
-        let (Pace::Poisson(interval) | Pace::Fixed(interval)) = pace;
-        format!(", {} per second", SECOND / interval.max(1))
-    });
-    let limit = show_duration(clients.time_limit);
-    entry(
-        &mut text,
-        "operate",
-        &format!(
-            "with {} clients on {} registers for {limit}{pace}",
-            clients.count, clients.registers.keys
-        ),
-    );
-    for fault in &workload.nemesis {
-        let commands = COMMANDS.iter().find(|(kind, ..)| *kind == fault.kind);
-        let Some((_, begin, end)) = commands else { continue };
-        let targets: Vec<&str> = fault.targets.iter().map(|targets| targets.name()).collect();
-        let targets = targets.join(", ");
-        let (every, lasting) = (show_duration(fault.interval), show_duration(fault.duration));
-        let [begin, end] = [begin, end].map(|name| &existing.commands[*name][..]);
-        entry(
-            &mut text,
-            fault.kind.name,
-            &format!("of {targets}, about every {every}, for about {lasting}: {begin}; then {end}"),
-        );
-    }
-    if workload.nemesis.is_empty() {
-        entry(&mut text, "faults", "none");
-    }
-    print(&text)?;
-    Ok(Exit::AsExpected)
 }
 
 /// Prints the result of a run whose history is not in memory.

@@ -15,14 +15,14 @@ const EXAMPLES: &str = "Examples:
   quorate serve
       browse the runs in store/: list, comparisons, reports and live progress
   quorate serve --store nightly --listen 127.0.0.1:0
-      another store, on any free port
+      another store, campaign or archive, on any free port
   quorate serve --listen 0.0.0.0:8017
       accessible from other machines, which can then read the whole store";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ServeArgs {
-    /// Directory that contains the runs.
+    /// Directory that contains the runs, or a campaign or an archive.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
     /// Address and port to listen on; port 0 selects a free port.

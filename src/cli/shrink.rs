@@ -47,7 +47,7 @@ pub(super) struct ShrinkArgs {
     /// A run directory, or a workload file.
     #[arg(value_name = "RUN|WORKLOAD")]
     path: PathBuf,
-    /// Seed, required for a workload file without a script.
+    /// Seed, required for a workload file without a script or a seed.
     #[arg(long)]
     seed: Option<Seed>,
     /// Anomaly to preserve (default: the most relevant one).
@@ -83,8 +83,9 @@ impl ShrinkArgs {
             }
             return Ok((workload, seed));
         }
-        let workload = load(&self.path)?.resolve()?;
-        match (self.seed, &workload.script) {
+        let file = load(&self.path)?;
+        let workload = file.resolve()?;
+        match (self.seed.or(file.seed()), &workload.script) {
             (Some(seed), _) => Ok((workload, seed)),
             (None, Some(_)) => Ok((workload, Seed(0))),
             (None, None) => bail!("a workload file needs a seed; expected --seed"),

@@ -8,15 +8,16 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::Cancel;
 
-use super::Exit;
-use super::database::DatabaseArgs;
 use super::interrupt::Interrupt;
-use super::live;
+use super::nights::{Nights, lock_store};
 use super::number::number_in;
 use super::outcome::{Outcome, OutcomeArgs};
 use super::progress::Progress;
-use super::workloads::load;
+use super::regress::Suite;
+use super::target::{self, TargetArgs};
+use super::{Exit, live};
 use crate::campaign::calibrate::Power;
+use crate::campaign::nightly::{About, Campaign, Lock, Night};
 use crate::campaign::torture::live::LiveCampaign;
 use crate::campaign::torture::{
     self, CampaignManifest, CampaignStore, Plan, Row, Shard, Stop, Tally,
@@ -24,7 +25,7 @@ use crate::campaign::torture::{
 use crate::report::{counted, detection_power};
 use crate::rng::Seed;
 use crate::time::{Nanos, parse_duration};
-use crate::workload::{File as WorkloadFile, Overrides, Workload, slug};
+use crate::workload::{Overrides, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate torture --runs 1000
@@ -38,6 +39,8 @@ const EXAMPLES: &str = "Examples:
   quorate torture workloads/first-steps/stale-read.toml --runs 200 \\
     --store ci --junit torture.xml
       for continuous integration
+  quorate torture --like cassandra --rf 3 --runs 200 --archive nights
+      one of many nights: with new seeds, after the findings of earlier nights
 
 Each seed gets a guided search: short runs whose faults follow the steps of
 nodes, and which branch at near misses. Then comes one whole run, for which
@@ -46,16 +49,18 @@ and registers, and all latencies; the cluster and its guarantee stay the same.
 At the end of each run all faults are healed, and every client must then be able
 to read and write.
 
-Workloads of real systems and external programs run in real time, each run on a
-new cluster: see docs/torturing-real-systems.md.";
+Real systems and external programs run in real time: see
+docs/torturing-real-systems.md. For --archive and --known, see docs/nightly.md.";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct TortureArgs {
     /// Workload files (default: majority quorums).
     workloads: Vec<PathBuf>,
+    #[command(flatten)]
+    target: TargetArgs,
     /// Total number of runs of all shards and workloads.
-    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX), required_unless_present = "time")]
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX), required_unless_present_any = ["time", "dry_run"])]
     runs: Option<u64>,
     /// Time limit, such as 30m; if it ends the campaign before --runs, the result is inconclusive.
     #[arg(long = "time-limit", alias = "time", value_name = "TIME", value_parser = parse_duration)]
@@ -69,12 +74,16 @@ pub(super) struct TortureArgs {
     /// Shard of the campaign to run here, such as 3/8.
     #[arg(long, value_name = "NUMBER/COUNT", default_value_t = Shard::WHOLE)]
     shard: Shard,
-    /// Seed of the first run, from which others count up: a number, 0x… or a git commit.
-    #[arg(long, value_name = "SEED", default_value = "1")]
-    seed_from: Seed,
-    /// Directory for the campaign.
-    #[arg(long, value_name = "DIR", default_value = "torture")]
-    store: PathBuf,
+    /// Seed of the first run, from which others count up: a number, 0x… or a git commit (default: 1; with --archive, a
+    /// new one).
+    #[arg(long, value_name = "SEED")]
+    seed_from: Option<Seed>,
+    /// Directory for the campaign (default: torture; with --archive, one in the archive).
+    #[arg(long, value_name = "DIR")]
+    store: Option<PathBuf>,
+    /// Folder of saved findings, which run first as regression tests, like those of the archive.
+    #[arg(long, value_name = "DIR")]
+    regressions: Option<PathBuf>,
     /// File of `quorate calibrate --save`, to report how likely these runs were to catch bugs.
     #[arg(long, value_name = "FILE")]
     calibration: Option<PathBuf>,
@@ -86,56 +95,39 @@ pub(super) struct TortureArgs {
     /// Most runs with fewer faults to shrink a workload's first failure, after the time limit (default: 12).
     #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
     shrink_runs: Option<u64>,
-    /// Model a cluster of a database instead of the workloads': cassandra, riak, etcd, redis, kafka, …
-    #[arg(long, value_name = "SYSTEM")]
-    like: Option<String>,
-    /// Number of its nodes, in total or per region (default: one for each replica).
-    #[arg(long, value_name = "N", value_delimiter = ',')]
-    nodes: Vec<String>,
-    #[command(flatten)]
-    database: DatabaseArgs,
 }
 
 impl TortureArgs {
-    /// A workload with the cluster of the database, if one is named. It is only expected to keep its guarantee.
-    fn resolve(&self, mut file: WorkloadFile, path: Option<&Path>) -> Result<Workload> {
-        if self.database.simulate(self.like.as_deref(), self.nodes.clone(), &mut file)?.is_none() {
-            if !self.nodes.is_empty() {
-                bail!("--nodes describes a database; expected --like SYSTEM as well");
-            }
-            return Ok(file.resolve_to_run()?);
+    /// A workload with the options applied. The model of a database is only expected to keep its guarantee.
+    fn resolve(&self, path: Option<&Path>) -> Result<Workload> {
+        let expect = (self.target.is_model() && path.is_none()).then(|| "promise".to_owned());
+        let more = Overrides { expect, ..Overrides::default() };
+        let workload = self.target.resolve(path, more, None)?.workload;
+        if !self.target.is_model() {
+            return Ok(workload);
         }
-        if path.is_none() {
-            file.apply_overrides(Overrides {
-                expect: Some("promise".to_owned()),
-                ..Overrides::default()
-            });
-        }
-        let workload = file.resolve_to_run()?;
         let stem = path.and_then(Path::file_stem).unwrap_or_default().to_string_lossy();
-        // Findings are files that are named after their workload.
         Ok(Workload { name: slug(&format!("{stem} {}", workload.name)), ..workload })
     }
 
     fn plan(&self) -> Result<Plan> {
         let mut workloads = Vec::new();
         for path in &self.workloads {
-            workloads.push(self.resolve(load(path)?, Some(path))?);
+            workloads.push(self.resolve(Some(path))?);
         }
         if workloads.is_empty() {
-            workloads.push(self.resolve(WorkloadFile::standard(), None)?);
+            workloads.push(self.resolve(None)?);
         }
-        let mut names: Vec<&str> =
-            workloads.iter().map(|workload| workload.name.as_str()).collect();
+        // Files and findings are named after them.
+        let mut names: Vec<String> =
+            workloads.iter().map(|workload| slug(&workload.name)).collect();
         names.sort_unstable();
-        if let Some(twice) =
-            names.windows(2).find_map(|pair| (pair[0] == pair[1]).then_some(pair[0]))
-        {
+        if let Some([twice, _]) = names.windows(2).find(|pair| pair[0] == pair[1]) {
             bail!("duplicate workload name {twice}; expected distinct names");
         }
         Ok(Plan {
             workloads,
-            first: self.seed_from,
+            first: self.seed_from.unwrap_or(Seed(1)),
             trials: self.runs,
             shard: self.shard,
             ops: self.ops.unwrap_or(1000),
@@ -154,6 +146,20 @@ impl TortureArgs {
         are_real.then(|| live::prepare(&mut plan.workloads, self.run_time, self.jobs)).transpose()
     }
 
+    /// The directory of the campaign, locked. A night of an archive gets its first seed there.
+    fn store(&self, plan: &mut Plan, nights: &Nights) -> Result<(PathBuf, Lock)> {
+        if let (Some(archive), None) = (nights.target(), &self.store) {
+            let (manifest, label) =
+                (CampaignManifest::of(plan), nights.label().unwrap_or_default());
+            let (dir, lock, first) = archive.begin(&manifest, self.seed_from.is_some(), label)?;
+            plan.first = first;
+            return Ok((dir, lock));
+        }
+        let dir = self.store.clone().unwrap_or_else(|| PathBuf::from("torture"));
+        let lock = lock_store(&dir)?;
+        Ok((dir, lock))
+    }
+
     fn jobs(&self) -> usize {
         let cores = || available_parallelism().map_or(1, usize::from);
         self.jobs.map_or_else(cores, usize::from)
@@ -162,15 +168,43 @@ impl TortureArgs {
 
 /// Runs the trials that are not in the store yet, and reports the result of all.
 pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
+    let nights = args.outcome.nights.open(args.shard == Shard::WHOLE)?;
+    let is_elsewhere = args.shard != Shard::WHOLE || args.store.is_some();
+    if nights.archive.is_some() && is_elsewhere && args.seed_from.is_none() {
+        bail!(
+            "--archive with --shard or --store would repeat the same seeds every night; expected --seed-from as well"
+        );
+    }
     let mut plan = args.plan()?;
-    crate::compat::campaign::keep_variants(&args.store, &mut plan.workloads);
+    if args.target.dry_run {
+        return plan.workloads.into_iter().try_fold(Exit::AsExpected, |_, mut workload| {
+            workload.clients.time_limit = args.run_time.unwrap_or(workload.clients.time_limit);
+            target::plan(&workload)
+        });
+    }
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
     let calibration =
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;
+    let mut suite = Suite::of_folder(args.regressions.as_deref(), &plan.workloads, args.jobs)?;
     let interrupt = Interrupt::listen()?;
+    let (dir, _lock) = args.store(&mut plan, &nights)?;
+    crate::compat::campaign::keep_variants(&dir, &mut plan.workloads);
+    let mut about = nights.labelled(About::of(&dir)?);
     let (mut store, mut rows) =
-        CampaignStore::open(&args.store, &CampaignManifest::of(&plan), &plan.workloads)?;
-    let limit = interrupt.limit(args.time.map(Duration::from_nanos));
+        CampaignStore::open(&dir, &CampaignManifest::of(&plan), &plan.workloads)?;
+    Night::reopen(&dir)?;
+    about.save(&dir)?;
+    nights.recover(interrupt)?;
+    let (begun, time) = (Instant::now(), args.time.map(Duration::from_nanos));
+    if args.shard.number == 1 {
+        suite.add_archive(&nights, &plan)?;
+        // Otherwise a rare finding could leave no time to look for others.
+        let limit = interrupt.limit(time.map(|time| time / 2));
+        let done = suite.run_before_campaign(&dir, limit.cancel(), quiet);
+        limit.end();
+        done?;
+    }
+    let limit = interrupt.limit(time.map(|time| time.saturating_sub(begun.elapsed())));
     let (tally, time) =
         match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
             Some(real) => (live::run(&real, &plan, &mut store, &mut rows, quiet)?, None),
@@ -190,8 +224,18 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     }
     let missing = store.manifest().missing_runs(&tally, stop);
     let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));
-    let Plan { workloads, .. } = plan;
-    args.outcome.report(Outcome { workloads, store, tally, missing, power, time }, interrupt)
+    about.seconds += begun.elapsed().as_secs_f64();
+    about.save(&dir)?;
+    let (Plan { workloads, .. }, failed) = (plan, failed_rows(&dir)?);
+    let campaign =
+        Campaign { dir, manifest: store.manifest().clone(), workloads, tally, failed, missing };
+    let outcome = Outcome { campaign, store, power, time, is_temporary: false };
+    let concluded = outcome.conclude(&nights, interrupt, quiet)?;
+    args.outcome.print(&concluded, &nights)
+}
+
+fn failed_rows(dir: &Path) -> Result<Vec<Row>> {
+    Ok(torture::read_rows(dir)?.0.into_iter().filter(Row::is_failure).collect())
 }
 
 /// Runs simulated trials. Also returns [`Outcome::time`], unless there were none left.

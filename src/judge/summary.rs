@@ -1,6 +1,8 @@
 //! A faster judgement for campaigns: single-threaded, without the details of a full report.
 
-use quorate_checker::{Anomaly, Assessment, Budget, Consistency, Decision, Finding, Gap, Verdict};
+use quorate_checker::{
+    Anomaly, Assessment, Budget, Consistency, Decision, Explanation, Finding, Gap, Verdict,
+};
 
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
@@ -44,12 +46,13 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
     summarize_with_grounds(workload, run, budget).0
 }
 
-/// Like [`summarize`], but also returns the assessment of the guarantee that the headline follows from.
+/// Like [`summarize`], but also returns the assessment of the guarantee that the headline follows from, and the
+/// explanation of the first anomaly.
 pub(crate) fn summarize_with_grounds(
     workload: &Workload,
     run: Run,
     budget: Budget,
-) -> (Summary, Assessment) {
+) -> (Summary, Assessment, Option<Explanation>) {
     let object = workload.clients.registers.object;
     let promise = workload.promise();
     let condition = promise.condition;
@@ -66,7 +69,7 @@ pub(crate) fn summarize_with_grounds(
     } = Prechecked::at(workload, run, budget, false);
     let mut hierarchy = Hierarchy::default();
     let mut verdict = Verdict::Valid;
-    let mut found: Vec<(Anomaly, String)> = Vec::new();
+    let mut found: Vec<(Anomaly, (String, Explanation))> = Vec::new();
     let results = examine_alone(&recorded, least(object, budget), until(workload));
     for (number, result) in results.into_iter().enumerate() {
         verdict = verdict.max(result.verdict());
@@ -79,8 +82,9 @@ pub(crate) fn summarize_with_grounds(
                 |(consistency, _): &(_, Decision)| condition.consistencies().contains(consistency);
             hierarchy.add(consistencies.into_iter().filter(guaranteed).collect());
         }
-        if let Finding::Invalid { anomaly, .. } = result.finding {
-            found.push((anomaly, result.key.map(|key| key.to_string()).unwrap_or_default()));
+        if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
+            let key = result.key.map(|key| key.to_string()).unwrap_or_default();
+            found.push((anomaly, (key, explanation)));
         }
     }
     found.sort_by_key(|(anomaly, _)| most_telling(workload.expect, *anomaly));
@@ -99,18 +103,19 @@ pub(crate) fn summarize_with_grounds(
         recovery,
     }
     .judge(workload, &promise, &mut evidence);
+    let (key, explanation) = found.into_iter().next().map(|(_, first)| first).unzip();
     let summary = Summary {
         as_expected: headline.met(),
         headline,
         verdict,
         judgement,
-        key: found.into_iter().next().map(|(_, key)| key),
+        key,
         is_stuck: recovery.is_some_and(|recovery| is_stuck(workload, recovery)),
         anomalies,
         symptoms,
         evidence,
     };
-    (summary, assessment)
+    (summary, assessment, explanation)
 }
 
 /// The gaps in the evidence of a run whose history is not in memory.

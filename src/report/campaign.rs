@@ -19,7 +19,10 @@ pub fn campaign_text(
 ) -> String {
     let mut out = wrap(&headline.to_string(), 0, 2);
     out.push('\n');
-    let names: Vec<&str> = workloads.iter().map(|workload| workload.name.as_str()).collect();
+    // A shard may have no runs of some.
+    let has_runs = |(index, _): &(usize, &Workload)| tally.trials == 0 || tally.runs_of(*index) > 0;
+    let names: Vec<&str> =
+        workloads.iter().enumerate().filter(has_runs).map(|(_, it)| it.name.as_str()).collect();
     entry(&mut out, "runs", &format!("{} of {}", grouped(tally.trials), names.join(", ")));
     entry(&mut out, "operations", &grouped(tally.ops));
     if tally.branches > 0 {
@@ -40,7 +43,7 @@ pub fn campaign_text(
     }
     for group in &tally.groups {
         out += &format!("\n{}\n", title(workloads, group));
-        entry(&mut out, "first", &format!("seed {}", group.seed));
+        entry(&mut out, "first", &format!("seed {} of the campaign", group.seed));
         if let Some(file) = &group.file {
             entry(&mut out, "reproduce", &format!("quorate run {file}"));
         }
@@ -56,7 +59,10 @@ fn coverage(tally: &Tally) -> String {
             "{so_far}, none of them new in the last {last} runs: more seeds are unlikely to help"
         );
     }
-    format!("{so_far}, the last new one {} ago", counted(tally.nothing_new, "run"))
+    match tally.nothing_new {
+        0 => format!("{so_far}, and the last run added more"),
+        runs => format!("{so_far}, the last new one {} ago", counted(runs, "run")),
+    }
 }
 
 fn title(workloads: &[Workload], group: &Group) -> String {
@@ -87,7 +93,7 @@ pub fn campaign_junit(workloads: &[Workload], tally: &Tally, missing: Option<&st
             .filter(|group| group.workload_index == workload_index && group.is_failure)
             .map(|group| reproduction(workloads, group))
             .collect();
-        test_case(&workload.name, &headline, &headline.text, &failures.join("\n"))
+        test_case(("torture", &workload.name), 0.0, &headline, &headline.text, &failures.join("\n"))
     });
     suite("torture", &cases.collect::<Vec<_>>())
 }

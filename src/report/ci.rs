@@ -16,33 +16,57 @@ pub fn one_line(result: &VerdictFile) -> String {
 
 /// A test of a JUnit file.
 pub(super) struct TestCase {
-    exit_code: u8,
+    /// `None` if it is skipped.
+    exit_code: Option<u8>,
+    seconds: f64,
     markup: Markup,
 }
 
+/// The class and the name of a test.
+type Name<'a> = (&'a str, &'a str);
+
+impl TestCase {
+    fn new((class, name): Name, seconds: f64, exit_code: Option<u8>, result: &Markup) -> Self {
+        let markup = html! {
+            testcase name=(fit(name)) classname={ "quorate." (fit(class)) } time=(format!("{seconds:.3}")) { (result) }
+        };
+        Self { exit_code, seconds, markup }
+    }
+
+    /// A test whose result does not count, for this reason.
+    pub(super) fn skipped(name: Name, seconds: f64, why: &str) -> Self {
+        Self::new(name, seconds, None, &html! { skipped message=(fit(why)) {} })
+    }
+}
+
 /// A test that passes or fails with its headline. An inconclusive result is an error.
-pub(super) fn test_case(name: &str, headline: &Headline, message: &str, details: &str) -> TestCase {
+pub(super) fn test_case(
+    name: Name,
+    seconds: f64,
+    headline: &Headline,
+    message: &str,
+    details: &str,
+) -> TestCase {
     let exit_code = headline.exit_code();
-    let markup = html! {
-        testcase name=(fit(name)) {
-            @match exit_code {
-                0 => {}
-                1 => failure message=(fit(message)) { (fit_lines(details)) }
-                _ => error message=(fit(message)) { (fit_lines(details)) }
-            }
+    let result = html! {
+        @match exit_code {
+            0 => {}
+            1 => failure message=(fit(message)) { (fit_lines(details)) }
+            _ => error message=(fit(message)) { (fit_lines(details)) }
         }
     };
-    TestCase { exit_code, markup }
+    TestCase::new(name, seconds, Some(exit_code), &result)
 }
 
 /// A suite of tests as JUnit XML. <https://github.com/testmoapp/junitxml>
 pub(super) fn suite(name: &str, cases: &[TestCase]) -> String {
-    let failures = cases.iter().filter(|case| case.exit_code == 1).count();
-    let errors = cases.iter().filter(|case| case.exit_code > 1).count();
+    let count = |exit_code| cases.iter().filter(|case| case.exit_code == exit_code).count();
+    let (failures, errors, skipped) = (count(Some(1)), count(Some(2)), count(None));
+    let time = format!("{:.3}", cases.iter().fold(0.0, |sum, case| sum + case.seconds));
     let suite = html! {
         (PreEscaped("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"))
-        testsuites name="quorate" tests=(cases.len()) failures=(failures) errors=(errors) {
-            testsuite name=(fit(name)) tests=(cases.len()) failures=(failures) errors=(errors) {
+        testsuites name="quorate" tests=(cases.len()) failures=(failures) errors=(errors) time=(time) {
+            testsuite name=(fit(name)) tests=(cases.len()) failures=(failures) errors=(errors) skipped=(skipped) time=(time) {
                 @for case in cases { (case.markup) }
             }
         }
@@ -52,10 +76,15 @@ pub(super) fn suite(name: &str, cases: &[TestCase]) -> String {
 
 /// The result as JUnit XML, with one test.
 pub fn junit(title: &str, result: &VerdictFile) -> String {
+    suite(title, &[run_case(title, result)])
+}
+
+/// The test of a run, whose time is virtual if it was simulated.
+pub(super) fn run_case(title: &str, result: &VerdictFile) -> TestCase {
     let details = result.counterexamples().next().map(text).unwrap_or_default();
     let name = result.expected.as_ref().map(|expected| format!("expected {expected}"));
-    let name = name.as_deref().unwrap_or("valid");
-    suite(title, &[test_case(name, &result.headline, &result.headline.to_string(), &details)])
+    let (name, seconds) = (name.as_deref().unwrap_or("valid"), result.duration_ns as f64 / 1e9);
+    test_case((title, name), seconds, &result.headline, &result.headline.to_string(), &details)
 }
 
 /// The result as Markdown. Texts from a history are put in code blocks, where markup has no effect.
@@ -83,7 +112,7 @@ fn text(counterexample: &Counterexample) -> String {
 }
 
 /// Escapes Markdown.
-fn plain(text: &str) -> String {
+pub(super) fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -97,7 +126,7 @@ fn plain(text: &str) -> String {
 }
 
 /// A code block whose fence is longer than any run of backticks in the text.
-fn block(text: &str) -> String {
+pub(super) fn block(text: &str) -> String {
     let text = fit_lines(text);
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);

@@ -10,12 +10,14 @@ mod deployment;
 mod faults;
 mod html;
 mod markup;
+mod nights;
 mod plots;
 mod promise;
 mod quorum;
 mod quorum_svg;
 mod recommend;
 mod run_gaps;
+mod runs;
 mod spacetime;
 mod staleness;
 mod tested;
@@ -39,6 +41,10 @@ pub(crate) use deployment::{Explained, assumed, required};
 pub use faults::{FaultSpan, Faults};
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
 pub(crate) use html::{diagram_count, policy_of};
+pub(crate) use nights::{
+    NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
+    trend_policy,
+};
 pub use plots::{AxisUnit, Plot, Series, plots};
 pub use promise::{guarantee_json, guarantee_text, survival};
 pub use quorum::{explained, explained_json};
@@ -46,6 +52,7 @@ pub use quorum_svg::drawing;
 pub use recommend::Recommendation;
 pub(crate) use recommend::{Background, measured_requirements, unmet_in_simulation};
 pub(crate) use run_gaps::{gaps_of_run, save_gaps};
+pub(crate) use runs::{ListedRun, runs_junit, runs_page};
 pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
 pub(crate) use text::judged_with_timing;

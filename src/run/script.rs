@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use quorate_checker::Verdict;
+
 use super::faults::Faults;
 use super::{NodeAssignment, ResponseCounts, Run};
 use crate::client::{Operation, classify};
@@ -12,17 +14,33 @@ use crate::time::Nanos;
 use crate::timing::Timing;
 use crate::workload::Workload;
 use crate::world::Completion;
-use crate::world::scheduler::{Script, Step, TakenStep};
+use crate::world::scheduler::{Script, ScriptRun, Step, TakenStep};
 use crate::world::trace::Recording;
 
 /// Runs a script. The result does not depend on a seed.
 pub(super) fn perform(
     workload: &Workload,
     script: &Script,
+    recorder: Recorder<'_>,
+) -> Result<Run, RecordError> {
+    const CHECKED: &str = "resolving a workload checks its script";
+    let config = Arc::new(workload.config.clone());
+    let mut script_run = script.perform(&config).expect(CHECKED);
+    if script.is_lenient() {
+        let as_written = record(workload, &script_run, Recorder::new(None).checking())?;
+        // Further steps would only lengthen the story of a violation.
+        if as_written.verdict != Some(Verdict::Invalid) {
+            script_run = script.perform_and_heal(&config).expect(CHECKED);
+        }
+    }
+    record(workload, &script_run, recorder)
+}
+
+fn record(
+    workload: &Workload,
+    script_run: &ScriptRun,
     mut recorder: Recorder<'_>,
 ) -> Result<Run, RecordError> {
-    let script_run = script.perform(&Arc::new(workload.config.clone()));
-    let script_run = script_run.expect("resolving a workload checks its script");
     let mut under_way: BTreeMap<u32, (Operation, Nanos)> = BTreeMap::new();
     let (mut faults, mut asked) = (Faults::default(), BTreeMap::new());
     for TakenStep { at, step, completions } in &script_run.steps {
@@ -59,7 +77,7 @@ pub(super) fn perform(
         timing: Timing::default(),
         seen: ResponseCounts::default(),
         stopped_at: None,
-        trace: Some(Recording::of_script(&script_run)),
+        trace: Some(Recording::of_script(script_run)),
         coverage: None,
     })
 }

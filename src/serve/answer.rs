@@ -87,7 +87,7 @@ fn text_answer(kind: &'static str, text: String) -> Response {
 }
 
 /// The response with HTML whose scripts and styles are limited by `policy`.
-fn html_answer(text: String, policy: &str) -> Response {
+pub(super) fn html_answer(text: String, policy: &str) -> Response {
     let mut answer = text_answer("text/html; charset=utf-8", text);
     let policy = HeaderValue::from_str(policy).expect("a policy of ours");
     answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);

@@ -80,15 +80,33 @@ impl RunIndex {
         Ok(Self { root })
     }
 
+    pub(super) fn root(&self) -> &Path {
+        &self.root
+    }
+
     /// All runs, the latest first.
     pub(super) fn entries(&self) -> Vec<Entry> {
+        self.names().iter().filter_map(|name| self.entry(name)).collect()
+    }
+
+    /// The names of the campaigns and archives among them.
+    pub(super) fn campaigns(&self) -> Vec<String> {
+        let is_one = |name: &String| {
+            ["campaign.json", "archive.json"]
+                .iter()
+                .any(|file| self.plain_file(&[name, file]).is_some())
+        };
+        self.names().into_iter().filter(is_one).collect()
+    }
+
+    fn names(&self) -> Vec<String> {
         let mut names: Vec<String> = fs::read_dir(&self.root)
             .into_iter()
             .flatten()
             .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
             .collect();
         names.sort_unstable_by(|a, b| b.cmp(a));
-        names.iter().filter_map(|name| self.entry(name)).collect()
+        names
     }
 
     /// The run with this name, if it exists.

@@ -9,6 +9,7 @@ use super::page::{Page, badge, headline};
 use super::{address_of, counted_by, encoded};
 use crate::report::fit;
 use crate::time::show_duration;
+use crate::workload::Workload;
 
 /// Number of runs per page.
 const PAGE_LENGTH: usize = 100;
@@ -51,13 +52,18 @@ impl Filters {
     }
 }
 
-pub(super) fn page(entries: &[Entry], filters: &Filters) -> Page {
+pub(super) fn page(entries: &[Entry], campaigns: &[String], filters: &Filters) -> Page {
     let wanted: Vec<&Entry> = entries.iter().filter(|entry| filters.wants(entry)).collect();
     let page_count = wanted.len().div_ceil(PAGE_LENGTH).max(1);
     let number = filters.page.parse::<usize>().unwrap_or(1).clamp(1, page_count);
     let shown = wanted.iter().skip((number - 1) * PAGE_LENGTH).take(PAGE_LENGTH);
     let body = html! {
         header { h1 { "Runs" } (filter_form(entries, filters)) }
+        @if !campaigns.is_empty() {
+            section { h2 { "Campaigns" } ul {
+                @for name in campaigns { li { a href={ "/campaigns/" (encoded(name)) } { (fit(name)) } } }
+            } }
+        }
         @if wanted.is_empty() {
             section { p { "No runs found. Start one with " code { "quorate run" } "." } }
         } @else {
@@ -66,7 +72,7 @@ pub(super) fn page(entries: &[Entry], filters: &Filters) -> Page {
                     div.tools { button { "Compare two selected runs" } span.note { (wanted.len()) " runs" } }
                     table.runs {
                         thead { tr {
-                            th {} th { "workload" } th { "configuration" } th { "verdict" }
+                            th {} th { "workload" } th { "configuration and faults" } th { "verdict" }
                             th { "headline" } th { "world" } th.number { "events" } th.number { "duration" }
                             th { "started" }
                         } }
@@ -85,12 +91,21 @@ fn row(entry: &Entry) -> Markup {
     let info = entry.info.as_ref();
     let events = info.filter(|info| info.events > 0).map(|info| info.events.to_string());
     let took = entry.result().map(|result| result.duration_ns).filter(|took| *took > 0);
+    let is_repeated = entry.workload.as_ref().is_some_and(Workload::is_named_after_cluster);
+    let faults = entry.workload.as_ref().map_or(String::new(), |workload| {
+        let names: Vec<&str> = workload.nemesis.iter().map(|fault| fault.kind.name).collect();
+        match (&workload.script, &names[..]) {
+            (Some(_), _) => "script".to_owned(),
+            (None, []) => "no faults".to_owned(),
+            (None, names) => names.join(", "),
+        }
+    });
     html! {
         tr {
             td { input type="checkbox" name="run" value=(entry.name) aria-label={ "Compare " (title) }; }
             td.title { a href=(address_of(&entry.name)) { (title) }
-                @if let Some(info) = info { span.note { " seed " (info.seed) } } }
-            td { (fit(&entry.configuration)) }
+                @if let Some(info) = info { " " span.note.time { "seed " (info.seed) } } }
+            td { @if !is_repeated { div { (unbroken(&fit(&entry.configuration))) } } div.note { (faults) } }
             td { (badge(&entry.state)) }
             td { (headline(entry)) }
             td { @if let Some(info) = info { (info.world.name()) } }
@@ -99,6 +114,11 @@ fn row(entry: &Entry) -> Markup {
             td.time { @if let Some(info) = info { (fit(&info.started).replace(['T', 'Z'], " ")) } }
         }
     }
+}
+
+/// A text whose lines only break after commas.
+fn unbroken(text: &str) -> Markup {
+    html! { @for part in text.split_inclusive(", ") { span.part { (part.trim_end()) } " " } }
 }
 
 fn filter_form(entries: &[Entry], filters: &Filters) -> Markup {

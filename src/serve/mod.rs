@@ -34,7 +34,9 @@ use hyper_util::server::graceful::GracefulShutdown;
 use percent_encoding::percent_decode_str;
 use tokio::net::TcpListener;
 
-use answer::{Hosts, Response, empty_answer, json_answer, page_answer, refusal};
+use crate::campaign::nightly::{Trend, has_nights};
+use crate::report::{trend_page, trend_policy};
+use answer::{Hosts, Response, empty_answer, html_answer, json_answer, page_answer, refusal};
 use follow::Followers;
 use index::RunIndex;
 
@@ -121,6 +123,8 @@ async fn route(site: Arc<Site>, request: &Request<Incoming>) -> Answered {
     let parts = parts.map_err(|_| (StatusCode::BAD_REQUEST, "the path is not UTF-8".to_owned()))?;
     let parts: Vec<&str> = parts.iter().map(AsRef::as_ref).collect();
     match *parts {
+        [""] if has_nights(site.index.root()) => nights(site, None).await,
+        ["campaigns", name] => nights(site, Some(name.to_owned())).await,
         [""] => list(site, parameters).await,
         ["compare"] => compare(site, parameters).await,
         ["runs", name] => run(site, name.to_owned()).await,
@@ -140,8 +144,24 @@ async fn route(site: Arc<Site>, request: &Request<Incoming>) -> Answered {
 
 async fn list(site: Arc<Site>, parameters: Parameters) -> Answered {
     let filters = list::Filters::of(&parameters);
-    let page = blocking(move || Ok(list::page(&site.index.entries(), &filters))).await?;
+    let page =
+        blocking(move || Ok(list::page(&site.index.entries(), &site.index.campaigns(), &filters)))
+            .await?;
     Ok(page_answer(&page))
+}
+
+/// The page of the campaign or archive with this name in the store, or of the store itself.
+async fn nights(site: Arc<Site>, name: Option<String>) -> Answered {
+    let page = blocking(move || {
+        let dir = match name {
+            None => site.index.root().to_owned(),
+            Some(name) if site.index.campaigns().contains(&name) => site.index.root().join(name),
+            Some(_) => return Err(missing("there is no such campaign")),
+        };
+        let trend = Trend::read(&[&dir]);
+        Ok(trend_page(&trend.map_err(|error| (StatusCode::CONFLICT, format!("{error:#}")))?))
+    });
+    Ok(html_answer(page.await?, &format!("{}; frame-ancestors 'none'", trend_policy())))
 }
 
 async fn run(site: Arc<Site>, name: String) -> Answered {

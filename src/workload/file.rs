@@ -13,6 +13,7 @@ use super::vocabulary::{DatabaseConfig, Translation};
 use crate::compat;
 use crate::latency::Latency;
 use crate::protocol::{Durability, Protocol, in_plain_words, typed};
+use crate::rng::Seed;
 use crate::systems::{COMMANDS, Existing, STATEMENTS, VERIFY};
 use crate::time::{Nanos, exact_duration, parse_duration};
 
@@ -27,6 +28,7 @@ pub struct File {
     pub(super) terms: Option<DatabaseConfig>,
     /// The cluster of the URL, once it has been discovered.
     pub(super) discovered: Option<Existing>,
+    seed: Option<Seed>,
 }
 
 /// The path and text of a workload file, to locate errors.
@@ -52,7 +54,13 @@ impl File {
             place: source.place(error.span()),
             problem: in_plain_words(error.message()),
         })?;
-        let RawWorkload { name, about, expect, script, nemesis, .. } = raw;
+        let RawWorkload { name, about, expect, script, seed, nemesis, .. } = raw;
+        let seed = seed.map(|Field { value, place }| {
+            // TOML has no integers beyond 2^63, so a seed may be a string.
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            text.parse().map_err(|problem: String| source.error(&place, "seed", problem))
+        });
+        let seed = seed.transpose()?;
         let tables = [
             ("system", raw.system),
             ("sql", raw.sql),
@@ -95,7 +103,12 @@ impl File {
                 );
             }
         }
-        Ok(Self { source, fields, nemesis, terms: None, discovered: None })
+        Ok(Self { source, fields, nemesis, terms: None, discovered: None, seed })
+    }
+
+    /// The seed of runs for which no other one is given.
+    pub fn seed(&self) -> Option<Seed> {
+        self.seed
     }
 
     /// Replaces the cluster by the translation of a real system's configuration, and returns caveats about it.
@@ -485,6 +498,10 @@ struct RawWorkload {
     about: Option<Field<toml::Value>>,
     expect: Option<Field<toml::Value>>,
     script: Option<Field<toml::Value>>,
+    seed: Option<Field<toml::Value>>,
+    /// What a campaign has recorded about a finding. It has no effect on a run.
+    #[serde(rename = "finding")]
+    _finding: Option<toml::Table>,
     #[serde(default)]
     system: Table,
     #[serde(default)]

@@ -12,6 +12,7 @@ use crate::nemesis::{FaultSchedule, SettingUnit};
 use crate::program::{Interface, Program};
 use crate::protocol::{Levels, Setting};
 use crate::quorum::Zone;
+use crate::rng::Seed;
 use crate::systems::SystemWithModes;
 use crate::time::{Nanos, SECOND, exact_duration};
 use crate::world::Bandwidth;
@@ -25,6 +26,12 @@ impl Workload {
         let mut text = String::new();
         self.write(&mut text).expect("writing to memory");
         text
+    }
+
+    /// Like [`Self::to_toml`], with the seed that `quorate run` uses by default.
+    pub(crate) fn to_toml_with_seed(&self, Seed(seed): Seed) -> String {
+        let quote = if i64::try_from(seed).is_ok() { "" } else { "\"" };
+        format!("seed = {quote}{seed}{quote}\n{}", self.to_toml())
     }
 
     fn write(&self, out: &mut String) -> fmt::Result {

@@ -127,7 +127,7 @@ impl Sample {
         let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
         let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
         let history = (run.history.clone(), run.events.clone());
-        let (summary, assessment) =
+        let (summary, assessment, _) =
             summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let is_broken = summary.judgement == Judgement::Broken;
         (is_broken || !cancel.is_requested()).then(|| Self {

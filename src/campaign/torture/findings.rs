@@ -120,7 +120,7 @@ impl Tally {
                     || compat::workload::was_shown_by(workload.expect, found)
             });
         }
-        if let Some(finding) = row.finding().or(row.is_failure().then_some("unexpected")) {
+        if let Some(finding) = row.finding().or(row.failure()) {
             self.add_finding(row, workload, finding);
         }
     }
@@ -184,6 +184,11 @@ impl Tally {
         self.groups.sort_by_key(|group| (!group.is_failure, group.trial));
         self.inconclusive.sort_by_key(|alike| alike.trial);
         self.nothing_new = self.coverage.nothing_new();
+    }
+
+    /// The number of finished trials of the workload with this index.
+    pub(crate) fn runs_of(&self, workload: usize) -> u64 {
+        self.runs.get(workload).copied().unwrap_or_default()
     }
 
     /// The numbers of the finished trials.

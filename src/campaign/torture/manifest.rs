@@ -132,6 +132,9 @@ impl CampaignManifest {
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
 fn software(workload: &Workload) -> Option<String> {
     if let Some(choice) = &workload.system {
+        if workload.existing.is_some() {
+            return Some(choice.system.setup().discovered.as_ref()?.merged.version.clone());
+        }
         let (version, setup) = (choice.find().ok()?.version, choice.system.setup());
         // A user's builds may all have one version.
         let own = Build::of(choice.system.facts(), setup).ok()?.filter(|_| setup.program.is_some());
@@ -147,7 +150,7 @@ fn software(workload: &Workload) -> Option<String> {
     Some(hex(files.map(hex).collect::<String>()))
 }
 
-pub(super) fn hex(bytes: impl AsRef<[u8]>) -> String {
+pub(in crate::campaign) fn hex(bytes: impl AsRef<[u8]>) -> String {
     let digest = Sha256::digest(bytes);
     digest.iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }

@@ -23,14 +23,15 @@ use quorate_checker::Cancel;
 pub use crate::compat::api::paths::torture::*;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
+pub(in crate::campaign) use manifest::hex;
 pub use manifest::{CampaignManifest, Listed, Part};
 pub use missing::Stop;
 pub use plan::{Plan, Shard};
 pub use store::{CampaignStore, merge, read_manifest, read_rows, read_workloads};
 pub use swarm::{Search, draw};
-pub(in crate::campaign) use trial::messages_most;
 pub(in crate::campaign) use trial::run as run_trial;
 pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial, wants_violation};
+pub(in crate::campaign) use trial::{evidence, messages_most, row};
 
 use trial::Trial;
 

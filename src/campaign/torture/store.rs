@@ -16,6 +16,7 @@ use super::manifest::{VERSION, difference, hex};
 use super::{CampaignManifest, Listed, Row};
 use crate::compat;
 use crate::compat::format::Format;
+use crate::store::replace;
 use crate::workload::{File as WorkloadFile, Workload, slug};
 
 /// The file with the parameters of a campaign.
@@ -98,9 +99,7 @@ impl CampaignStore {
     /// Replaces the file atomically, so that a kill leaves either the old or the new one.
     fn save_manifest(&self) -> Result<()> {
         let text = serde_json::to_string_pretty(&self.manifest)? + "\n";
-        let written = self.save("campaign.json.new", &text)?;
-        let path = &self.manifest_path;
-        fs::rename(written, path).with_context(|| format!("cannot write {}", path.display()))
+        replace(&self.manifest_path, |out| out.write_all(text.as_bytes()))
     }
 
     /// Appends the result of a trial.
@@ -113,7 +112,7 @@ impl CampaignStore {
     /// Writes a file into the store. Returns its path.
     pub fn save(&self, name: &str, text: &str) -> Result<PathBuf> {
         let path = self.dir.join(name);
-        fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
+        replace(&path, |out| out.write_all(text.as_bytes()))?;
         Ok(path)
     }
 

@@ -1,6 +1,6 @@
 //! One trial of a campaign: a guided search and, unless that finds a failure, one whole run of a variant.
 
-use quorate_checker::{Budget, Cancel, NO_TIME, Outcome, Verdict};
+use quorate_checker::{Budget, Cancel, Explanation, NO_TIME, Outcome, Verdict};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
@@ -76,6 +76,11 @@ impl Row {
     /// The most important finding.
     pub fn finding(&self) -> Option<&str> {
         self.found.first().map(String::as_str)
+    }
+
+    /// The name of its group if it failed: the most important finding, or `unexpected`.
+    pub(crate) fn failure(&self) -> Option<&str> {
+        self.is_failure().then(|| self.finding().unwrap_or("unexpected"))
     }
 }
 
@@ -218,7 +223,23 @@ pub fn wants_violation(workload: &Workload) -> bool {
     workload.expect.is_found()
 }
 
-pub(super) fn row(glance: &Summary, trial: u64, seed: Seed, workload: usize, ops: u64) -> Row {
+/// What shows that a run failed: its counterexample, or else its headline.
+pub(in crate::campaign) fn evidence(summary: &Summary, explanation: Option<Explanation>) -> String {
+    explanation.map_or_else(
+        || summary.headline.text.clone(),
+        |Explanation { title, story, timeline }| {
+            format!("{title}\n{}\n\n{}", story.join("\n"), timeline.trim_end())
+        },
+    )
+}
+
+pub(in crate::campaign) fn row(
+    glance: &Summary,
+    trial: u64,
+    seed: Seed,
+    workload: usize,
+    ops: u64,
+) -> Row {
     let mut found: Vec<String> = glance.anomalies.iter().map(ToString::to_string).collect();
     found.extend(glance.is_stuck.then(|| UNAVAILABLE.to_owned()));
     let is_kept = glance.verdict == Verdict::Valid;

@@ -13,7 +13,12 @@ pub struct Script {
     text: String,
     /// The lines that are not empty, each with its line number, from 0.
     pub(super) lines: Vec<(usize, ScriptLine)>,
+    /// Whether it has the line [`LENIENT`].
+    pub(super) is_lenient: bool,
 }
+
+/// With this line, impossible steps are skipped, so that the script of a bug still runs once the bug is fixed.
+const LENIENT: &str = "lenient";
 
 /// An error in a script.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,22 +32,40 @@ pub struct ScriptError {
 impl Script {
     /// Parses a script for nodes with these names.
     pub fn parse(text: &str, names: &[String]) -> Result<Self, ScriptError> {
-        let mut lines = Vec::new();
+        let (mut lines, mut is_lenient) = (Vec::new(), false);
         for (line, text) in text.lines().enumerate() {
+            if words(text).is_ok_and(|words| words == [LENIENT]) {
+                is_lenient = true;
+                continue;
+            }
             let parsed = parse_line(text, Names(names));
             if let Some(parsed) = parsed.map_err(|problem| ScriptError { line, problem })? {
                 lines.push((line, parsed));
             }
         }
         let text: Vec<&str> = text.lines().map(str::trim).collect();
-        Ok(Self { text: text.join("\n"), lines })
+        Ok(Self { text: text.join("\n"), lines, is_lenient })
     }
 
     /// The script with these lines.
     pub fn of_lines(lines: impl IntoIterator<Item = ScriptLine>, names: &[String]) -> Self {
         let lines: Vec<(usize, ScriptLine)> = lines.into_iter().enumerate().collect();
         let text: Vec<String> = lines.iter().map(|(_, line)| line.show(Names(names))).collect();
-        Self { text: text.join("\n"), lines }
+        Self { text: text.join("\n"), lines, is_lenient: false }
+    }
+
+    /// The same script, but impossible steps are skipped.
+    pub(crate) fn lenient(&self) -> Self {
+        if self.is_lenient {
+            return self.clone();
+        }
+        let lines = self.lines.iter().map(|(number, line)| (number + 1, line.clone())).collect();
+        Self { text: format!("{LENIENT}\n{}", self.text), lines, is_lenient: true }
+    }
+
+    /// Whether impossible steps are skipped.
+    pub(crate) fn is_lenient(&self) -> bool {
+        self.is_lenient
     }
 
     /// The source.

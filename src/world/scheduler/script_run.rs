@@ -43,11 +43,57 @@ pub struct TakenStep {
 impl Script {
     /// Runs the script on a new cluster. The result depends only on the script and the configuration.
     pub fn perform(&self, config: &Arc<Configuration>) -> Result<ScriptRun, ScriptError> {
+        self.perform_and(config, |_| {})
+    }
+
+    /// Like [`Self::perform`]; then the cluster is healed, and a client reads, writes and reads again. This gives
+    /// evidence of a script whose own operations no longer complete.
+    pub(crate) fn perform_and_heal(
+        &self,
+        config: &Arc<Configuration>,
+    ) -> Result<ScriptRun, ScriptError> {
+        let written = self.actions().filter_map(|(_, action)| match action {
+            Action::Write(value) | Action::Cas { new: value, .. } => Some(value),
+            _ => None,
+        });
+        let fresh = written.max().map_or(1, |value| value.saturating_add(1));
+        // Some protocols allow only one writer, or only one node for it.
+        let writer = self.lines().find_map(|line| match line {
+            ScriptLine::Begin { client, operation, node, .. } => {
+                (operation.action != Action::Read).then_some((client, operation.key, *node))
+            }
+            _ => None,
+        });
+        self.perform_and(config, |runner| {
+            runner.heal();
+            let Some((client, key, node)) = writer else { return };
+            for action in [Action::Read, Action::Write(fresh), Action::Read] {
+                let (client, operation) = (client.clone(), Operation { key, action });
+                let _ = runner.follow(&ScriptLine::Begin { client, operation, node, later: false });
+                runner.heal();
+            }
+        })
+    }
+
+    fn perform_and(
+        &self,
+        config: &Arc<Configuration>,
+        afterwards: impl FnOnce(&mut ScriptRunner<'_>),
+    ) -> Result<ScriptRun, ScriptError> {
         let mut runner = ScriptRunner::new(self, config);
         for (number, line) in &self.lines {
-            let done = runner.follow(line);
-            done.map_err(|problem| ScriptError { line: *number, problem })?;
+            if let (true, ScriptLine::Begin { client, .. }) = (self.is_lenient, line) {
+                // With a fix, its last operation may need more steps than the script has.
+                runner.give_up(client);
+            }
+            match runner.follow(line) {
+                Err(problem) if !self.is_lenient => {
+                    return Err(ScriptError { line: *number, problem });
+                }
+                _ => {}
+            }
         }
+        afterwards(&mut runner);
         runner.close();
         Ok(ScriptRun {
             client_count: runner.clients.len() as u32,
@@ -174,11 +220,44 @@ impl<'s> ScriptRunner<'s> {
     /// Times out the operations still in flight.
     fn close(&mut self) {
         for place in 0..self.clients.len() {
-            let process = self.clients[place].process;
-            if self.scheduler.asked(process).is_some() {
-                self.take(Step::GiveUp { process }).expect("it has an operation in flight");
-            }
+            self.give_up(self.clients[place].name);
         }
+    }
+
+    /// Times out the operation of a client, if it has one in flight.
+    fn give_up(&mut self, client: &str) {
+        let Ok(place) = self.client(client) else { return };
+        let process = self.clients[place].process;
+        if self.scheduler.asked(process).is_some() {
+            self.take(Step::GiveUp { process }).expect("it has an operation in flight");
+        }
+    }
+
+    /// Restarts all nodes, and delivers everything. While an operation waits, timers fire, as for an election.
+    fn heal(&mut self) {
+        const TIMERS_MAX: usize = 20;
+        let all: Vec<NodeId> = (0..self.scheduler.node_count()).collect();
+        // Each of these steps is impossible if it is not needed.
+        for node in &all {
+            let _ = self.take(Step::Restart { node: *node });
+        }
+        while let Some(request) = { self.scheduler.requests().next() }
+            && self.take(Step::Arrive { request }).is_ok()
+        {}
+        for _ in 0..TIMERS_MAX {
+            if self.settle(&all).is_err() {
+                break;
+            }
+            for process in self.scheduler.answered().collect::<Vec<_>>() {
+                let _ = self.take(Step::Answer { process });
+            }
+            let waiting = self.scheduler.waiting().next();
+            let Some((_, &(node, timer))) = waiting.zip(self.scheduler.timers().first()) else {
+                break;
+            };
+            let _ = self.take(Step::Timer { node, timer });
+        }
+        self.close();
     }
 
     fn take(&mut self, step: Step) -> Result<(), String> {

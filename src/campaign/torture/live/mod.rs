@@ -20,7 +20,7 @@ use rustc_hash::FxHashSet;
 
 pub use near::NearMisses;
 
-use super::trial::{ends_with_violation, overlaps, row};
+use super::trial::{ends_with_violation, evidence, overlaps, row};
 use super::{CampaignStore, Group, Plan, Row, Tally, wants_violation};
 use crate::judge::{Judgement, summarize_with_grounds};
 use crate::record::Recorder;
@@ -53,9 +53,11 @@ pub struct LiveCampaign {
 }
 
 /// A finished run.
-struct Finished {
-    row: Row,
+pub(in crate::campaign) struct Finished {
+    pub(in crate::campaign) row: Row,
     covered: FxHashSet<u64>,
+    /// The counterexample, or what a node did wrong; empty if there is neither.
+    pub(in crate::campaign) evidence: String,
 }
 
 /// Whether a process can run several clusters of a workload at once: those with addresses would share them.
@@ -114,9 +116,9 @@ impl LiveCampaign {
                 let (trial, workload, result) = results.recv()?;
                 running -= 1;
                 let result = result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-                let Some(Finished { row, covered }) = result? else { continue };
+                let Some(Finished { row, covered, evidence }) = result? else { continue };
                 let row = Row { trial, workload, new: tally.new_in(trial, &covered), ..row };
-                keep(store, &plan.workloads[workload], &row)?;
+                keep(store, &plan.workloads[workload], &row, &evidence)?;
                 tally.add(&row, &plan.workloads);
                 rows.push(row);
                 watch(&tally);
@@ -133,6 +135,10 @@ impl LiveCampaign {
         rows: &[Row],
     ) -> Result<Workload> {
         let (place, seed) = plan.trial(trial);
+        if plan.workloads[place].existing.is_some() {
+            // The load and the faults of a cluster that already runs are the user's decision.
+            return Ok(plan.workloads[place].clone());
+        }
         let turn = trial / plan.workloads.len() as u64;
         let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
         if is_steered(turn) {
@@ -148,7 +154,12 @@ impl LiveCampaign {
     }
 
     /// Runs a workload in `dir`, and judges it; `None` if it was cancelled.
-    fn run(&self, workload: &Workload, seed: Seed, dir: &Path) -> Result<Option<Finished>> {
+    pub(in crate::campaign) fn run(
+        &self,
+        workload: &Workload,
+        seed: Seed,
+        dir: &Path,
+    ) -> Result<Option<Finished>> {
         let in_dir = || format!("the run in {} failed", dir.display());
         let cancel = self.cancel;
         fs::create_dir_all(dir).with_context(in_dir)?;
@@ -169,16 +180,19 @@ impl LiveCampaign {
             .and_then(|()| fs::write(dir.join(NEAR_MISSES), misses))
             .with_context(in_dir)?;
         let run = match run {
-            Err(RunError::World(WorldError::Live(error @ LiveError::Node { .. }))) => {
+            // In a cluster that already runs, this error is about the commands of the user.
+            Err(RunError::World(WorldError::Live(error @ LiveError::Node { .. })))
+                if workload.existing.is_none() =>
+            {
                 fs::write(dir.join("error.txt"), format!("{error}\n")).with_context(in_dir)?;
-                return Ok(Some(node_failure(seed)));
+                return Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }));
             }
             run => run.with_context(in_dir)?,
         };
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
         // A violation outranks an interruption: this run cannot be repeated.
         let cancel = if run.verdict == Some(Verdict::Invalid) { Cancel::NEVER } else { cancel };
-        let (summary, assessment) =
+        let (summary, assessment, explanation) =
             summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let mut row = row(&summary, 0, seed, 0, ops);
         // Only simulated runs always check recovery. A real node that never returns may have lost its data.
@@ -196,7 +210,8 @@ impl LiveCampaign {
             row.inconclusive.take_if(|_| summary.evidence.vacuous.is_empty());
             row.expected = summary.is_stuck.then_some(false);
         }
-        Ok((!cancel.is_requested()).then_some(Finished { row, covered }))
+        let evidence = evidence(&summary, explanation);
+        Ok((!cancel.is_requested()).then_some(Finished { row, covered, evidence }))
     }
 
     /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
@@ -210,6 +225,10 @@ impl LiveCampaign {
             return Ok(());
         }
         let (workload, dir) = (read_variant(store, group.seed)?, store.file("runs/shrinking"));
+        if workload.existing.is_some() {
+            // That would be more runs in the user's cluster than were asked for.
+            return Ok(());
+        }
         let shrunk = shrink::shrink(&workload, runs, &mut |smaller| {
             if self.cancel.is_requested() {
                 return Ok(false);
@@ -221,7 +240,7 @@ impl LiveCampaign {
                 .is_some_and(|run| run.row.is_failure() && run.row.found.contains(&group.finding)))
         })?;
         if !self.cancel.is_requested() {
-            store.save(&name, &shrunk.unwrap_or(workload).to_toml())?;
+            store.save(&name, &shrunk.unwrap_or(workload).to_toml_with_seed(group.seed))?;
         }
         Ok(())
     }
@@ -240,14 +259,16 @@ fn node_failure(seed: Seed) -> Finished {
         inconclusive: None,
         new: Vec::new(),
     };
-    Finished { row, covered: FxHashSet::default() }
+    Finished { row, covered: FxHashSet::default(), evidence: String::new() }
 }
 
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.
-fn keep(store: &mut CampaignStore, workload: &Workload, row: &Row) -> Result<()> {
+fn keep(store: &mut CampaignStore, workload: &Workload, row: &Row, evidence: &str) -> Result<()> {
     if row.is_failure() || !row.found.is_empty() {
-        let variant = read_variant(store, row.seed)?;
-        store.save(&saved_as(&workload.name, row.seed, ""), &variant.to_toml())?;
+        let (variant, name) =
+            (read_variant(store, row.seed)?, saved_as(&workload.name, row.seed, ""));
+        store.save(&name, &variant.to_toml_with_seed(row.seed))?;
+        store.save(&(name.trim_end_matches("toml").to_owned() + "txt"), evidence)?;
     } else if row.inconclusive.is_none() {
         // A night of these would fill the disk.
         let dir = run_dir(store, row.seed);
@@ -260,7 +281,8 @@ fn run_dir(store: &CampaignStore, seed: Seed) -> PathBuf {
     store.file(&format!("runs/{seed}"))
 }
 
-fn saved_as(workload: &str, seed: Seed, suffix: &str) -> String {
+/// The name of the file with the workload of a run that had a finding. Its evidence is beside it, as `.txt`.
+pub(in crate::campaign) fn saved_as(workload: &str, seed: Seed, suffix: &str) -> String {
     format!("{}-{seed}{suffix}.toml", slug(workload))
 }
 

@@ -1,0 +1,233 @@
+//! From the failed runs of a campaign to their signatures.
+//!
+//! Runs have different faults, so the faults that a bug needs are the fewest with which it was seen. Failures that have
+//! these and more are attributed to the same bug.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use quorate_checker::{Anomaly, Budget, Cancel};
+use serde::{Deserialize, Serialize};
+
+use super::Campaign;
+use super::saved::{Failure, Saved, without_bug};
+use super::signature::{Signature, state_faults};
+use crate::campaign::shrink::{Unshrinkable, shrink};
+use crate::campaign::torture::live::saved_as;
+use crate::campaign::torture::{Row, evidence, reproduction, row};
+use crate::judge::summarize_with_grounds;
+use crate::rng::Seed;
+use crate::run::simulate;
+use crate::workload::{File, Workload, slug};
+
+/// The number of simulated failures with the same anomaly that are repeated to see their faults. The others count for
+/// the most frequent finding among these.
+const EXAMINED_MAX: usize = 200;
+/// Time limit for shrinking a failure.
+const SHRINKING_MAX: Duration = Duration::from_secs(30);
+
+/// Failures with the same signature.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Observed {
+    pub(super) signature: Signature,
+    /// The number of the campaign's runs; 0 if a regression test failed.
+    pub(super) failures: u64,
+    /// The seed of the run that was saved.
+    pub(super) seed: Seed,
+    /// `None` if this version of Quorate cannot reproduce it.
+    pub(super) saved: Option<Saved>,
+    /// The directory with the history and logs of a real run.
+    #[serde(skip)]
+    pub(super) run: Option<PathBuf>,
+}
+
+impl Observed {
+    /// One failure, to which the run of `base` with this seed has led.
+    pub(super) fn new(
+        base: &Workload,
+        (seed, ops): (Seed, u64),
+        anomaly: &str,
+        failure: Failure,
+    ) -> Self {
+        let signature = Signature::new(&base.name, &failure.workload, anomaly, &failure.evidence);
+        let saved = Saved::new(signature.clone(), failure, base, seed, ops);
+        Self { signature, failures: 1, seed, saved: Some(saved), run: None }
+    }
+
+    /// A failure of which only its row and its variant of the workload are known.
+    fn unsaved(base: &Workload, variant: &Workload, seed: Seed, anomaly: &str) -> Self {
+        let signature = Signature::new(&base.name, variant, anomaly, "");
+        Self { signature, failures: 1, seed, saved: None, run: None }
+    }
+}
+
+/// The failures of a campaign by signature. The result does not depend on the order of its rows.
+pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observed>> {
+    let mut groups: BTreeMap<(usize, &str), Vec<&Row>> = BTreeMap::new();
+    for row in &campaign.failed {
+        groups.entry((row.workload, row.failure().unwrap_or_default())).or_default().push(row);
+    }
+    let mut all = Vec::new();
+    for ((workload, anomaly), mut rows) in groups {
+        rows.sort_by_key(|row| row.trial);
+        let (base, ops) = (&campaign.workloads[workload], campaign.manifest.ops);
+        let mut found: Vec<Observed> = Vec::new();
+        for (nth, row) in rows.iter().enumerate() {
+            if base.is_real() {
+                add(&mut found, of_real_run(&campaign.dir, base, row.seed, anomaly)?);
+                continue;
+            }
+            let explains_all =
+                |one: &Observed| one.signature.needs.is_empty() && one.saved.is_some();
+            if nth >= EXAMINED_MAX
+                || nth > 0 && cancel.is_requested()
+                || found.iter().any(explains_all)
+            {
+                let most = found.iter_mut().max_by_key(|one| one.failures);
+                most.expect("the first failure was examined").failures += 1;
+                continue;
+            }
+            let variant = reproduction(base, row.seed, ops);
+            let unsaved = Observed::unsaved(base, &variant.0, row.seed, anomaly);
+            if found
+                .iter()
+                .any(|one| one.saved.is_some() && one.signature.explains(&unsaved.signature))
+            {
+                add(&mut found, unsaved);
+                continue;
+            }
+            let name = format!("{}-{anomaly}-{}-shrunk.toml", slug(&base.name), row.seed);
+            let shrunk =
+                read_workload(&campaign.dir.join(name)).ok().filter(|it| it.script.is_some());
+            let observed =
+                of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel);
+            add(&mut found, observed.unwrap_or(unsaved));
+        }
+        all.extend(found);
+    }
+    Ok(all)
+}
+
+/// Adds a failure to the finding that explains it, or else as a finding that takes over those that it explains.
+fn add(found: &mut Vec<Observed>, mut new: Observed) {
+    if let Some(known) = found.iter_mut().find(|it| it.signature.explains(&new.signature)) {
+        known.failures += new.failures;
+        if known.saved.is_none() && known.signature == new.signature && new.saved.is_some() {
+            *known = Observed { failures: known.failures, ..new };
+        }
+        return;
+    }
+    let explained = found.extract_if(.., |it| new.signature.explains(&it.signature));
+    new.failures += explained.map(|it| it.failures).sum::<u64>();
+    found.push(new);
+}
+
+/// The smallest reproduction of a simulated failure; `None` if its variant does not fail. `shrunk` may be known already.
+pub(super) fn of_simulated_run(
+    base: &Workload,
+    trial: (Seed, u64),
+    anomaly: &str,
+    (variant, seed): (Workload, Seed),
+    shrunk: Option<Workload>,
+    cancel: Cancel,
+) -> Option<Observed> {
+    let shrunk = shrunk.or_else(|| shrink_to_script(&variant, seed, anomaly, &mut |_| {}, cancel));
+    let fails = |workload: Workload| {
+        let expecting =
+            Workload { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
+        let (row, evidence) = simulated(&expecting, seed, cancel);
+        row.is_failure().then_some(Failure { workload, seed, evidence })
+    };
+    let failure = shrunk.and_then(fails).or_else(|| fails(variant))?;
+    Some(Observed::new(base, trial, anomaly, failure))
+}
+
+/// The smallest script for a run with this anomaly; `None` if no script can show it. `watch` gets the steps left.
+pub(crate) fn shrink_to_script(
+    workload: &Workload,
+    seed: Seed,
+    anomaly: &str,
+    watch: &mut dyn FnMut(u64),
+    cancel: Cancel,
+) -> Option<Workload> {
+    let anomaly = Anomaly::REGISTER.into_iter().find(|it| it.name() == anomaly)?;
+    let begun = Instant::now();
+    let mut attempt = |anomaly| {
+        shrink(workload, seed, anomaly, cancel, &mut |size| {
+            watch(size.steps as u64);
+            begun.elapsed() < SHRINKING_MAX
+        })
+    };
+    let shrunk = match attempt(Some(anomaly)) {
+        // The trial stopped at the first violation; the complete run may report a different anomaly.
+        Err(Unshrinkable::Another { .. }) => attempt(None),
+        shrunk => shrunk,
+    };
+    shrunk.ok().map(|shrunk| shrunk.workload)
+}
+
+/// Simulates a workload as it is. Returns the result, and its evidence.
+pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (Row, String) {
+    let run = simulate(workload, seed, None, &mut |_| !cancel.is_requested());
+    let run = run.expect("no file to write to");
+    let ops = run.op_count() as u64;
+    let (summary, _, explanation) =
+        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
+    (row(&summary, 0, seed, 0, ops), evidence(&summary, explanation))
+}
+
+/// A failure of real nodes, from its files. The whole variant is saved, since only its rate is known.
+fn of_real_run(dir: &Path, base: &Workload, seed: Seed, anomaly: &str) -> Result<Observed> {
+    let [whole, shrunk] =
+        ["", "-shrunk"].map(|suffix| dir.join(saved_as(&base.name, seed, suffix)));
+    if !whole.exists() {
+        return Ok(Observed::unsaved(base, base, seed, anomaly));
+    }
+    let run = dir.join(format!("runs/{seed}"));
+    let evidence = fs::read_to_string(whole.with_extension("txt"));
+    let evidence =
+        evidence.or_else(|_| fs::read_to_string(run.join("error.txt"))).unwrap_or_default();
+    let failure = Failure { workload: read_workload(&whole)?, seed, evidence };
+    let mut observed =
+        Observed { run: Some(run), ..Observed::new(base, (seed, 0), anomaly, failure) };
+    if shrunk.exists() {
+        let needs: BTreeSet<String> = state_faults(&read_workload(&shrunk)?);
+        observed.signature.needs = needs;
+    }
+    Ok(observed)
+}
+
+fn read_workload(path: &Path) -> Result<Workload> {
+    Ok(File::parse(path, &fs::read_to_string(path)?)?.resolve_to_run()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::signature::tests::signature;
+    use super::*;
+
+    #[test]
+    fn findings_are_the_smallest_sets_of_faults_in_any_order() {
+        let mut needs: [&[&str]; 4] =
+            [&["crash", "wipe"], &["crash"], &["clock-skew", "wipe"], &["crash"]];
+        for _ in 0..needs.len() {
+            needs.rotate_left(1);
+            let mut found = Vec::new();
+            for needs in needs {
+                let signature = signature("lost-write", needs);
+                add(
+                    &mut found,
+                    Observed { signature, failures: 1, seed: Seed(0), saved: None, run: None },
+                );
+            }
+            let found: BTreeMap<_, _> =
+                found.iter().map(|it| (it.signature.id(), it.failures)).collect();
+            let expected =
+                [("a-b.lost-write.after-clock-skew+wipe", 1), ("a-b.lost-write.after-crash", 3)];
+            assert_eq!(found, expected.map(|(id, count)| (id.to_owned(), count)).into());
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Findings over several nights.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Result;
+use quorate_checker::Cancel;
+
+use super::signature::Signature;
+use super::{Archive, Campaign, FINDINGS, Memory, Night, SUMMARY, Saved};
+
+/// When and how often a finding was seen.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Sightings<'n> {
+    pub(crate) signature: &'n Signature,
+    pub(crate) first: &'n Night,
+    pub(crate) last: &'n Night,
+    /// How many of `runs` runs showed it, in the nights that saw it.
+    pub(crate) failures: u64,
+    pub(crate) runs: u64,
+    /// The number of later nights with runs of its workload.
+    pub(crate) nights_since: usize,
+    /// The runs of its regression test in these nights.
+    pub(crate) passes_since: u64,
+}
+
+/// The findings of these nights, which are in order, by identifier.
+pub(crate) fn sightings(nights: &[Night]) -> BTreeMap<String, Sightings<'_>> {
+    let mut all: BTreeMap<String, Sightings> = BTreeMap::new();
+    for night in nights {
+        for (id, one) in &mut all {
+            one.nights_since += usize::from(night.runs_of(&one.signature.workload) > 0);
+            one.passes_since +=
+                night.regressions.iter().filter(|it| it.id == *id).map(|it| it.runs).sum::<u64>();
+        }
+        for finding in night.seen() {
+            let Some(signature) = &finding.signature else { continue };
+            let before = all.get(&finding.id);
+            let one = Sightings {
+                signature,
+                first: before.map_or(night, |before| before.first),
+                last: night,
+                failures: before.map_or(0, |before| before.failures) + finding.failures,
+                runs: before.map_or(0, |before| before.runs) + finding.runs,
+                nights_since: 0,
+                passes_since: 0,
+            };
+            all.insert(finding.id.clone(), one);
+        }
+    }
+    all
+}
+
+/// What the page of an archive, or of single campaigns, shows.
+#[derive(Debug, Default)]
+pub(crate) struct Trend {
+    /// In order.
+    pub(crate) nights: Vec<Night>,
+    /// The saved findings by identifier.
+    pub(crate) saved: BTreeMap<String, Saved>,
+}
+
+/// Whether a directory is an archive, or the store of a campaign.
+pub(crate) fn has_nights(dir: &Path) -> bool {
+    Archive::is_one(dir) || ["campaign.json", SUMMARY].iter().any(|name| dir.join(name).is_file())
+}
+
+impl Trend {
+    /// Reads archives and the stores of campaigns, also of those that have not ended. Changes no file.
+    pub(crate) fn read(dirs: &[&Path]) -> Result<Self> {
+        let (mut trend, mut unfinished) = (Self::default(), Vec::new());
+        for dir in dirs {
+            trend.add_findings(dir)?;
+            let archive = Archive::is_one(dir).then(|| Archive::open(dir)).transpose()?;
+            let stores =
+                archive.map_or_else(|| Ok(vec![dir.to_path_buf()]), |archive| archive.stores())?;
+            for store in stores {
+                match Night::read(&store)? {
+                    Some(night) => trend.nights.push(night),
+                    // A campaign that is just starting has no parameters yet.
+                    None if store != *dir && !has_nights(&store) => {}
+                    None => unfinished.push((store != *dir, Campaign::read(&store)?)),
+                }
+            }
+        }
+        trend.sort();
+        for (has_archive, mut campaign) in unfinished {
+            if has_archive {
+                campaign.missing.get_or_insert_with(|| "the campaign has not ended".to_owned());
+            }
+            let memory = Memory { earlier: trend.nights.clone(), known: None, has_archive };
+            let concluded = campaign.conclude(&memory, Cancel::NEVER)?;
+            trend.add(concluded.saved());
+            trend.nights.push(concluded.night);
+            trend.sort();
+        }
+        Ok(trend)
+    }
+
+    /// The nights of an archive that have ended.
+    pub(crate) fn of_ended(archive: &Archive) -> Result<Self> {
+        let nights = archive.nights()?.into_iter().map(|(_, night)| night).collect();
+        let mut trend = Self { nights, saved: BTreeMap::new() };
+        trend.add_findings(archive.dir()).map(|()| trend)
+    }
+
+    fn add_findings(&mut self, dir: &Path) -> Result<()> {
+        let saved = Saved::read_all(&dir.join(FINDINGS))?;
+        self.add(saved.into_iter().map(|(_, saved)| saved).collect());
+        Ok(())
+    }
+
+    fn sort(&mut self) {
+        self.nights.sort_by(|one, other| one.about.started.cmp(&other.about.started));
+    }
+
+    fn add(&mut self, saved: Vec<Saved>) {
+        self.saved.extend(saved.into_iter().map(|saved| (saved.id(), saved)));
+    }
+}

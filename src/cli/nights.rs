@@ -1,0 +1,160 @@
+//! The options with which `torture` and `merge` remember other nights.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use clap::Args;
+
+use super::interrupt::Interrupt;
+use crate::campaign::nightly::{About, Archive, Concluded, Known, Limits, Lock, Memory, Trend};
+use crate::report::trend_page;
+use crate::store::replace;
+use crate::time::{Nanos, parse_duration};
+
+/// The page of an archive.
+const PAGE: &str = "index.html";
+const MEGABYTE: u64 = 1_000_000;
+
+#[derive(Debug, Clone, Args)]
+pub(super) struct NightsArgs {
+    /// Directory that keeps many nights, their findings and a page with the trend. A shard only reads it.
+    #[arg(long, value_name = "DIR")]
+    archive: Option<PathBuf>,
+    /// Name for what is tested, such as a commit.
+    #[arg(long, value_name = "TEXT")]
+    label: Option<String>,
+    /// File of known findings, which do not fail the campaign.
+    #[arg(long, value_name = "FILE")]
+    known: Option<PathBuf>,
+    /// Size to which the archive is pruned, passed runs first (default: 1GB).
+    #[arg(long, value_name = "SIZE", value_parser = size, requires = "archive")]
+    max_size: Option<u64>,
+    /// Age, such as 90d, after which the archive keeps only the summary and the findings of a night.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "archive")]
+    max_age: Option<Nanos>,
+}
+
+fn size(text: &str) -> Result<u64, String> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let unit = unit.to_lowercase();
+    let base: f64 = if unit.contains('i') { 1024.0 } else { 1000.0 };
+    let prefix = unit.trim_end_matches(['i', 'b']);
+    let power =
+        ["", "k", "m", "g", "t"].iter().position(|it| *it == prefix).filter(|_| !unit.is_empty());
+    let number = number.trim().parse::<f64>().ok().filter(|number| *number > 0.0);
+    let bytes = number.zip(power).map(|(number, power)| (number * base.powi(power as i32)) as u64);
+    bytes.ok_or_else(|| "expected a size with a unit, such as 500MB or 2GiB".to_owned())
+}
+
+/// The archive and the known findings, as far as they are given.
+pub(super) struct Nights<'a> {
+    args: &'a NightsArgs,
+    pub(super) archive: Option<Archive>,
+    known: Option<Known>,
+    /// Whether campaigns are added to the archive.
+    adds: bool,
+}
+
+impl NightsArgs {
+    /// Reads the known findings, and checks the archive.
+    pub(super) fn open(&self, adds: bool) -> Result<Nights<'_>> {
+        let known = self.known.as_deref().map(Known::read).transpose().context("--known")?;
+        let archive =
+            self.archive.as_deref().map(Archive::open).transpose().context("--archive")?;
+        archive.as_ref().map(Archive::nights).transpose().context("--archive")?;
+        Ok(Nights { args: self, archive, known, adds })
+    }
+}
+
+impl Nights<'_> {
+    /// The archive to which campaigns are added.
+    pub(super) fn target(&self) -> Option<&Archive> {
+        self.archive.as_ref().filter(|_| self.adds)
+    }
+
+    pub(super) fn page(&self) -> Option<PathBuf> {
+        self.target().map(|archive| archive.dir().join(PAGE)).filter(|page| page.exists())
+    }
+
+    pub(super) fn label(&self) -> Option<&str> {
+        self.args.label.as_deref()
+    }
+
+    pub(super) fn labelled(&self, mut about: About) -> About {
+        about.label = self.args.label.clone().unwrap_or(about.label);
+        about
+    }
+
+    /// Creates the archive, and concludes its nights that were killed.
+    pub(super) fn recover(&self, interrupt: Interrupt) -> Result<()> {
+        let Some(archive) = self.target() else { return Ok(()) };
+        drop(archive.lock().context("--archive")?);
+        archive.recover(self.known.as_ref(), interrupt.cancel())
+    }
+
+    /// What is known before the campaign in a store.
+    pub(super) fn memory(&self, store: &Path) -> Result<Memory> {
+        let known = self.known.clone();
+        match &self.archive {
+            Some(archive) => archive.memory(&About::of(store)?, known),
+            None => Ok(Memory { known, ..Memory::default() }),
+        }
+    }
+
+    /// Marks a campaign as ended. If there is an archive, adds it there, and returns the archive and its place in it.
+    pub(super) fn record(
+        &self,
+        store: &Path,
+        concluded: &Concluded,
+    ) -> Result<Option<(&Path, PathBuf)>> {
+        let Some(archive) = self.target() else {
+            return concluded.save_summary(store).map(|()| None);
+        };
+        let (lock, dir) = (archive.lock()?, archive.dir());
+        let place = archive.record(store, concluded, &lock)?;
+        concluded.save_summary(store)?;
+        let write_page = || {
+            let page = trend_page(&Trend::of_ended(archive)?);
+            replace(&dir.join(PAGE), |out| out.write_all(page.as_bytes()))
+        };
+        // The page counts for the size, and shows only the nights that are left.
+        write_page()?;
+        let bytes = self.args.max_size.unwrap_or(1000 * MEGABYTE);
+        let left = archive
+            .prune(Limits { bytes, age: self.args.max_age.map(Duration::from_nanos) }, &lock)?;
+        write_page()?;
+        if left > bytes {
+            tracing::warn!(
+                "{} has {:.2} MB, more than --max-size: findings and unfinished campaigns are never pruned",
+                dir.display(),
+                left as f64 / MEGABYTE as f64
+            );
+        }
+        Ok(Some((dir, place)))
+    }
+}
+
+/// Keeps other jobs from the store of a campaign.
+pub(super) fn lock_store(dir: &Path) -> Result<Lock> {
+    Lock::try_take(dir)?.with_context(|| {
+        format!("another job uses the store {}; expected another --store", dir.display())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::size;
+
+    #[test]
+    fn sizes_have_units() {
+        let sizes =
+            [("500MB", 500_000_000), ("1.5 g", 1_500_000_000), ("2GiB", 2 << 30), ("10B", 10)];
+        for (text, bytes) in sizes {
+            assert_eq!(size(text), Ok(bytes), "{text}");
+        }
+        for text in ["", "500", "MB", "0MB", "-1MB", "5 parsecs", "1e9"] {
+            assert!(size(text).is_err(), "{text}");
+        }
+    }
+}

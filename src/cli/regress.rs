@@ -1,0 +1,233 @@
+//! `quorate regress`, and the regression tests with which a night starts.
+
+use std::path::{Path, PathBuf};
+use std::slice;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Args;
+use quorate_checker::Cancel;
+use serde_json::json;
+
+use super::connect::discover_for_test;
+use super::interrupt::Interrupt;
+use super::nights::Nights;
+use super::number::number_in;
+use super::output::{CiArgs, OutputArgs};
+use super::progress::Progress;
+use super::workloads::load;
+use super::{Exit, live};
+use crate::campaign::nightly::{FINDINGS, RegressionTest, Regressions, has_nights, sightings};
+use crate::campaign::torture::Plan;
+use crate::campaign::torture::live::{LiveCampaign, can_run_in_parallel};
+use crate::report::{regressions_junit, regressions_markdown, regressions_text};
+use crate::time::{Nanos, parse_duration};
+use crate::workload::{File, Workload};
+
+const EXAMPLES: &str = "Examples:
+  quorate regress nightly/findings
+      each finding with the cluster that its file describes
+  quorate regress nightly/findings --against workloads/first-steps/stale-read.toml
+      each finding of this workload with the cluster that it describes today
+
+A test fails with its first run that fails. It passes after as many runs as
+would show the bug with a probability of 99 % at its known rate; a simulated one
+after its script and 20 to 1,000 further runs.
+
+Exit codes: 0 all tests passed, 1 a bug exists, 2 too few runs.";
+
+#[derive(Debug, Clone, Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct RegressArgs {
+    /// Saved findings, or folders of them.
+    #[arg(required = true, value_name = "FILE|DIR")]
+    findings: Vec<PathBuf>,
+    /// Test the cluster of this workload with its findings, instead of the cluster that they were saved with; repeat for
+    /// several workloads.
+    #[arg(long, value_name = "WORKLOAD")]
+    against: Vec<PathBuf>,
+    /// Time limit; tests that it cuts short are inconclusive.
+    #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
+    time: Option<Nanos>,
+    /// Number of parallel runs of a Maelstrom program (default: 1).
+    #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
+    jobs: Option<u16>,
+    /// Directory for the histories and logs of real runs that fail.
+    #[arg(long, value_name = "DIR", default_value = "store")]
+    store: PathBuf,
+    #[command(flatten)]
+    ci: CiArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// Regression tests that can run on this machine.
+pub(super) struct Suite {
+    tests: Vec<Planned>,
+    jobs: Option<u16>,
+}
+
+struct Planned {
+    test: RegressionTest,
+    live: Option<LiveCampaign>,
+    /// The runs to do, and those that a pass needs.
+    runs: (u64, u64),
+    /// Whether a campaign is inconclusive if this test is.
+    is_required: bool,
+}
+
+impl Suite {
+    /// The tests in a folder of the user, for a campaign of these workloads.
+    pub(super) fn of_folder(
+        dir: Option<&Path>,
+        workloads: &[Workload],
+        jobs: Option<u16>,
+    ) -> Result<Self> {
+        let mut suite = Self { tests: Vec::new(), jobs };
+        let tests = dir.map(|dir| RegressionTest::read_all(dir, workloads)).transpose();
+        for test in tests.context("--regressions")?.into_iter().flatten() {
+            // The campaign itself is the search for a simulated finding.
+            let is_searched = !test.workload.is_real() && is_of(&test, workloads);
+            let runs = if is_searched { 1 } else { test.runs_needed() };
+            suite.add(test, (runs, runs), true)?;
+        }
+        Ok(suite)
+    }
+
+    /// Adds the findings that an archive has of the workloads of a plan.
+    pub(super) fn add_archive(&mut self, nights: &Nights, plan: &Plan) -> Result<()> {
+        let Some(archive) = nights.archive.as_ref().filter(|it| it.dir().join(FINDINGS).is_dir())
+        else {
+            return Ok(());
+        };
+        let earlier: Vec<_> = archive.nights()?.into_iter().map(|(_, night)| night).collect();
+        let seen = sightings(&earlier);
+        let mut tests = RegressionTest::read_of(&archive.dir().join(FINDINGS), &plan.workloads)?;
+        // A time limit should first cut those short that have been gone for long.
+        tests.sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
+        for test in tests {
+            if self.tests.iter().any(|planned| planned.test.id == test.id) {
+                continue;
+            }
+            // The runs of real nodes add up over the nights since a finding was last seen.
+            let passes = seen.get(&test.id).map_or(0, |it| it.passes_since);
+            let needed = if test.workload.is_real() {
+                test.runs_needed().saturating_sub(passes).max(1)
+            } else {
+                1
+            };
+            self.add(test, (needed.min(plan.trials.unwrap_or(u64::MAX)), needed), false)?;
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, mut test: RegressionTest, runs: (u64, u64), is_required: bool) -> Result<()> {
+        let (path, workload) = (test.path.display().to_string(), &mut test.workload);
+        if workload.system.is_some_and(|it| it.system.setup().discovered.is_none())
+            && workload.existing.is_some()
+        {
+            *workload =
+                discovered(File::parse(&test.path, &workload.to_toml())?).context(path.clone())?;
+        }
+        let jobs = self.jobs.filter(|_| can_run_in_parallel(workload));
+        let live = workload.is_real().then(|| live::prepare(slice::from_mut(workload), None, jobs));
+        let live = live.transpose().context(path)?;
+        self.tests.push(Planned { test, live, runs, is_required });
+        Ok(())
+    }
+
+    /// Runs the tests, and calls `keep` after each. Real runs that fail stay in `dir`.
+    fn run(
+        &self,
+        dir: &Path,
+        cancel: Cancel,
+        quiet: bool,
+        keep: &dyn Fn(&Regressions) -> Result<()>,
+    ) -> Result<Regressions> {
+        let mut results = Regressions::default();
+        for Planned { test, live, runs, is_required } in &self.tests {
+            let mut progress = Progress::begin("regression test", runs.0, quiet);
+            progress.describe(|| test.id.clone());
+            let live = live.clone().map(|live| LiveCampaign { cancel, ..live });
+            let live = live.as_ref().map(|live| (live, dir));
+            results.run(test, *runs, live, cancel, &mut |done| progress.set(done))?.is_required =
+                *is_required;
+            keep(&results)?;
+        }
+        Ok(results)
+    }
+
+    /// Runs the tests, and saves their results in the store of a campaign.
+    pub(super) fn run_before_campaign(
+        &self,
+        store: &Path,
+        cancel: Cancel,
+        quiet: bool,
+    ) -> Result<()> {
+        // A campaign that continues keeps the failures that it has seen.
+        let before = Regressions::read(store)?.failed();
+        let keep = |results: &Regressions| {
+            let mut all = results.clone();
+            all.join(before.clone());
+            all.save(store)
+        };
+        self.run(&store.join("runs"), cancel, quiet, &keep).map(drop)
+    }
+}
+
+fn is_of(test: &RegressionTest, workloads: &[Workload]) -> bool {
+    workloads.iter().any(|workload| test.found_in() == Some(&workload.name))
+}
+
+/// The workload of a file, after the members of a cluster that already runs have been discovered.
+fn discovered(mut file: File) -> Result<Workload> {
+    if let Some(existing) = &file.resolve_to_run()?.existing {
+        file.set_discovered(discover_for_test(existing)?);
+    }
+    Ok(file.resolve_to_run()?)
+}
+
+/// Runs saved findings as regression tests.
+pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
+    let against = args.against.iter().map(|path| discovered(load(path)?));
+    let against = against.collect::<Result<Vec<_>>>().context("--against")?;
+    let mut tests = Vec::new();
+    for path in &args.findings {
+        let path = if has_nights(path) { path.join(FINDINGS) } else { path.clone() };
+        let found = if path.is_dir() || !path.ends_with(FINDINGS) {
+            RegressionTest::read_all(&path, &against)?
+        } else {
+            Vec::new()
+        };
+        ensure!(
+            !found.is_empty(),
+            "{} has no saved findings; expected files that end in .toml",
+            path.display()
+        );
+        tests.extend(found);
+    }
+    if let Some(idle) =
+        against.iter().find(|it| !tests.iter().any(|test| is_of(test, slice::from_ref(it))))
+    {
+        let mut names: Vec<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
+        names.dedup();
+        bail!(
+            "--against: no finding is of the workload {}; expected one named {}",
+            idle.name,
+            names.join(" or ")
+        );
+    }
+    let mut suite = Suite { tests: Vec::new(), jobs: args.jobs };
+    for test in tests {
+        let runs = test.runs_needed();
+        suite.add(test, (runs, runs), true)?;
+    }
+    let limit = Interrupt::listen()?.limit(args.time.map(Duration::from_nanos));
+    let results = suite.run(&args.store, limit.cancel(), args.output.hides_progress(), &|_| Ok(()));
+    limit.end();
+    let (results, headline) = results.map(|results| (results.tests.clone(), results.headline()))?;
+    args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results))?;
+    let json = || json!({ "version": 1, "headline": headline, "regressions": results });
+    args.output.print(json, || regressions_text(&headline, &results))?;
+    Ok(Exit::of_headline(&headline))
+}

@@ -1,0 +1,312 @@
+//! The options that say which cluster is tested and how, for `run` and `torture`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, bail};
+use clap::Args;
+
+use super::connect::{TlsArgs, discover_for_test};
+use super::database::{DatabaseArgs, Modelled};
+use super::latencies::{apply, measured};
+use super::number::{number, rate};
+use super::workloads::load;
+use super::worlds::{reject_unsupported, world_of};
+use super::{Exit, print};
+use crate::generator::Pace;
+use crate::report::entry;
+use crate::rng::Seed;
+use crate::systems::{COMMANDS, Modes};
+use crate::time::{Nanos, SECOND, parse_duration, show_duration};
+use crate::workload::{File, Overrides, Workload};
+use crate::world::WorldKind;
+
+#[derive(Debug, Clone, Args)]
+pub(super) struct TargetArgs {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    /// Test an installed database instead of Quorate's own nodes: etcd, etcd@3.7, …; `quorate systems` lists all.
+    #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["like", "protocol", "r", "w"])]
+    system: Option<String>,
+    /// With --system: the program of the server, or a folder with the programs, instead of the installed ones.
+    #[arg(long, value_name = "PATH")]
+    program: Option<PathBuf>,
+    /// Test a cluster that already runs: etcd://HOST, or cassandra, consul, kafka, mongodb, mysql, nats, postgres, redis,
+    /// valkey or zookeeper. The other members are discovered. Quorate only touches data of its own, which it removes, and injects no faults unless asked.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["like", "protocol", "r", "w", "system"])]
+    connect: Option<String>,
+    /// With --connect: print what would be done, and do nothing.
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// How to inject faults into a cluster that already runs: docker, podman, systemd or chaos-mesh. A workload file can
+    /// have other commands.
+    #[arg(long, value_name = "PLATFORM")]
+    commands: Option<String>,
+    #[command(flatten)]
+    tls: TlsArgs,
+    /// Test a program that speaks Maelstrom's protocol over standard input and output. The command starts one node.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "system", "connect"])]
+    maelstrom: Option<String>,
+    /// The workload of Maelstrom that the program implements: lin-kv, broadcast, g-set, kafka, g-counter, pn-counter,
+    /// unique-ids, txn-list-append, txn-rw-register, lin-mutex or echo (default: lin-kv).
+    #[arg(long, value_name = "NAME", requires = "maelstrom")]
+    maelstrom_workload: Option<String>,
+    /// Consistency model or isolation level that the Maelstrom program must satisfy, such as serializable (default: the
+    /// one that Maelstrom checks).
+    #[arg(long)]
+    condition: Option<String>,
+    /// Model a cluster of a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
+    #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["protocol", "r", "w"])]
+    like: Option<String>,
+    #[command(flatten)]
+    database: DatabaseArgs,
+    /// Number of clients, each with one operation at a time.
+    #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
+    clients: Option<i64>,
+    /// Number of registers.
+    #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
+    keys: Option<i64>,
+    /// Number of operations started per second (default: each client starts one as soon as its last one completes).
+    #[arg(long, value_name = "PER_SECOND", value_parser = rate, allow_negative_numbers = true)]
+    rate: Option<f64>,
+    /// Faults to inject, instead of the workload's: partition, crash, wipe, pause, slow-links,
+    /// clock-skew, slow-disks, full-disks, or none. Without a workload file, the default is partition,crash for
+    /// --system and partition for --maelstrom.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
+    nemesis: Option<Vec<String>>,
+    /// CSV file of round-trip times between nodes or zones, as for `quorate compare`. With --system, the real links are
+    /// delayed.
+    #[arg(long, value_name = "FILE")]
+    latencies: Option<PathBuf>,
+    /// Time that a node process may take to become ready (default: 60s).
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    start_timeout: Option<Nanos>,
+    /// The expected outcome: linearizable, promise (whatever theory guarantees), violation, or an anomaly such as
+    /// stale-read.
+    #[arg(long, value_name = "OUTCOME")]
+    pub(super) expect: Option<String>,
+}
+
+/// A workload with the options applied.
+pub(super) struct Resolved {
+    pub(super) workload: Workload,
+    /// The database that its cluster models, if any.
+    pub(super) modelled: Option<Modelled>,
+    /// The seed in its file, if any.
+    pub(super) seed: Option<Seed>,
+}
+
+/// The replicas of a cluster.
+#[derive(Debug, Clone, Args)]
+pub(super) struct ClusterArgs {
+    /// Number of nodes; for a database also per region, such as us=6,eu=6.
+    #[arg(long, visible_alias = "nodes", value_name = "N", value_parser = nodes, allow_negative_numbers = true)]
+    n: Vec<Nodes>,
+    /// Read quorum size (default: a majority).
+    #[arg(long, value_name = "R", value_parser = number::<i64>, allow_negative_numbers = true)]
+    r: Option<i64>,
+    /// Write quorum size (default: a majority).
+    #[arg(long, value_name = "W", value_parser = number::<i64>, allow_negative_numbers = true)]
+    w: Option<i64>,
+    /// Replication protocol: abd, lww, caspaxos, raft, … (all are listed in workloads/README.md).
+    #[arg(long)]
+    protocol: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Nodes {
+    Count(i64),
+    ByRegion(String),
+}
+
+fn nodes(text: &str) -> Result<Nodes, String> {
+    if text.contains(['=', ',']) {
+        Ok(Nodes::ByRegion(text.to_owned()))
+    } else {
+        number(text).map(Nodes::Count)
+    }
+}
+
+impl ClusterArgs {
+    /// The given options, to replace those of a workload. For a database, they describe its nodes instead.
+    pub(super) fn overrides(&self, is_database: bool) -> Result<Overrides> {
+        let (r, w, protocol) = (self.r, self.w, self.protocol.clone());
+        if is_database && (r.is_some() || w.is_some() || protocol.is_some()) {
+            bail!(
+                "--protocol, --r and --w do not apply to a database; expected --read and --write"
+            );
+        }
+        let n = match self.n[..] {
+            _ if is_database => None,
+            [] => None,
+            [Nodes::Count(count)] => Some(count),
+            _ => {
+                let text = self.counts().join(",");
+                bail!("--nodes {text}: expected a number, or --like SYSTEM as well")
+            }
+        };
+        Ok(Overrides { n, r, w, protocol, ..Overrides::default() })
+    }
+
+    /// The nodes of a database.
+    pub(super) fn counts(&self) -> Vec<String> {
+        let counts = |nodes: &Nodes| match nodes {
+            Nodes::Count(count) => vec![count.to_string()],
+            Nodes::ByRegion(text) => text.split(',').map(str::to_owned).collect(),
+        };
+        self.n.iter().flat_map(counts).collect()
+    }
+}
+
+impl TargetArgs {
+    /// The faults for an external program without a workload file. `None` leaves the workload as it is.
+    fn usual_faults(&self, path: Option<&Path>) -> Option<Vec<String>> {
+        let faults: &[&str] = match (&self.system, &self.maelstrom) {
+            _ if path.is_some() => return None,
+            (Some(_), _) => &["partition", "crash"],
+            // Nodes written for Maelstrom keep their state in memory.
+            (_, Some(_)) if self.cluster.n != [Nodes::Count(1)] => &["partition"],
+            _ => return None,
+        };
+        Some(faults.iter().map(ToString::to_string).collect())
+    }
+
+    /// Whether the cluster is the model of a database.
+    pub(super) fn is_model(&self) -> bool {
+        self.database.is_named(self.like.as_deref())
+    }
+
+    /// The workload of a file, or the default one, with these options and `more`. A cluster that already runs is
+    /// discovered, unless this is a dry run.
+    pub(super) fn resolve(
+        &self,
+        path: Option<&Path>,
+        more: Overrides,
+        world: Option<WorldKind>,
+    ) -> Result<Resolved> {
+        let mut file = match path {
+            None if [&self.system, &self.maelstrom, &self.connect]
+                .iter()
+                .any(|one| one.is_some()) =>
+            {
+                File::default()
+            }
+            None => File::standard(),
+            Some(path) => load(path)?,
+        };
+        let has_system = self.system.is_some() || self.connect.is_some() || file.has_system();
+        let modelled = match self.like.as_deref() {
+            None if has_system => self.database.set_up(&mut file).map(|()| None)?,
+            None if self.maelstrom.is_some() => self.database.refuse().map(|()| None)?,
+            like => self.database.simulate(like, self.cluster.counts(), &mut file)?,
+        };
+        let of_system = |mode: &Option<String>| mode.clone().filter(|_| modelled.is_none());
+        file.apply_overrides(more);
+        file.apply_overrides(Overrides {
+            start_timeout: self.start_timeout,
+            system: self.system.clone(),
+            connect: self.connect.clone(),
+            commands: self.commands.clone(),
+            read: of_system(&self.database.read),
+            write: of_system(&self.database.write),
+            maelstrom: self.maelstrom.clone(),
+            maelstrom_workload: self.maelstrom_workload.clone(),
+            condition: self.condition.clone(),
+            clients: self.clients,
+            keys: self.keys,
+            rate: self.rate,
+            nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults(path)), faults)?,
+            expect: self.expect.clone(),
+            ..self.cluster.overrides(modelled.is_some())?
+        });
+        file.set_of_system(
+            "program",
+            "--program",
+            self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
+        );
+        self.tls.set_up(&mut file);
+        if self.latencies.is_some() && has_system {
+            file.set_of_system("delay_links", "--latencies", Some(true));
+        }
+        // Whatever is wrong without the cluster is found before it is contacted.
+        let mut workload = file.resolve_to_run()?;
+        if let Some(path) = &self.latencies {
+            let world = world_of(world, &workload)?;
+            if workload.script.is_some()
+                || !has_system && matches!(world, WorldKind::Netns | WorldKind::Remote)
+            {
+                bail!(
+                    "--latencies: these links cannot be delayed; expected --system, or --world sim or processes without a script"
+                );
+            }
+            apply(&mut workload, path, &measured(path)?)?;
+        }
+        let Some(existing) = workload.existing.as_ref().filter(|_| !self.dry_run) else {
+            return Ok(Resolved { workload, modelled, seed: file.seed() });
+        };
+        reject_unsupported(&workload, world_of(world, &workload)?)?;
+        file.set_discovered(discover_for_test(existing)?);
+        Ok(Resolved { workload: file.resolve_to_run()?, modelled, seed: file.seed() })
+    }
+}
+
+/// The faults of `--nemesis`; none for `none`.
+fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
+    match named {
+        [none] if none == "none" => Ok(Some(Vec::new())),
+        _ if named.iter().any(|fault| fault == "none") => {
+            bail!("--nemesis {}: expected faults, or none alone", named.join(","))
+        }
+        _ => Ok(Some(named.to_vec())),
+    }
+}
+
+/// Prints what a run would do in a cluster that already runs.
+pub(super) fn plan(workload: &Workload) -> Result<Exit> {
+    let Some(existing) = &workload.existing else {
+        bail!("--dry-run only applies to a cluster that already runs; expected --connect as well");
+    };
+    let mut text = String::new();
+    entry(&mut text, "connect", &format!("to {}", existing.url));
+    let members = if existing.nodes.len() == 1 { ", and test all members" } else { "" };
+    entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
+    let home = existing.system.test_data().map_or("", |test_data| test_data.home());
+    entry(&mut text, "create", &format!("{home}; remove this at the end, and touch no other data"));
+    if let Some(choice) = &workload.system {
+        let Modes { read, write, isolation } = choice.modes;
+        let isolation = isolation.map(|isolation| format!(", isolation = {}", isolation.name));
+        let modes = format!("read = {read}, write = {write}{}", isolation.unwrap_or_default());
+        entry(&mut text, "modes", &modes);
+    }
+    let clients = &workload.clients;
+    let pace = clients.pace.map_or_else(String::new, |pace| {
+        let (Pace::Poisson(interval) | Pace::Fixed(interval)) = pace;
+        format!(", {} per second", SECOND / interval.max(1))
+    });
+    let limit = show_duration(clients.time_limit);
+    entry(
+        &mut text,
+        "operate",
+        &format!(
+            "with {} clients on {} registers for {limit}{pace}",
+            clients.count, clients.registers.keys
+        ),
+    );
+    for fault in &workload.nemesis {
+        let commands = COMMANDS.iter().find(|(kind, ..)| *kind == fault.kind);
+        let Some((_, begin, end)) = commands else { continue };
+        let targets: Vec<&str> = fault.targets.iter().map(|targets| targets.name()).collect();
+        let targets = targets.join(", ");
+        let (every, lasting) = (show_duration(fault.interval), show_duration(fault.duration));
+        let [begin, end] = [begin, end].map(|name| &existing.commands[*name][..]);
+        entry(
+            &mut text,
+            fault.kind.name,
+            &format!("of {targets}, about every {every}, for about {lasting}: {begin}; then {end}"),
+        );
+    }
+    if workload.nemesis.is_empty() {
+        entry(&mut text, "faults", "none");
+    }
+    print(&text)?;
+    Ok(Exit::AsExpected)
+}

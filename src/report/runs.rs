@@ -1,0 +1,60 @@
+//! Several runs as one page and one JUnit file.
+
+use std::path::PathBuf;
+
+use maud::html;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::ci::{run_case, suite};
+use super::nights::{document, tone};
+use super::{VerdictFile, fit, one_line};
+
+/// What is escaped in the path of a link.
+const IN_PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+
+/// One of several runs.
+pub(crate) struct ListedRun {
+    /// The name of its directory.
+    pub(crate) name: String,
+    pub(crate) result: VerdictFile,
+    /// The path of its own report, from the page.
+    pub(crate) report: Option<PathBuf>,
+}
+
+/// A page that links to the report of each run, the failed ones first.
+pub(crate) fn runs_page(runs: &[ListedRun]) -> String {
+    let groups =
+        [(1, "not as expected"), (2, "inconclusive"), (0, "as expected")].map(|(code, name)| {
+            (
+                runs.iter()
+                    .filter(|run| run.result.headline.exit_code() == code)
+                    .collect::<Vec<_>>(),
+                name,
+            )
+        });
+    let counts = groups.iter().filter(|(runs, _)| !runs.is_empty());
+    let counts: Vec<String> = counts.map(|(runs, name)| format!("{} {name}", runs.len())).collect();
+    let sorted = || groups.iter().flat_map(|(runs, _)| runs);
+    let body = html! {
+        header class=[sorted().next().map(|worst| tone(&worst.result.headline))] {
+            h1 { (runs.len()) " runs: " (counts.join(", ")) }
+        }
+        section { div.wide { table {
+            thead { tr { th { "run" } th { "cluster" } th { "result" } } }
+            tbody { @for ListedRun { name, result, report } in sorted() { tr {
+                td { @match report {
+                    Some(path) => a href=(utf8_percent_encode(&path.to_string_lossy(), IN_PATH).to_string()) { (fit(name)) }
+                    None => (fit(name)),
+                } }
+                td { (fit(&result.cluster())) }
+                td class={ "result " (tone(&result.headline)) } { (one_line(result)) }
+            } } }
+        } } }
+    };
+    document("runs", &body)
+}
+
+/// The runs as JUnit XML, with one test for each.
+pub(crate) fn runs_junit(runs: &[ListedRun]) -> String {
+    suite("runs", &runs.iter().map(|run| run_case(&run.name, &run.result)).collect::<Vec<_>>())
+}
