@@ -122,6 +122,11 @@ impl CalibrateArgs {
 
     /// Measures real nodes, as a campaign with a workload for each bug.
     fn measure_real(&self, workloads: &[Workload]) -> Result<Vec<DetectionRate>> {
+        if let Some(Workload { name, .. }) = workloads.iter().find(|it| it.existing.is_some()) {
+            bail!(
+                "{name} uses a cluster that already runs, but a calibration starts its own; expected `quorate torture`"
+            );
+        }
         let subjects = calibrate::live::subjects(workloads, &self.bugs)?;
         let mut workloads: Vec<Workload> = subjects.iter().map(|it| it.workload.clone()).collect();
         let campaign =

@@ -1,5 +1,6 @@
 //! `quorate regress`, and the regression tests with which a night starts.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::slice;
 use std::time::Duration;
@@ -20,15 +21,15 @@ use super::{Exit, live};
 use crate::campaign::nightly::{FINDINGS, RegressionTest, Regressions, has_nights, sightings};
 use crate::campaign::torture::Plan;
 use crate::campaign::torture::live::{LiveCampaign, can_run_in_parallel};
-use crate::report::{regressions_junit, regressions_markdown, regressions_text};
+use crate::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
 use crate::time::{Nanos, parse_duration};
 use crate::workload::{File, Workload};
 
 const EXAMPLES: &str = "Examples:
-  quorate regress nightly/findings
+  quorate regress findings
       each finding with the cluster that its file describes
-  quorate regress nightly/findings --against workloads/first-steps/stale-read.toml
-      each finding of this workload with the cluster that it describes today
+  quorate regress findings --against workload.toml
+      the same with the cluster that this workload describes today
 
 A test fails with its first run that fails. It passes after as many runs as
 would show the bug with a probability of 99 % at its known rate; a simulated one
@@ -187,24 +188,33 @@ fn discovered(mut file: File) -> Result<Workload> {
     Ok(file.resolve_to_run()?)
 }
 
-/// Runs saved findings as regression tests.
-pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
-    let against = args.against.iter().map(|path| discovered(load(path)?));
-    let against = against.collect::<Result<Vec<_>>>().context("--against")?;
+/// The findings in files, folders, campaigns and archives.
+fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Vec<RegressionTest>> {
     let mut tests = Vec::new();
-    for path in &args.findings {
-        let path = if has_nights(path) { path.join(FINDINGS) } else { path.clone() };
-        let found = if path.is_dir() || !path.ends_with(FINDINGS) {
-            RegressionTest::read_all(&path, &against)?
-        } else {
-            Vec::new()
-        };
+    for given in paths {
+        let path = if has_nights(given) { given.join(FINDINGS) } else { given.clone() };
+        let is_without = given.is_dir() && !path.is_dir();
+        let found = if is_without { Vec::new() } else { RegressionTest::read_all(&path, against)? };
         ensure!(
             !found.is_empty(),
             "{} has no saved findings; expected files that end in .toml",
-            path.display()
+            given.display()
         );
         tests.extend(found);
+    }
+    Ok(tests)
+}
+
+/// Runs saved findings as regression tests.
+pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
+    let against = args.against.iter().map(|path| discovered(load(path)?));
+    let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
+    let mut tests = read(&args.findings, &against)?;
+    let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
+    if let ([workload], [name]) = (&mut against[..], &Vec::from_iter(names)[..]) {
+        // There is no doubt what is meant, whatever the file is called.
+        (*name).clone_into(&mut workload.name);
+        tests = read(&args.findings, &against)?;
     }
     if let Some(idle) =
         against.iter().find(|it| !tests.iter().any(|test| is_of(test, slice::from_ref(it))))
@@ -228,6 +238,14 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let (results, headline) = results.map(|results| (results.tests.clone(), results.headline()))?;
     args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results))?;
     let json = || json!({ "version": 1, "headline": headline, "regressions": results });
-    args.output.print(json, || regressions_text(&headline, &results))?;
+    let text = || {
+        let mut text = regressions_text(&headline, &results);
+        if headline.exit_code() == 1 && against.is_empty() {
+            let hint = "Each test ran the cluster in its own file; --against WORKLOAD runs that of your workload.";
+            text += &format!("\n{}", wrap(hint, 0, 0));
+        }
+        text
+    };
+    args.output.print(json, text)?;
     Ok(Exit::of_headline(&headline))
 }

@@ -38,7 +38,7 @@ const EXAMPLES: &str = "Examples:
       guarantee
   quorate report store/* --junit all.xml
       several runs: one page that links to their reports, and one test for each
-  quorate report nightly -o trend.html
+  quorate report shard-1 -o trend.html
       a campaign, or the trend over the nights of an archive";
 
 #[derive(Debug, Clone, Args)]

@@ -47,12 +47,12 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
 }
 
 /// Like [`summarize`], but also returns the assessment of the guarantee that the headline follows from, and the
-/// explanation of the first anomaly.
+/// explanation of each anomaly.
 pub(crate) fn summarize_with_grounds(
     workload: &Workload,
     run: Run,
     budget: Budget,
-) -> (Summary, Assessment, Option<Explanation>) {
+) -> (Summary, Assessment, Vec<Explanation>) {
     let object = workload.clients.registers.object;
     let promise = workload.promise();
     let condition = promise.condition;
@@ -103,19 +103,19 @@ pub(crate) fn summarize_with_grounds(
         recovery,
     }
     .judge(workload, &promise, &mut evidence);
-    let (key, explanation) = found.into_iter().next().map(|(_, first)| first).unzip();
+    let (keys, explanations): (Vec<_>, _) = found.into_iter().map(|(_, rest)| rest).unzip();
     let summary = Summary {
         as_expected: headline.met(),
         headline,
         verdict,
         judgement,
-        key,
+        key: keys.into_iter().next(),
         is_stuck: recovery.is_some_and(|recovery| is_stuck(workload, recovery)),
         anomalies,
         symptoms,
         evidence,
     };
-    (summary, assessment, explanation)
+    (summary, assessment, explanations)
 }
 
 /// The gaps in the evidence of a run whose history is not in memory.

@@ -10,6 +10,9 @@ mod deployments;
 #[cfg(unix)]
 mod examples;
 mod explain;
+#[cfg(unix)]
+#[path = "../common/five_nights.rs"]
+mod five_nights;
 mod histories;
 #[cfg(unix)]
 mod interrupted;
@@ -19,6 +22,8 @@ mod limits;
 mod missing_features;
 #[cfg(unix)]
 mod nightly;
+#[cfg(unix)]
+mod nights;
 #[cfg(feature = "object-storage")]
 mod object_storage;
 mod objects;
@@ -28,6 +33,7 @@ mod parquet;
 mod proofs;
 #[cfg(unix)]
 mod recipes;
+mod regressions;
 #[cfg(unix)]
 mod releases;
 mod runs;

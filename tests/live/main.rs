@@ -6,6 +6,8 @@
 mod attempts;
 mod cluster;
 mod data_loss;
+#[path = "../common/five_nights.rs"]
+mod five_nights;
 mod http;
 mod left;
 mod links;

@@ -202,11 +202,12 @@ impl Archive {
             campaign
                 .missing
                 .get_or_insert_with(|| "the campaign was stopped before its end".to_owned());
-            let concluded =
+            let mut concluded =
                 campaign.conclude(&self.memory(&About::of(&store)?, known.cloned())?, cancel)?;
             if cancel.is_requested() {
                 break;
             }
+            concluded.night.was_killed = true;
             concluded.save_findings(&store)?;
             self.record(&store, &concluded, &self.lock()?)?;
         }
@@ -225,7 +226,8 @@ impl Archive {
                 night.about.started > about.started && night.seen().any(|it| it.id == id)
             };
             // The latest reproduction is the most likely one to fit today's cluster.
-            let is_latest = one.failures > 0 && !nights.iter().any(|(_, night)| is_later(night));
+            let is_latest =
+                !one.failures.is_empty() && !nights.iter().any(|(_, night)| is_later(night));
             if !is_latest && findings.join(format!("{id}.toml")).exists() {
                 continue;
             }

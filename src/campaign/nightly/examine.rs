@@ -17,7 +17,7 @@ use super::saved::{Failure, Saved, without_bug};
 use super::signature::{Signature, state_faults};
 use crate::campaign::shrink::{Unshrinkable, shrink};
 use crate::campaign::torture::live::saved_as;
-use crate::campaign::torture::{Row, evidence, reproduction, row};
+use crate::campaign::torture::{Row, evidence, evidence_of, reproduction, row};
 use crate::judge::summarize_with_grounds;
 use crate::rng::Seed;
 use crate::run::simulate;
@@ -33,8 +33,8 @@ const SHRINKING_MAX: Duration = Duration::from_secs(30);
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Observed {
     pub(super) signature: Signature,
-    /// The number of the campaign's runs; 0 if a regression test failed.
-    pub(super) failures: u64,
+    /// The seeds of the campaign's runs; none if a regression test failed.
+    pub(super) failures: BTreeSet<u64>,
     /// The seed of the run that was saved.
     pub(super) seed: Seed,
     /// `None` if this version of Quorate cannot reproduce it.
@@ -52,15 +52,17 @@ impl Observed {
         anomaly: &str,
         failure: Failure,
     ) -> Self {
+        let failure =
+            Failure { evidence: evidence_of(&failure.evidence, anomaly).to_owned(), ..failure };
         let signature = Signature::new(&base.name, &failure.workload, anomaly, &failure.evidence);
         let saved = Saved::new(signature.clone(), failure, base, seed, ops);
-        Self { signature, failures: 1, seed, saved: Some(saved), run: None }
+        Self { signature, failures: [seed.0].into(), seed, saved: Some(saved), run: None }
     }
 
     /// A failure of which only its row and its variant of the workload are known.
     fn unsaved(base: &Workload, variant: &Workload, seed: Seed, anomaly: &str) -> Self {
         let signature = Signature::new(&base.name, variant, anomaly, "");
-        Self { signature, failures: 1, seed, saved: None, run: None }
+        Self { signature, failures: [seed.0].into(), seed, saved: None, run: None }
     }
 }
 
@@ -68,7 +70,9 @@ impl Observed {
 pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observed>> {
     let mut groups: BTreeMap<(usize, &str), Vec<&Row>> = BTreeMap::new();
     for row in &campaign.failed {
-        groups.entry((row.workload, row.failure().unwrap_or_default())).or_default().push(row);
+        for anomaly in row.failures(&campaign.workloads[row.workload]) {
+            groups.entry((row.workload, anomaly)).or_default().push(row);
+        }
     }
     let mut all = Vec::new();
     for ((workload, anomaly), mut rows) in groups {
@@ -77,7 +81,7 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
         let mut found: Vec<Observed> = Vec::new();
         for (nth, row) in rows.iter().enumerate() {
             if base.is_real() {
-                add(&mut found, of_real_run(&campaign.dir, base, row.seed, anomaly)?);
+                add(&mut found, of_real_run(&campaign.dir, base, row, anomaly)?);
                 continue;
             }
             let explains_all =
@@ -86,8 +90,8 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
                 || nth > 0 && cancel.is_requested()
                 || found.iter().any(explains_all)
             {
-                let most = found.iter_mut().max_by_key(|one| one.failures);
-                most.expect("the first failure was examined").failures += 1;
+                let most = found.iter_mut().max_by_key(|one| one.failures.len());
+                most.expect("the first failure was examined").failures.insert(row.seed.0);
                 continue;
             }
             let variant = reproduction(base, row.seed, ops);
@@ -114,14 +118,14 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
 /// Adds a failure to the finding that explains it, or else as a finding that takes over those that it explains.
 fn add(found: &mut Vec<Observed>, mut new: Observed) {
     if let Some(known) = found.iter_mut().find(|it| it.signature.explains(&new.signature)) {
-        known.failures += new.failures;
+        known.failures.append(&mut new.failures);
         if known.saved.is_none() && known.signature == new.signature && new.saved.is_some() {
-            *known = Observed { failures: known.failures, ..new };
+            *known = Observed { failures: std::mem::take(&mut known.failures), ..new };
         }
         return;
     }
     let explained = found.extract_if(.., |it| new.signature.explains(&it.signature));
-    new.failures += explained.map(|it| it.failures).sum::<u64>();
+    new.failures.extend(explained.flat_map(|it| it.failures));
     found.push(new);
 }
 
@@ -174,13 +178,15 @@ pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (Row
     let run = simulate(workload, seed, None, &mut |_| !cancel.is_requested());
     let run = run.expect("no file to write to");
     let ops = run.op_count() as u64;
-    let (summary, _, explanation) =
+    let (summary, _, explanations) =
         summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-    (row(&summary, 0, seed, 0, ops), evidence(&summary, explanation))
+    (row(&summary, 0, seed, 0, ops), evidence(&summary, &explanations))
 }
 
 /// A failure of real nodes, from its files. The whole variant is saved, since only its rate is known.
-fn of_real_run(dir: &Path, base: &Workload, seed: Seed, anomaly: &str) -> Result<Observed> {
+fn of_real_run(dir: &Path, base: &Workload, row: &Row, anomaly: &str) -> Result<Observed> {
+    // A run is shrunk for its first finding.
+    let (seed, is_first) = (row.seed, row.finding() == Some(anomaly));
     let [whole, shrunk] =
         ["", "-shrunk"].map(|suffix| dir.join(saved_as(&base.name, seed, suffix)));
     if !whole.exists() {
@@ -193,9 +199,8 @@ fn of_real_run(dir: &Path, base: &Workload, seed: Seed, anomaly: &str) -> Result
     let failure = Failure { workload: read_workload(&whole)?, seed, evidence };
     let mut observed =
         Observed { run: Some(run), ..Observed::new(base, (seed, 0), anomaly, failure) };
-    if shrunk.exists() {
-        let needs: BTreeSet<String> = state_faults(&read_workload(&shrunk)?);
-        observed.signature.needs = needs;
+    if is_first && shrunk.exists() {
+        observed.signature.needs = state_faults(&read_workload(&shrunk)?);
     }
     Ok(observed)
 }
@@ -216,15 +221,21 @@ mod tests {
         for _ in 0..needs.len() {
             needs.rotate_left(1);
             let mut found = Vec::new();
-            for needs in needs {
+            for (seed, needs) in (0..).zip(needs) {
                 let signature = signature("lost-write", needs);
                 add(
                     &mut found,
-                    Observed { signature, failures: 1, seed: Seed(0), saved: None, run: None },
+                    Observed {
+                        signature,
+                        failures: [seed].into(),
+                        seed: Seed(0),
+                        saved: None,
+                        run: None,
+                    },
                 );
             }
             let found: BTreeMap<_, _> =
-                found.iter().map(|it| (it.signature.id(), it.failures)).collect();
+                found.iter().map(|it| (it.signature.id(), it.failures.len())).collect();
             let expected =
                 [("a-b.lost-write.after-clock-skew+wipe", 1), ("a-b.lost-write.after-crash", 3)];
             assert_eq!(found, expected.map(|(id, count)| (id.to_owned(), count)).into());

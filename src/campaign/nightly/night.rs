@@ -57,6 +57,8 @@ pub(crate) struct Night {
     pub(crate) headline: Headline,
     /// Why it is incomplete, as a clause.
     pub(crate) missing: Option<String>,
+    /// Whether a later job has concluded it.
+    pub(crate) was_killed: bool,
     /// The number of behaviours that it covered.
     pub(crate) covered: u64,
     pub(crate) workloads: Vec<OfWorkload>,
@@ -126,6 +128,7 @@ impl Campaign {
             about: About::of(&self.dir)?,
             headline: self.tally.headline(&self.workloads, self.missing.as_deref()),
             missing: self.missing.clone(),
+            was_killed: false,
             covered: self.tally.covered,
             workloads: self.workloads.iter().enumerate().map(of_workload).collect(),
             findings: Vec::new(),
@@ -137,7 +140,7 @@ impl Campaign {
             let (earlier_failures, earlier_runs) =
                 before.get(&signature.id()).map_or((0, 0), |it| (it.failures, it.runs));
             finding.signature = signature.clone();
-            finding.failures = (earlier_failures + *failures).max(1);
+            finding.failures = (earlier_failures + failures.len() as u64).max(1);
             finding.runs = earlier_runs + night.runs_of(&signature.workload);
         }
         if remembers {

@@ -189,8 +189,22 @@ impl RegressionTest {
         (seed.unwrap_or(Seed(1)), record.map(|it| it.ops).filter(|ops| *ops > 0).unwrap_or(1000))
     }
 
+    /// The finding for which a run fails: that of this test, if it is among them.
+    fn anomaly<'r>(&self, row: &'r Row) -> &'r str {
+        let (failures, own) =
+            (row.failures(&self.workload), self.saved.as_ref().map(|it| &it.finding.signature));
+        let is_own = |anomaly: &&&str| own.is_some_and(|own| own.anomaly == **anomaly);
+        failures
+            .iter()
+            .find(is_own)
+            .or(failures.first())
+            .copied()
+            .or(row.finding())
+            .unwrap_or_default()
+    }
+
     fn observed(&self, row: &Row, failure: Failure) -> Observed {
-        Observed::new(&self.workload, self.trial(), row.finding().unwrap_or("unexpected"), failure)
+        Observed::new(&self.workload, self.trial(), self.anomaly(row), failure)
     }
 
     /// Runs until one run fails or `runs` have passed. Returns the number of conclusive runs, and the failure.
@@ -213,8 +227,7 @@ impl RegressionTest {
                 .then(|| run_trial(base, 0, trial, seed, ops, Search::Guided, cancel));
             let Some(row) = done.flatten().map(|done| done.row) else { break };
             if self.fails(&row) {
-                let (anomaly, variant) =
-                    (row.finding().unwrap_or("unexpected"), reproduction(base, seed, ops));
+                let (anomaly, variant) = (self.anomaly(&row), reproduction(base, seed, ops));
                 let shrunk =
                     of_simulated_run(base, (seed, ops), anomaly, variant.clone(), None, cancel);
                 let failure =
@@ -337,7 +350,7 @@ impl Regressions {
         let chance = test.rate().filter(|_| failure.is_none()).map(|rate| chance(rate, done));
         let headline = match &mut failure {
             Some(Observed { signature, failures, .. }) => {
-                *failures = 0;
+                failures.clear();
                 let text = match own {
                     Some(own) if own.explains(signature) => {
                         *signature = own.clone();

@@ -13,7 +13,7 @@ use crate::campaign::statistics::Estimate;
 use crate::rng::Seed;
 
 /// A fault that this many failures had is needed. With fewer, it may have been in all of them by chance.
-const FAILURES_FOR_NEEDS: u64 = 12;
+const FAILURES_FOR_NEEDS: usize = 12;
 
 /// What a night says of a finding; the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -67,6 +67,8 @@ pub(crate) struct Finding {
     pub(crate) runs: u64,
     /// The seed of the first run that was saved.
     pub(crate) seed: Option<Seed>,
+    /// Whether only the night before saw it, which was killed before it could report that.
+    pub(crate) is_of_killed_night: bool,
     /// Whether it was saved as a regression test.
     pub(crate) is_saved: bool,
     /// When earlier nights saw it first and last.
@@ -98,20 +100,20 @@ pub(super) fn identify(
 ) -> Vec<Observed> {
     let is_known = |signature: &Signature| memory.is_known(&signature.id());
     let was_seen = |signature: &Signature| seen.contains(&signature.id());
-    observed.sort_by_key(|one| (one.signature.rank(), one.failures == 0));
+    observed.sort_by_key(|one| (one.signature.rank(), one.failures.is_empty()));
     let mut findings: Vec<Observed> = Vec::new();
     for mut one in observed {
         if !is_known(&one.signature) && !was_seen(&one.signature) {
-            let causes = one.signature.explained_by(one.failures >= FAILURES_FOR_NEEDS);
+            let causes = one.signature.explained_by(one.failures.len() >= FAILURES_FOR_NEEDS);
             let of_tonight = findings.iter().map(|it| &it.signature).find(|it| causes.contains(it));
             let of_before =
                 || causes.iter().find(|it| is_known(it)).or(causes.iter().find(|it| was_seen(it)));
             one.signature = of_tonight.or_else(of_before).unwrap_or(&one.signature).clone();
         }
         match findings.iter_mut().find(|it| it.signature == one.signature) {
-            Some(finding) if finding.saved.is_some() => finding.failures += one.failures,
+            Some(finding) if finding.saved.is_some() => finding.failures.extend(one.failures),
             Some(finding) => {
-                *finding = Observed { failures: finding.failures + one.failures, ..one }
+                *finding = Observed { failures: &finding.failures | &one.failures, ..one }
             }
             None => findings.push(one),
         }
@@ -144,9 +146,16 @@ pub(super) fn compare(
             (earlier.get(&id), memory.known.as_ref().and_then(|it| it.0.get(&id)));
         let runs = signature.map_or(0, |signature| night.runs_of(&signature.workload));
         let regression = night.regressions.iter().find(|test| test.id == id);
-        let failures = seen.map_or(0, |seen| seen.failures);
+        let failures = seen.map_or(0, |seen| seen.failures.len() as u64);
+        // No job has failed for what a killed night found, so this one does.
+        let killed =
+            before.filter(|it| it.last.was_killed && it.nights_since == 0 && entry.is_none());
+        let unreported = killed
+            .and_then(|it| it.last.seen().find(|it| it.id == id))
+            .map(|it| it.status)
+            .filter(|it| it.fails());
         let status = match (seen, entry, before) {
-            (None, ..) => Status::NotSeen,
+            (None, ..) => unreported.unwrap_or(Status::NotSeen),
             (_, Some(Entry { expires: Some(day), .. }), _) if day.as_str() < today => {
                 Status::Expired
             }
@@ -156,7 +165,9 @@ pub(super) fn compare(
                 Status::MoreFrequent
             }
             (_, Some(_), _) => Status::Known,
-            (.., Some(before)) if before.nights_since == 0 => Status::StillOpen,
+            (.., Some(before)) if before.nights_since == 0 => {
+                unreported.unwrap_or(Status::StillOpen)
+            }
             (.., None) if regression.is_none() => Status::New,
             _ => Status::BackAgain,
         };
@@ -172,7 +183,8 @@ pub(super) fn compare(
             signature: signature.cloned(),
             failures,
             runs,
-            seed: seen.filter(|seen| seen.failures > 0).map(|seen| seen.seed),
+            seed: seen.filter(|_| failures > 0).map(|seen| seen.seed),
+            is_of_killed_night: seen.is_none() && unreported.is_some(),
             is_saved: seen.is_some_and(|seen| seen.saved.is_some()),
             first_seen: before.map(|before| before.first.about.started.clone()),
             last_seen: before.map(|before| before.last.about.started.clone()),
@@ -194,10 +206,10 @@ mod tests {
     use super::*;
 
     /// The identifiers that these failures get.
-    fn ids(failures: &[(&str, &[&str], u64)], known: &str) -> Vec<String> {
+    fn ids(failures: &[(&str, &[&str], usize)], known: &str) -> Vec<String> {
         let observed = failures.iter().map(|(anomaly, needs, failures)| Observed {
             signature: signature(anomaly, needs),
-            failures: *failures,
+            failures: (0..*failures as u64).collect(),
             seed: Seed(0),
             saved: None,
             run: None,

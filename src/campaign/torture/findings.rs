@@ -120,7 +120,7 @@ impl Tally {
                     || compat::workload::was_shown_by(workload.expect, found)
             });
         }
-        if let Some(finding) = row.finding().or(row.failure()) {
+        if let Some(finding) = row.finding().or(row.is_failure().then_some("unexpected")) {
             self.add_finding(row, workload, finding);
         }
     }

@@ -1,9 +1,10 @@
 //! One trial of a campaign: a guided search and, unless that finds a failure, one whole run of a variant.
 
-use quorate_checker::{Budget, Cancel, Explanation, NO_TIME, Outcome, Verdict};
+use quorate_checker::{Anomaly, Budget, Cancel, Explanation, NO_TIME, Outcome, Verdict};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
+use super::live::NODE_FAILURE;
 use super::{Search, swarm};
 use crate::campaign::guided::{Check, Failure, GuidedSearch};
 use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize};
@@ -13,7 +14,7 @@ use crate::protocol::Object;
 use crate::record::Recorder;
 use crate::rng::Seed;
 use crate::run::{FaultWindow, Run, SimulatedRun, simulate_with};
-use crate::workload::Workload;
+use crate::workload::{Expectation, Workload};
 use crate::world::sim::{Detail, number};
 
 /// Messages allowed per operation; nearly all runs need about a tenth of that.
@@ -78,9 +79,29 @@ impl Row {
         self.found.first().map(String::as_str)
     }
 
-    /// The name of its group if it failed: the most important finding, or `unexpected`.
-    pub(crate) fn failure(&self) -> Option<&str> {
-        self.is_failure().then(|| self.finding().unwrap_or("unexpected"))
+    /// The findings for which a run of this workload failed, without the anomalies that its guarantee allows.
+    pub(in crate::campaign) fn failures(&self, workload: &Workload) -> Vec<&str> {
+        if !self.is_failure() {
+            return Vec::new();
+        }
+        let (condition, is_broken) = (
+            workload.promise().condition,
+            self.judgement.as_deref() == Some(Judgement::Broken.name()),
+        );
+        let is_anomaly = |found: &&str| Anomaly::try_from((*found).to_owned()).is_ok();
+        let is_forbidden = |found: &&str| {
+            workload.expect == Expectation::Linearizable
+                || is_broken && condition == Condition::Linearizable
+                || is_broken
+                    && Anomaly::try_from((*found).to_owned()).is_ok_and(|it| condition.forbids(it))
+        };
+        let found = || self.found.iter().map(String::as_str);
+        let mut failures: Vec<&str> = found().filter(is_anomaly).filter(is_forbidden).collect();
+        if failures.is_empty() && is_broken {
+            failures.extend(found().find(is_anomaly));
+        }
+        failures.extend(found().filter(|found| [UNAVAILABLE, NODE_FAILURE].contains(found)));
+        if failures.is_empty() { vec![self.finding().unwrap_or("unexpected")] } else { failures }
     }
 }
 
@@ -212,7 +233,7 @@ fn run_whole(
 }
 
 /// Whether the first violation of linearizability decides the result of a run.
-pub(super) fn ends_with_violation(workload: &Workload) -> bool {
+fn ends_with_violation(workload: &Workload) -> bool {
     workload.clients.registers.object == Object::Register
         && !wants_violation(workload)
         && workload.promise().condition == Condition::Linearizable
@@ -223,14 +244,28 @@ pub fn wants_violation(workload: &Workload) -> bool {
     workload.expect.is_found()
 }
 
-/// What shows that a run failed: its counterexample, or else its headline.
-pub(in crate::campaign) fn evidence(summary: &Summary, explanation: Option<Explanation>) -> String {
-    explanation.map_or_else(
-        || summary.headline.text.clone(),
-        |Explanation { title, story, timeline }| {
-            format!("{title}\n{}\n\n{}", story.join("\n"), timeline.trim_end())
-        },
-    )
+/// Separates the counterexamples in the evidence of a run.
+const SEPARATOR: &str = "\n\n----\n\n";
+
+/// What shows that a run failed: a counterexample for each anomaly, or else its headline.
+pub(in crate::campaign) fn evidence(summary: &Summary, explanations: &[Explanation]) -> String {
+    let text = |Explanation { title, story, timeline }: &Explanation| {
+        format!("{title}\n{}\n\n{}", story.join("\n"), timeline.trim_end())
+    };
+    let mut parts: Vec<String> = explanations.iter().map(text).collect();
+    if summary.is_stuck {
+        parts.push(format!(
+            "{UNAVAILABLE}: after the last fault, some client could not read and write in time"
+        ));
+    }
+    if parts.is_empty() { summary.headline.text.clone() } else { parts.join(SEPARATOR) }
+}
+
+/// The part of the evidence of a run that shows one of its findings; else the first.
+pub(in crate::campaign) fn evidence_of<'e>(evidence: &'e str, finding: &str) -> &'e str {
+    let is_of = |part: &&str| part.split([' ', ':']).next() == Some(finding);
+    let parts = || evidence.split(SEPARATOR);
+    parts().find(is_of).or(parts().next()).unwrap_or_default()
 }
 
 pub(in crate::campaign) fn row(

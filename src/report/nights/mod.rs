@@ -52,6 +52,7 @@ fn sighting(finding: &Finding) -> String {
     match (finding.status, finding.chance) {
         (Status::NotSeen, Some(chance)) => format!("the chance to see it was {}", percent(chance)),
         (Status::NotSeen, None) => "no night on record has seen it".to_owned(),
+        _ if finding.is_of_killed_night => "in the night before, which was stopped".to_owned(),
         _ if finding.failures == 0 => "in a regression test".to_owned(),
         _ => format!("in {} of {}", grouped(finding.failures), runs(finding.runs)),
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::super::shell::{Shell, project};
 use super::has_python;
+use crate::five_nights;
 
 /// A directory with `w.toml`: registers that return zeros with `--bug zeros`, or garbage with `--bug garbage`.
 fn prepared(more: &str) -> Shell {
@@ -86,7 +87,7 @@ fn what_does_not_apply_is_refused_before_any_run() {
         ("torture w.toml --ops 5", "--ops does not apply to w"),
         ("torture sim.toml --run-time 1s", "--run-time does not apply to sim"),
         ("torture http.toml --jobs 2", "expected --jobs 1"),
-        ("torture url.toml", "a cluster that already runs"),
+        ("calibrate url.toml", "a cluster that already runs"),
         ("calibrate w.toml", "no known bug"),
         ("calibrate sim.toml --bugs x", "--bugs does not apply to sim"),
     ] {
@@ -94,4 +95,43 @@ fn what_does_not_apply_is_refused_before_any_run() {
         assert!(err.contains(problem), "{command}: {err}");
     }
     assert!(!shell.path("torture").exists() && !shell.path("calibration").exists());
+}
+
+/// Registers on one node. With its first bug it invents values for key 0; with its second it drops the writes of key 1.
+const REGISTERS: &str = r#"
+import json, sys
+store = {}
+for line in sys.stdin:
+    message = json.loads(line)
+    body, key = message["body"], message["body"].get("key")
+    answer = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if body["type"] == "read":
+        answer["value"] = -1 if BUGS[0] and key == 0 else store.get(key)
+    elif body["type"] == "write" and not (BUGS[1] and key == 1):
+        store[key] = body["value"]
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)
+"#;
+
+#[test]
+fn five_nights_of_a_program() {
+    if !has_python() {
+        return;
+    }
+    let shell = Shell::new();
+    let clients = "count = 2\nkeys = 2\nops = 300\nmix = { read = 1, write = 1 }\nlatency = \"constant 10us\"";
+    let clients = format!("[clients]\n{clients}\ntimeout = \"10s\"\nsettle = \"1ms\"");
+    shell.write(
+        "w.toml",
+        format!("{clients}\n[cluster]\nnodes = 1\n[maelstrom]\nstart = \"python3 node.py\""),
+    );
+    five_nights::play(&shell, ("w.toml --shrink-runs 0", 3), "--jobs 2", |bugs| {
+        shell.write("node.py", format!("BUGS = {:?}{REGISTERS}", bugs.map(u8::from)));
+    });
+    let summary = five_nights::stores(&shell)
+        .into_iter()
+        .map(|store| shell.json(&format!("{}/summary.json", store.display())));
+    let software: Vec<_> =
+        summary.map(|summary| summary["workloads"][0]["software"].clone()).collect();
+    assert!(software[0] == software[4] && software[0] != software[1], "{software:?}");
+    shell.quorate("check nights/findings/w.unwritten-value/history.jsonl").ends(1);
 }

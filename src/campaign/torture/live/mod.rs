@@ -20,7 +20,7 @@ use rustc_hash::FxHashSet;
 
 pub use near::NearMisses;
 
-use super::trial::{ends_with_violation, evidence, overlaps, row};
+use super::trial::{evidence, overlaps, row};
 use super::{CampaignStore, Group, Plan, Row, Tally, wants_violation};
 use crate::judge::{Judgement, summarize_with_grounds};
 use crate::record::Recorder;
@@ -165,10 +165,8 @@ impl LiveCampaign {
         fs::create_dir_all(dir).with_context(in_dir)?;
         fs::write(dir.join(WORKLOAD), workload.to_toml()).with_context(in_dir)?;
         let mut file = BufWriter::new(fs::File::create(dir.join(HISTORY)).with_context(in_dir)?);
-        let mut recorder = Recorder::new(Some(&mut file));
-        if ends_with_violation(workload) {
-            recorder = recorder.checking();
-        }
+        // A run goes on after a violation, or a bug that shows early would hide all others.
+        let recorder = Recorder::new(Some(&mut file));
         let paths = RunPaths { cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };
         let mut world = match start_live(&paths, WorldKind::Processes, workload, seed) {
             Err(LiveError::Interrupted) => return Ok(None),
@@ -190,10 +188,10 @@ impl LiveCampaign {
             run => run.with_context(in_dir)?,
         };
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
-        // A violation outranks an interruption: this run cannot be repeated.
-        let cancel = if run.verdict == Some(Verdict::Invalid) { Cancel::NEVER } else { cancel };
-        let (summary, assessment, explanation) =
-            summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
+        // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
+        let was_stopped = run.stopped_at.is_some();
+        let (summary, assessment, explanations) =
+            summarize_with_grounds(workload, run, Budget::GENEROUS);
         let mut row = row(&summary, 0, seed, 0, ops);
         // Only simulated runs always check recovery. A real node that never returns may have lost its data.
         let has_silent_nodes =
@@ -210,8 +208,13 @@ impl LiveCampaign {
             row.inconclusive.take_if(|_| summary.evidence.vacuous.is_empty());
             row.expected = summary.is_stuck.then_some(false);
         }
-        let evidence = evidence(&summary, explanation);
-        Ok((!cancel.is_requested()).then_some(Finished { row, covered, evidence }))
+        let evidence = evidence(&summary, &explanations);
+        let is_violated = summary.verdict == Verdict::Invalid && row.is_failure();
+        Ok((is_violated || !was_stopped && !cancel.is_requested()).then_some(Finished {
+            row,
+            covered,
+            evidence,
+        }))
     }
 
     /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
