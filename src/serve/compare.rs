@@ -29,7 +29,7 @@ pub(super) fn page(left: &Entry, right: &Entry) -> Page {
         }
         section { h2 { "Different settings" } (differences(left, right)) }
         @if let Some(results) = known {
-            section { h2 { "Figures" } (figures(&results)) }
+            section { h2 { "Figures" } (figures(&results, Some(both))) }
         } @else {
             section { p { "Figures are available only for checked runs." } }
         }
@@ -119,65 +119,83 @@ fn flatten(name: &str, value: &toml::Value, settings: &mut BTreeMap<String, Stri
     }
 }
 
-/// The figures of results, with a column for each result.
-pub(super) fn figures(results: &[&VerdictFile]) -> Markup {
-    let all: Vec<Vec<(String, String)>> = results.iter().map(|result| figures_of(result)).collect();
+/// A figure as text and, if two can be compared, as a number.
+struct Figure {
+    name: String,
+    text: String,
+    number: Option<u64>,
+}
+
+/// The figures of results, with a column for each result. Two runs also get their names, and the change from the first.
+pub(super) fn figures(results: &[&VerdictFile], both: Option<[&Entry; 2]>) -> Markup {
+    let all: Vec<Vec<Figure>> = results.iter().map(|result| figures_of(result)).collect();
     let mut names: Vec<&String> = Vec::new();
-    for (name, _) in all.iter().flatten() {
+    for Figure { name, .. } in all.iter().flatten() {
         if !names.contains(&name) {
             names.push(name);
         }
     }
-    let value = |figures: &[(String, String)], wanted: &str| {
-        let found = figures.iter().find(|(name, _)| name == wanted);
-        found.map_or_else(|| "–".to_owned(), |(_, value)| fit(value))
+    let change = |row: &[Option<&Figure>]| {
+        let [Some(first), Some(second)] = row else { return None };
+        let ratio = second.number? as f64 / first.number.filter(|number| *number > 0)? as f64;
+        Some(format!("{:+.0} %", 100.0 * (ratio - 1.0)))
     };
     html! {
-        table.sides { tbody {
-            @for name in names {
-                tr { th { (fit(name)) } @for figures in &all { td.number { (value(figures, name)) } } }
+        table.sides {
+            @if let Some(both) = both {
+                thead { tr { th {} @for entry in both { th.number { (fit(&entry.name)) } } th.number { "change" } } }
             }
-        } }
+            tbody { @for name in names {
+                @let row: Vec<Option<&Figure>> = all.iter().map(|own| own.iter().find(|it| it.name == *name)).collect();
+                tr {
+                    th { (fit(name)) }
+                    @for figure in &row { td.number { (figure.map_or_else(|| "–".to_owned(), |it| fit(&it.text))) } }
+                    @if both.is_some() { td.number { (change(&row).unwrap_or_default()) } }
+                }
+            } }
+        }
     }
 }
 
-/// The figures of a result by name.
-fn figures_of(result: &VerdictFile) -> Vec<(String, String)> {
+/// The figures of a result.
+fn figures_of(result: &VerdictFile) -> Vec<Figure> {
     let mut figures = Vec::new();
-    let mut add = |name: &str, value: String| figures.push((name.to_owned(), value));
+    let mut add = |name: &str, text: String, number| {
+        figures.push(Figure { name: name.to_owned(), text, number });
+    };
     if let Some(promise) = &result.promise {
-        add("guaranteed", promise.condition.clone());
+        add("guaranteed", promise.condition.clone(), None);
     }
-    add("duration", show_duration(result.duration_ns));
+    add("duration", show_duration(result.duration_ns), Some(result.duration_ns));
     let outcomes = &result.evidence.outcomes;
     if result.duration_ns > 0 {
         let ok: u64 = outcomes.values().map(|outcomes| outcomes.ok).sum();
         let rate = ok as f64 / (result.duration_ns as f64 / SECOND as f64);
-        add("ok operations per second", format!("{rate:.0}"));
+        add("ok operations per second", format!("{rate:.0}"), Some(rate.round() as u64));
     }
     for (function, Outcomes { ok, fail, info }) in outcomes {
-        add(function, format!("{ok} ok, {fail} fail, {info} info"));
+        add(function, format!("{ok} ok, {fail} fail, {info} info"), Some(*ok));
     }
     for (fault, met) in &result.evidence.faults {
-        add(fault, format!("{}, during {} operations", counted(met.times, "time"), met.ops));
+        add(fault, format!("{}, during {} operations", counted(met.times, "time"), met.ops), None);
     }
     for (function, Quantiles { p50, p99, p999, max, .. }) in &result.timing {
         for (name, time) in [("p50", p50), ("p99", p99), ("p999", p999), ("max", max)] {
-            add(&format!("{function}, {name}"), show_duration(*time));
+            add(&format!("{function}, {name}"), show_duration(*time), Some(*time));
         }
     }
     if let Some(staleness) = &result.staleness {
-        add("stale reads", format!("{} of {}", staleness.stale, staleness.reads));
+        add("stale reads", format!("{} of {}", staleness.stale, staleness.reads), None);
         let ages = staleness.age_ns.map(|age| [("p50", age.p50), ("max", age.max)]);
         for (name, age) in ages.into_iter().flatten() {
             if let Some(age) = age {
-                add(&format!("age of a stale read, {name}"), show_duration(age));
+                add(&format!("age of a stale read, {name}"), show_duration(age), Some(age));
             }
         }
     }
     if let Some(messages) = result.traffic.get("messages") {
-        add("messages", messages.to_string());
+        add("messages", messages.to_string(), Some(*messages));
     }
-    add("violated registers", result.violations.len().to_string());
+    add("violated registers", result.violations.len().to_string(), None);
     figures
 }

@@ -29,7 +29,7 @@ pub(super) fn page(entry: &Entry, files: &[(String, u64)]) -> Page {
         }
         @if entry.state.is_live() { (live(&address)) }
         @if let Some(result) = entry.result() {
-            section { h2 { "Figures" } (compare::figures(&[result])) }
+            section { h2 { "Figures" } (compare::figures(&[result], None)) }
         }
         (plots(&address, files))
         section {

@@ -306,3 +306,19 @@ def test_a_program_of_the_user_is_run(tmp_path: Path) -> None:
     words += ["--read", "confirmed", "--nemesis", "none", "--time-limit", "2s"]
     subprocess.run([QUORATE, "run", "--system", "nats", *words], check=True)
     assert (tmp_path / "calls").read_text().count("--jetstream") == 3
+
+
+def test_a_campaign_is_discovered_and_keeps_to_the_load_that_was_asked_for(cluster: Hosts) -> None:
+    options = ["--connect", URL, "--clients", "2", "--keys", "1", "--rate", "50", "--run-time", "1s"]
+    plan = cluster.quorate("torture", *options, "--dry-run")
+    assert "with 2 clients on 1 registers for 1s" in plan.text, plan
+    assert "expected --jobs 1" in cluster.quorate("torture", *options, "--runs", "2", "--jobs", "2").text
+    night = cluster.quorate("torture", *options, "--runs", "2", "--archive", "nights", "--json")
+    result = json.loads(night.out)
+    assert result["trials"] == 2, night
+    assert result["campaign"]["workloads"][0]["software"].startswith("2."), night
+    files = [path for path in (cluster.dir / "nights").rglob("*") if path.is_file()]
+    assert not any(b"secret" in path.read_bytes() for path in files)
+    runs = {path.read_text() for path in files if path.name == "workload.toml"}
+    assert len(runs) == 1
+    assert "nemesis" not in runs.pop()

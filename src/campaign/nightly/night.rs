@@ -137,8 +137,9 @@ impl Campaign {
         night.findings = compare(&night, &observed, memory, &date(now())[..10]);
         for Observed { signature, failures, saved, .. } in &mut observed {
             let Some(Saved { finding, .. }) = saved else { continue };
-            let (earlier_failures, earlier_runs) =
-                before.get(&signature.id()).map_or((0, 0), |it| (it.failures, it.runs));
+            let (earlier_failures, earlier_runs) = before
+                .get(&signature.id())
+                .map_or((0, 0), |it| (it.failures, it.runs_before_next()));
             finding.signature = signature.clone();
             finding.failures = (earlier_failures + failures.len() as u64).max(1);
             finding.runs = earlier_runs + night.runs_of(&signature.workload);

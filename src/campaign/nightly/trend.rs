@@ -15,20 +15,32 @@ pub(crate) struct Sightings<'n> {
     pub(crate) signature: &'n Signature,
     pub(crate) first: &'n Night,
     pub(crate) last: &'n Night,
-    /// How many of `runs` runs showed it, in the nights that saw it.
+    /// How many of `runs` runs showed it, from its first to its last sighting.
     pub(crate) failures: u64,
     pub(crate) runs: u64,
     /// The number of later nights with runs of its workload.
     pub(crate) nights_since: usize,
-    /// The runs of its regression test in these nights.
+    /// The runs of its workload and of its regression test in these nights.
+    runs_since: u64,
     pub(crate) passes_since: u64,
+}
+
+/// A finding that was not seen for more nights was probably fixed, so these say nothing about its rate.
+const GAP_MAX: usize = 14;
+
+impl Sightings<'_> {
+    /// The runs that count for its rate if the next night sees it again, without those of that night.
+    pub(super) fn runs_before_next(&self) -> u64 {
+        self.runs + if self.nights_since <= GAP_MAX { self.runs_since } else { 0 }
+    }
 }
 
 /// The findings of these nights, which are in order, by identifier.
 pub(crate) fn sightings(nights: &[Night]) -> BTreeMap<String, Sightings<'_>> {
     let mut all: BTreeMap<String, Sightings> = BTreeMap::new();
     for night in nights {
-        for (id, one) in &mut all {
+        for (id, one) in all.iter_mut().filter(|(id, _)| night.seen().all(|it| it.id != **id)) {
+            one.runs_since += night.runs_of(&one.signature.workload);
             one.nights_since += usize::from(night.runs_of(&one.signature.workload) > 0);
             one.passes_since +=
                 night.regressions.iter().filter(|it| it.id == *id).map(|it| it.runs).sum::<u64>();
@@ -41,8 +53,9 @@ pub(crate) fn sightings(nights: &[Night]) -> BTreeMap<String, Sightings<'_>> {
                 first: before.map_or(night, |before| before.first),
                 last: night,
                 failures: before.map_or(0, |before| before.failures) + finding.failures,
-                runs: before.map_or(0, |before| before.runs) + finding.runs,
+                runs: before.map_or(0, Sightings::runs_before_next) + finding.runs,
                 nights_since: 0,
+                runs_since: 0,
                 passes_since: 0,
             };
             all.insert(finding.id.clone(), one);

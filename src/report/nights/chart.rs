@@ -96,7 +96,7 @@ pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
         svg.trend viewBox={ "0 0 " (right) " " (height) } width=(right) height=(height) role="group" aria-label="Results, runs, coverage and findings of each night" {
             text x="0" y=(ROW + 17) { "result" }
             @for (place, (left, night)) in columns.each().enumerate() {
-                @if (nights.len() - 1 - place) % every == 0 {
+                @if (nights.len() - 1 - place).is_multiple_of(every) {
                     text.tick x=(left + width / 2) y="16" text-anchor="middle" { (night.about.day().get(5..).unwrap_or_default()) }
                 }
                 g class=(tone(&night.headline)) {

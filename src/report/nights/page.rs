@@ -81,7 +81,7 @@ pub(crate) fn trend_page(trend: &Trend) -> String {
         (header(last))
         @if !rows.is_empty() { section { h2 { "Findings" } (findings(&rows)) } }
         @if nights.len() > 1 {
-            section {
+            section id="trend" {
                 h2 { "Trend" }
                 div.wide { (chart(nights, &ids)) }
                 ul.legend {

@@ -130,3 +130,62 @@ fn a_browser_can_navigate_from_the_list_to_a_report() {
         assert_eq!(browser.value("document.querySelectorAll('.spacetime').length"), json!(1));
     });
 }
+
+/// Twelve nights in `store/nights`: a bug appears and is accepted, a second one appears, and both are fixed.
+fn twelve_nights(reports: &Reports) {
+    let write =
+        |name: &str, text: &str| fs::write(reports.path(name), text).expect("it is writable");
+    let known = "[[known]]\nid = \"cache.new-old-inversion.no-write-back\"\nreason = \"<b>\"";
+    for day in 1..=12 {
+        let mutant = |days: std::ops::Range<u32>, name| {
+            if days.contains(&day) {
+                format!("[cluster]\nmutant = \"{name}\"")
+            } else {
+                String::new()
+            }
+        };
+        write("cache.toml", &mutant(3..10, "no-write-back"));
+        write("orders.toml", &mutant(7..9, "first-write-only"));
+        write("known.toml", if day > 4 { known } else { "" });
+        let (runs, store) = (6 + day % 3 * 2, format!("night-{day}"));
+        reports.quorate(&format!("torture cache.toml orders.toml --runs {runs} --ops 200 --seed-from {day}00 --store {store} --quiet"));
+        let about = fs::read(reports.path(&format!("{store}/about.json"))).expect("it is written");
+        let mut about: serde_json::Value = serde_json::from_slice(&about).expect("it is JSON");
+        about["started"] = format!("2026-11-{day:02}T02:17:00Z").into();
+        write(&format!("{store}/about.json"), &about.to_string());
+        reports
+            .quorate(&format!("merge {store} --archive store/nights --known known.toml --quiet"));
+    }
+}
+
+#[test]
+fn an_archive_shows_its_trend_and_links_each_finding_to_its_counterexample() {
+    let reports = Reports::new();
+    twelve_nights(&reports);
+    let (site, own) = (Site::of(&reports, "store"), Site::of(&reports, "store/nights"));
+    assert!(site.get("/").text().contains("href=\"/campaigns/nights\""));
+    assert_eq!(site.get("/campaigns/..").status, 404);
+    let page = fs::read_to_string(reports.path("store/nights/index.html")).expect("it is written");
+    assert!(site.get("/campaigns/nights").text() == page && own.get("/").text() == page);
+    assert!(page.contains("&lt;b&gt;") && !page.contains("<b>"));
+    in_browser(|browser| {
+        for look in LOOKS {
+            browser.look(look);
+            browser.visit(&own.url("/"));
+            looks::fits(browser, "nights", look);
+            browser.screenshot(&looks::album().join(format!("nights-{}.png", look.name)));
+        }
+        let marks =
+            |class| browser.value(&format!("document.querySelectorAll('.trend .{class}').length"));
+        assert_eq!(["failing", "known", "unseen"].map(marks), [4, 5, 7].map(|count| json!(count)));
+        if std::env::var_os("UPDATE_EXPECT").is_some() {
+            browser.look(LOOKS[0]);
+            browser
+                .screenshot_of("#trend", super::super::project("docs/nightly-trend.png").as_ref());
+        }
+        browser.click("td a");
+        assert!(browser.text(":target").contains("A contradiction."));
+        browser.until("document.querySelector(':target img').naturalWidth > 0");
+        assert_eq!(browser.console(), [""; 0]);
+    });
+}
