@@ -74,6 +74,20 @@ fn identities_are_the_same_for_other_seeds_and_shards_and_differ_by_cause() {
 }
 
 #[test]
+fn a_single_failure_has_the_identity_of_many() {
+    let shell = with_bug();
+    shell.write("v.toml", "[cluster]\nmutant = \"ack-before-sync\"");
+    let mut found = std::collections::BTreeSet::new();
+    for seed in 1..=8 {
+        let call = format!(
+            "torture w.toml v.toml --runs 2 --ops 300 --seed-from {seed}000 --store s{seed} --json"
+        );
+        found.extend(ids(&shell.quorate(&call).json()));
+    }
+    assert_eq!(Vec::from_iter(found), ["v.stale-read.after-crash.ack-before-sync", ID]);
+}
+
+#[test]
 fn only_what_is_listed_is_accepted_and_only_within_its_limits() {
     let shell = with_bug();
     let night = |entry: &str, code: i32| {

@@ -12,8 +12,8 @@ use quorate_checker::Cancel;
 use serde_json::{Value as Json, json};
 
 use super::{
-    About, Campaign, Concluded, FINDINGS, Known, Memory, Night, SUMMARY, create_dir, entries,
-    has_nights, remove, write_json,
+    About, Campaign, Concluded, FINDINGS, Finding, Known, Memory, Night, SUMMARY, create_dir,
+    entries, has_nights, remove, write_json,
 };
 use crate::campaign::torture::{CampaignManifest, read_manifest};
 use crate::compat::format::Format;
@@ -214,8 +214,8 @@ impl Archive {
         Ok(())
     }
 
-    /// Adds a campaign and its findings. A store outside the archive is copied; it replaces the nights that have only
-    /// some of its shards, and is left out if one has more. Returns its place in the archive.
+    /// Adds a campaign and its findings. A store outside the archive is copied; it replaces an earlier merge of
+    /// its shards, unless that has more. Returns its place in the archive.
     pub(crate) fn record(&self, store: &Path, concluded: &Concluded, _: &Lock) -> Result<PathBuf> {
         let (findings, about, nights) =
             (self.dir.join(FINDINGS), &concluded.night.about, self.nights()?);
@@ -239,19 +239,29 @@ impl Archive {
         if store.starts_with(self.dir.join(CAMPAIGNS)) {
             return concluded.save_summary(store).map(|()| store.to_owned());
         }
-        let has_more = |night: &Night| {
-            night.about.stores.is_superset(&about.stores)
-                && (night.about.stores != about.stores || night.runs() > concluded.night.runs())
-        };
-        if let Some((store, _)) = nights.iter().find(|(_, night)| has_more(night)) {
-            return Ok(store.clone());
+        let is_same = |night: &Night| !night.about.stores.is_disjoint(&about.stores);
+        for (place, night) in nights.iter().filter(|(_, night)| is_same(night)) {
+            let (stores, runs) = (&night.about.stores, night.runs());
+            if *stores == about.stores && runs == concluded.night.runs() {
+                return concluded.save_summary(place).map(|()| place.clone());
+            }
+            if stores.is_superset(&about.stores) && runs >= concluded.night.runs() {
+                return Ok(place.clone());
+            }
         }
         create_dir(&self.dir.join(CAMPAIGNS))?;
         let (place, _) = self.new_store(&about.started);
         self.copy_in(store, &place, |copy| concluded.save_summary(copy))?;
-        let mut replaced =
-            nights.iter().filter(|(_, night)| night.about.stores.is_subset(&about.stores));
-        replaced.try_for_each(|(store, _)| self.discard(store))?;
+        // A shard that was run again may not have found what it had found before.
+        let is_replaced = |night: &Night| {
+            let is_seen_again = |old: &Finding| concluded.night.seen().any(|new| new.id == old.id);
+            night.about.stores.is_subset(&about.stores)
+                || is_same(night) && night.seen().all(is_seen_again)
+        };
+        nights
+            .iter()
+            .filter(|(_, night)| is_replaced(night))
+            .try_for_each(|(store, _)| self.discard(store))?;
         Ok(place)
     }
 

@@ -17,7 +17,7 @@ use super::saved::{Failure, Saved, without_bug};
 use super::signature::{Signature, state_faults};
 use crate::campaign::shrink::{Unshrinkable, shrink};
 use crate::campaign::torture::live::saved_as;
-use crate::campaign::torture::{Row, evidence, evidence_of, reproduction, row};
+use crate::campaign::torture::{Row, evidence, evidence_of, failures_with, reproduction, row};
 use crate::judge::summarize_with_grounds;
 use crate::rng::Seed;
 use crate::run::simulate;
@@ -26,6 +26,9 @@ use crate::workload::{File, Workload, slug};
 /// The number of simulated failures with the same anomaly that are repeated to see their faults. The others count for
 /// the most frequent finding among these.
 const EXAMINED_MAX: usize = 200;
+/// The search for a more general signature takes as long as this many trials, at least and at most.
+const SEARCHED: (u64, u64) = (8, 200);
+const SEARCHED_OPS_MIN: u64 = 300;
 /// Time limit for shrinking a failure.
 const SHRINKING_MAX: Duration = Duration::from_secs(30);
 
@@ -104,15 +107,41 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
                 continue;
             }
             let name = format!("{}-{anomaly}-{}-shrunk.toml", slug(&base.name), row.seed);
-            let shrunk =
-                read_workload(&campaign.dir.join(name)).ok().filter(|it| it.script.is_some());
+            let shrunk = read_workload(&campaign.dir.join(name)).ok();
             let observed =
                 of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel);
             add(&mut found, observed.unwrap_or(unsaved));
         }
-        all.extend(found);
+        // A rare bug takes longer to find again.
+        let trials = SEARCHED.0 * campaign.tally.runs_of(workload) / rows.len() as u64;
+        let effort = (trials.clamp(SEARCHED.0, SEARCHED.1), ops.max(SEARCHED_OPS_MIN));
+        all.extend(found.into_iter().map(|one| generalised(base, one, effort, cancel)));
     }
     Ok(all)
+}
+
+/// A simulated finding with the most general signature that a search can show of it. Which faults a few failures had,
+/// and which anomaly came first, depends on their seeds; this search does not.
+fn generalised(base: &Workload, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
+    let Some(saved) = one.saved.as_ref().filter(|_| !base.is_real()) else { return one };
+    let mut candidates = one.signature.explained_by(false).split_off(1);
+    candidates.sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
+    let shown = candidates.iter().find_map(|wanted| {
+        let mut failures = failures_with(base, |kind| wanted.allows(kind), effort, cancel);
+        let (anomaly, variant, seed) = failures.find(|(anomaly, ..)| *anomaly == wanted.anomaly)?;
+        of_simulated_run(
+            base,
+            (one.seed, saved.finding.ops),
+            anomaly,
+            (variant, seed),
+            None,
+            cancel,
+        )
+    });
+    match shown {
+        Some(shown) => Observed { failures: one.failures, ..shown },
+        None => one,
+    }
 }
 
 /// Adds a failure to the finding that explains it, or else as a finding that takes over those that it explains.

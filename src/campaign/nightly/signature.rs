@@ -67,6 +67,11 @@ impl Signature {
             && other.causes().contains(&self.anomaly.as_str())
     }
 
+    /// Whether a run with this kind of fault, and with no other, would have this signature or one that explains it.
+    pub(super) fn allows(&self, kind: &FaultKind) -> bool {
+        !STATE_FAULTS.contains(&kind) || self.needs.contains(kind.name)
+    }
+
     /// Its anomaly, followed by those whose bugs show as this one in some runs.
     fn causes(&self) -> Vec<&str> {
         let [stale, lost] = [Anomaly::StaleRead, Anomaly::LostWrite].map(Anomaly::name);

@@ -31,7 +31,7 @@ pub use store::{CampaignStore, merge, read_manifest, read_rows, read_workloads};
 pub use swarm::{Search, draw};
 pub(in crate::campaign) use trial::run as run_trial;
 pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial, wants_violation};
-pub(in crate::campaign) use trial::{evidence, evidence_of, messages_most, row};
+pub(in crate::campaign) use trial::{evidence, evidence_of, failures_with, messages_most, row};
 
 use trial::Trial;
 

@@ -8,7 +8,7 @@ use super::live::NODE_FAILURE;
 use super::{Search, swarm};
 use crate::campaign::guided::{Check, Failure, GuidedSearch};
 use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize};
-use crate::nemesis::FaultKind;
+use crate::nemesis::{FaultKind, FaultSchedule};
 use crate::promise::Condition;
 use crate::protocol::Object;
 use crate::record::Recorder;
@@ -168,9 +168,34 @@ fn search_steps(ops: u64) -> u64 {
 
 /// The guided search of a trial; `None` for a script, and if the workload expects a violation.
 fn guided(base: &Workload, seed: Seed) -> Option<GuidedSearch<'_>> {
+    guided_with(base, swarm::possible(base), seed)
+}
+
+/// Like [`guided`], with only these faults.
+fn guided_with(
+    base: &Workload,
+    faults: Vec<FaultSchedule>,
+    seed: Seed,
+) -> Option<GuidedSearch<'_>> {
     let check = if ends_with_violation(base) { Check::Streaming } else { Check::AtTheEnd };
     (base.script.is_none() && !wants_violation(base))
-        .then(|| GuidedSearch::new(base, swarm::possible(base), check, seed))
+        .then(|| GuidedSearch::new(base, faults, check, seed))
+}
+
+/// The failures that a search with only some kinds of faults finds, for as long as those of `trials` trials take. Each
+/// has its first anomaly, its workload and its seed. The search is the same in every campaign.
+pub(in crate::campaign) fn failures_with(
+    base: &Workload,
+    is_allowed: impl Fn(&FaultKind) -> bool,
+    (trials, ops): (u64, u64),
+    cancel: Cancel,
+) -> impl Iterator<Item = (&'static str, Workload, Seed)> {
+    let faults = swarm::possible(base).into_iter().filter(|fault| is_allowed(fault.kind)).collect();
+    let mut search = guided_with(base, faults, Seed(0));
+    let failures = std::iter::from_fn(move || {
+        search.as_mut()?.next_failure(trials * search_steps(ops), cancel)
+    });
+    failures.filter_map(|it| Some((it.summary.anomalies.first()?.name(), it.workload, it.seed)))
 }
 
 /// The run that gave a trial its result, as an ordinary workload and its seed. This repeats the trial's search.
