@@ -6,15 +6,15 @@ jobs:
   test:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - run: cargo install --path .
+      - uses: actions/checkout@v6
+      - uses: YOUR-ORG/quorate/.github/actions/install@v0.2.0
       - run: docker compose -f workloads/existing/compose.yaml up --detach
       - name: test
         run: sudo "$(command -v quorate)" run workloads/existing/redis.toml --seed "$GITHUB_RUN_ID" --store runs
       - name: report
         if: always()
         run: sudo "$(command -v quorate)" report runs/* --junit consistency.xml --markdown summary.md
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: runs
