@@ -1,17 +1,46 @@
 #!/usr/bin/env bash
-# A campaign as a Slurm array: sbatch docs/ci/slurm.sh. A requeued task continues its shard.
-# The exit code of the merge reports violations (1) and inconclusive results (2), such as incomplete shards.
-# Afterwards: quorate merge part-* --into night
-#SBATCH --job-name=quorate-torture
-#SBATCH --array=1-32
-#SBATCH --cpus-per-task=4
-#SBATCH --time=01:00:00
-#SBATCH --requeue
+# A night on Slurm: submits an array of shards and a job that merges them, waits, and exits with the night's code.
+#
+#   slurm.sh WORKLOADS... [OPTIONS OF quorate torture]
+#
+# Run it in a directory that all nodes share, with quorate on the PATH. sbatch reads its own variables too, such as
+# SBATCH_PARTITION. A requeued task continues its shard.
 set -euo pipefail
 
-# Each array has its own ten million seeds. The merge reports exit codes 1 and 2.
-srun quorate torture workloads/first-steps/majority-abd.toml \
-    --runs "${RUNS:-3200000}" --time-limit 55m \
-    --shard "$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT" \
-    --seed-from "$((SLURM_ARRAY_JOB_ID * 10000000))" \
-    --jobs "$SLURM_CPUS_PER_TASK" --store "part-$SLURM_ARRAY_TASK_ID" || test $? -le 2
+: "${ARCHIVE:=archive}" "${SHARDS:=32}" "${CPUS:=4}" "${TIME_LIMIT:=50m}" "${SBATCH_TIMELIMIT:=01:00:00}"
+export ARCHIVE SHARDS TIME_LIMIT SBATCH_TIMELIMIT
+common=(--archive "$ARCHIVE" ${KNOWN:+--known "$KNOWN"} ${LABEL:+--label "$LABEL"})
+
+case ${1-} in
+    --as-shard)
+        # Findings (1) and inconclusive runs (2) are for the merge to judge.
+        quorate torture "${@:2}" "${common[@]}" --time-limit "$TIME_LIMIT" --jobs "$SLURM_CPUS_PER_TASK" \
+            --shard "$SLURM_ARRAY_TASK_ID/$SHARDS" --seed-from "$SEED" --store "$NIGHT/part-$SLURM_ARRAY_TASK_ID" \
+            || { status=$? && [ "$status" -le 2 ] || exit "$status"; }
+        ;;
+    --as-merge)
+        status=0
+        quorate merge "$NIGHT"/part-* "${common[@]}" --max-size "${MAX_SIZE:-500MB}" \
+            --junit "$NIGHT/junit.xml" --markdown "$NIGHT/summary.md" || status=$?
+        # The shards of an inconclusive night may still be continued.
+        [ "$status" -gt 1 ] || rm -r "$NIGHT"/part-*
+        exit "$status"
+        ;;
+    *)
+        # Not from the ID of the job, since those start again after a while.
+        SEED=0x$(od -A n -N 6 -t x1 /dev/urandom | tr -d ' ')
+        NIGHT=nights/$(date -u +%F)-$SEED
+        export SEED NIGHT
+        mkdir -p "$NIGHT"
+        submit=(sbatch --parsable --export ALL --requeue --open-mode append)
+        array=$("${submit[@]}" --job-name quorate-shard --array "1-$SHARDS" --cpus-per-task "$CPUS" \
+            --output "$NIGHT/shard-%a.log" "$0" --as-shard "$@")
+        array=${array%%;*}
+        echo "The shards are job $array, with logs in $NIGHT."
+        status=0
+        "${submit[@]}" --job-name quorate-merge --dependency "afterany:$array" --wait \
+            --output "$NIGHT/merge.log" "$0" --as-merge > /dev/null || status=$?
+        cat "$NIGHT/merge.log"
+        exit "$status"
+        ;;
+esac
