@@ -147,7 +147,8 @@ apt_install() (
 
 # The programs that tests use, besides the real systems.
 step_packages() {
-    apt_install chromium chromium-driver e2fsprogs faketime iproute2 nftables openssh-client openssh-server xfsprogs
+    apt_install chromium chromium-driver curl e2fsprogs faketime iproute2 jq nftables openssh-client openssh-server \
+        xfsprogs
     command -v mvn > /dev/null || apt_install maven default-jdk-headless
 }
 
@@ -224,5 +225,19 @@ run_pytest() {
 
 # Tests `--connect` on clusters with their vendors' defaults; arguments go to pytest.
 run_connect() {
+    QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -p no:cacheprovider --tb=short "$@"
+}
+
+## Recipes for CI
+
+# Installs programs from conda-forge into an environment of this name, and puts them on the PATH of the step.
+conda_install() {
+    local prefix=$PWD/target/ci/$1
+    retry micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge "${@:2}"
+    PATH=$prefix/bin:$PATH
+}
+
+# Tests docs/ci; arguments go to pytest. PyYAML comes with moto.
+run_recipes() {
     QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -p no:cacheprovider --tb=short "$@"
 }

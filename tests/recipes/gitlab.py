@@ -1,0 +1,124 @@
+"""As much of GitLab as the template uses. Each job gets an empty machine; caches and artifacts outlast it."""
+
+import base64
+import re
+import shutil
+import tempfile
+from dataclasses import dataclass, field
+from pathlib import Path
+from string import Template
+from typing import Any
+
+from support import PROJECT, RECIPES, Repository, Server, call, documents, environment
+
+HEADER, JOBS = documents(RECIPES / "gitlab.yml")
+INPUTS = HEADER["spec"]["inputs"]
+INPUT = re.compile(r"\$\[\[ inputs\.([\w-]+) ]]")
+
+
+def interpolated(value: Any, inputs: dict[str, Any]) -> Any:
+    if isinstance(value, dict):
+        return {interpolated(key, inputs): interpolated(item, inputs) for key, item in value.items()}
+    if isinstance(value, list):
+        return [interpolated(item, inputs) for item in value]
+    if not isinstance(value, str):
+        return value
+    whole = INPUT.fullmatch(value)
+    return inputs[whole[1]] if whole else INPUT.sub(lambda match: str(inputs[match[1]]), value)
+
+
+def host(root: Path, project: str, tag: str) -> None:
+    """Creates a project with the files that installing a release needs."""
+    path = root / f"{project}.git"
+    shutil.copytree(RECIPES, path / "docs/ci")
+    shutil.copy(PROJECT / "Cargo.toml", path)
+    script = 'git init -q && git add . && git -c user.name=n -c user.email=n commit -qm release && git tag "$0"'
+    assert call(["sh", "-c", script, tag], path, environment(root)).returncode == 0
+
+
+@dataclass
+class GitLab:
+    root: Path
+    repository: Repository
+    server: Server
+    caches: dict[str, Path] = field(default_factory=dict)
+    pipelines: int = 0
+
+    def directory(self) -> Path:
+        return Path(tempfile.mkdtemp(dir=self.root))
+
+    def start(self, inputs: dict[str, Any]) -> "Pipeline":
+        assert inputs.keys() <= INPUTS.keys()
+        self.pipelines += 1
+        self.server.authorization = f"Basic {base64.b64encode(b'gitlab-ci-token:secret').decode()}"
+        inputs = {name: inputs[name] if name in inputs else declared["default"] for name, declared in INPUTS.items()}
+        return Pipeline(self, self.pipelines, interpolated(JOBS, inputs))
+
+
+def copy(patterns: list[str], source: Path, to: Path) -> Path:
+    for pattern in patterns:
+        for path in source.glob(pattern):
+            target = to / path.relative_to(source)
+            target.parent.mkdir(parents=True, exist_ok=True)
+            (shutil.copytree if path.is_dir() else shutil.copy)(path, target)
+    return to
+
+
+@dataclass
+class Pipeline:
+    gitlab: GitLab
+    id: int
+    jobs: dict[str, Any]
+    artifacts: dict[tuple[str, int], Path] = field(default_factory=dict)
+    log: str = ""
+
+    @property
+    def commit(self) -> str:
+        return f"c0ffee{self.id}".ljust(40, "0")
+
+    def job(self, name: str, index: int = 1) -> int:
+        """Runs a job, and returns its exit code."""
+        gitlab = self.gitlab
+        job = self.jobs[self.jobs[name]["extends"]] | self.jobs[name]
+        variables = environment(gitlab.root) | {
+            "CI_API_V4_URL": f"{gitlab.server.url}/api",
+            "CI_COMMIT_REF_SLUG": "main",
+            "CI_COMMIT_SHA": self.commit,
+            "CI_JOB_TOKEN": "secret",
+            "CI_NODE_INDEX": str(index),
+            "CI_NODE_TOTAL": str(job.get("parallel", 1)),
+            "CI_PIPELINE_ID": str(self.id),
+            "CI_PROJECT_ID": "7",
+            "CI_SERVER_URL": gitlab.root.as_uri(),
+        }
+        for variable, value in job["variables"].items():
+            variables[variable] = value["value"] if isinstance(value, dict) else Template(value).substitute(variables)
+        caches = {Template(cache["key"]).substitute(variables): cache for cache in job.get("cache", [])}
+
+        workspace = gitlab.directory()
+        restored = [gitlab.caches[key] for key in caches if key in gitlab.caches]
+        needed = [path for (of, _), path in self.artifacts.items() if of in job["needs"]]
+        for path in [gitlab.repository.path, *restored, *needed]:
+            shutil.copytree(path, workspace, dirs_exist_ok=True)
+        done = call(["bash", "-eo", "pipefail", "-c", "\n".join(job["script"])], workspace, variables)
+        self.log += done.stdout
+
+        def is_saved(what: dict[str, Any]) -> bool:
+            return done.returncode == 0 or what.get("when") == "always"
+
+        for key, cache in caches.items():
+            if is_saved(cache) and cache.get("policy") != "pull":
+                gitlab.caches[key] = copy(cache["paths"], workspace, gitlab.directory())
+        if is_saved(job["artifacts"]):
+            self.artifacts[name, index] = copy(job["artifacts"]["paths"], workspace, gitlab.directory())
+        return done.returncode
+
+    def night(self) -> int:
+        assert self.job("quorate-prepare") == 0
+        for index in range(self.jobs["quorate-shard"]["parallel"]):
+            assert self.job("quorate-shard", index + 1) == 0
+        return self.job("quorate-merge")
+
+    @property
+    def report(self) -> Path:
+        return self.artifacts["quorate-merge", 1] / "quorate-ci/report"

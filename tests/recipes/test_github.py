@@ -1,0 +1,96 @@
+"""The reusable workflow, called as docs/ci/github.yml does."""
+
+from xml.etree import ElementTree
+
+import pytest
+from github import Artifact, GitHub
+from support import RECIPES, documents, program
+
+EXAMPLE = documents(RECIPES / "github.yml")[0]["jobs"]["night"]["with"]
+
+
+@pytest.fixture
+def github(tmp_path, repository, server):
+    return GitHub(tmp_path, repository, server)
+
+
+@pytest.fixture
+def start(github, server):
+    # Seeds depend on the ID of the run, and the number of runs is fixed, so every result is.
+    small = {"release": server.release()[0], "shards": 2, "runs": "4", "options": "--ops 60\n--jobs 1"}
+    return lambda **inputs: github.start(EXAMPLE | small | inputs)
+
+
+def remembers(run, *nights):
+    page = (run.artifact("report") / "index.html").read_text()
+    return all(night.commit[:7] in page for night in nights)
+
+
+def test_a_bug_is_red_until_it_is_known(start, repository, server):
+    clean = start()
+    assert clean.night() == 0
+    assert "4 runs" in clean.summary
+
+    repository.add_bug()
+    red = start()
+    assert red.night() == 1
+    report = red.artifact("report")
+    assert ElementTree.parse(report / "junit.xml").findall(".//failure")
+    assert next(report.glob("findings/*.toml")).stem in red.summary
+    assert report.as_uri() in red.summary
+
+    repository.accept(report / "findings")
+    known = start()
+    assert known.night() == 0
+    assert remembers(known, clean, red, known)
+    assert sum(path.endswith(".tar.gz") for path in server.requests) == 1
+
+
+def test_an_evicted_archive_comes_from_the_latest_artifact_of_the_branch(start, github, server):
+    first = start(shards=1)
+    assert first.night() == 0
+    github.caches.clear()
+    for run, other in enumerate([{"branch": "topic"}, {"repository": 2}, {"expired": True}], 100):
+        github.artifacts.append(Artifact(run, "quorate.archive", github.directory(), **other))
+    github.artifacts.insert(0, Artifact(99, "quorate.archive", github.directory()))
+
+    server.refusal = 403
+    assert start().job("prepare") != 0, "an empty archive would replace the one that exists"
+    server.refusal = 0
+    second = start(shards=1)
+    assert second.night() == 0
+    assert remembers(second, first, second)
+
+
+def test_overlapping_nights_are_both_kept(start):
+    slow, fast = start(shards=1), start(shards=1)
+    assert (slow.job("prepare"), slow.shards()) == (0, [0])
+    assert fast.night() == 0
+    assert slow.job("merge") == 0
+    assert remembers(slow, slow, fast)
+
+
+def test_a_lost_shard_is_inconclusive_until_it_is_run_again(start):
+    run = start()
+    assert [run.job("prepare"), run.job("shard", shard=1), run.job("merge")] == [0, 0, 2]
+    assert "missing" in run.summary
+    run.attempt += 1
+    assert [run.job("shard", shard=2), run.job("merge")] == [0, 0]
+    assert "4 runs" in run.summary
+
+
+def test_bad_input_fails_and_saves_no_archive(start, github):
+    run = start(shards=1, workloads="it's;missing.toml")
+    assert [run.job("prepare"), *run.shards(), run.job("merge")] == [0, 254, 254]
+    assert "it's;missing.toml" in run.log
+    assert [key for key in github.caches if "archive" in key] == []
+    for inputs in [{"shards": 0}, {"shards": 1.5}, {"shards": 257}, {"name": "a.b"}]:
+        assert start(**inputs).job("prepare") == 254
+
+
+def test_setup_and_sudo_precede_a_shard(start, tmp_path):
+    program(tmp_path / "bin/sudo", 'echo "sudo $*"; [ "$1" != --preserve-env ] || shift; exec "$@"')
+    run = start(shards=1, sudo=True, setup="quorate --version\ncp consistency/store.toml made.toml", workloads="made.*")
+    assert (run.job("prepare"), run.shards()) == (0, [0])
+    assert " quorate torture made.toml " in run.log
+    assert "sudo chown" in run.log
