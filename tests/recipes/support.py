@@ -37,7 +37,8 @@ keys = 2
 [[nemesis]]
 fault = "partition"
 """
-BUGGY = CORRECT.replace("nodes = 3", 'nodes = 3\nmutant = "no-write-back"')
+# Almost every run shows a read that is older than the one before it.
+BUGGY = CORRECT.replace('"abd"', '"lww"').replace("r = 2\nw = 2", "r = 1\nw = 3")
 
 
 def documents(path: Path) -> list[Any]:
@@ -122,11 +123,20 @@ class Repository:
     def add_bug(self) -> None:
         write(self.workload, BUGGY)
 
-    def accept(self, findings: Path) -> None:
-        """Lists the findings of a folder as known."""
-        ids = [file.stem for file in findings.glob("*.toml")]
-        assert ids, f"there is no finding in {findings}"
-        write(self.known, "".join(f'[[known]]\nid = "{one}"\nreason = "reported"\n' for one in ids))
+    def accept(self, findings: Path, night: Callable[[], Path | None]) -> None:
+        """Lists the findings of a folder as known, and runs the next night, which returns its findings if it is red.
+
+        With other seeds a bug may show in another way. Only such a finding may keep the night red, and is accepted too.
+        """
+        accepted: set[str] = set()
+        red: Path | None = findings
+        while red:
+            ids = {file.stem for file in red.glob("*.toml")}
+            assert ids > accepted, "the night is red without a new finding"
+            assert len(ids) <= 5, "one bug has too many identifiers"
+            accepted = ids
+            write(self.known, "".join(f'[[known]]\nid = "{one}"\nreason = "reported"\n' for one in sorted(ids)))
+            red = night()
 
 
 class Server(HTTPServer):

@@ -1,5 +1,7 @@
 """The reusable workflow, called as docs/ci/github.yml does."""
 
+import re
+import shutil
 from xml.etree import ElementTree
 
 import pytest
@@ -7,6 +9,7 @@ from github import Artifact, GitHub
 from support import RECIPES, documents, program
 
 EXAMPLE = documents(RECIPES / "github.yml")[0]["jobs"]["night"]["with"]
+REGRESSED = r"regression tests: [1-9] failed"
 
 
 @pytest.fixture
@@ -39,11 +42,27 @@ def test_a_bug_is_red_until_it_is_known(start, repository, server):
     assert next(report.glob("findings/*.toml")).stem in red.summary
     assert report.as_uri() in red.summary
 
-    repository.accept(report / "findings")
-    known = start()
-    assert known.night() == 0
-    assert remembers(known, clean, red, known)
+    later = []
+
+    def night():
+        later.append(start())
+        return later[-1].artifact("report") / "findings" if later[-1].night() else None
+
+    repository.accept(report / "findings", night)
+    assert re.search(REGRESSED, later[-1].summary)
+    assert remembers(later[-1], clean, red, *later)
     assert sum(path.endswith(".tar.gz") for path in server.requests) == 1
+
+
+def test_saved_findings_run_without_their_archive(start, repository):
+    repository.add_bug()
+    first = start(shards=1, name="other", **{"max-age": "90d", "max-size": "1MB"})
+    assert first.night() == 1
+    shutil.copytree(first.artifact("report") / "findings", repository.path / "saved")
+    second = start(shards=1, regressions="saved")
+    assert second.night() == 1
+    assert re.search(REGRESSED, second.summary)
+    assert not remembers(second, first), "each name has its own archive"
 
 
 def test_an_evicted_archive_comes_from_the_latest_artifact_of_the_branch(start, github, server):
@@ -70,13 +89,14 @@ def test_overlapping_nights_are_both_kept(start):
     assert remembers(slow, slow, fast)
 
 
-def test_a_lost_shard_is_inconclusive_until_it_is_run_again(start):
+def test_a_lost_shard_is_inconclusive_until_it_is_run_again(start, github):
     run = start()
     assert [run.job("prepare"), run.job("shard", shard=1), run.job("merge")] == [0, 0, 2]
     assert "missing" in run.summary
     run.attempt += 1
     assert [run.job("shard", shard=2), run.job("merge")] == [0, 0]
     assert "4 runs" in run.summary
+    assert len(list(github.caches[f"quorate.archive.{run.id}.2"].glob("campaigns/*"))) == 1
 
 
 def test_bad_input_fails_and_saves_no_archive(start, github):

@@ -29,12 +29,15 @@ def test_a_red_night_is_remembered(start, gitlab, repository, server, keep):
     junit = red.jobs["quorate-merge"]["artifacts"]["reports"]["junit"]
     assert ElementTree.parse(red.artifacts["quorate-merge", 1] / junit).findall(".//failure")
 
-    repository.accept(red.report / "findings")
-    if keep == "package":
-        del gitlab.caches["quorate.archive.main"]
-    known = start(keep=keep)
-    assert known.night() == 0
-    assert red.commit[:7] in (known.report / "index.html").read_text()
+    def night():
+        if keep == "package":
+            del gitlab.caches["quorate.archive.main"]
+        later = start(keep=keep)
+        status = later.night()
+        assert red.commit[:7] in (later.report / "index.html").read_text()
+        return later.report / "findings" if status else None
+
+    repository.accept(red.report / "findings", night)
     assert sum(path.startswith("/release") for path in server.requests) == 2
     assert any(path.startswith("/api") for path in server.requests) == (keep == "package")
 

@@ -14,7 +14,7 @@ from itertools import count
 import pytest
 from support import QUORATE, RECIPES, Repository, call, daemon, environment, free_ports, until, write
 
-NAMESPACES = count()
+NUMBERS = count()
 
 
 @pytest.fixture(scope="module")
@@ -78,7 +78,7 @@ class Namespace:
     """The recipe, applied in a namespace with the strictest standard for pods."""
 
     def __init__(self, variables, path):
-        self.variables, self.name = variables, f"test-{next(NAMESPACES)}"
+        self.variables, self.name = variables, f"test-{next(NUMBERS)}"
         self.repository, self.data = Repository(path / "config", "quorate.toml"), path / "data"
         self.kubectl("create", "namespace", self.name)
         self.kubectl("label", "namespace", self.name, "pod-security.kubernetes.io/enforce=restricted")
@@ -153,21 +153,25 @@ def test_a_job_fails_until_its_bug_is_known(namespace):
     namespace.repository.add_bug()
     status = namespace.night("monday", run)
     assert (status["completedIndexes"], status["failedIndexes"], status["failed"]) == ("0-7", "8", 1)
-    namespace.repository.accept(namespace.data / "archive/findings")
-    assert namespace.night("tuesday", run)["completedIndexes"] == "0-8"
+    findings = namespace.data / "archive/findings"
+
+    def night():
+        return None if namespace.night(f"later-{next(NUMBERS)}", run)["completedIndexes"] == "0-8" else findings
+
+    namespace.repository.accept(findings, night)
     campaigns = [json.loads(file.read_text()) for file in namespace.data.glob("nights/*/part-1/campaign.json")]
-    assert len({campaign["first_seed"] for campaign in campaigns}) == 2
+    assert len({campaign["first_seed"] for campaign in campaigns}) == len(campaigns) > 1
 
 
 def test_a_replacement_pod_continues_its_shard(namespace):
     before = []
 
-    def rows():
-        files = namespace.data.glob("nights/*/part-1/rows.jsonl")
+    def rows(shard="1"):
+        files = namespace.data.glob(f"nights/*/part-{shard}/rows.jsonl")
         return [row for file in files for row in file.read_text().split("\n")[:-1]]
 
     def run(pod):
-        process = namespace.start(pod, {"TORTURE": "quorate.toml --runs 400 --jobs 1"})
+        process = namespace.start(pod, {"TORTURE": "quorate.toml --time-limit 4s --ops 200 --jobs 1"})
         if index(pod) == 0 and not before:
             until(rows, "the first run")
             process.terminate()
@@ -177,15 +181,17 @@ def test_a_replacement_pod_continues_its_shard(namespace):
 
     status = namespace.night("night", run)
     assert (status["completedIndexes"], status["failed"]) == ("0-8", 1)
-    assert 0 < len(before) < len(rows()) == 50
+    assert 0 < len(before) < len(rows())
     assert rows()[: len(before)] == before
     (summary,) = namespace.data.glob("nights/*/summary.md")
-    assert "400 runs" in summary.read_text()
+    assert f"in {len(rows('*')):,} runs" in summary.read_text()
 
 
 def test_the_merge_stops_waiting_for_a_lost_shard(namespace):
     def run(pod):
-        return 0 if index(pod) == 3 else namespace.start(pod, {"TORTURE": "--runs 8", "PATIENCE": "1"}).wait(300)
+        return (
+            0 if index(pod) == 3 else namespace.start(pod, {"TORTURE": "--runs 8 --ops 200", "PATIENCE": "1"}).wait(300)
+        )
 
     assert namespace.night("night", run)["failedIndexes"] == "8"
     (summary,) = namespace.data.glob("nights/*/summary.md")

@@ -70,9 +70,9 @@ def rows(shard):
 
 
 def test_a_requeued_task_continues_its_shard(slurm, repository):
-    runs = 400
-    words = [RECIPES / "slurm.sh", repository.workload, "--runs", str(runs)]
-    with subprocess.Popen(words, cwd=repository.path, env=slurm, stdout=subprocess.PIPE, text=True) as script:
+    words = [RECIPES / "slurm.sh", repository.workload, "--ops", "200"]
+    variables = slurm | {"TIME_LIMIT": "15s"}
+    with subprocess.Popen(words, cwd=repository.path, env=variables, stdout=subprocess.PIPE, text=True) as script:
         try:
             array = script.stdout.readline().split("job ")[1].split(",")[0]
             (night,) = repository.path.glob("nights/*")
@@ -82,7 +82,6 @@ def test_a_requeued_task_continues_its_shard(slurm, repository):
             state = ["squeue", "--noheader", "--format=%T", f"--jobs={array}_1"]
             until(lambda: call(state, night, slurm).stdout == "PENDING\n", "the requeued task")
             before = rows(shard)
-            assert 3 <= len(before) < runs // 2
             # The merge removes the shard, but not a file that is open.
             with (shard / "rows.jsonl").open() as file:
                 output, _ = script.communicate(timeout=600)
@@ -91,8 +90,10 @@ def test_a_requeued_task_continues_its_shard(slurm, repository):
             script.kill()
     assert script.returncode == 0, output
     assert after[: len(before)] == before
-    assert len({json.loads(row)["trial"] for row in after}) == len(after) == runs // 2
-    assert f"{runs} runs" in (night / "summary.md").read_text()
+    assert len({json.loads(row)["trial"] for row in after}) == len(after) > len(before)
+    (merged,) = repository.path.glob("archive/campaigns/*")
+    trials = {json.loads(row)["trial"] for row in rows(merged)}
+    assert trials > {json.loads(row)["trial"] for row in after}
     assert not shard.exists()
 
 
@@ -103,8 +104,8 @@ def test_a_bug_is_red_until_it_is_known(slurm, repository):
 
     repository.add_bug()
     assert night("monday") == 1
-    repository.accept(repository.path / "archive/findings")
-    assert night("tuesday") == 0
+    findings = repository.path / "archive/findings"
+    repository.accept(findings, lambda: findings if night("tuesday") else None)
     page = (repository.path / "archive/index.html").read_text()
     assert "monday" in page
     assert "tuesday" in page
