@@ -61,7 +61,8 @@ fn identities_are_the_same_for_other_seeds_and_shards_and_differ_by_cause() {
             .quorate(&format!("torture w.toml --ops 200 {options} --json"))
             .ends(1)
             .json());
-        found.sort();
+        // Final reads may also miss a write, which is a finding of its own.
+        found.retain(|id| !id.contains("lost-write"));
         found
     };
     // These quorums need no fault to fail, whatever faults their runs had.

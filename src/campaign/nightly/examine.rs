@@ -19,9 +19,11 @@ use crate::campaign::shrink::{Unshrinkable, shrink};
 use crate::campaign::torture::live::saved_as;
 use crate::campaign::torture::{Row, evidence, evidence_of, failures_with, reproduction, row};
 use crate::judge::summarize_with_grounds;
+use crate::promise::{Hazards, promise};
 use crate::rng::Seed;
 use crate::run::simulate;
 use crate::workload::{File, Workload, slug};
+use crate::world::scheduler::{Script, ScriptLine};
 
 /// The number of simulated failures with the same anomaly that are repeated to see their faults. The others count for
 /// the most frequent finding among these.
@@ -174,8 +176,23 @@ pub(super) fn of_simulated_run(
         let (row, evidence) = simulated(&expecting, seed, cancel);
         row.is_failure().then_some(Failure { workload, seed, evidence })
     };
-    let failure = shrunk.and_then(fails).or_else(|| fails(variant))?;
-    Some(Observed::new(base, trial, anomaly, failure))
+    let observed = |workload| fails(workload).map(|it| Observed::new(base, trial, anomaly, it));
+    let is_sound = !shrunk.as_ref().is_some_and(outruns_clocks);
+    match shrunk.and_then(observed) {
+        Some(shrunk) if is_sound => Some(shrunk),
+        Some(shrunk) => Some(Observed { signature: shrunk.signature, ..observed(variant)? }),
+        None => observed(variant),
+    }
+}
+
+/// Whether a script fires timers in a cluster whose guarantee relies on time, as with leases. A script can fire them
+/// early, so it may fail without any bug.
+fn outruns_clocks(workload: &Workload) -> bool {
+    let with = |clock_skew| {
+        promise(&workload.config, Hazards { clock_skew, ..workload.hazards() }).condition
+    };
+    let mut lines = workload.script.iter().flat_map(Script::lines);
+    lines.any(|line| matches!(line, ScriptLine::Timer { .. })) && with(true) != with(false)
 }
 
 /// The smallest script for a run with this anomaly; `None` if no script can show it. `watch` gets the steps left.

@@ -217,7 +217,14 @@ impl RegressionTest {
         if let Some((workload, seed)) = self.exact.clone() {
             let (row, evidence) = simulated(&workload, seed, cancel);
             if self.fails(&row) {
-                return (1, Some(self.observed(&row, Failure { workload, seed, evidence })));
+                let mut observed = self.observed(&row, Failure { workload, seed, evidence });
+                // A shrunk run may show its finding as another anomaly, such as a stale read as a lost write.
+                if let Some(Saved { finding, .. }) = &self.saved
+                    && finding.counterexample.split(' ').next() == Some(&observed.signature.anomaly)
+                {
+                    observed.signature.anomaly.clone_from(&finding.signature.anomaly);
+                }
+                return (1, Some(observed));
             }
         }
         let ((first, ops), base, mut passed) = (self.trial(), &self.workload, 0);

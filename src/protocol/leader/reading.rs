@@ -70,7 +70,7 @@ impl<R: RegisterOptions> LeaderBased<R> {
         {
             lead.began.pop_front();
             let lease = if cx.config().is(LEASE_TOO_LONG) { 40 * LEASE } else { LEASE };
-            lead.lease_until = began + lease * (cx.timeout() / TICKS);
+            lead.lease_until = began.saturating_add(lease.saturating_mul(cx.timeout() / TICKS));
         }
         self.release_reads(cx);
     }

@@ -12,13 +12,13 @@ const NIGHTS_MAX: usize = 90;
 const FINDINGS_MAX: usize = 30;
 /// Sizes in pixels.
 const WIDTH: usize = 1140;
-const LABELS: usize = 330;
+const LABELS: usize = 380;
 const ROW: usize = 26;
 const BARS: usize = 64;
 const COLUMN_MAX: usize = 72;
 /// The width of a date.
 const DATE: usize = 48;
-const LABEL_CHARS_MAX: usize = 44;
+const LABEL_CHARS_MAX: usize = 52;
 
 /// Nights, in columns of this width.
 struct Columns<'a> {

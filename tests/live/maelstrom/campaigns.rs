@@ -124,7 +124,7 @@ fn five_nights_of_a_program() {
         "w.toml",
         format!("{clients}\n[cluster]\nnodes = 1\n[maelstrom]\nstart = \"python3 node.py\""),
     );
-    five_nights::play(&shell, ("w.toml --shrink-runs 0", 3), "--jobs 2", |bugs| {
+    five_nights::play(&shell, ("w.toml --shrink-runs 0", 5), "--jobs 2", |bugs| {
         shell.write("node.py", format!("BUGS = {:?}{REGISTERS}", bugs.map(u8::from)));
     });
     let summary = five_nights::stores(&shell)
