@@ -33,6 +33,12 @@ const LONG_CUTS: &str = "[[nemesis]]\nfault = \"partition\"\nshapes = [\"one\", 
      [[nemesis]]\nfault = \"crash\"\ntargets = [\"one\"]\ninterval = \"100ms\"\n\
      duration = \"80ms\"\n";
 
+/// Power failures so short that a write which they undo at one replica can still be on its way to another. Only that
+/// lets a read from all replicas return a value that a later write does not find.
+const BLINKS: &str = "latency = \"lognormal 100us 2.5\"\n[disk]\nsync = \"exponential 20ms\"\n\
+     [[nemesis]]\nfault = \"crash\"\ntargets = [\"one\", \"majority\", \"all\"]\n\
+     lose_unsynced = true\ninterval = \"10ms\"\nduration = \"200us\"\n";
+
 /// A few clients that read and write.
 const FEW: &str = "count = 6\nkeys = 2";
 /// Many clients that mostly read, so that some keep reading from a partitioned leader.
@@ -323,7 +329,8 @@ fn is_hard_to_break(cluster: &str) -> bool {
 fn conditions_above_the_guarantee_can_be_violated() {
     let others = other_clusters().into_iter().filter(|cluster| !is_hard_to_break(cluster));
     let all = [clusters(4), others.collect()].concat();
-    assert_violated_above_the_guarantee(&all, FEW, &NEMESES[1..]);
+    let nemeses = [&NEMESES[1..], &[BLINKS]].concat();
+    assert_violated_above_the_guarantee(&all, FEW, &nemeses);
 }
 
 #[test]
