@@ -78,23 +78,29 @@ fn is_zero(number: &u64) -> bool {
 /// What a run on registers tested, without `vacuous`, and when the last successful read began.
 pub(super) fn of_registers(history: &History, windows: &[FaultWindow]) -> (Evidence, Option<i64>) {
     let mut evidence = Evidence { keys: history.keys.len() as u64, ..Evidence::default() };
+    let ops = || history.keys.iter().flat_map(|key| &key.ops);
+    // Tables instead of branches: the next function is as good as random.
+    let (mut counted, mut last_ok) = ([[0; 3]; Function::ALL.len()], [None; Function::ALL.len()]);
+    ops().for_each(|op| {
+        let function = op.function() as usize;
+        counted[function][op.outcome() as usize] += 1;
+        if op.outcome() == Outcome::Ok {
+            last_ok[function] = last_ok[function].max(Some(op.call_time));
+        }
+    });
     for function in Function::ALL {
-        let ops = history.keys.iter().flat_map(|key| &key.ops);
-        let mut outcomes = Outcomes::default();
-        ops.filter(|op| op.function() == function).for_each(|op| outcomes.count(op.outcome()));
-        if outcomes != Outcomes::default() {
-            evidence.outcomes.insert(function.name().into(), outcomes);
+        let [ok, fail, info] = [Outcome::Ok, Outcome::Fail, Outcome::Info]
+            .map(|outcome| counted[function as usize][outcome as usize]);
+        if ok + fail + info > 0 {
+            evidence.outcomes.insert(function.name().into(), Outcomes { ok, fail, info });
         }
     }
     evidence.concurrent_reads = history.keys.iter().map(|key| concurrent_reads(&key.ops)).sum();
-    let counts = |op: &&Op| op.outcome() != Outcome::Fail || op.observed != ValueId::NONE;
-    let spans: Vec<Span> =
-        history.keys.iter().flat_map(|key| &key.ops).filter(counts).map(span).collect();
-    evidence.faults = faults(windows, &spans);
-    let is_read = |op: &&Op| op.function() != Function::Write && op.outcome() == Outcome::Ok;
-    let reads = history.keys.iter().flat_map(|key| &key.ops).filter(is_read);
-    let read_at = reads.map(|op| op.call_time).max();
-    (evidence, read_at)
+    if !windows.is_empty() {
+        let counts = |op: &&Op| op.outcome() != Outcome::Fail || op.observed != ValueId::NONE;
+        evidence.faults = faults(windows, &ops().filter(counts).map(span).collect::<Vec<_>>());
+    }
+    (evidence, last_ok[Function::Read as usize].max(last_ok[Function::Cas as usize]))
 }
 
 /// The names of the nodes through which no operation succeeded.
@@ -128,14 +134,17 @@ pub(super) fn faults(
     windows: &[FaultWindow],
     ops: &[Span],
 ) -> BTreeMap<Cow<'static, str>, FaultEvidence> {
-    let any_op = Spans::new(ops.to_vec());
+    // The operations of each object are in order already, which only a stable sort makes use of.
+    let mut ops = ops.to_vec();
+    ops.sort_by_key(|op| op.from);
+    let any_op = Spans::new(ops.clone());
     let mut faults = BTreeMap::new();
     for kind in FaultKind::ALL {
         let windows: Vec<Span> = (windows.iter().filter(|window| window.kind == *kind))
             .map(|window| Span { from: window.from as i64, to: window.to as i64 })
             .collect();
         if !windows.is_empty() {
-            faults.insert(kind.name.into(), fault_evidence(&windows, ops, &any_op));
+            faults.insert(kind.name.into(), fault_evidence(&windows, &ops, &any_op));
         }
     }
     faults

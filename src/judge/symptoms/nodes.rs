@@ -1,10 +1,11 @@
 //! Symptoms that depend on the coordinator of each operation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use quorate_checker::{Op, Outcome, ValueId};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::register::{Register, leaves, returned};
+use super::register::{RESERVED_MOST, Register, leaves, returned};
 use crate::object::Span;
 use crate::protocol::NodeId;
 use crate::run::{FaultWindow, NodeAssignment};
@@ -12,62 +13,62 @@ use crate::run::{FaultWindow, NodeAssignment};
 /// The operations on a register, grouped by coordinator.
 pub(super) struct Nodes<'r, 'a> {
     register: &'r Register<'a>,
-    /// Successful operations in the order of their invocations.
-    by_node: BTreeMap<NodeId, Vec<&'a Op>>,
+    /// For each node, its successful operations in the order of their invocations.
+    by_node: Vec<Vec<&'a Op>>,
+    /// Successful reads in that order, with their coordinators.
+    reads: Vec<(NodeId, &'a Op)>,
 }
 
 impl<'r, 'a> Nodes<'r, 'a> {
     pub(super) fn new(register: &'r Register<'a>, asked: &NodeAssignment) -> Self {
-        let mut by_node: BTreeMap<NodeId, Vec<&Op>> = BTreeMap::new();
+        let mut by_node: Vec<Vec<&Op>> = Vec::new();
+        let mut reads = Vec::with_capacity(register.reads.len());
         for op in register.ops.iter().filter(|op| op.outcome() == Outcome::Ok) {
-            if let Some(node) = asked.node(op) {
-                by_node.entry(node).or_default().push(op);
+            let Some(node) = asked.node(op) else { continue };
+            if by_node.len() <= node.into() {
+                by_node.resize_with(usize::from(node) + 1, Vec::new);
             }
+            by_node[usize::from(node)].push(op);
+            reads.extend(returned(op).map(|_| (node, op)));
         }
-        Self { register, by_node }
-    }
-
-    /// Successful reads of values with a known age, with their coordinators.
-    fn reads(&self) -> impl Iterator<Item = (NodeId, &'a Op, ValueId)> {
-        let aged = |value: &ValueId| self.register.age(*value).is_some();
-        self.by_node.iter().flat_map(move |(node, ops)| {
-            let reads = ops.iter().filter_map(move |op| Some((*op, returned(op).filter(aged)?)));
-            reads.map(|(op, value)| (*node, op, value))
-        })
+        Self { register, by_node, reads }
     }
 
     pub(super) fn non_monotonic_reads(&self) -> u64 {
+        let is_aged = |value: ValueId| self.register.age(value).is_some();
         // For each node and value, from the end of the first read to the start of the last.
-        let mut kept: BTreeMap<(NodeId, ValueId), (u32, u32)> = BTreeMap::new();
-        for (node, op, value) in self.reads() {
-            let span = kept.entry((node, value)).or_insert((op.ret, op.call));
+        let mut kept: FxHashMap<(NodeId, ValueId), (u32, u32)> = FxHashMap::default();
+        kept.reserve(self.reads.len().min(RESERVED_MOST));
+        for (node, op) in &self.reads {
+            let span = kept.entry((*node, op.a)).or_insert((op.ret, op.call));
             *span = (span.0.min(op.ret), span.1.max(op.call));
         }
-        let mut spans: Vec<(u32, u32, NodeId, ValueId)> =
-            kept.into_iter().map(|((node, value), (from, to))| (from, to, node, value)).collect();
+        let spans = kept.into_iter().map(|((node, value), (from, to))| (from, to, node, value));
+        let mut spans: Vec<_> =
+            spans.filter(|(from, to, _, value)| from < to && is_aged(*value)).collect();
         spans.sort_unstable();
         let mut spans = spans.into_iter().peekable();
-        let mut reads: Vec<(NodeId, &Op, ValueId)> = self.reads().collect();
-        reads.sort_unstable_by_key(|(_, op, _)| op.call);
         let mut open: BTreeSet<(u32, NodeId, ValueId)> = BTreeSet::new();
         let mut count = 0;
-        for (node, op, value) in reads {
+        for (node, op) in &self.reads {
             while let Some((_, to, node, value)) = spans.next_if(|(from, ..)| *from < op.call) {
-                open.insert((to, node, value));
+                if to > op.call {
+                    open.insert((to, node, value));
+                }
             }
             while open.first().is_some_and(|(to, ..)| *to <= op.call) {
                 open.pop_first();
             }
-            let around = open.range((op.ret, 0, ValueId(0))..);
-            count += u64::from(around.rev().any(|(_, n, v)| *n != node && *v != value));
+            let mut around = open.iter().rev().take_while(|(to, ..)| *to >= op.ret);
+            count += u64::from(around.any(|(_, n, v)| n != node && *v != op.a) && is_aged(op.a));
         }
         count
     }
 
     pub(super) fn regressions(&self, faults: &[FaultWindow]) -> u64 {
         let mut count = 0;
-        for (node, ops) in &self.by_node {
-            let crashes = faults.iter().filter(|window| window.down.contains(*node));
+        for (node, ops) in (0..).zip(&self.by_node) {
+            let crashes = faults.iter().filter(|window| window.down.contains(node));
             let mut crashes: Vec<(i64, i64)> =
                 crashes.map(|window| (window.from as i64, window.to as i64)).collect();
             crashes.sort_unstable_by_key(|(_, to)| *to);
@@ -91,70 +92,54 @@ impl<'r, 'a> Nodes<'r, 'a> {
 
     /// Whether two nodes ignored each other's writes for longer than `least` nanoseconds.
     pub(super) fn is_split(&self, least: i64) -> bool {
-        let all: Vec<NodeId> = self.by_node.keys().copied().collect();
-        let mut pairs = all
-            .iter()
-            .enumerate()
-            .flat_map(|(i, one)| all[i + 1..].iter().map(move |other| (*one, *other)));
+        let periods: Vec<_> = self.by_node.iter().map(|ops| isolated_periods(ops, least)).collect();
+        let writes = self.by_node.iter().map(|ops| ops.iter().filter(|op| leaves(op).is_some()));
+        let writes: Vec<Vec<&Op>> = writes.map(|writes| writes.copied().collect()).collect();
+        let mut pairs = (0..periods.len()).flat_map(|one| (0..one).map(move |other| (one, other)));
         pairs.any(|(one, other)| {
-            let mine = self.isolated_periods(one, other, least);
-            let theirs = if mine.is_empty() {
-                mine.clone()
-            } else {
-                self.isolated_periods(other, one, least)
-            };
-            mine.iter().any(|mine| theirs.iter().any(|theirs| mine.rivals(theirs, least)))
+            let (mut mine, mut theirs) = (&periods[one][..], &periods[other][..]);
+            while let (Some(my), Some(their)) = (mine.first(), theirs.first()) {
+                let (a, b) = (duration(my), duration(their));
+                let both = Span { from: a.from.max(b.from), to: a.to.min(b.to) };
+                if both.to - both.from > least
+                    && self.ignores(my, &writes[other], both)
+                    && self.ignores(their, &writes[one], both)
+                {
+                    return true;
+                }
+                let ended = if a.to < b.to { &mut mine } else { &mut theirs };
+                *ended = &ended[1..];
+            }
+            false
         })
     }
 
-    /// The periods longer than `least` in which a node returned only values written through itself and ignored writes
-    /// acknowledged by `other`.
-    fn isolated_periods(&self, one: NodeId, other: NodeId, least: i64) -> Vec<IsolatedPeriod> {
-        let (mine, theirs) = (&self.by_node[&one], &self.by_node[&other]);
-        let writes = theirs.iter().copied().filter(|op| leaves(op).is_some());
-        let writes: Vec<&Op> = writes.collect();
-        let own: BTreeSet<ValueId> = mine.iter().filter_map(|op| leaves(op)).collect();
-        let mut isolated_periods: Vec<IsolatedPeriod> = Vec::new();
-        let mut goes_on = false;
-        for op in mine {
-            let is_own = returned(op).is_none_or(|value| own.contains(&value));
-            if !(goes_on && is_own) {
-                goes_on = is_own;
-                let span = Span { from: op.call_time, to: op.call_time };
-                isolated_periods
-                    .extend(goes_on.then_some(IsolatedPeriod { span, ignoring: Vec::new() }));
-                continue;
-            }
-            let Some(period) = isolated_periods.last_mut() else { continue };
-            period.span.to = op.call_time;
+    /// Whether, within a span of an isolated period, a node returned a value older than one of these acknowledged
+    /// writes.
+    fn ignores(&self, period: &[&Op], writes: &[&Op], Span { from, to }: Span) -> bool {
+        let first = period.partition_point(|op| op.call_time < from).max(1);
+        period[first..].iter().take_while(|op| op.call_time <= to).any(|op| {
             let age = returned(op).and_then(|value| self.register.age(value));
             let later =
                 age.and_then(|age| writes.get(writes.partition_point(|write| write.call < age.to)));
-            period.ignoring.extend(later.filter(|write| write.ret < op.call).map(|_| op.call_time));
-        }
-        isolated_periods.retain(|period| {
-            !period.ignoring.is_empty() && period.span.to - period.span.from > least
-        });
-        isolated_periods
+            later.is_some_and(|write| write.ret < op.call)
+        })
     }
 }
 
-/// A period in which a node returned only values written through itself.
-#[derive(Debug, Clone)]
-struct IsolatedPeriod {
-    span: Span,
-    /// When it returned a value older than one that the other node had acknowledged.
-    ignoring: Vec<i64>,
+/// The periods longer than `least` in which a node returned only values written through itself, as its operations.
+fn isolated_periods<'o, 'a>(ops: &'o [&'a Op], least: i64) -> Vec<&'o [&'a Op]> {
+    let mut own = FxHashSet::default();
+    own.reserve(ops.len().min(RESERVED_MOST));
+    own.extend(ops.iter().filter_map(|op| leaves(op)));
+    let periods = ops.split(|op| returned(op).is_some_and(|value| !own.contains(&value)));
+    let is_long = |span: Span| span.to - span.from > least;
+    periods.filter(|period| period.len() > 1 && is_long(duration(period))).collect()
 }
 
-impl IsolatedPeriod {
-    /// Whether both periods overlap for longer than `least`, and the nodes ignored each other during that time.
-    fn rivals(&self, other: &Self, least: i64) -> bool {
-        let from = self.span.from.max(other.span.from);
-        let to = self.span.to.min(other.span.to);
-        let ignores = |period: &Self| period.ignoring.iter().any(|at| (from..=to).contains(at));
-        to - from > least && ignores(self) && ignores(other)
-    }
+/// From the first invocation of a period to its last.
+fn duration(period: &[&Op]) -> Span {
+    Span { from: period[0].call_time, to: period[period.len() - 1].call_time }
 }
 
 /// For each time at which a node returned or acknowledged a value: when the write of the newest value so far began.

@@ -5,12 +5,17 @@ use std::collections::BTreeSet;
 use quorate_checker::{Function, NO_TIME, OPEN, Op, Outcome, ValueId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+/// The most operations for which memory is reserved in advance.
+pub(super) const RESERVED_MOST: usize = 1024;
+
 /// The operations on a register with an index of its values.
 pub(super) struct Register<'a> {
     pub(super) ops: &'a [Op],
     /// The initial value.
     nothing: ValueId,
     written: FxHashMap<ValueId, Written>,
+    /// Successful reads with their values, in the order of their invocations.
+    pub(super) reads: Vec<(&'a Op, ValueId)>,
 }
 
 /// A value that was written, successfully or not.
@@ -45,33 +50,34 @@ pub(super) fn returned(op: &Op) -> Option<ValueId> {
     (op.function() == Function::Read && op.outcome() == Outcome::Ok).then_some(op.a)
 }
 
-/// The values that were certainly in the register during the operation: read or replaced, and written.
-fn shown(op: &Op) -> [Option<ValueId>; 2] {
-    if op.outcome() != Outcome::Ok {
-        return [None, None];
-    }
-    let replaced = (op.function() != Function::Write).then_some(op.a);
-    [replaced, leaves(op)]
-}
-
 impl<'a> Register<'a> {
     pub(super) fn new(ops: &'a [Op], nothing: ValueId) -> Self {
         let mut written: FxHashMap<ValueId, Written> = FxHashMap::default();
+        let mut reads = Vec::with_capacity(ops.len().min(RESERVED_MOST));
+        written.reserve(ops.len().min(RESERVED_MOST));
+        let mut replaced = Vec::new();
         for op in ops {
-            let Some(value) = leaves(op) else { continue };
+            let is_ok = op.outcome() == Outcome::Ok;
+            let Some(value) = leaves(op) else {
+                reads.extend(is_ok.then_some((op, op.a)));
+                continue;
+            };
             let age = Age { from: op.call, to: OPEN };
             let entry = written.entry(value).or_insert(Written { times: 0, age, has_failed: true });
             entry.times += 1;
             entry.has_failed &= op.outcome() == Outcome::Fail;
-        }
-        for op in ops {
-            for value in shown(op).into_iter().flatten() {
-                if let Some(written) = written.get_mut(&value) {
-                    written.age.to = written.age.to.min(op.ret);
-                }
+            if is_ok {
+                entry.age.to = entry.age.to.min(op.ret);
+                replaced.extend((op.function() == Function::Cas).then_some((op, op.a)));
             }
         }
-        Self { ops, nothing, written }
+        // A value was also certainly in the register when it was read or replaced.
+        for (op, value) in reads.iter().chain(&replaced) {
+            if let Some(written) = written.get_mut(value) {
+                written.age.to = written.age.to.min(op.ret);
+            }
+        }
+        Self { ops, nothing, written, reads }
     }
 
     /// When a value appeared; `None` if it was written more than once, or never.
@@ -82,50 +88,55 @@ impl<'a> Register<'a> {
         }
     }
 
-    /// Successful reads with their values.
-    pub(super) fn reads(&self) -> impl Iterator<Item = (&'a Op, ValueId)> {
-        self.ops.iter().filter_map(|op| Some((op, returned(op)?)))
-    }
-
     pub(super) fn dirty_reads(&self) -> u64 {
         let has_failed =
             |value: &ValueId| self.written.get(value).is_some_and(|written| written.has_failed);
-        self.reads().filter(|(_, value)| has_failed(value)).count() as u64
+        self.reads.iter().filter(|(_, value)| has_failed(value)).count() as u64
     }
 
     pub(super) fn unwritten_values(&self) -> u64 {
         let is_phantom =
             |value: &ValueId| *value != self.nothing && !self.written.contains_key(value);
-        self.reads().filter(|(_, value)| is_phantom(value)).count() as u64
+        self.reads.iter().filter(|(_, value)| is_phantom(value)).count() as u64
     }
 
     pub(super) fn lost_cas(&self) -> u64 {
         let mut replaced = FxHashSet::default();
-        let ok = self.ops.iter().filter(|op| op.outcome() == Outcome::Ok);
-        let cas = ok.filter(|op| op.function() == Function::Cas);
+        let cas = self.ops.iter().filter(|op| op.function() == Function::Cas);
+        let cas = cas.filter(|op| op.outcome() == Outcome::Ok);
         cas.filter(|op| self.age(op.a).is_some() && !replaced.insert(op.a)).count() as u64
     }
 
     pub(super) fn resurrected_writes(&self) -> u64 {
-        let acknowledged = Acknowledged::new(self.ops);
-        let mut first_read: FxHashMap<ValueId, i64> = FxHashMap::default();
-        for (op, value) in self.reads() {
-            first_read.entry(value).or_insert(op.call_time);
+        let given_up =
+            self.ops.iter().filter(|op| op.outcome() != Outcome::Ok && op.ret_time != NO_TIME);
+        // The value of each such write, with its end and the beginning of the first read of it.
+        let mut times: FxHashMap<ValueId, (i64, Option<i64>)> = given_up
+            .filter_map(|op| Some((leaves(op)?, (op.ret_time, None))))
+            .filter(|(value, _)| self.age(*value).is_some())
+            .collect();
+        if times.is_empty() {
+            return 0;
         }
-        let resurrects = |op: &&Op| {
-            let Some(value) = leaves(op).filter(|value| self.age(*value).is_some()) else {
-                return false;
-            };
-            let read = first_read.get(&value);
-            op.outcome() != Outcome::Ok
-                && op.ret_time != NO_TIME
-                && read.is_some_and(|read| acknowledged.any_between(op.ret_time, *read))
+        for (op, value) in &self.reads {
+            if let Some((_, read)) = times.get_mut(value) {
+                read.get_or_insert(op.call_time);
+            }
+        }
+        let acknowledged = Acknowledged::new(self.ops);
+        let resurrects = |(ended, read): &&(i64, Option<i64>)| {
+            read.is_some_and(|read| acknowledged.any_between(*ended, read))
         };
-        self.ops.iter().filter(resurrects).count() as u64
+        times.values().filter(resurrects).count() as u64
     }
 
     /// Whether all reads after the last fault and the last write failed, although at least two clients tried.
     pub(super) fn is_stuck(&self, mended: i64) -> bool {
+        // Nearly always the last read has succeeded, and is late if any is.
+        let last_read = self.ops.iter().rfind(|op| op.function() == Function::Read);
+        if last_read.is_none_or(|op| op.outcome() != Outcome::Fail) {
+            return false;
+        }
         let writes = self.ops.iter().filter(|op| op.function() != Function::Read);
         let over = writes
             .map(|op| op.ret_time)
