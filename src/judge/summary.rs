@@ -1,7 +1,7 @@
 //! A faster judgement for campaigns: single-threaded, without the details of a full report.
 
 use quorate_checker::{
-    Anomaly, Assessment, Budget, Consistency, Decision, Explanation, Finding, Gap, Verdict,
+    Anomaly, Assessment, Budget, Consistency, Explanation, Finding, Gap, Verdict,
 };
 
 use super::evidence::{Evidence, Outcomes};
@@ -74,13 +74,12 @@ pub(crate) fn summarize_with_grounds(
     for (number, result) in results.into_iter().enumerate() {
         verdict = verdict.max(result.verdict());
         if needs_hierarchy(condition, result.verdict()) {
-            let mut consistencies = recorded.hierarchy(number, &result, budget);
+            let mut consistencies =
+                recorded.hierarchy_among(condition.consistencies(), number, &result, budget);
             if let Some(why) = final_values::unsettled(workload, was_quiet) {
                 final_values::mark_undecided(&mut consistencies, why);
             }
-            let guaranteed =
-                |(consistency, _): &(_, Decision)| condition.consistencies().contains(consistency);
-            hierarchy.add(consistencies.into_iter().filter(guaranteed).collect());
+            hierarchy.add(consistencies);
         }
         if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
             let key = result.key.map(|key| key.to_string()).unwrap_or_default();

@@ -193,7 +193,7 @@ pub struct Link {
     pub then: Option<u32>,
 }
 
-/// The consistency models that require an order of the values.
+/// The consistency models that require an order of the values. All but the first also depend on sessions.
 const BY_ORDER: [Consistency; 9] = [
     Consistency::Regular,
     Consistency::Sequential,
@@ -218,19 +218,40 @@ pub fn hierarchy(
     linearizable: Verdict,
     budget: Budget,
 ) -> Hierarchy {
+    hierarchy_among(&Consistency::ALL, key, (values, rules), settled, linearizable, budget)
+}
+
+/// Like [`hierarchy`], but only for the `wanted` models.
+pub(crate) fn hierarchy_among(
+    wanted: &[Consistency],
+    key: &KeyHistory,
+    (values, rules): (&Values, &RegisterOptions),
+    settled: Option<u32>,
+    linearizable: Verdict,
+    budget: Budget,
+) -> Hierarchy {
     let interned = InternedRules::new(rules, values);
     let ops = &key.ops;
-    let mut results = vec![(Consistency::Convergence, converge::check(ops, interned, settled))];
+    let mut results = Vec::new();
+    let mut decide = |consistency, check: &dyn Fn() -> ModelResult| {
+        results.extend(wanted.contains(&consistency).then(|| (consistency, check())));
+    };
+    let wants_any = |models: &[Consistency]| models.iter().any(|model| wanted.contains(model));
+    decide(Consistency::Convergence, &|| converge::check(ops, interned, settled));
     if linearizable == Verdict::Valid {
         let implied = Consistency::ALL
             .into_iter()
             .filter(|consistency| consistency.is_implied_by_linearizability());
         results.extend(implied.skip(1).map(|consistency| (consistency, ModelResult::Holds)));
     } else {
-        results.push((Consistency::WeaklyRegular, regular::weak(ops, interned)));
-        results.push((Consistency::Safe, regular::safe(ops, interned)));
-        match Clusters::new(ops, interned) {
-            Ok(clusters) => {
+        decide(Consistency::WeaklyRegular, &|| regular::weak(ops, interned));
+        decide(Consistency::Safe, &|| regular::safe(ops, interned));
+        match wants_any(&BY_ORDER).then(|| Clusters::new(ops, interned)) {
+            None => {}
+            Some(Ok(clusters)) if !wants_any(&BY_ORDER[1..]) => {
+                results.push((Consistency::Regular, regular::strong(&clusters)));
+            }
+            Some(Ok(clusters)) => {
                 results.push((Consistency::Regular, regular::strong(&clusters)));
                 let sessions = Sessions::new(ops, &clusters);
                 let of_sessions = sessions::check(&sessions);
@@ -239,7 +260,7 @@ pub fn hierarchy(
                 results.extend(of_sessions);
                 results.extend(views(&sessions, is_sequential, &Effort::of(budget)));
             }
-            Err(unclear) => {
+            Some(Err(unclear)) => {
                 let result = match unclear {
                     Unclear::Open(why) => ModelResult::Undecided(why),
                     Unclear::UnwrittenValue(read) => {
@@ -250,6 +271,7 @@ pub fn hierarchy(
             }
         }
     }
+    results.retain(|(consistency, _)| wanted.contains(consistency));
     results.sort_by_key(|(consistency, _)| *consistency);
     results
 }

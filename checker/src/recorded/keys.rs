@@ -25,10 +25,11 @@ pub(super) trait Keys: Send + Sync {
         true
     }
     fn check(&self, keys: Vec<usize>, budget: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_>;
-    /// Checks the consistency models weaker than linearizability that are defined for the object.
+    /// Checks the consistency models weaker than linearizability that are defined for the object, at least the wanted.
     fn hierarchy(
         &self,
         _number: usize,
+        _wanted: &[Consistency],
         _linearizable: Verdict,
         _: Budget,
     ) -> Vec<(Consistency, Decision)> {

@@ -222,6 +222,17 @@ impl LoadedHistory {
         result: &KeyResult,
         budget: Budget,
     ) -> Vec<(Consistency, Decision)> {
+        self.hierarchy_among(&Consistency::ALL, number, result, budget)
+    }
+
+    /// Like [`Self::hierarchy`], but faster: only for the `wanted` models.
+    pub fn hierarchy_among(
+        &self,
+        wanted: &[Consistency],
+        number: usize,
+        result: &KeyResult,
+        budget: Budget,
+    ) -> Vec<(Consistency, Decision)> {
         let linearizable = match &result.finding {
             Finding::Valid { .. } => Decision::Holds,
             Finding::Invalid { explanation, .. } => Decision::Violated(explanation.clone()),
@@ -230,14 +241,14 @@ impl LoadedHistory {
             }
             Finding::Unknown { .. } => Decision::Undecided(Exhausted::WHY),
         };
-        let mut known = self.keys.hierarchy(number, result.verdict(), budget);
+        let mut known = self.keys.hierarchy(number, wanted, result.verdict(), budget);
         known.push((Consistency::Linearizable, linearizable));
         let decision = |consistency| {
             let found = known.iter().position(|(other, _)| *other == consistency);
             let undecided = (consistency, Decision::Undecided(NO_REGISTER));
             found.map_or(undecided, |found| known.swap_remove(found))
         };
-        Consistency::ALL.map(decision).into()
+        Consistency::ALL.into_iter().filter(|it| wanted.contains(it)).map(decision).collect()
     }
 
     /// Checks transactions against an isolation level; `None` for other objects.

@@ -82,7 +82,13 @@ impl Keys for ModelHistory {
         }))
     }
 
-    fn hierarchy(&self, number: usize, _: Verdict, budget: Budget) -> Vec<(Consistency, Decision)> {
+    fn hierarchy(
+        &self,
+        number: usize,
+        _: &[Consistency],
+        _: Verdict,
+        budget: Budget,
+    ) -> Vec<(Consistency, Decision)> {
         let (key, part) = (self.keys[number].as_ref(), self.part(number));
         let explained = |(consistency, result): (Consistency, ModelResult)| {
             (consistency, result.map(|v| explain_growing(&*part, key, consistency, &v)))

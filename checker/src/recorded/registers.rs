@@ -8,7 +8,7 @@ use crate::call::Call;
 use crate::certificate::{CitedCall, KeyCertificate, KeyProof};
 use crate::datum::Datum;
 use crate::explain::{describe_op, explain, explain_stop, explain_violation};
-use crate::hierarchy::{Consistency, ModelResult, could_violate, hierarchy};
+use crate::hierarchy::{Consistency, ModelResult, could_violate, hierarchy_among};
 use crate::history::{History, KeyHistory, Op};
 use crate::linear::{Action, InternedRules, RegisterOptions, check_keys};
 use crate::staleness::{Staleness, staleness};
@@ -96,6 +96,7 @@ impl Keys for Registers {
     fn hierarchy(
         &self,
         number: usize,
+        wanted: &[Consistency],
         linearizable: Verdict,
         budget: Budget,
     ) -> Vec<(Consistency, Decision)> {
@@ -105,7 +106,8 @@ impl Keys for Registers {
             (consistency, result.map(explain))
         };
         let settled = self.history.settled;
-        let results = hierarchy(key, values, &self.rules, settled, linearizable, budget);
+        let results =
+            hierarchy_among(wanted, key, (values, &self.rules), settled, linearizable, budget);
         results.into_iter().map(explained).collect()
     }
 
