@@ -124,6 +124,15 @@ impl Generator {
         }
     }
 
+    /// When the first of its time limits expires.
+    pub(crate) fn deadline(&self) -> Nanos {
+        match self {
+            Self::Limit(_, inner) | Self::Stagger { inner, .. } => inner.deadline(),
+            Self::TimeLimit { until, inner, .. } => until.unwrap_or(0).min(inner.deadline()),
+            Self::Registers(_) => Nanos::MAX,
+        }
+    }
+
     /// A key that no operation has used, or will.
     pub(crate) fn take_key(&mut self) -> Key {
         match self {

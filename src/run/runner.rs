@@ -166,7 +166,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     }
 
     pub(super) fn run(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
-        while self.advance(watch)? {}
+        while self.advance(watch)?.is_some() {}
         self.end(watch).map(|(run, _)| run)
     }
 
@@ -216,8 +216,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         Ok((run, self.world))
     }
 
-    /// Begins the faults and operations that are due, and waits once. Returns false if the generator is done.
-    fn advance(&mut self, watch: Watch<'_>) -> Result<bool, RunError> {
+    /// Begins the faults and operations that are due, and waits once. Returns until when it would have waited; `None`
+    /// if the generator is done.
+    fn advance(&mut self, watch: Watch<'_>) -> Result<Option<Nanos>, RunError> {
         while !self.is_stopped(watch)? {
             let now = self.world.now();
             if self.inject(now)? {
@@ -245,10 +246,11 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                 Next::Done => break,
             };
             let fault = self.nemesis.next_at().unwrap_or(Nanos::MAX);
-            self.wait(until.min(self.rested_at()).min(fault))?;
-            return Ok(true);
+            let until = until.min(self.rested_at()).min(fault);
+            self.wait(until)?;
+            return Ok(Some(until));
         }
-        Ok(false)
+        Ok(None)
     }
 
     /// Begins, ends or postpones a fault that is due. Returns whether there was one.
@@ -391,8 +393,11 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         operation: Operation,
         due: Nanos,
     ) -> Result<(), RecordError> {
-        let place = self.free.iter().position(|free| *free == worker);
-        place.and_then(|place| self.free.remove(place)).expect("only free workers can begin");
+        let taken = match self.free.iter().position(|free| *free == worker) {
+            Some(0) => self.free.pop_front(),
+            place => place.and_then(|place| self.free.remove(place)),
+        };
+        taken.expect("only free workers can begin");
         if self.workers[worker as usize].node != node {
             // Each process uses one node, so that the process of an operation identifies its node.
             self.workers[worker as usize].node = node;
@@ -487,13 +492,12 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     /// Frees a worker. With a fixed pace, workers are ordered by the scheduled times of their operations, so that slow
     /// ones keep their share.
     fn release(&mut self, worker: u32) {
-        let position = match self.workload.clients.pace {
-            Some(_) => {
-                let due = self.workers[worker as usize].due;
-                self.free.partition_point(|&other| self.workers[other as usize].due <= due)
-            }
-            None => self.free.len(),
-        };
+        if self.workload.clients.pace.is_none() {
+            self.free.push_back(worker);
+            return;
+        }
+        let due = self.workers[worker as usize].due;
+        let position = self.free.partition_point(|&other| self.workers[other as usize].due <= due);
         self.free.insert(position, worker);
     }
 

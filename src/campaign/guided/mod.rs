@@ -119,13 +119,14 @@ impl<'w> GuidedSearch<'w> {
     ) -> Option<SimulatedRun<'v, 'static>> {
         let (mut corpus, mut state) = (Corpus::default(), ClusterState::default());
         let (mut left, mut near_misses) = (0_u32, Vec::new());
+        let has_leader = run.world().log_statuses().any(|status| status.is_some());
         loop {
             let (start, covered) = (Rc::new(run.clone()), self.covered.len());
             for _ in 0..length {
                 let Some(step) = run.step(&mut |_| true).expect("no file to write to") else {
                     break;
                 };
-                if state.update(run.world().log_statuses()) {
+                if (has_leader || state.is_empty()) && state.update(run.world().log_statuses()) {
                     corpus.visit(state.hash, state.closeness, &start, run.steps());
                     for miss in &state.near_misses {
                         if !near_misses.contains(miss) {

@@ -78,6 +78,11 @@ pub(super) struct ClusterState {
 }
 
 impl ClusterState {
+    /// Whether it was never updated.
+    pub(super) fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
+    }
+
     /// Takes the status of each node. Returns whether any has changed.
     pub(super) fn update(
         &mut self,

@@ -7,6 +7,7 @@ use super::{Runner, Watch};
 use crate::record::Recorder;
 use crate::rng::{Rng, Seed};
 use crate::run::{Run, RunError};
+use crate::time::Nanos;
 use crate::workload::{Branch, Workload};
 use crate::world::World;
 use crate::world::sim::{Detail, NodeStep, Simulation};
@@ -17,6 +18,15 @@ const KINDS: usize = 256;
 const RARE_AFTER: u32 = 200;
 /// The number of operations of a burst.
 const BURST: u64 = 10;
+
+/// A time in which no operation or fault begins, unless an operation completes.
+#[derive(Clone, Copy)]
+struct Wait {
+    /// When the next one is due.
+    until: Nanos,
+    /// The same, or the time limit if that comes first.
+    calm_until: Nanos,
+}
 
 /// A simulated run in progress. A clone is a snapshot.
 #[derive(Clone)]
@@ -30,6 +40,8 @@ pub struct SimulatedRun<'w, 'f> {
     last: NodeStep,
     /// For each kind, the number of its last step; 0 if there was none.
     seen_at: [u32; KINDS],
+    /// The wait of the runner that the last step has interrupted, unless something else has happened since.
+    interrupted: Option<Wait>,
     /// The branches taken so far.
     branches: Vec<Branch>,
 }
@@ -51,6 +63,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
             steps: 0,
             last: NodeStep::default(),
             seen_at: [0; KINDS],
+            interrupted: None,
             branches: Vec::new(),
         };
         run.draw_priorities();
@@ -69,8 +82,19 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
     /// done or the run was stopped.
     pub fn step(&mut self, watch: Watch<'_>) -> Result<Option<NodeStep>, RunError> {
         let schedule = &self.runner.workload.schedule;
-        while self.runner.advance(watch)? {
+        loop {
+            // Most steps only concern nodes, and then clients and the nemesis need not be asked again.
+            let now = self.runner.world.now();
+            let resumed = self.interrupted.take().filter(|wait| now < wait.calm_until);
+            let until = match resumed {
+                Some(wait) => self.runner.wait(wait.until).map(|_| Some(wait.until))?,
+                None => self.runner.advance(watch)?,
+            };
+            let Some(until) = until else { return Ok(None) };
             let Some(step) = self.runner.world.take_step() else { continue };
+            self.interrupted = resumed.or_else(|| {
+                Some(Wait { until, calm_until: until.min(self.runner.generator.deadline()) })
+            });
             (self.steps, self.last) = (self.steps.saturating_add(1), step);
             if self.rng.random::<f64>() < schedule.aim * self.rarity() {
                 self.aim();
@@ -81,11 +105,11 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
             }
             return Ok(Some(step));
         }
-        Ok(None)
     }
 
     /// Continues with other faults, operations, delays and message orders.
     pub fn branch(&mut self, seed: u32) {
+        self.interrupted = None;
         self.branches.push(Branch { step: self.steps, seed });
         self.rng = Seed(self.seed.0 ^ u64::from(seed)).fork("branch");
         self.runner.world.reseed(&mut self.rng);
@@ -147,6 +171,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
 
     /// Begins or ends a fault now, at one of the nodes of the last step, or starts a burst of operations, or both.
     fn aim(&mut self) {
+        self.interrupted = None;
         let Runner { workload, nemesis, world, generator, free, resting, .. } = &mut self.runner;
         let (has_burst, has_fault) =
             [(true, false), (true, true), (false, true)][self.rng.random_range(0..3)];
