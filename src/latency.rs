@@ -189,10 +189,13 @@ const TAIL: f64 = 1.0 - 1.0 / 65_536.0;
 #[derive(Debug, Clone)]
 pub struct Sampler {
     /// Quantiles at equal steps, and [`TAIL`], before they are scaled and shifted.
-    table: Arc<[f64]>,
+    table: Arc<Table>,
     scale: f64,
     shift: f64,
 }
+
+/// Its length is fixed, so that draws need no bounds checks.
+type Table = [f64; CELL_COUNT + 1];
 
 /// The share of all draws below the start of a cell.
 fn share(cell: usize) -> f64 {
@@ -208,9 +211,9 @@ fn normal_quantiles() -> &'static [f64] {
 
 /// The quantiles of a distribution at the start of each cell. Computing them takes as long as a short run, so recent
 /// tables are kept.
-fn table(latency: Latency) -> Arc<[f64]> {
+fn table(latency: Latency) -> Arc<Table> {
     const KEPT: usize = 32;
-    static TABLES: Mutex<Vec<(Latency, Arc<[f64]>)>> = Mutex::new(Vec::new());
+    static TABLES: Mutex<Vec<(Latency, Arc<Table>)>> = Mutex::new(Vec::new());
     let mut tables = TABLES.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((_, table)) = tables.iter().find(|(other, _)| *other == latency) {
         return Arc::clone(table);
@@ -221,7 +224,7 @@ fn table(latency: Latency) -> Arc<[f64]> {
         }
         _ => latency.quantile(share(cell)),
     };
-    let table: Arc<[f64]> = (0..=CELL_COUNT).map(at).collect();
+    let table = Arc::new(std::array::from_fn(at));
     tables.truncate(KEPT - 1);
     tables.insert(0, (latency, Arc::clone(&table)));
     table

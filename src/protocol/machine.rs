@@ -37,6 +37,14 @@ pub enum Input {
     Timer(Timer),
 }
 
+impl Input {
+    /// Moves it out, and leaves one that owns nothing.
+    #[inline]
+    pub(crate) fn take(&mut self) -> Self {
+        std::mem::replace(self, Self::Timer(Timer { kind: 0, number: 0 }))
+    }
+}
+
 /// An action that the driver must perform for a node.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Effect {
@@ -239,6 +247,7 @@ impl<M: Machine> Context<'_, M> {
         (self.codec.persist)(self.effects, slot, record);
     }
 
+    #[inline]
     pub(super) fn reply(&mut self, request: RequestId, reply: ClientReply) {
         self.effects.push(Effect::Reply { request, reply });
     }

@@ -139,16 +139,26 @@ macro_rules! protocols {
 
             /// Handles one input at `now` on the node's own clock. Adds the actions to perform, in this order and
             /// before the next input, to `effects`. Messages and records of other protocols are ignored.
-            pub fn handle(&mut self, now: Nanos, input: Input, effects: &mut Vec<Effect>) {
+            pub fn handle(&mut self, now: Nanos, mut input: Input, effects: &mut Vec<Effect>) {
+                self.handle_in_place(now, &mut input, effects);
+            }
+
+            /// Like [`Self::handle`], for an input that is of no use afterwards. Only the part that this protocol has
+            /// is moved, not the size of the largest message.
+            pub(crate) fn handle_in_place(&mut self, now: Nanos, input: &mut Input, effects: &mut Vec<Effect>) {
                 match &mut self.state {
                     $(State::$name(running) => running.act(&self.node_context, now, effects, |machine, cx| {
-                        match input {
+                        match *input {
                             Input::Request(request) => machine.request(request, cx),
-                            Input::Message { from, message: Message::$name(message) } => {
-                                machine.message(from, message, cx);
+                            Input::Message { from, message: Message::$name(_) } => {
+                                if let Input::Message { message: Message::$name(message), .. } = input.take() {
+                                    machine.message(from, message, cx);
+                                }
                             }
-                            Input::Persisted { slot, record: Record::$name(record) } => {
-                                machine.persisted(slot, record, cx);
+                            Input::Persisted { slot, record: Record::$name(_) } => {
+                                if let Input::Persisted { record: Record::$name(record), .. } = input.take() {
+                                    machine.persisted(slot, record, cx);
+                                }
                             }
                             Input::Timer(timer) => machine.timer(timer, cx),
                             Input::Message { .. } | Input::Persisted { .. } => {}

@@ -128,32 +128,48 @@ impl Host {
     }
 
     /// Gives the node an input; a paused node handles it on resume.
+    pub(super) fn handle(&mut self, now: Nanos, mut input: Input, effects: &mut Vec<Effect>) {
+        self.handle_in_place(now, &mut input, effects);
+    }
+
+    /// Like [`Self::handle`], for an input that is of no use afterwards.
     #[inline]
-    pub(super) fn handle(&mut self, now: Nanos, input: Input, effects: &mut Vec<Effect>) {
+    pub(super) fn handle_in_place(
+        &mut self,
+        now: Nanos,
+        input: &mut Input,
+        effects: &mut Vec<Effect>,
+    ) {
         let clock = self.clock(now);
         match &mut self.state {
-            State::Running(node) => node.handle(clock, input, effects),
-            State::Paused(_, waiting) => waiting.push(input),
+            State::Running(node) => node.handle_in_place(clock, input, effects),
+            State::Paused(_, waiting) => waiting.push(input.take()),
             State::Down => {}
         }
     }
 
     /// Writes a record to the page cache. Returns its sequence number.
+    #[inline]
     pub(super) fn write(&mut self, slot: RecordId, record: Record) -> u64 {
         self.disk.written.push_back((slot, record));
         self.disk.safe + self.disk.written.len() as u64
     }
 
     /// Syncs the oldest unsynced record, if its sequence number is at most `number`.
+    #[inline]
     pub(super) fn sync(&mut self, number: u64) -> Option<(RecordId, Record)> {
         if self.disk.safe >= number { None } else { self.sync_next() }
     }
 
     /// Syncs the oldest unsynced record.
+    #[inline]
     pub(super) fn sync_next(&mut self) -> Option<(RecordId, Record)> {
         let (slot, record) = self.disk.written.pop_front()?;
         self.disk.safe += 1;
-        self.disk.platter.insert(slot, record.clone());
+        match self.disk.platter.get_mut(&slot) {
+            Some(older) => older.clone_from(&record),
+            None => _ = self.disk.platter.insert(slot, record.clone()),
+        }
         Some((slot, record))
     }
 

@@ -16,17 +16,14 @@ impl<P: Phased> Pending<P> {
     /// Sends the request of the phase to these replicas.
     fn say(&self, op: OpId, to: NodeSet, cx: &mut Context<'_, Phases<P>>) {
         let key = self.key;
-        let message = match &self.phase {
-            Phase::Query => Message::Query { op, key },
-            Phase::Digest => Message::Digest { op, key },
-            Phase::Store(state) => Message::Store { op, key, state: state.clone() },
-        };
-        let me = cx.id();
-        if self.phase.question() == Question::Digest && to.contains(me) {
-            cx.send(me, Message::Query { op, key });
-            cx.send_each(to.without(me), &message);
-        } else {
-            cx.send_each(to, &message);
+        for to in to.iter() {
+            match &self.phase {
+                Phase::Digest if to != cx.id() => cx.send(to, Message::Digest { op, key }),
+                Phase::Query | Phase::Digest => cx.send(to, Message::Query { op, key }),
+                Phase::Store(state) => {
+                    cx.send(to, Message::Store { op, key, state: state.clone() })
+                }
+            }
         }
     }
 }
@@ -151,15 +148,18 @@ impl<P: Phased> Phases<P> {
     }
 
     fn finish(&mut self, op: OpId, reply: ClientReply, cx: &mut Context<'_, Self>) {
-        if let Some(pending) = self.forget(op) {
-            cx.reply(pending.request, reply);
+        if let Some(request) = self.forget(op) {
+            cx.reply(request, reply);
         }
     }
 
-    fn forget(&mut self, op: OpId) -> Option<Pending<P>> {
-        self.pending(op)?;
-        self.free.push(op.slot);
-        self.slots[op.slot as usize].take()
+    fn forget(&mut self, op: OpId) -> Option<RequestId> {
+        let pending = self.pending(op)?;
+        pending.gathered.found.clear();
+        let (request, found) = (pending.request, std::mem::take(&mut pending.gathered.found));
+        self.free.push((op.slot, found));
+        self.slots[op.slot as usize] = None;
+        Some(request)
     }
 
     /// Drops operations without a quorum. They stay unanswered: their clients have timed out.

@@ -64,6 +64,8 @@ pub(super) enum Next<H> {
     ReplyAndRepair(ClientReply, H),
 }
 
+type Found<H> = Vec<(NodeId, H)>;
+
 /// The answers of a phase.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Gathered<H> {
@@ -72,7 +74,7 @@ pub(super) struct Gathered<H> {
     /// The content from all answers, merged.
     pub(super) merged: H,
     /// The content from each answer.
-    pub(super) found: Vec<(NodeId, H)>,
+    pub(super) found: Found<H>,
     need: Need,
     participants: Participants,
 }
@@ -130,7 +132,8 @@ pub(super) struct Phases<P: Phased> {
     suspects: NodeSet,
     next_serial: u64,
     slots: Vec<Option<Pending<P>>>,
-    free: Vec<u32>,
+    /// Empty slots, each with the memory for the answers of its next operation.
+    free: Vec<(u32, Found<P::State>)>,
     /// Operations by the time at which they expire.
     expiry: VecDeque<(Nanos, OpId)>,
 }
@@ -188,9 +191,9 @@ impl<P: Phased> Machine for Phases<P> {
             cx.reply(request.id, ClientReply::Unavailable);
             return;
         };
-        let slot = self.free.pop().unwrap_or_else(|| {
+        let (slot, found) = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
-            self.slots.len() as u32 - 1
+            (self.slots.len() as u32 - 1, Vec::new())
         });
         let op = OpId { serial: self.next_serial, slot };
         self.next_serial += 1;
@@ -202,7 +205,7 @@ impl<P: Phased> Machine for Phases<P> {
             goal,
             phase: Phase::Query,
             phases: 0,
-            gathered: Gathered::default(),
+            gathered: Gathered { found, ..Gathered::default() },
         });
         if let Some(at) = cx.now.checked_add(cx.timeout()) {
             self.expiry.push_back((at, op));

@@ -26,10 +26,12 @@ const RECENT: usize = 1024;
 impl Coverage {
     /// Records a step.
     pub(super) fn add(&mut self, NodeStep { node, kind: step, .. }: NodeStep) {
-        self.last.resize(self.last.len().max(usize::from(node) + 1), 0);
+        if self.last.len() <= node.into() {
+            self.last.resize(usize::from(node) + 1, 0);
+            self.recent.resize(RECENT, 0);
+        }
         let last = std::mem::replace(&mut self.last[usize::from(node)], step);
         let pair = number((last, step));
-        self.recent.resize(RECENT, 0);
         let recent = &mut self.recent[pair as usize % RECENT];
         if *recent != pair {
             *recent = pair;

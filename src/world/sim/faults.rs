@@ -1,6 +1,6 @@
 //! Faults of the simulated world.
 
-use super::Simulation;
+use super::{Event, Simulation};
 use crate::client::Response;
 use crate::nemesis::FaultAction;
 use crate::protocol::NodeId;
@@ -85,7 +85,10 @@ impl Simulation {
     fn resume(&mut self, node: NodeId) -> bool {
         let Some(arrived) = self.host(node).resume() else { return false };
         for input in arrived {
-            self.give(node, input);
+            let event = self.queue.hold();
+            self.queue[event] = Event::Input { to: node, input };
+            self.give(node, event);
+            self.queue.release(event);
         }
         true
     }

@@ -13,6 +13,7 @@ mod service;
 mod stepwise;
 
 use std::collections::VecDeque;
+use std::mem;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -23,7 +24,7 @@ pub use stepwise::NodeStep;
 
 pub(super) use network::Network;
 use priorities::Priorities;
-use queue::Queue;
+use queue::{Queue, fill};
 use service::Processors;
 
 use super::host::Host;
@@ -76,12 +77,10 @@ pub enum Detail {
 }
 
 /// A scheduled event.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 enum Event {
-    /// A message is delivered.
-    Message { from: NodeId, to: NodeId, message: Message },
-    /// A request reaches a node.
-    Request { to: NodeId, request: ClientRequest },
+    /// A message or a request reaches a node.
+    Input { to: NodeId, input: Input },
     /// A response reaches a client.
     Response { id: RequestId, response: Response },
     /// A disk has synced all records up to this sequence number.
@@ -89,9 +88,20 @@ enum Event {
     /// A node's timer fires.
     Timer { node: NodeId, incarnation: u32, timer: Timer },
     /// The message or sync with the highest priority is delivered.
+    #[default]
     Turn,
-    /// A node has spent its service time on a message or a request.
-    Served(Box<Event>),
+    /// A node has spent its service time on the message or request with this index in the queue.
+    Served(usize),
+}
+
+impl Event {
+    /// # Panics
+    /// Unless it is an input.
+    #[inline]
+    fn input(&mut self) -> &mut Input {
+        let Self::Input { input, .. } = self else { unreachable!("nodes are only given inputs") };
+        input
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -143,7 +153,7 @@ pub struct Simulation {
     /// The step after which it has returned.
     step: Option<NodeStep>,
     /// Set while priorities, rather than latencies, decide the order of messages and syncs.
-    priorities: Option<Box<Priorities<Event>>>,
+    priorities: Option<Box<Priorities<usize>>>,
     /// Set if nodes take time for their work.
     processors: Option<Box<Processors>>,
     /// Trace of the run, if requested.
@@ -236,7 +246,7 @@ impl Simulation {
 
     #[inline]
     fn host(&mut self, node: NodeId) -> &mut Host {
-        Rc::make_mut(&mut self.hosts[usize::from(node)])
+        own(&mut self.hosts[usize::from(node)])
     }
 
     /// Processes the next event. Returns the operation that it completes, if any.
@@ -246,45 +256,59 @@ impl Simulation {
         if self.processors.is_some() {
             event = self.serve(event)?;
         }
-        match event {
-            Event::Message { from, to, message } => {
+        let mut completion = None;
+        match self.queue[event] {
+            Event::Input { to, input: Input::Message { from, ref message } } => {
                 if self.network.is_cut(from, to) {
                     self.network.traffic.cut += 1;
-                    self.note_loss(LossReason::Cut, || Envelope { from, to, message });
+                    if let Some(recording) = &mut self.recording {
+                        let envelope = Envelope { from, to, message: message.clone() };
+                        recording.lost(self.now, envelope, LossReason::Cut);
+                    }
                 } else {
-                    self.notice(&message, (from, to));
-                    self.give(to, Input::Message { from, message });
+                    if self.message_kinds.is_some() {
+                        let kind = message.kind();
+                        self.notice(kind, (from, to));
+                    }
+                    self.give(to, event);
                 }
             }
-            Event::Request { to, request } => {
-                let waiting = self.waiting(request.id);
-                if !waiting.is_some_and(|waiting| waiting.broken) {
-                    self.give(to, Input::Request(request));
+            Event::Input { to, input: Input::Request(ClientRequest { id, .. }) } => {
+                if !self.waiting(id).is_some_and(|waiting| waiting.broken) {
+                    self.give(to, event);
                 }
             }
+            Event::Input { .. } => unreachable!("syncs and timers have their own events"),
             Event::Turn => self.take_turn(),
             Event::Served(_) => unreachable!("only nodes with processors queue their work"),
-            Event::Response { id, response } => return self.respond(id, response),
+            Event::Response { id, ref mut response } => {
+                let response = mem::replace(response, Response::Written);
+                completion = self.respond(id, response);
+            }
             Event::Synced { node, incarnation, number } => {
                 while self.hosts[usize::from(node)].incarnation == incarnation
                     && let Some((slot, record)) = self.host(node).sync(number)
                 {
-                    self.give(node, Input::Persisted { slot, record });
+                    self.queue[event] = Event::default();
+                    let input = Input::Persisted { slot, record };
+                    fill(&mut self.queue[event], Event::Input { to: node, input });
+                    self.give(node, event);
                 }
             }
             Event::Timer { node, incarnation, timer } => {
                 if self.hosts[usize::from(node)].incarnation == incarnation {
-                    self.give(node, Input::Timer(timer));
+                    self.queue[event] = Event::Input { to: node, input: Input::Timer(timer) };
+                    self.give(node, event);
                 }
             }
         }
-        None
+        self.queue.release(event);
+        completion
     }
 
     /// Remembers the kind of a message that has arrived, and whether it was awaited.
-    fn notice(&mut self, message: &Message, link: Link) {
+    fn notice(&mut self, kind: &'static str, link: Link) {
         let Some(kinds) = &mut self.message_kinds else { return };
-        let kind = message.kind();
         if !kinds.contains(&kind) {
             kinds.push(kind);
         }
@@ -295,24 +319,27 @@ impl Simulation {
 
     /// Starts a node that is down. False if it is not down.
     fn start(&mut self, node: NodeId) -> bool {
-        let started =
-            Rc::make_mut(&mut self.hosts[usize::from(node)]).start(self.now, &mut self.effects);
+        let started = own(&mut self.hosts[usize::from(node)]).start(self.now, &mut self.effects);
         self.perform(node);
         started
     }
 
-    /// Gives a node an input and performs the effects. A node that needs to write to a full disk crashes first.
-    fn give(&mut self, id: NodeId, input: Input) {
-        let now = self.now;
-        if self.hosts[usize::from(id)].is_disk_full() && self.host(id).misses_space(now, &input) {
+    /// Gives a node the input with this index in the queue, and performs the effects. A node that needs to write to a
+    /// full disk crashes first.
+    fn give(&mut self, id: NodeId, event: usize) {
+        let (now, node) = (self.now, usize::from(id));
+        if self.hosts[node].is_disk_full()
+            && own(&mut self.hosts[node]).misses_space(now, self.queue[event].input())
+        {
             self.crash(id, false);
         }
+        let input = self.queue[event].input();
         if let Some(recording) = &mut self.recording {
-            recording.input(self.now, id, &self.hosts[usize::from(id)], &input);
+            recording.input(now, id, &self.hosts[node], input);
         }
         let is_observed = self.is_stepwise || self.coverage.is_some();
-        let begun = is_observed.then(|| NodeStep::begin(id, &input));
-        Rc::make_mut(&mut self.hosts[usize::from(id)]).handle(now, input, &mut self.effects);
+        let begun = is_observed.then(|| NodeStep::begin(id, input));
+        own(&mut self.hosts[node]).handle_in_place(now, input, &mut self.effects);
         if let Some(step) = begun.map(|step| step.with_effects(&self.effects)) {
             if let Some(coverage) = &mut self.coverage {
                 coverage.add(step);
@@ -329,14 +356,26 @@ impl Simulation {
 
     /// Performs the effects of a node, and keeps the vector for reuse.
     fn perform(&mut self, id: NodeId) {
-        let mut effects = std::mem::take(&mut self.effects);
+        let mut effects = mem::take(&mut self.effects);
         let mut written = None;
         let incarnation = self.hosts[usize::from(id)].incarnation;
-        for effect in effects.drain(..) {
-            match effect {
-                Effect::Send { to, message } => self.send(id, to, message),
-                Effect::Persist { slot, record } => {
-                    written = Some(self.host(id).write(slot, record));
+        for effect in &mut effects {
+            match *effect {
+                Effect::Send { to, ref message } => {
+                    let Some(at) = self.send(id, to, message) else { continue };
+                    let event = self.queue.hold();
+                    self.deliver(at, (id, to), event);
+                    let vacant = &mut self.queue[event];
+                    if let Effect::Send { message, .. } = take(effect) {
+                        let input = Input::Message { from: id, message };
+                        fill(vacant, Event::Input { to, input });
+                    }
+                }
+                Effect::Persist { .. } => {
+                    let host = self.host(id);
+                    if let Effect::Persist { slot, record } = take(effect) {
+                        written = Some(host.write(slot, record));
+                    }
                 }
                 Effect::Reply { request, reply } => self.answer(request, reply.into()),
                 Effect::SetTimer { after, spread, timer } => {
@@ -349,14 +388,19 @@ impl Simulation {
             let slowness = u64::from(self.hosts[usize::from(id)].disk_slowness);
             let latency = self.sync_latency.draw(&mut self.disk_rng);
             let at = self.now + latency.saturating_mul(slowness);
-            self.deliver(at, (id, id), Event::Synced { node: id, incarnation, number });
+            let event = self.queue.hold();
+            fill(&mut self.queue[event], Event::Synced { node: id, incarnation, number });
+            self.deliver(at, (id, id), event);
         }
+        effects.clear();
         self.effects = effects;
     }
 
-    fn send(&mut self, from: NodeId, to: NodeId, message: Message) {
+    /// Puts a message on the network, and schedules its duplicate, if any. Returns when it arrives, unless it is lost.
+    #[inline]
+    fn send(&mut self, from: NodeId, to: NodeId, message: &Message) -> Option<Nanos> {
         let weighs = self.traffic_timeline.is_some() || self.network.weighs();
-        let bytes = if weighs { frame_bytes(&message) } else { 0 };
+        let bytes = if weighs { frame_bytes(message) } else { 0 };
         if let Some(traffic_timeline) = &mut self.traffic_timeline {
             self.network.traffic.bytes += bytes;
             traffic_timeline.add(self.now, from, TrafficSample::one(bytes, message.is_repair()));
@@ -370,12 +414,11 @@ impl Simulation {
         }
         if let Some(at) = second {
             self.note(|| Step::Duplicate(Envelope { from, to, message: message.clone() }));
-            let message = message.clone();
-            self.deliver(at, (from, to), Event::Message { from, to, message });
+            let (event, message) = (self.queue.hold(), message.clone());
+            self.queue[event] = Event::Input { to, input: Input::Message { from, message } };
+            self.deliver(at, (from, to), event);
         }
-        if let Some(at) = first {
-            self.deliver(at, (from, to), Event::Message { from, to, message });
-        }
+        first
     }
 
     /// Draws the latency between a client and its node. It is never 0: an operation that follows another one would have
@@ -421,12 +464,26 @@ impl Simulation {
             recording.step(self.now, step());
         }
     }
+}
 
-    fn note_loss(&mut self, loss: LossReason, envelope: impl FnOnce() -> Envelope) {
-        if let Some(recording) = &mut self.recording {
-            recording.lost(self.now, envelope(), loss);
-        }
+/// Moves an effect out, and leaves one that owns nothing.
+#[inline]
+fn take(effect: &mut Effect) -> Effect {
+    let timer = Timer { kind: 0, number: 0 };
+    mem::replace(effect, Effect::SetTimer { after: 0, spread: 0, timer })
+}
+
+/// A host that no clone of the simulation shares. The check is inlined, which [`Rc::make_mut`] is not.
+#[inline]
+fn own(host: &mut Rc<Host>) -> &mut Host {
+    #[cold]
+    fn unshare(host: &mut Rc<Host>) {
+        *host = Rc::new(Host::clone(host));
     }
+    if Rc::strong_count(host) > 1 {
+        unshare(host);
+    }
+    Rc::get_mut(host).expect("there are no weak references")
 }
 
 impl World for Simulation {
@@ -436,8 +493,9 @@ impl World for Simulation {
 
     fn invoke(&mut self, process: u32, node: NodeId, operation: Operation) {
         self.note(|| Step::Ask { process, node, operation });
-        let count = self.clients.len().max(process as usize + 1);
-        self.clients.resize(count, Client::default());
+        if self.clients.len() <= process as usize {
+            self.clients.resize(process as usize + 1, Client::default());
+        }
         let client = &mut self.clients[process as usize];
         client.begun += 1;
         let id = request_id(process, client.begun);
@@ -451,7 +509,8 @@ impl World for Simulation {
         }
         let request =
             ClientRequest { id, process, key: operation.key, request: operation.action.into() };
-        self.queue.push(self.now + latency, Event::Request { to: node, request });
+        self.queue
+            .push(self.now + latency, Event::Input { to: node, input: Input::Request(request) });
     }
 
     fn apply(&mut self, change: &FaultAction) -> bool {

@@ -57,6 +57,17 @@ impl Link {
         self.free_at = self.free_at.max(now).saturating_add(transmission);
         self.free_at
     }
+
+    /// When a message arrives whose last byte has left at `sent`.
+    #[inline]
+    fn arrival(&mut self, sent: Nanos, latency: Nanos, may_overtake: bool) -> Nanos {
+        let at = sent + latency.saturating_mul(u64::from(self.slowness));
+        if may_overtake {
+            return at;
+        }
+        self.busy_until = at.max(self.busy_until);
+        self.busy_until
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -132,7 +143,8 @@ impl Network {
         rng: &mut Rng,
     ) -> [Option<Nanos>; 2] {
         self.traffic.messages += 1;
-        if self.is_cut(from, to) {
+        let link = &mut self.links[usize::from(from) * self.n + usize::from(to)];
+        if link.cut {
             self.traffic.cut += 1;
             return [None, None];
         }
@@ -140,25 +152,13 @@ impl Network {
             self.traffic.lost += 1;
             return [None, None];
         }
-        let transmission = self.bandwidth.map_or(0, |bandwidth| bandwidth.transmission(bytes));
-        let sent = self.link(from, to).transmit(now, transmission);
-        let first = self.arrival(sent, from, to, rng);
+        let sent = self.bandwidth.map_or(now, |it| link.transmit(now, it.transmission(bytes)));
+        let sampler = &self.samplers[link.sampler];
+        let first = link.arrival(sent, sampler.draw(rng), self.reordering);
         if self.duplication > 0 && u64::from(rng.next_u32()) < self.duplication {
             self.traffic.duplicated += 1;
-            return [Some(first), Some(self.arrival(sent, from, to, rng))];
+            return [Some(first), Some(link.arrival(sent, sampler.draw(rng), self.reordering))];
         }
         [Some(first), None]
-    }
-
-    #[inline]
-    fn arrival(&mut self, now: Nanos, from: NodeId, to: NodeId, rng: &mut Rng) -> Nanos {
-        let link = &mut self.links[usize::from(from) * self.n + usize::from(to)];
-        let latency = self.samplers[link.sampler].draw(rng);
-        let at = now + latency.saturating_mul(u64::from(link.slowness));
-        if self.reordering {
-            return at;
-        }
-        link.busy_until = at.max(link.busy_until);
-        link.busy_until
     }
 }

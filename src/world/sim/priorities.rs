@@ -63,22 +63,22 @@ impl Simulation {
     /// Returns to latencies, so that no link or disk starves.
     pub fn stop_prioritising(&mut self) {
         for (_, event) in self.priorities.take().into_iter().flat_map(|old| old.ready) {
-            self.queue.push(self.now, event);
+            self.queue.schedule(self.now, event);
         }
     }
 
     /// Schedules a message, or a sync on the link from a node to itself: at this time, or else by its priority.
     #[inline]
-    pub(super) fn deliver(&mut self, at: Nanos, link: Link, event: Event) {
+    pub(super) fn deliver(&mut self, at: Nanos, link: Link, event: usize) {
         if self.priorities.is_some() {
             self.make_ready(link, event);
         } else {
-            self.queue.push(at, event);
+            self.queue.schedule(at, event);
         }
     }
 
     #[cold]
-    fn make_ready(&mut self, (from, to): Link, event: Event) {
+    fn make_ready(&mut self, (from, to): Link, event: usize) {
         let Some(priorities) = &mut self.priorities else { return };
         if priorities.ready.is_empty() {
             self.queue.push(self.now + priorities.interval, Event::Turn);
@@ -89,7 +89,7 @@ impl Simulation {
     pub(super) fn take_turn(&mut self) {
         let Some(priorities) = &mut self.priorities else { return };
         if let Some(event) = priorities.pop() {
-            self.queue.push(self.now, event);
+            self.queue.schedule(self.now, event);
         }
         if !priorities.ready.is_empty() {
             self.queue.push(self.now + priorities.interval, Event::Turn);

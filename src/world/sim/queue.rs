@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::ops::{Index, IndexMut};
 
 use crate::time::Nanos;
 
@@ -12,7 +13,8 @@ const SEQUENCE_BITS: u32 = 40;
 /// The most keys that are kept sorted.
 const SORTED_MOST: usize = 64;
 
-/// A priority queue that sorts small keys and leaves the events, which may be large, in place.
+/// A priority queue that sorts small keys and leaves the events, which may be large, in place: from
+/// [`Self::hold`] to [`Self::release`], an event is known by its index.
 #[derive(Debug, Clone)]
 pub(super) struct Queue<E> {
     /// Time, sequence number and index of each event in one number, as tuples are compared more slowly. These are
@@ -20,12 +22,13 @@ pub(super) struct Queue<E> {
     sorted: Vec<u128>,
     /// All later ones; empty if `sorted` is.
     later: BinaryHeap<Reverse<u128>>,
-    events: Vec<Option<E>>,
+    /// Free ones are the default, which owns nothing.
+    events: Vec<E>,
     free: Vec<usize>,
     planned: u64,
 }
 
-impl<E> Queue<E> {
+impl<E: Default> Queue<E> {
     pub(super) fn new() -> Self {
         Self {
             sorted: Vec::new(),
@@ -36,39 +39,54 @@ impl<E> Queue<E> {
         }
     }
 
-    /// # Panics
-    /// With more than 16 million events in the queue.
     #[inline]
     pub(super) fn push(&mut self, at: Nanos, event: E) {
-        self.reserve(at).get_or_insert(event);
+        let index = self.hold();
+        fill(&mut self.events[index], event);
+        self.schedule(at, index);
     }
 
-    /// Adds an empty slot for an event.
-    fn reserve(&mut self, at: Nanos) -> &mut Option<E> {
-        let index = self.free.pop().unwrap_or_else(|| {
-            assert!(self.events.len() < 1 << INDEX_BITS, "too many events are waiting");
-            self.events.push(None);
-            self.events.len() - 1
-        });
+    /// Adds a default event that is not scheduled. Returns its index.
+    #[inline]
+    pub(super) fn hold(&mut self) -> usize {
+        self.free.pop().unwrap_or_else(|| self.grow())
+    }
+
+    /// # Panics
+    /// With more than 16 million events in the queue.
+    #[cold]
+    fn grow(&mut self) -> usize {
+        assert!(self.events.len() < 1 << INDEX_BITS, "too many events are waiting");
+        self.events.push(E::default());
+        self.events.len() - 1
+    }
+
+    /// Drops an event that is not scheduled.
+    #[inline]
+    pub(super) fn release(&mut self, index: usize) {
+        self.events[index] = E::default();
+        self.free.push(index);
+    }
+
+    pub(super) fn schedule(&mut self, at: Nanos, index: usize) {
         self.planned += 1;
         let key = u128::from(at) << SEQUENCE_BITS | u128::from(self.planned);
         let key = key << INDEX_BITS | index as u128;
         if self.later.peek().is_some_and(|Reverse(first)| *first < key) {
             self.later.push(Reverse(key));
         } else {
+            // Faster than a binary search and one move, although it takes more instructions.
             self.sorted.push(key);
-            let sorted = &mut self.sorted[..];
-            let mut place = sorted.len() - 1;
-            while place > 0 && time(sorted[place - 1]) <= at {
-                sorted[place] = sorted[place - 1];
-                place -= 1;
+            let (mut gap, others) = self.sorted.split_last_mut().expect("a key was added");
+            for other in others.iter_mut().rev().take_while(|other| time(**other) <= at) {
+                *gap = *other;
+                gap = other;
             }
-            sorted[place] = key;
-            if sorted.len() > SORTED_MOST {
+            *gap = key;
+            if self.sorted.len() > SORTED_MOST {
                 self.later.extend(self.sorted.drain(..SORTED_MOST / 2).map(Reverse));
             }
         }
-        &mut self.events[index]
     }
 
     #[inline]
@@ -76,16 +94,37 @@ impl<E> Queue<E> {
         self.sorted.last().map(|key| time(*key))
     }
 
-    /// Removes the event at [`Self::next_at`].
+    /// The index of the event at [`Self::next_at`], which is no longer scheduled.
     #[inline]
-    pub(super) fn pop(&mut self) -> Option<E> {
+    pub(super) fn pop(&mut self) -> Option<usize> {
         let index = self.sorted.pop()? as usize % (1 << INDEX_BITS);
         if self.sorted.is_empty() {
             self.sorted.extend(self.later.pop().map(|Reverse(key)| key));
         }
-        self.free.push(index);
-        self.events[index].take()
+        Some(index)
     }
+}
+
+impl<E> Index<usize> for Queue<E> {
+    type Output = E;
+
+    #[inline]
+    fn index(&self, index: usize) -> &E {
+        &self.events[index]
+    }
+}
+
+impl<E> IndexMut<usize> for Queue<E> {
+    #[inline]
+    fn index_mut(&mut self, index: usize) -> &mut E {
+        &mut self.events[index]
+    }
+}
+
+/// Sets an event that is still the default. That owns nothing, which saves the call to drop it.
+#[inline]
+pub(super) fn fill<E>(vacant: &mut E, event: E) {
+    std::mem::forget(std::mem::replace(vacant, event));
 }
 
 fn time(key: u128) -> Nanos {
@@ -112,7 +151,11 @@ mod tests {
                 queue.push(at, nth);
                 oracle.insert((at, nth));
             } else {
-                assert_eq!(queue.next_at().zip(queue.pop()), oracle.pop_first());
+                let first = queue.next_at().zip(queue.pop());
+                assert_eq!(first.map(|(at, index)| (at, queue[index])), oracle.pop_first());
+                if let Some((_, index)) = first {
+                    queue.release(index);
+                }
             }
         }
     }

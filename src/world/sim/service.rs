@@ -2,7 +2,7 @@
 
 use super::{Event, Simulation};
 use crate::latency::{Latency, Sampler};
-use crate::protocol::Request;
+use crate::protocol::{Input, Request};
 use crate::rng::{Rng, Seed};
 use crate::time::{Nanos, SECOND};
 
@@ -57,18 +57,22 @@ impl Simulation {
     }
 
     /// Queues an input at its node. Returns the event if it is due now.
-    pub(super) fn serve(&mut self, event: Event) -> Option<Event> {
+    pub(super) fn serve(&mut self, event: usize) -> Option<usize> {
         let processors = self.processors.as_mut()?;
         let ServiceTimes { read, write, message, .. } = processors.times;
-        let (node, median) = match event {
-            Event::Served(event) => return Some(*event),
-            Event::Message { from, to, .. } if from != to => (to, message),
-            Event::Request { to, ref request } if request.request == Request::Read => (to, read),
-            Event::Request { to, .. } => (to, write),
+        let (node, median) = match self.queue[event] {
+            Event::Served(served) => {
+                self.queue.release(event);
+                return Some(served);
+            }
+            Event::Input { to, input: Input::Message { from, .. } } if from != to => (to, message),
+            Event::Input { to, input: Input::Request(request) } => {
+                (to, if request.request == Request::Read { read } else { write })
+            }
             _ => return Some(event),
         };
         let at = processors.finish(self.now, node.into(), median);
-        self.queue.push(at, Event::Served(Box::new(event)));
+        self.queue.push(at, Event::Served(event));
         None
     }
 }
