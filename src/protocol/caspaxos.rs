@@ -1,8 +1,13 @@
 //! CASPaxos (Rystsov, "CASPaxos: replicated state machines without logs", 2018): consensus per key, with
 //! compare-and-set. Stores call this lightweight transactions, or Paxos per key.
 //!
-//! Every operation, including reads, chooses a ballot above all it knows, queries a quorum for the last accepted value,
+//! Every operation, including reads, chooses a new ballot, queries a quorum for the last accepted value,
 //! changes it, and has the result accepted by a quorum. The quorums of the two phases must intersect.
+//!
+//! Proposers preempt each other, so a node has one ballot at a time for a key, which serves all requests that have
+//! waited for it, and a preempted node backs off for a random time that doubles with each failure, or until it sees
+//! its rival accepted. Its writes may have been accepted all the same: the [`Lineage`] of a value tells the next ballot
+//! whether it includes them.
 //!
 //! Plain writes, if enabled, skip the first phase and use a timestamp as their ballot, like Cassandra's writes outside
 //! lightweight transactions.
@@ -27,8 +32,38 @@ pub(super) struct Ballot {
     incarnation: u32,
 }
 
+/// The ballots whose writes have led to a value.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+pub(super) struct Lineage {
+    /// Nothing is known of ballots up to this counter.
+    unknown_until: u64,
+    /// The last of them for each node.
+    last: Box<[Ballot]>,
+}
+
+impl Lineage {
+    /// That of a value of which only the ballot is known.
+    fn unknown(accepted: Ballot) -> Self {
+        Self { unknown_until: accepted.counter, last: Box::default() }
+    }
+
+    fn add(&mut self, ballot: Ballot) {
+        let others = self.last.iter().copied().filter(|other| other.node != ballot.node);
+        self.last = others.chain([ballot]).collect();
+    }
+
+    /// Whether the value includes a write that was proposed in these ballots; `None` if that is unknown. The last
+    /// ballot of its node suffices to tell: a ballot that finds the write included counts as one of its own.
+    fn includes(&self, written_in: &[Ballot]) -> Option<bool> {
+        if self.last.iter().any(|ballot| written_in.contains(ballot)) {
+            return Some(true);
+        }
+        written_in.iter().all(|ballot| ballot.counter > self.unknown_until).then_some(false)
+    }
+}
+
 /// The durable state of an acceptor.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub(super) struct Acceptor {
     /// The acceptor rejects lower ballots.
     promised: Ballot,
@@ -36,6 +71,9 @@ pub(super) struct Acceptor {
     accepted: Ballot,
     /// The last accepted value.
     value: Option<Value>,
+    /// Its lineage, which a restart loses. Without it, preempted writes only stay unanswered.
+    #[serde(skip)]
+    lineage: Lineage,
 }
 
 impl RegisterState for Acceptor {
@@ -43,8 +81,9 @@ impl RegisterState for Acceptor {
         self.promised = self.promised.max(other.promised);
         if other.accepted > self.accepted {
             (self.accepted, self.value) = (other.accepted, other.value);
+            self.lineage.clone_from(&other.lineage);
         }
-        *other
+        other.clone()
     }
 
     fn covers(&self, other: &Self) -> bool {
@@ -57,14 +96,14 @@ impl RegisterState for Acceptor {
 }
 
 /// Messages about one ballot of one key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) enum Message {
     /// Asks for a promise to reject lower ballots, and for the last accepted value.
     Prepare { key: Key, ballot: Ballot },
     /// Gives the promise and the last accepted value.
-    Promise { key: Key, ballot: Ballot, accepted: Ballot, value: Option<Value> },
+    Promise { key: Key, ballot: Ballot, accepted: Ballot, value: Option<Value>, lineage: Lineage },
     /// Asks to accept a value.
-    Accept { key: Key, ballot: Ballot, value: Option<Value> },
+    Accept { key: Key, ballot: Ballot, value: Option<Value>, lineage: Lineage },
     /// The value is accepted.
     Accepted { key: Key, ballot: Ballot },
     /// Stores a value despite any promise, unless a higher ballot was accepted.
@@ -73,28 +112,132 @@ pub(super) enum Message {
     Reject { key: Key, ballot: Ballot, promised: Ballot },
 }
 
-/// An operation in progress.
+/// A request that waits for consensus.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct Pending {
+    request: ClientRequest,
+    /// Whether the current ballot serves it.
+    is_served: bool,
+    /// The reply once the current ballot is accepted.
+    reply: Option<ClientReply>,
+    /// The ballots that have proposed a value which includes its write.
+    written_in: Vec<Ballot>,
+}
+
+/// The current ballot of a node for one key.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Default)]
 struct Attempt {
     ballot: Ballot,
-    request: ClientRequest,
+    /// With consistency levels: whether it has that of reads.
+    has_level_of_reads: bool,
+    /// Whether the prepare phase is over.
+    is_accepting: bool,
+    /// Whether a higher ballot is known, so that a retry is due.
+    is_preempted: bool,
     answered: NodeSet,
-    /// The latest value that answers report as accepted.
-    latest: (Ballot, Option<Value>),
+    /// The latest value that answers report as accepted, and after the prepare phase the proposed one.
+    latest: (Ballot, Option<Value>, Lineage),
+}
+
+/// The requests of a node's clients for one key.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct Proposer {
+    key: Key,
+    /// In the order of their arrival; never empty.
+    requests: Vec<Pending>,
+    attempt: Attempt,
     /// With consistency levels: whether all answers report the same last value, accepted by consensus.
     agrees: bool,
-    /// The reply to the client once the result is accepted; `None` while preparing.
-    reply: Option<ClientReply>,
+    /// The number of ballots in a row that were preempted.
+    failures: u32,
+}
+
+impl Proposer {
+    /// A timer of the current ballot.
+    fn timer(&self, kind: u8) -> Timer {
+        Timer { kind, number: self.attempt.ballot.counter << 32 | u64::from(self.key) }
+    }
+
+    /// Sends the message of the current phase to the acceptors that have not answered it.
+    fn ask(&self, cx: &mut Context<'_, CasPaxos>) {
+        let (key, Attempt { ballot, answered, .. }) = (self.key, &self.attempt);
+        let message = if self.attempt.is_accepting {
+            let (_, value, lineage) = self.attempt.latest.clone();
+            Message::Accept { key, ballot: *ballot, value, lineage }
+        } else {
+            Message::Prepare { key, ballot: *ballot }
+        };
+        // An acceptor whose promise counts as an acceptance still has to learn the value.
+        let is_asked = |node: &NodeId| !answered.contains(*node) || cx.config().is(COUNTS_PROMISES);
+        let silent = self.acceptors(cx.config()).iter().filter(is_asked).collect();
+        cx.send_each(silent, &message);
+    }
+
+    fn acceptors(&self, config: &Configuration) -> NodeSet {
+        match (&config.system, config.levels) {
+            (Some(system), Some(_)) => {
+                let is_read = self.attempt.has_level_of_reads;
+                let rule = if is_read { &system.reads } else { &system.writes };
+                rule.nodes().0.into()
+            }
+            _ => NodeSet::first(config.n),
+        }
+    }
+
+    /// Whether the answers are a quorum for the phase, or for the level of the ballot if it has one.
+    fn is_enough(&self, config: &Configuration) -> bool {
+        let Attempt { has_level_of_reads, is_accepting, answered, .. } = self.attempt;
+        let is_read = if config.levels.is_some() { has_level_of_reads } else { !is_accepting };
+        if is_read { config.is_read_quorum(answered) } else { config.is_write_quorum(answered) }
+    }
+
+    /// Applies the requests that the ballot serves to the latest value. A write that the value may or may not include
+    /// is dropped without a reply, since a retry might apply it twice.
+    fn propose(&mut self, config: &Configuration) {
+        let Attempt { ballot, latest: (_, value, lineage), .. } = &mut self.attempt;
+        self.requests.retain_mut(|pending| {
+            if !pending.is_served {
+                return true;
+            }
+            let mut request = pending.request.request;
+            if let (Request::Cas { new, .. }, true) = (request, config.is(BLIND_CAS)) {
+                request = Request::Write(new);
+            }
+            let earlier = if config.is(RETRIES_WRITES) { &[][..] } else { &pending.written_in };
+            let reply = match lineage.includes(earlier) {
+                None => return false,
+                Some(true) => ClientReply::Written,
+                Some(false) => change(request, value),
+            };
+            pending.reply = Some(reply);
+            pending.written_in.extend((reply == ClientReply::Written).then_some(*ballot));
+            true
+        });
+        if self.writes() {
+            self.attempt.latest.2.add(self.attempt.ballot);
+        }
+    }
+
+    /// Whether the proposed value includes the write of a request.
+    fn writes(&self) -> bool {
+        self.requests.iter().any(|pending| pending.reply == Some(ClientReply::Written))
+    }
+
+    fn served(&self) -> impl Iterator<Item = &Pending> {
+        self.requests.iter().filter(|pending| pending.is_served)
+    }
+}
+
+/// A plain write in progress.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct PlainWrite {
+    request: RequestId,
+    id: AttemptId,
+    answered: NodeSet,
 }
 
 /// Ballots are numbered per key.
 type AttemptId = (Key, Ballot);
-
-impl Attempt {
-    fn id(&self) -> AttemptId {
-        (self.request.key, self.ballot)
-    }
-}
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct CasPaxos {
@@ -102,32 +245,38 @@ pub(super) struct CasPaxos {
     acceptors: Registers<Acceptor, (NodeId, Message)>,
     /// The highest known ballots.
     highest: Keys<u64>,
-    attempts: Vec<Attempt>,
-    /// Preempted requests that wait for a retry.
-    waiting: Vec<ClientRequest>,
+    proposers: Vec<Proposer>,
+    plain_writes: Vec<PlainWrite>,
 }
 
-/// Retry a request.
+/// Start another ballot.
 const RETRY: u8 = 0;
 /// The client has timed out.
 const EXPIRE: u8 = 1;
-/// Preempted requests wait for up to the operation timeout divided by this, so that one of them succeeds.
-const BACKOFF_SHARE: u64 = 100;
-/// The same if a ballot may need round trips between data centres.
-const FAR_BACKOFF_SHARE: u64 = 5;
+/// Repeat messages that may be lost, since later requests wait for the ballot.
+const RESEND: u8 = 2;
+/// The first back-off is between half and all of the operation timeout divided by this.
+const BACKOFF_SHARE: u64 = 20;
+/// The same for the longest back-off.
+const LONGEST_BACKOFF_SHARE: u64 = 5;
+/// Messages are repeated after the operation timeout divided by this.
+const RESEND_SHARE: u64 = 8;
 
 impl Machine for CasPaxos {
     type Message = Message;
     type Record = Acceptor;
 
     fn start(node_context: &NodeContext, disk: impl Iterator<Item = (RecordId, Acceptor)>) -> Self {
-        let disk = disk.map(|(slot, acceptor)| (slot.number as Key, acceptor));
+        let disk = disk.map(|(slot, acceptor)| {
+            let lineage = Lineage::unknown(acceptor.accepted);
+            (slot.number as Key, Acceptor { lineage, ..acceptor })
+        });
         Self {
             incarnation: node_context.incarnation,
             acceptors: Registers::new(&node_context.config, disk),
             highest: Keys::default(),
-            attempts: Vec::new(),
-            waiting: Vec::new(),
+            proposers: Vec::new(),
+            plain_writes: Vec::new(),
         }
     }
 
@@ -137,7 +286,7 @@ impl Machine for CasPaxos {
             Request::Write(value) if cx.config().own.caspaxos.plain_writes => {
                 self.put(request, value, cx);
             }
-            Request::Write(_) | Request::Read | Request::Cas { .. } => self.attempt(request, cx),
+            Request::Write(_) | Request::Read | Request::Cas { .. } => self.enqueue(request, cx),
             _ => cx.reply(request.id, ClientReply::Unavailable),
         }
     }
@@ -145,15 +294,19 @@ impl Machine for CasPaxos {
     fn message(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Prepare { key, ballot } => self.prepare(from, key, ballot, cx),
-            Message::Accept { key, ballot, value } => self.accept(from, key, ballot, value, cx),
-            Message::Promise { key, ballot, accepted, value } => {
-                self.promised(from, (key, ballot), (accepted, value), cx);
+            Message::Accept { key, ballot, value, lineage } => {
+                let accepting = Acceptor { promised: ballot, accepted: ballot, value, lineage };
+                self.accept(from, key, &accepting, cx);
+            }
+            Message::Promise { key, ballot, accepted, value, lineage } => {
+                self.promised(from, (key, ballot), (accepted, value, lineage), cx);
             }
             Message::Accepted { key, ballot } => self.accepted(from, (key, ballot), cx),
             Message::Reject { key, ballot, promised } => self.outrun((key, ballot), promised, cx),
             Message::Put { key, ballot, value } => {
-                let put = Acceptor { promised: Ballot::default(), accepted: ballot, value };
-                self.store(from, key, put, Message::Accepted { key, ballot }, cx);
+                let (promised, lineage) = (Ballot::default(), Lineage::unknown(ballot));
+                let put = Acceptor { promised, accepted: ballot, value, lineage };
+                self.store(from, key, &put, Message::Accepted { key, ballot }, cx);
             }
         }
     }
@@ -165,12 +318,23 @@ impl Machine for CasPaxos {
     }
 
     fn timer(&mut self, timer: Timer, cx: &mut Context<'_, Self>) {
-        let is_meant = |request: &ClientRequest| request.id == RequestId(timer.number);
-        let waiting = self.waiting.iter().position(is_meant);
-        let waiting = waiting.map(|place| self.waiting.swap_remove(place));
-        match (timer.kind, waiting) {
-            (RETRY, Some(request)) => self.attempt(request, cx),
-            (EXPIRE, _) => self.attempts.retain(|attempt| !is_meant(&attempt.request)),
+        if timer.kind == EXPIRE {
+            let id = RequestId(timer.number);
+            self.plain_writes.retain(|write| write.request != id);
+            self.proposers.retain_mut(|proposer| {
+                proposer.requests.retain(|pending| pending.request.id != id);
+                !proposer.requests.is_empty()
+            });
+            return;
+        }
+        let is_meant = |proposer: &Proposer| proposer.timer(timer.kind) == timer;
+        let Some(place) = self.proposers.iter().position(is_meant) else { return };
+        match (timer.kind, self.proposers[place].attempt.is_preempted) {
+            (RETRY, true) => self.attempt(place, cx),
+            (RESEND, false) => {
+                self.proposers[place].ask(cx);
+                cx.set_timer(cx.timeout() / RESEND_SHARE, 0, timer);
+            }
             _ => {}
         }
     }
@@ -192,22 +356,47 @@ impl Machine for CasPaxos {
 }
 
 impl CasPaxos {
-    /// Starts a ballot above all known ones.
-    fn attempt(&mut self, request: ClientRequest, cx: &mut Context<'_, Self>) {
-        let ballot = self.next_ballot(request.key, cx);
-        self.attempts.push(Attempt {
-            ballot,
-            request,
-            answered: NodeSet::EMPTY,
-            latest: (Ballot::default(), None),
-            agrees: cx.config().levels.is_some() && !cx.config().own.caspaxos.plain_writes,
-            reply: None,
-        });
-        let acceptors = acceptors(cx.config(), request.request);
-        cx.send_each(acceptors, &Message::Prepare { key: request.key, ballot });
+    /// Starts a ballot for a request, or lets it wait for the next one.
+    fn enqueue(&mut self, request: ClientRequest, cx: &mut Context<'_, Self>) {
+        let key = request.key;
+        let pending = Pending { request, is_served: false, reply: None, written_in: Vec::new() };
+        if let Some(proposer) = self.proposers.iter_mut().find(|proposer| proposer.key == key) {
+            proposer.requests.push(pending);
+            return;
+        }
+        let (requests, attempt) = (vec![pending], Attempt::default());
+        self.proposers.push(Proposer { key, requests, attempt, agrees: false, failures: 0 });
+        self.attempt(self.proposers.len() - 1, cx);
     }
 
-    /// A ballot above all known ones. If some values are stored with timestamps as ballots, all ballots are timestamps.
+    /// Starts a ballot for all requests with the level of the oldest.
+    fn attempt(&mut self, place: usize, cx: &mut Context<'_, Self>) {
+        let key = self.proposers[place].key;
+        // A first ballot gives way to one in progress, and of several retries, that with the most failures wins.
+        let (acceptor, failures) = (self.acceptors.get(key), self.proposers[place].failures);
+        let known = if failures == 0 { acceptor.accepted } else { acceptor.promised };
+        self.learn(key, known.counter + u64::from(failures));
+        let ballot = self.next_ballot(key, cx);
+        let (proposer, config) = (&mut self.proposers[place], cx.config());
+        let of_reads = has_level_of_reads(config, proposer.requests[0].request.request);
+        for pending in &mut proposer.requests {
+            pending.is_served = has_level_of_reads(config, pending.request.request) == of_reads;
+            pending.reply = None;
+        }
+        proposer.attempt = Attempt { ballot, has_level_of_reads: of_reads, ..Attempt::default() };
+        proposer.agrees = config.levels.is_some() && !config.own.caspaxos.plain_writes;
+        proposer.ask(cx);
+        if has_times(cx) {
+            cx.set_timer(cx.timeout() / RESEND_SHARE, 0, proposer.timer(RESEND));
+        }
+    }
+
+    fn learn(&mut self, key: Key, counter: u64) {
+        let highest = self.highest.get_or_insert_with(key, || 0);
+        *highest = counter.max(*highest);
+    }
+
+    /// A ballot above all learned ones. If some values are stored with timestamps as ballots, all are timestamps.
     fn next_ballot(&mut self, key: Key, cx: &Context<'_, Self>) -> Ballot {
         let highest = self.highest.get_or_insert_with(key, || 0);
         *highest += 1;
@@ -220,14 +409,8 @@ impl CasPaxos {
     /// Stores a value without a prepare phase.
     fn put(&mut self, request: ClientRequest, value: Value, cx: &mut Context<'_, Self>) {
         let ballot = self.next_ballot(request.key, cx);
-        self.attempts.push(Attempt {
-            ballot,
-            request,
-            answered: NodeSet::EMPTY,
-            latest: (Ballot::default(), None),
-            agrees: false,
-            reply: Some(ClientReply::Written),
-        });
+        let id = (request.key, ballot);
+        self.plain_writes.push(PlainWrite { request: request.id, id, answered: NodeSet::EMPTY });
         let put = Message::Put { key: request.key, ballot, value: Some(value) };
         cx.send_each(NodeSet::first(cx.config().n), &put);
     }
@@ -236,35 +419,33 @@ impl CasPaxos {
         let acceptor = self.acceptors.get(key);
         if ballot < acceptor.promised && cx.config().is(PROMISES_LOWER_BALLOTS) {
             // Paxos stays safe if an acceptor only answers a lower ballot, so this one also forgets the higher.
-            self.acceptors.replace(key, Acceptor { promised: ballot, ..acceptor });
+            self.acceptors.replace(key, Acceptor { promised: ballot, ..acceptor.clone() });
         } else if ballot < acceptor.promised {
             cx.send(from, Message::Reject { key, ballot, promised: acceptor.promised });
             return;
         }
-        let Acceptor { accepted, value, .. } = acceptor;
-        let promise = Message::Promise { key, ballot, accepted, value };
+        let Acceptor { accepted, value, lineage, .. } = acceptor.clone();
+        let promise = Message::Promise { key, ballot, accepted, value, lineage };
         if cx.config().is(FORGETS_PROMISES) {
             cx.send(from, promise);
             return;
         }
-        self.store(from, key, Acceptor { promised: ballot, ..acceptor }, promise, cx);
+        self.store(from, key, &Acceptor { promised: ballot, ..acceptor }, promise, cx);
     }
 
-    fn accept(
-        &mut self,
-        from: NodeId,
-        key: Key,
-        ballot: Ballot,
-        value: Option<Value>,
-        cx: &mut Context<'_, Self>,
-    ) {
-        let acceptor = self.acceptors.get(key);
+    fn accept(&mut self, from: NodeId, key: Key, accepting: &Acceptor, cx: &mut Context<'_, Self>) {
+        let (acceptor, ballot) = (self.acceptors.get(key), accepting.accepted);
         if ballot < acceptor.promised && !cx.config().is(ACCEPTS_LOWER_BALLOTS) {
             cx.send(from, Message::Reject { key, ballot, promised: acceptor.promised });
             return;
         }
-        let accepting = Acceptor { promised: ballot, accepted: ballot, value };
         self.store(from, key, accepting, Message::Accepted { key, ballot }, cx);
+        // A rival is as good as done, which ends the back-off.
+        let waits =
+            |it: &&Proposer| it.key == key && it.attempt.is_preempted && it.attempt.ballot < ballot;
+        if let Some(proposer) = self.proposers.iter().find(waits).filter(|_| has_times(cx)) {
+            cx.set_timer(0, 0, proposer.timer(RETRY));
+        }
     }
 
     /// Sends a message once the state of the acceptor is durable.
@@ -272,11 +453,11 @@ impl CasPaxos {
         &mut self,
         to: NodeId,
         key: Key,
-        acceptor: Acceptor,
+        acceptor: &Acceptor,
         message: Message,
         cx: &mut Context<'_, Self>,
     ) {
-        let stores = self.acceptors.store(key, &acceptor, (to, message));
+        let stores = self.acceptors.store(key, acceptor, (to, message.clone()));
         if let Some(acceptor) = stores.persist {
             cx.persist(RecordId { kind: 0, number: key.into() }, acceptor);
         }
@@ -289,7 +470,7 @@ impl CasPaxos {
         &mut self,
         from: NodeId,
         id: AttemptId,
-        accepted: (Ballot, Option<Value>),
+        accepted: (Ballot, Option<Value>, Lineage),
         cx: &mut Context<'_, Self>,
     ) {
         if cx.config().levels.is_some() && accepted.0 > id.1 {
@@ -297,129 +478,128 @@ impl CasPaxos {
             self.outrun(id, accepted.0, cx);
             return;
         }
-        let Some(attempt) = self.find(id).filter(|attempt| attempt.reply.is_none()) else {
+        let Some(place) = self.find(id) else { return };
+        let (proposer, config) = (&mut self.proposers[place], cx.config());
+        // A value that another data centre has decided was only stored here, not accepted by consensus.
+        let is_decided_here =
+            accepted.0 == Ballot::default() || proposer.acceptors(config).contains(accepted.0.node);
+        let attempt = &mut proposer.attempt;
+        if attempt.is_accepting || attempt.is_preempted {
             return;
-        };
+        }
         let is_first = attempt.answered == NodeSet::EMPTY;
         attempt.answered.insert(from);
-        // A value that another data centre has decided was only stored here, not accepted by consensus.
-        let acceptors = acceptors(cx.config(), attempt.request.request);
-        let is_decided_here =
-            accepted.0 == Ballot::default() || acceptors.contains(accepted.0.node);
-        attempt.agrees &= is_decided_here && (is_first || attempt.latest.0 == accepted.0);
-        if is_first || !cx.config().is(FIRST_PROMISE_WINS) {
-            attempt.latest = attempt.latest.max(accepted);
+        proposer.agrees &= is_decided_here && (is_first || attempt.latest.0 == accepted.0);
+        if is_first || accepted > attempt.latest && !config.is(FIRST_PROMISE_WINS) {
+            attempt.latest = accepted;
         }
-        if !is_enough(cx.config(), attempt, attempt.answered) {
+        if !proposer.is_enough(config) {
             return;
         }
-        let mut request = attempt.request.request;
-        if let (Request::Cas { new, .. }, true) = (request, cx.config().is(BLIND_CAS)) {
-            request = Request::Write(new);
-        }
-        let (value, reply) = change(request, attempt.latest.1);
-        let is_careless = request == Request::Read && cx.config().is(READS_WITHOUT_ACCEPT);
-        // A value that a whole quorum has accepted is decided, and need not be accepted again.
-        if is_careless || attempt.agrees && reply != ClientReply::Written {
-            let client = attempt.request.id;
-            self.forget(id);
-            cx.reply(client, reply);
+        proposer.propose(config);
+        let only_reads = proposer.served().all(|pending| pending.request.request == Request::Read);
+        let is_careless = only_reads && config.is(READS_WITHOUT_ACCEPT);
+        // A value that a whole quorum has accepted is decided, and need not be accepted again, unless that has to
+        // supersede a write of an earlier ballot.
+        let is_unchanged = proposer.served().all(|pending| pending.written_in.is_empty());
+        if is_careless || proposer.agrees && is_unchanged || proposer.served().next().is_none() {
+            self.decide(place, cx);
             return;
         }
-        attempt.reply = Some(reply);
-        if !cx.config().is(COUNTS_PROMISES) {
-            attempt.answered = NodeSet::EMPTY;
+        proposer.attempt.is_accepting = true;
+        if !config.is(COUNTS_PROMISES) {
+            proposer.attempt.answered = NodeSet::EMPTY;
         }
-        let (key, ballot) = id;
-        cx.send_each(acceptors, &Message::Accept { key, ballot, value });
+        proposer.ask(cx);
     }
 
     fn accepted(&mut self, from: NodeId, id: AttemptId, cx: &mut Context<'_, Self>) {
-        let Some(attempt) = self.find(id) else { return };
-        let Some(reply) = attempt.reply else { return };
-        attempt.answered.insert(from);
-        if is_enough(cx.config(), attempt, attempt.answered) {
-            let request = attempt.request;
-            self.forget(id);
-            cx.reply(request.id, reply);
-            if reply == ClientReply::Written {
-                commit(id, request.request, cx);
+        if let Some(place) = self.plain_writes.iter().position(|write| write.id == id) {
+            let write = &mut self.plain_writes[place];
+            write.answered.insert(from);
+            if cx.config().is_write_quorum(write.answered) {
+                cx.reply(self.plain_writes.remove(place).request, ClientReply::Written);
+            }
+            return;
+        }
+        let Some(place) = self.find(id) else { return };
+        let proposer = &mut self.proposers[place];
+        if proposer.attempt.is_accepting {
+            proposer.attempt.answered.insert(from);
+            if proposer.is_enough(cx.config()) {
+                self.decide(place, cx);
             }
         }
     }
 
-    /// Another proposer has a higher ballot. Reads, and operations that have not asked for acceptance, are retried. Any
-    /// other operation may have been accepted by some acceptor, and a retry might apply it twice.
-    fn outrun(&mut self, id: AttemptId, promised: Ballot, cx: &mut Context<'_, Self>) {
-        let Some(attempt) = self.find(id) else { return };
-        let request = attempt.request;
-        let is_harmless = attempt.reply.is_none()
-            || request.request == Request::Read
-            || cx.config().is(RETRIES_WRITES);
-        let highest = self.highest.get_or_insert_with(request.key, || 0);
-        *highest = promised.counter.max(*highest);
-        if is_harmless {
-            self.forget(id);
-            let is_far = cx.config().levels.is_some();
-            let backoff = cx.timeout() / if is_far { FAR_BACKOFF_SHARE } else { BACKOFF_SHARE };
-            self.waiting.push(request);
-            cx.set_timer(0, backoff, Timer { kind: RETRY, number: request.id.0 });
+    /// Answers the requests of a ballot that has succeeded, and starts one for those that have waited.
+    fn decide(&mut self, place: usize, cx: &mut Context<'_, Self>) {
+        let proposer = &mut self.proposers[place];
+        let writes = proposer.writes();
+        proposer.requests.retain(|pending| {
+            let Some(reply) = pending.reply else { return true };
+            cx.reply(pending.request.id, reply);
+            false
+        });
+        if writes {
+            // Replicas that took no part in the decision store it.
+            let Attempt { ballot, latest: (_, value, _), .. } = proposer.attempt;
+            let acceptors = proposer.acceptors(cx.config());
+            let others = NodeSet::first(cx.config().n).iter().filter(|it| !acceptors.contains(*it));
+            cx.send_each(others.collect(), &Message::Put { key: proposer.key, ballot, value });
+        }
+        proposer.failures = 0;
+        if proposer.requests.is_empty() {
+            self.proposers.remove(place);
+        } else {
+            self.attempt(place, cx);
         }
     }
 
-    fn find(&mut self, id: AttemptId) -> Option<&mut Attempt> {
-        self.attempts.iter_mut().find(|attempt| attempt.id() == id)
+    /// Another proposer has a higher ballot, and gets time to finish. Until the retry, a quorum may still accept.
+    fn outrun(&mut self, id: AttemptId, promised: Ballot, cx: &mut Context<'_, Self>) {
+        let Some(place) = self.find(id) else { return };
+        self.learn(id.0, promised.counter);
+        let proposer = &mut self.proposers[place];
+        if std::mem::replace(&mut proposer.attempt.is_preempted, true) {
+            return;
+        }
+        let factor = 2_u64.saturating_pow(proposer.failures);
+        let doubled = (cx.timeout() / BACKOFF_SHARE).saturating_mul(factor);
+        let backoff = doubled.min(cx.timeout() / LONGEST_BACKOFF_SHARE);
+        proposer.failures += 1;
+        cx.set_timer(backoff / 2, backoff / 2, proposer.timer(RETRY));
     }
 
-    fn forget(&mut self, id: AttemptId) {
-        self.attempts.retain(|attempt| attempt.id() != id);
+    /// The place of the proposer whose current ballot this is.
+    fn find(&self, id: AttemptId) -> Option<usize> {
+        self.proposers.iter().position(|proposer| (proposer.key, proposer.attempt.ballot) == id)
     }
 }
 
-/// Whether a request uses the level of reads. With plain writes, everything decided by consensus does.
+/// False in an exploration or a script, where any timer can fire at any time and any message can be duplicated. Timers
+/// that only hasten or repeat something would multiply its states.
+fn has_times(cx: &Context<'_, CasPaxos>) -> bool {
+    cx.timeout() < Nanos::MAX
+}
+
+/// Whether a request uses the level of reads. All do if there is only one level for consensus.
 fn has_level_of_reads(config: &Configuration, request: Request) -> bool {
     request == Request::Read
-        || config.own.caspaxos.plain_writes && !matches!(request, Request::Write(_))
+        || config.own.caspaxos.plain_writes
+        || config.levels.is_none_or(|levels| levels.read == levels.write)
 }
 
-/// The acceptors of a request.
-fn acceptors(config: &Configuration, request: Request) -> NodeSet {
-    let is_plain = config.own.caspaxos.plain_writes && matches!(request, Request::Write(_));
-    match (&config.system, config.levels) {
-        (Some(system), Some(_)) if !is_plain => {
-            let is_read = has_level_of_reads(config, request);
-            let rule = if is_read { &system.reads } else { &system.writes };
-            rule.nodes().0.into()
-        }
-        _ => NodeSet::first(config.n),
-    }
-}
-
-/// Whether these acceptors are a quorum for the phase, or for the level of the request if it has one.
-fn is_enough(config: &Configuration, attempt: &Attempt, answered: NodeSet) -> bool {
-    let is_read = match config.levels {
-        None => attempt.reply.is_none(),
-        Some(_) => has_level_of_reads(config, attempt.request.request),
-    };
-    if is_read { config.is_read_quorum(answered) } else { config.is_write_quorum(answered) }
-}
-
-/// Sends a decision to the replicas that took no part in it.
-fn commit((key, ballot): AttemptId, request: Request, cx: &mut Context<'_, CasPaxos>) {
-    let (Request::Write(value) | Request::Cas { new: value, .. }) = request else { return };
-    let acceptors = acceptors(cx.config(), request);
-    let others = NodeSet::first(cx.config().n).iter().filter(|node| !acceptors.contains(*node));
-    cx.send_each(others.collect(), &Message::Put { key, ballot, value: Some(value) });
-}
-
-/// Applies a request to a value. Returns the new value and the reply.
-fn change(request: Request, value: Option<Value>) -> (Option<Value>, ClientReply) {
+/// Applies a request to a value. Returns the reply.
+fn change(request: Request, value: &mut Option<Value>) -> ClientReply {
     match request {
-        Request::Read => (value, ClientReply::Value(value)),
-        Request::Write(new) => (Some(new), ClientReply::Written),
-        Request::Cas { expected, new } if expected == value => (Some(new), ClientReply::Written),
-        Request::Cas { .. } => (value, ClientReply::Differs(value)),
-        _ => (value, ClientReply::Unavailable),
+        Request::Read => ClientReply::Value(*value),
+        Request::Cas { expected, .. } if expected != *value => ClientReply::Differs(*value),
+        Request::Write(new) | Request::Cas { new, .. } => {
+            *value = Some(new);
+            ClientReply::Written
+        }
+        _ => ClientReply::Unavailable,
     }
 }
 

@@ -32,6 +32,11 @@ fn settings() -> SimSettings {
     }
 }
 
+/// Clients wait for as long as twenty ballots of CASPaxos take.
+fn patient() -> SimSettings {
+    SimSettings { timeout: 20 * 2 * (ROUND + SYNC), ..settings() }
+}
+
 /// A client with one operation at a time.
 struct Client {
     world: Simulation,
@@ -315,4 +320,49 @@ fn lost_messages_never_arrive_and_duplicates_have_no_effect() {
     doubling.pass(TIMEOUT);
     let traffic = doubling.world.traffic();
     assert_eq!(traffic.messages, traffic.duplicated);
+}
+
+#[test]
+fn simultaneous_compare_and_sets_of_caspaxos_all_get_their_true_answer() {
+    let mut cluster = Client::of(configuration(Protocol::CasPaxos), &patient());
+    for round in 0..20 {
+        // Each begins while the one before is being accepted, and preempts it.
+        let mut responses = Vec::new();
+        for node in 0..3 {
+            let expected = (round > 0).then_some(round - 1);
+            cluster.begin(node, Action::Cas { expected, new: round });
+            let until = cluster.world.now() + round as Nanos * MILLISECOND;
+            responses.extend(std::iter::from_fn(|| cluster.world.next(until)));
+        }
+        while responses.len() < 3 {
+            responses.extend(cluster.world.next(Nanos::MAX));
+        }
+        let count = |response| responses.iter().filter(|(_, it)| it.response == response).count();
+        let counts = (count(Response::Written), count(Response::Differs(Some(round))));
+        assert_eq!(counts, (1, 2), "round {round}: {responses:?}");
+    }
+}
+
+#[test]
+fn caspaxos_serves_every_client_of_a_contended_key() {
+    let mut world = Simulation::new(configuration(Protocol::CasPaxos), &patient(), Seed(1));
+    let write = |value| Operation { key: 0, action: Action::Write(value) };
+    for process in 0..12 {
+        world.invoke(process, (process % 3) as NodeId, write(0));
+    }
+    for value in 1..300 {
+        let (_, Completion { process, response }) = world.next(Nanos::MAX).expect("an answer");
+        assert_eq!(response, Response::Written, "write {value}");
+        world.invoke(process, (process % 3) as NodeId, write(value));
+    }
+}
+
+#[test]
+fn caspaxos_repeats_a_lost_ballot_for_which_requests_wait() {
+    let mut cluster = Client::new(Protocol::CasPaxos);
+    cluster.world.apply(&cut(&AROUND_NODE_0));
+    assert_eq!(cluster.write(0, 1).0, Response::TimedOut);
+    cluster.world.apply(&FaultAction::Heal(AROUND_NODE_0.to_vec()));
+    assert_eq!(cluster.write(0, 2).0, Response::Written);
+    assert_eq!(cluster.read(1), Response::Value(Some(2)));
 }

@@ -45,7 +45,7 @@ use crate::world::scheduler::{Envelope, Step};
 
 /// The revision of the simulator. It increases whenever a workload and a seed give another history than before, so
 /// that `replay` can tell a changed simulator from a changed run.
-pub const REVISION: u32 = 2;
+pub const REVISION: u32 = 3;
 
 /// Initial bucket width of a ledger: finer than a plot can show.
 const PIECE: Nanos = 1 << 14;
