@@ -157,7 +157,7 @@ impl Witnesses<'_> {
         let is_of_links = |kind: &FaultKind| matches!(kind.part, Part::Links | Part::LinkSpeed);
         let is_planned =
             |kind: &&FaultKind| workload.nemesis.iter().any(|fault| fault.kind == *kind);
-        let planned = || FaultKind::ALL.iter().copied().filter(is_planned);
+        let planned = || FaultKind::every().filter(is_planned);
         let has_no_links = workload.config.n == 1 && !planned().all(is_of_links);
         // Nodes that are down refuse all operations. What they kept shows afterwards.
         let is_survived = |window: &FaultWindow| {
@@ -195,6 +195,7 @@ impl Witnesses<'_> {
             return Some(Gap::NoWriteAfterFirstFault);
         }
         let (mut served, mut faults) = (0, 0);
+        // Faults that affect single messages are left out: a cluster should serve clients during them.
         for kind in FaultKind::ALL {
             let of_kind = run.faults.iter().filter(|window| window.kind == *kind);
             let mut ends: Vec<Nanos> =

@@ -79,3 +79,25 @@ impl FaultAction {
         }
     }
 }
+
+/// A change to what happens to single messages, which only a world that carries them can make.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MessageAction {
+    /// What happens to messages.
+    pub staleness: Staleness,
+    /// The affected links.
+    pub links: Vec<Link>,
+    /// Whether it begins, rather than ends.
+    pub is_on: bool,
+}
+
+/// Why a message arrives long after it was sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Staleness {
+    /// It was held back, and arrives once.
+    Held,
+    /// It is a copy of an earlier message.
+    Replayed,
+}

@@ -2,6 +2,7 @@
 
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
+use super::action::Link;
 use crate::protocol::{Configuration, NodeId, NodeSet};
 use crate::rng::Rng;
 
@@ -105,6 +106,13 @@ impl Draw<'_> {
         nodes.truncate(count);
         nodes.sort_unstable();
         nodes
+    }
+
+    /// Draws the affected nodes, and returns all links from and to them.
+    pub(super) fn links(&mut self) -> Vec<Link> {
+        let (hit, n) = (self.nodes(), self.config.n);
+        let pairs = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
+        pairs.filter(|(from, to)| from != to && (hit.contains(from) || hit.contains(to))).collect()
     }
 
     /// Draws one of the targets that `affects` any part of this cluster: two nodes have no minority to crash, for

@@ -7,7 +7,7 @@ mod faults;
 mod schedule;
 
 pub use crate::compat::api::paths::nemesis::*;
-pub use action::{FaultAction, Link};
+pub use action::{FaultAction, Link, MessageAction, Staleness};
 pub use draw::Targets;
 pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
 pub use schedule::{Fault, FaultSchedule, Nemesis};

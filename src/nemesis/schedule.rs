@@ -3,7 +3,7 @@
 use quorate_checker::Datum;
 use rand::RngExt as _;
 
-use super::action::{FaultAction, Link};
+use super::action::{FaultAction, Link, MessageAction};
 use super::draw::{Draw, Targets};
 use super::faults::FaultKind;
 use crate::protocol::{Configuration, NodeId, NodeSet};
@@ -37,7 +37,7 @@ pub struct Fault {
     pub targets: Targets,
     /// Whether it ends.
     pub is_end: bool,
-    /// What changes.
+    /// What changes, unless the fault has a [`message_action`](Self::message_action).
     pub change: FaultAction,
 }
 
@@ -46,6 +46,14 @@ impl Fault {
     pub fn undo(&self) -> Option<Self> {
         let end = || Self { is_end: true, change: self.change.undo(), ..*self };
         (!self.is_end).then(end)
+    }
+
+    /// What changes if the fault affects single messages. `change` then only names the links, and is not applied:
+    /// [`FaultAction`] is exhaustive, so a new variant would break the worlds of other crates.
+    pub fn message_action(&self) -> Option<MessageAction> {
+        let FaultAction::SlowLinks { links, .. } = &self.change else { return None };
+        let staleness = self.kind.staleness()?;
+        Some(MessageAction { staleness, links: links.clone(), is_on: !self.is_end })
     }
 
     /// The name of its event in a history.
@@ -86,7 +94,7 @@ impl Fault {
             | FaultAction::FillDisks(hit)
             | FaultAction::FreeDisks(hit) => vec![nodes(hit)],
         };
-        if self.is_end {
+        if self.is_end || self.kind.staleness().is_some() {
             entries.truncate(1);
         }
         Datum::Map(entries.into_iter().map(|(key, value)| (Datum::text(key), value)).collect())

@@ -502,7 +502,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     }
 
     fn apply(&mut self, fault: &Fault) -> Result<(), RecordError> {
-        let changed = self.world.apply(&fault.change);
+        let changed = match fault.message_action() {
+            Some(change) => self.world.apply_to_messages(&change),
+            None => self.world.apply(&fault.change),
+        };
         let now = self.world.now();
         self.recorder.fault(now, fault, &self.workload.node_names, changed)?;
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");

@@ -18,12 +18,16 @@ pub(super) fn fault(
     traits: &NodeTraits,
     has_data_centres: bool,
 ) -> Resolved<FaultSchedule> {
+    let is_maelstrom = matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
+    // Errors only suggest faults of single messages where they are possible.
+    let is_offered = |kind: &&FaultKind| {
+        is_maelstrom || kind.staleness().is_none() || kind.name == raw.fault.value
+    };
+    let offered: Vec<_> = FaultKind::every().filter(is_offered).collect();
     // `kill` is an alias for `crash`.
     let kind = match raw.fault.value.as_str() {
         "kill" => &FaultKind::CRASH,
-        _ => {
-            one_of(source, &raw.fault, "nemesis.fault", FaultKind::ALL.to_vec(), |kind| kind.name)?
-        }
+        _ => one_of(source, &raw.fault, "nemesis.fault", offered, |kind| kind.name)?,
     };
     refuse_foreign(source, raw, kind)?;
     refuse_impossible(source, raw, kind, traits)?;
@@ -59,8 +63,7 @@ pub(super) fn fault(
             raw.get(source, name)?.map_or(usual, |field| field.value).into()
         }
     };
-    let has_messages =
-        matches!(traits.kind, Kind::ProtocolSettings | Kind::Program(Interface::Maelstrom(_)));
+    let has_messages = is_maelstrom || traits.kind == Kind::ProtocolSettings;
     let at_message = match raw.get(source, AT_MESSAGE)? {
         Some(Field { value: true, place }) if !has_messages => {
             let problem = "the messages of these nodes are unknown; expected false";
@@ -123,7 +126,7 @@ fn refuse_majority(
     Err(source.error(&field.place, "nemesis.targets", problem))
 }
 
-/// Rejects faults that cannot be injected into installed systems or external programs.
+/// Rejects faults that cannot be injected into these nodes.
 fn refuse_impossible(
     source: &Source,
     raw: &RawFault,
@@ -131,17 +134,23 @@ fn refuse_impossible(
     traits: &NodeTraits,
 ) -> Resolved<()> {
     let whom = match traits.kind {
-        Kind::ProtocolSettings => return Ok(()),
+        Kind::ProtocolSettings if fault.staleness().is_none() => return Ok(()),
+        Kind::ProtocolSettings => "Quorate's own nodes",
         Kind::Installed => traits.name.as_str(),
         Kind::Program(_) => "an external program",
     };
     let why_not = |kind: &FaultKind| match kind.part {
+        _ if kind.staleness().is_some() => {
+            let is_maelstrom = matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
+            (!is_maelstrom).then_some("it needs a program that speaks Maelstrom's protocol")
+        }
+        _ if traits.kind == Kind::ProtocolSettings => None,
         Part::Nodes | Part::Links | Part::LinkSpeed => None,
         Part::Clocks => traits.clock_skew_unsupported,
         Part::Disks => Some("it uses the machine's disk"),
     };
     if let Some(why) = why_not(fault) {
-        let able = FaultKind::ALL.iter().filter(|kind| why_not(kind).is_none());
+        let able = FaultKind::every().filter(|kind| why_not(kind).is_none());
         let able: Vec<&str> = able.map(|kind| kind.name).collect();
         let (fault, able) = (fault.name, list(&able));
         let problem = format!("\"{fault}\" cannot be injected into {whom}: {why}; expected {able}");

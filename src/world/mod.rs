@@ -14,7 +14,7 @@ pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
 use crate::client::{Operation, Response};
 pub use crate::compat::api::paths::world::*;
-use crate::nemesis::{FaultAction, Link};
+use crate::nemesis::{FaultAction, Link, MessageAction};
 use crate::protocol::{NodeId, RequestId};
 use crate::time::Nanos;
 
@@ -29,6 +29,11 @@ pub trait World {
 
     /// Injects a part of a fault, or ends it. False if that changed nothing, or if this world does not support it.
     fn apply(&mut self, change: &FaultAction) -> bool;
+
+    /// Like [`apply`](Self::apply), for a fault that affects single messages.
+    fn apply_to_messages(&mut self, _change: &MessageAction) -> bool {
+        false
+    }
 
     /// Whether changes are still being carried out or checked. Only worlds in real time may say so.
     fn is_applying(&self) -> bool {

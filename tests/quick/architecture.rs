@@ -113,7 +113,7 @@ fn protocols_perform_no_io() {
 fn a_fault_is_one_file_and_one_row() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let files = fs::read_dir(src.join("nemesis/faults")).expect("it is readable").count();
-    assert_eq!(files - 1, FaultKind::ALL.len(), "src/nemesis/faults has files without a row");
+    assert_eq!(files - 1, FaultKind::every().count(), "src/nemesis/faults has files without a row");
     assert!(!code(&src, "world").contains("FaultKind"), "worlds know only actions");
 }
 

@@ -1,17 +1,19 @@
-//! The kinds of faults: one file for each, and a row in [`FaultKind::ALL`].
+//! The kinds of faults: one file for each, and a row in [`FaultKind::ALL`] or [`FaultKind::OF_MESSAGES`].
 
 mod clock_skew;
 mod crash;
 mod full_disks;
+mod hold_messages;
 mod partition;
 mod pause;
+mod replay_messages;
 mod slow_disks;
 mod slow_links;
 mod wipe;
 
 use std::fmt;
 
-use super::action::FaultAction;
+use super::action::{FaultAction, Staleness};
 use super::draw::{Draw, Targets};
 use crate::promise::Hazards;
 
@@ -42,7 +44,7 @@ pub struct FaultKind {
 }
 
 impl FaultKind {
-    /// All kinds.
+    /// All kinds that the simulator has.
     pub const ALL: &[&Self] = &[
         &Self::PARTITION,
         &Self::CRASH,
@@ -53,6 +55,9 @@ impl FaultKind {
         &Self::SLOW_DISKS,
         &Self::FULL_DISKS,
     ];
+
+    /// The kinds that affect single messages, which only the network of Maelstrom programs has.
+    pub const OF_MESSAGES: &[&Self] = &[&Self::HOLD_MESSAGES, &Self::REPLAY_MESSAGES];
 
     /// The properties that most kinds share.
     const BASE: Self = Self {
@@ -68,6 +73,27 @@ impl FaultKind {
         endangers: |_, _| {},
         draw: |draw| FaultAction::Pause(draw.nodes()),
     };
+
+    /// The properties that the kinds in [`Self::OF_MESSAGES`] share.
+    const BASE_OF_MESSAGES: Self = Self {
+        part: Part::Links,
+        usual: &[Targets::All],
+        in_torture: false,
+        // This only names the links: see `Fault::message_action`.
+        draw: |draw| FaultAction::SlowLinks { links: draw.links(), factor: 1 },
+        ..Self::BASE
+    };
+
+    /// The kinds in [`Self::ALL`], then those in [`Self::OF_MESSAGES`].
+    pub fn every() -> impl Iterator<Item = &'static Self> {
+        Self::ALL.iter().chain(Self::OF_MESSAGES).copied()
+    }
+
+    /// What it does to single messages, if it is one of [`Self::OF_MESSAGES`].
+    pub fn staleness(&self) -> Option<Staleness> {
+        let held = (*self == Self::HOLD_MESSAGES).then_some(Staleness::Held);
+        held.or((*self == Self::REPLAY_MESSAGES).then_some(Staleness::Replayed))
+    }
 
     /// Whether it multiplies latencies.
     pub fn is_slowdown(&self) -> bool {

@@ -10,13 +10,7 @@ impl FaultKind {
         events: ["slow-links", "restore-links"],
         part: Part::LinkSpeed,
         setting: Some(FaultSetting::SLOWNESS),
-        draw: |draw| {
-            let (slow, n) = (draw.nodes(), draw.config.n);
-            let pairs = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
-            let links =
-                pairs.filter(|(from, to)| from != to && (slow.contains(from) || slow.contains(to)));
-            FaultAction::SlowLinks { links: links.collect(), factor: draw.value as u32 }
-        },
+        draw: |draw| FaultAction::SlowLinks { links: draw.links(), factor: draw.value as u32 },
         ..Self::BASE
     };
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use super::LiveError;
-use crate::nemesis::{FaultAction, Link};
+use crate::nemesis::{FaultAction, Link, MessageAction};
 use crate::protocol::NodeId;
 use crate::world::{Traffic, TrafficTimeline, each};
 
@@ -50,6 +50,11 @@ pub(super) trait Hosts: Debug {
             FaultAction::FillDisks(nodes) => Ok(each(nodes, |node| self.fill_disk(*node))),
             FaultAction::FreeDisks(nodes) => try_each(nodes, |node| self.free_disk(node)),
         }
+    }
+
+    /// Applies a change to single messages.
+    fn apply_to_messages(&mut self, _change: &MessageAction) -> bool {
+        false
     }
 
     /// Begins to check the effect of the change that was just applied, which has this number.

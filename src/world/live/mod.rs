@@ -59,7 +59,7 @@ use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
 use crate::client::{Client, Operation, Request};
 pub use crate::compat::api::paths::live::*;
 use crate::leftovers::{self, TempDir};
-use crate::nemesis::{FaultAction, Link};
+use crate::nemesis::{FaultAction, Link, MessageAction};
 use crate::process::end_orphans;
 use crate::program::{Interface, Program};
 use crate::promise::Hazards;
@@ -324,6 +324,11 @@ impl World for Live {
         self.hosts.watch(self.applied);
         self.applied += 1;
         changed
+    }
+
+    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
+        self.applied += 1;
+        self.hosts.apply_to_messages(change)
     }
 
     fn is_applying(&self) -> bool {

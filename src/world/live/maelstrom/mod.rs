@@ -5,6 +5,7 @@ mod mailbox;
 mod network;
 mod node;
 mod observer;
+mod stale;
 
 use std::io;
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use observer::Observer;
 use super::hosts::Hosts;
 use super::programs::Programs;
 use super::{Event, LiveError, LiveSettings, RunPaths};
-use crate::nemesis::Link;
+use crate::nemesis::{Link, MessageAction};
 use crate::program::Program;
 use crate::program::maelstrom::MaelstromWorkload;
 use crate::protocol::NodeId;
@@ -146,6 +147,10 @@ impl Hosts for Maelstrom {
 
     fn set_slowness(&mut self, links: &[Link], slowness: u32) -> io::Result<bool> {
         Ok(self.network.change(links, |network, from, to| network.set_slowness(from, to, slowness)))
+    }
+
+    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
+        self.network.change_messages(change)
     }
 
     fn failure(&mut self) -> Option<LiveError> {

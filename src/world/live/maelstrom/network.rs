@@ -1,4 +1,4 @@
-//! The simulated network between nodes, clients and services: latency, loss and duplication.
+//! The simulated network between nodes, clients and services: latency, loss, duplication and stale messages.
 //!
 //! Each link has its own random generator, so the seed determines what happens to the `n`th message of a link,
 //! whenever it is sent.
@@ -13,8 +13,9 @@ use std::time::{Duration, Instant};
 
 use super::mailbox::{Mailboxes, Party};
 use super::observer::Observer;
+use super::stale::Stale;
 use crate::latency::Sampler;
-use crate::nemesis::Link;
+use crate::nemesis::{Link, MessageAction};
 use crate::program::maelstrom::{Message, Services};
 use crate::protocol::NodeId;
 use crate::rng::{Rng, Seed};
@@ -22,6 +23,18 @@ use crate::time::Nanos;
 use crate::world::live::shared_ledger::SharedLedger;
 use crate::world::sim::{self, SimSettings};
 use crate::world::{Traffic, TrafficSample, TrafficTimeline, each};
+
+/// Fraction (1/n) of the clients' timeout in which a link samples one message of each type to deliver it late.
+const SAMPLE_SHARE: Nanos = 20;
+
+/// What the thread of the network is told.
+#[derive(Debug)]
+enum Order {
+    Carry(Envelope),
+    /// Old messages may have become due.
+    Wake,
+    Stop,
+}
 
 /// A message with its sender and receiver.
 #[derive(Debug)]
@@ -33,12 +46,12 @@ pub(super) struct Envelope {
 
 /// A sender for messages.
 #[derive(Debug, Clone)]
-pub(super) struct Outbox(Sender<Option<Envelope>>);
+pub(super) struct Outbox(Sender<Order>);
 
 impl Outbox {
     /// Sends a message. It is dropped after the end of the run.
     pub(super) fn send(&self, envelope: Envelope) {
-        let _ = self.0.send(Some(envelope));
+        let _ = self.0.send(Order::Carry(envelope));
     }
 }
 
@@ -49,6 +62,7 @@ pub(super) struct Network {
     links: Arc<Mutex<sim::Network>>,
     traffic_timeline: Arc<SharedLedger>,
     observer: Arc<Mutex<Observer>>,
+    stale: Arc<Mutex<Stale>>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -64,13 +78,16 @@ impl Network {
         let links = Arc::new(Mutex::new(sim::Network::new(n, &settings.network)));
         let traffic_timeline = Arc::new(SharedLedger::new(n));
         let observer = Arc::new(Mutex::new(observer));
-        let (outbox, envelopes) = channel();
+        let stale = Stale::new(settings.timeout / SAMPLE_SHARE, seed.fork("stale"));
+        let stale = Arc::new(Mutex::new(stale));
+        let (outbox, orders) = channel();
         let thread_state = NetworkThread {
             began: Instant::now(),
             mailboxes,
             links: Arc::clone(&links),
             traffic_timeline: Arc::clone(&traffic_timeline),
             observer: Arc::clone(&observer),
+            stale: Arc::clone(&stale),
             usual: Sampler::new(settings.network.latency),
             of_clients: Sampler::new(settings.client_latency),
             services: Services::new(seed.fork("services")),
@@ -81,8 +98,15 @@ impl Network {
             envelopes: BTreeMap::new(),
         };
         let thread = thread::Builder::new().name("network".to_owned());
-        let thread = thread.spawn(move || thread_state.carry(&envelopes))?;
-        Ok(Self { outbox: Outbox(outbox), links, traffic_timeline, observer, thread: Some(thread) })
+        let thread = thread.spawn(move || thread_state.carry(&orders))?;
+        Ok(Self {
+            outbox: Outbox(outbox),
+            links,
+            traffic_timeline,
+            observer,
+            stale,
+            thread: Some(thread),
+        })
     }
 
     pub(super) fn outbox(&self) -> Outbox {
@@ -103,6 +127,13 @@ impl Network {
         each(links, |(from, to)| change(&mut network, *from, *to))
     }
 
+    /// Begins or ends a fault that affects single messages. True if that changed anything.
+    pub(super) fn change_messages(&self, change: &MessageAction) -> bool {
+        let has_changed = lock(&self.stale).change(change);
+        let _ = self.outbox.0.send(Order::Wake);
+        has_changed
+    }
+
     /// Message counts between nodes.
     pub(super) fn traffic(&self) -> Traffic {
         lock(&self.links).traffic
@@ -121,7 +152,7 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        let _ = self.outbox.0.send(None);
+        let _ = self.outbox.0.send(Order::Stop);
         self.thread.take().map(JoinHandle::join);
     }
 }
@@ -137,6 +168,7 @@ struct NetworkThread {
     links: Arc<Mutex<sim::Network>>,
     traffic_timeline: Arc<SharedLedger>,
     observer: Arc<Mutex<Observer>>,
+    stale: Arc<Mutex<Stale>>,
     usual: Sampler,
     of_clients: Sampler,
     services: Services,
@@ -151,16 +183,17 @@ struct NetworkThread {
 
 impl NetworkThread {
     /// Delivers messages until the network stops.
-    fn carry(mut self, sent: &Receiver<Option<Envelope>>) {
+    fn carry(mut self, orders: &Receiver<Order>) {
         loop {
             let now = self.now();
             let due = self.in_flight.peek().map(|Reverse((at, _))| *at);
             let wait = due.map_or(Duration::MAX, |at| Duration::from_nanos(at.saturating_sub(now)));
-            match sent.recv_timeout(wait) {
-                Ok(Some(envelope)) => self.take(envelope),
-                Err(RecvTimeoutError::Timeout) => {}
-                Ok(None) | Err(RecvTimeoutError::Disconnected) => return,
+            match orders.recv_timeout(wait) {
+                Ok(Order::Carry(envelope)) => self.take(envelope),
+                Ok(Order::Wake) | Err(RecvTimeoutError::Timeout) => {}
+                Ok(Order::Stop) | Err(RecvTimeoutError::Disconnected) => return,
             }
+            self.deliver_stale();
             self.deliver();
         }
     }
@@ -184,7 +217,11 @@ impl NetworkThread {
                 self.traffic_timeline.add(from, TrafficSample::one(0, false), 0);
                 let mut network = lock(&self.links);
                 let bytes = if network.weighs() { message.line().len() as u64 } else { 0 };
-                network.send(now, (from, to), bytes, rng)
+                // Drawn even if it is held back, so that the fate of later messages stays the same.
+                let arrivals = network.send(now, (from, to), bytes, rng);
+                let is_cut = |(from, to)| network.is_cut(from, to);
+                let is_held = lock(&self.stale).intercept(now, (from, to), &message, is_cut);
+                if is_held { [None, None] } else { arrivals }
             }
             (Party::Node(_), Party::Node(_)) => [Some(now), None],
             (Party::Client(_), _) | (_, Party::Client(_)) => {
@@ -196,6 +233,15 @@ impl NetworkThread {
             self.sent += 1;
             self.in_flight.push(Reverse((at, self.sent)));
             self.envelopes.insert(self.sent, Envelope { from, to, message: message.clone() });
+        }
+    }
+
+    /// Delivers the old messages that are due, ahead of the answers that they can be mistaken for. The observer does not
+    /// see them, since they say nothing about what their senders do now.
+    fn deliver_stale(&self) {
+        let due = lock(&self.stale).take_due();
+        for ((_, to), message) in due {
+            self.mailboxes.deliver(Party::Node(to), message);
         }
     }
 

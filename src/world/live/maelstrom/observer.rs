@@ -9,7 +9,7 @@ use crate::time::{Nanos, SECOND};
 use crate::world::live::Event;
 
 /// Further types are ignored: a program may put numbers into them.
-const KINDS_MAX: usize = 32;
+pub(super) const KINDS_MAX: usize = 32;
 /// A node no longer leads if its last heartbeat is this much older than that of another node.
 const SILENCE: Nanos = SECOND;
 
