@@ -7,7 +7,7 @@ use quorate_checker::EventKind;
 use serde::{Deserialize, Serialize};
 
 use crate::client::{Action, Operation, classify};
-use crate::nemesis::{FaultAction, Link};
+use crate::nemesis::{FaultAction, Link, MessageAction};
 use crate::protocol::{Key, NodeId, Value};
 use crate::time::Nanos;
 use crate::world::{Completion, Traffic, World, WorldError};
@@ -157,6 +157,10 @@ impl<W: World> World for Measured<W> {
         let has_changed = self.world.apply(change);
         self.meter.apply(self.now(), change);
         has_changed
+    }
+
+    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
+        self.world.apply_to_messages(change)
     }
 
     fn is_applying(&self) -> bool {
