@@ -69,8 +69,8 @@ pub(super) struct TargetArgs {
     #[arg(long, value_name = "PER_SECOND", value_parser = rate, allow_negative_numbers = true)]
     rate: Option<f64>,
     /// Faults to inject, instead of the workload's: partition, crash, wipe, pause, slow-links,
-    /// clock-skew, slow-disks, full-disks, or none. Without a workload file, the default is partition,crash for
-    /// --system and partition for --maelstrom.
+    /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, or none.
+    /// Without a workload file, the default is partition,crash for --system and partition for --maelstrom.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
     /// CSV file of round-trip times between nodes or zones, as for `quorate compare`. With --system, the real links are
