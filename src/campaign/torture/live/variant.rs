@@ -1,7 +1,7 @@
 //! Swarm testing of real nodes: each run has other clients, and other faults.
 //!
 //! What a real system survives is unknown, so a variant has no kind of fault that the workload lacks, except for slow
-//! links, and no higher rate. Timeouts and typical latencies stay the same.
+//! links and the stale messages that its network allows, and no higher rate. Timeouts and typical latencies stay the same.
 
 use std::ops::RangeInclusive;
 
@@ -10,7 +10,7 @@ use rand::RngExt as _;
 use crate::campaign::torture::swarm::{scale, some};
 use crate::generator::Pace;
 use crate::latency::Latency;
-use crate::nemesis::{FaultKind, FaultSchedule, Targets};
+use crate::nemesis::{FaultKind, FaultSchedule, Staleness, Targets};
 use crate::program::{Interface, Program};
 use crate::protocol::Object;
 use crate::rng::{Rng, Seed};
@@ -60,7 +60,7 @@ pub(super) fn draw(base: &Workload, turn: u64, seed: Seed) -> Workload {
         aim => aim,
     };
     let mut sim = base.sim.clone();
-    let nemesis = match (aim, isolation) {
+    let mut nemesis = match (aim, isolation) {
         (Aim::NewLeaders, Some(isolation)) => {
             let rounds = (20 * base.sim.network.latency.middle()).max(base.sim.timeout / 20);
             let duration = scale(rounds, 2, rng);
@@ -75,6 +75,8 @@ pub(super) fn draw(base: &Workload, turn: u64, seed: Seed) -> Workload {
         _ if base.nemesis.is_empty() => Vec::new(),
         _ => draw_faults(base, aim, rng),
     };
+    let stale = stale_messages(base, &nemesis, turn);
+    nemesis.extend(stale);
     Workload { nemesis, sim, clients: draw_clients(base.clients.clone(), aim, rng), ..base.clone() }
 }
 
@@ -167,8 +169,46 @@ fn slow_links(base: &Workload, rng: &mut Rng) -> Option<FaultSchedule> {
     })
 }
 
+/// Whether the workload names this fault of single messages, or has a network that could do the same by chance.
+fn allows(base: &Workload, kind: &FaultKind) -> bool {
+    let network = &base.sim.network;
+    let has = |kind: &FaultKind| base.nemesis.iter().any(|fault| fault.kind == kind);
+    let is_implied = match kind.staleness() {
+        // Until it arrives, a held message is as good as lost.
+        Some(Staleness::Held) => network.loss > 0.0 || has(&FaultKind::PARTITION),
+        Some(Staleness::Replayed) => network.duplication > 0.0,
+        None => false,
+    };
+    has(kind) || has_messages(base) && base.config.n > 1 && network.reordering && is_implied
+}
+
+/// Holds messages back or replays them for most of a run, unless its other faults already do.
+fn stale_messages(base: &Workload, others: &[FaultSchedule], turn: u64) -> Vec<FaultSchedule> {
+    // Holding messages back slows a cluster down, and a replay of a lost message has the same effect.
+    let is_spare = |kind: &FaultKind| {
+        kind == &FaultKind::HOLD_MESSAGES
+            && turn.is_multiple_of(2)
+            && allows(base, &FaultKind::REPLAY_MESSAGES)
+    };
+    let is_new = |kind: &FaultKind| others.iter().all(|fault| fault.kind != kind);
+    let kinds = FaultKind::OF_MESSAGES
+        .iter()
+        .filter(|kind| allows(base, kind) && is_new(kind) && !is_spare(kind));
+    let schedule = |kind: &&'static FaultKind| FaultSchedule {
+        kind,
+        targets: vec![Targets::All],
+        value: 0,
+        interval: base.sim.timeout.div_ceil(5),
+        duration: 5 * base.sim.timeout,
+        at_message: false,
+    };
+    kinds.map(schedule).collect()
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::super::tests::{RAFT, parsed};
     use super::*;
 
@@ -183,9 +223,32 @@ mod tests {
                 assert!(!drawn.nemesis.is_empty());
                 for FaultSchedule { kind, .. } in drawn.nemesis {
                     let is_own = base.nemesis.iter().any(|fault| fault.kind == kind);
-                    assert!(is_own || kind == &FaultKind::SLOW_LINKS, "{}", kind.name);
+                    let is_stale = kind.staleness().is_some() && has_messages(&base);
+                    assert!(is_own || is_stale || kind == &FaultKind::SLOW_LINKS, "{}", kind.name);
                 }
             }
+        }
+    }
+
+    #[test]
+    fn messages_are_only_stale_in_ways_that_the_workload_allows() {
+        let (hold, replay) = ("hold-messages", "replay-messages");
+        for (more, expected) in [
+            ("", &[][..]),
+            ("[[nemesis]]\nfault = \"crash\"", &[]),
+            ("[[nemesis]]\nfault = \"partition\"", &[hold]),
+            ("[network]\nloss = 0.1", &[hold]),
+            ("[network]\nduplication = 0.1", &[replay]),
+            ("[network]\nloss = 0.1\nduplication = 0.1", &[hold, replay]),
+            ("[network]\nloss = 0.1\nduplication = 0.1\nreordering = false", &[]),
+            ("[network]\nloss = 0.1\nduplication = 0.1\n[cluster]\nnodes = 1", &[]),
+            ("[network]\nreordering = false\n[[nemesis]]\nfault = \"replay-messages\"", &[replay]),
+        ] {
+            let base = parsed(&format!("[maelstrom]\nstart = \"x\"\n{more}"));
+            let faults = (0..14).flat_map(|turn| draw(&base, turn, Seed(turn)).nemesis);
+            let stale = faults.filter(|fault| fault.kind.staleness().is_some());
+            let names: BTreeSet<_> = stale.map(|fault| fault.kind.name).collect();
+            assert_eq!(Vec::from_iter(names), expected, "{more}");
         }
     }
 }

@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rand::RngExt as _;
-use rand::seq::IndexedRandom as _;
 
 use super::observer::KINDS_MAX;
 use crate::nemesis::{Link, MessageAction, Staleness};
@@ -18,10 +17,14 @@ use crate::world::each;
 
 /// How many messages of a type a link holds back, and how many it keeps for replays.
 const KEPT_MAX: usize = 32;
-/// One in this many of the sampled messages is held back. If all were, the fault would be a partition.
+/// One in this many messages that are news is held back. If all were, the fault would be a partition.
 const HOLD_EVERY: u32 = 4;
 /// A type of message is news if a link has not carried it for this many periods.
 const QUIET_PERIODS: Nanos = 3;
+/// News is this many times as likely as other samples to be held back, or to be answered by a replay.
+const NEWS_WEIGHT: u32 = 4;
+/// A partition lets one in this many old messages through that were sent during one. More would undo it.
+const LEAK_EVERY: u32 = 4;
 
 /// The old messages of all links.
 #[derive(Debug)]
@@ -43,6 +46,7 @@ pub(super) struct Stale {
 struct OfKind {
     sent_at: Option<Nanos>,
     next_sample_at: Nanos,
+    /// These two are in the order in which they were sent.
     held: Vec<Old>,
     copies: Vec<Old>,
 }
@@ -110,13 +114,15 @@ impl Stale {
         if self.is_recording {
             // Evicting at random leaves messages of all ages.
             if kind.copies.len() == KEPT_MAX {
-                kind.copies.swap_remove(self.rng.random_range(0..KEPT_MAX));
+                kind.copies.remove(self.rng.random_range(0..KEPT_MAX));
             }
             kind.copies.push(old());
         }
         let is_held = self.holding.contains(&link)
             && kind.held.len() < KEPT_MAX
-            && self.rng.random_ratio(1, HOLD_EVERY);
+            && self
+                .rng
+                .random_ratio(1, if is_news { HOLD_EVERY } else { HOLD_EVERY * NEWS_WEIGHT });
         if is_held {
             kind.held.push(old());
         }
@@ -127,21 +133,18 @@ impl Stale {
 
     /// Makes old messages of a link due, whose receiver has just written to their sender.
     fn answer(&mut self, link: Link, is_news: bool, is_cut: bool) {
-        // What was under way before a partition may arrive during it. Anything later would undo the partition.
-        let may_arrive = |old: &Old| !(is_cut && old.was_cut);
+        let rng = &mut self.rng;
+        let is_replaying = self.replaying.contains(&link);
         for kind in self.links.get_mut(&link).into_iter().flat_map(BTreeMap::values_mut) {
-            // Held messages can be used only once, so they wait until their receiver does something new.
-            if is_news && !kind.held.is_empty() && self.rng.random_ratio(1, 2) {
-                let place = self.rng.random_range(0..kind.held.len());
-                if may_arrive(&kind.held[place]) {
-                    self.due.push((link, kind.held.remove(place).message));
-                }
+            // A held message can be used only once, so it waits until its receiver does something new.
+            if is_news && let Some(place) = pick(&kind.held, is_cut, rng) {
+                self.due.push((link, kind.held.remove(place).message));
             }
-            if self.replaying.contains(&link)
-                && self.rng.random_ratio(1, if is_news { 2 } else { 8 })
+            if is_replaying
+                && (is_news || rng.random_ratio(1, NEWS_WEIGHT))
+                && let Some(place) = pick(&kind.copies, is_cut, rng)
             {
-                let old = kind.copies.choose(&mut self.rng).filter(|old| may_arrive(old));
-                self.due.extend(old.map(|old| (link, old.message.clone())));
+                self.due.push((link, kind.copies[place].message.clone()));
             }
         }
     }
@@ -150,6 +153,14 @@ impl Stale {
     pub(super) fn take_due(&mut self) -> Vec<(Link, Message)> {
         std::mem::take(&mut self.due)
     }
+}
+
+/// Draws the place of a message to deliver, or none, so that the types arrive in all combinations.
+fn pick(olds: &[Old], is_cut: bool, rng: &mut Rng) -> Option<usize> {
+    let newest = olds.len().checked_sub(1).filter(|_| rng.random_ratio(1, 2))?;
+    let place = if rng.random_ratio(1, 2) { newest } else { rng.random_range(0..=newest) };
+    let is_leak = is_cut && olds[place].was_cut;
+    (!is_leak || rng.random_ratio(1, LEAK_EVERY)).then_some(place)
 }
 
 #[cfg(test)]
@@ -198,11 +209,11 @@ mod tests {
     fn a_held_message_arrives_once_when_its_receiver_has_news_or_the_fault_ends() {
         let stale = &mut begun(Staleness::Held);
         send(stale, (BACK, "beat"), [0], false);
-        let held = send(stale, (THERE, "vote"), (0..1000).step_by(10), false);
-        assert!((10..=KEPT_MAX).contains(&held.len()), "{held:?}");
+        let held = send(stale, (THERE, "vote"), (0..2000).step_by(30), false);
+        assert!((8..=KEPT_MAX).contains(&held.len()), "{held:?}");
         assert!(send(stale, (BACK, "beat"), (10..2000).step_by(10), false).is_empty());
         assert!(due(stale).is_empty(), "heartbeats are no news");
-        send(stale, (BACK, "elect"), (2000..3000).step_by(100), false);
+        send(stale, (BACK, "elect"), (2000..2700).step_by(100), false);
         let mut arrived = due(stale);
         assert!(!arrived.is_empty() && arrived.len() < held.len());
         assert!(turn(stale, Staleness::Held, false));
@@ -227,14 +238,14 @@ mod tests {
     }
 
     #[test]
-    fn only_messages_from_before_a_partition_cross_it() {
-        for staleness in [Staleness::Held, Staleness::Replayed] {
-            let stale = &mut begun(staleness);
-            send(stale, (THERE, "vote"), (0..200).step_by(10), false);
-            send(stale, (THERE, "vote"), (200..400).step_by(10), true);
-            send(stale, (BACK, "elect"), (400..10_000).step_by(100), true);
-            assert!(due(stale).into_iter().max().is_some_and(|at| at < 200));
-        }
+    fn few_messages_that_were_sent_during_a_partition_cross_it() {
+        let crossing = |was_cut| {
+            let stale = &mut begun(Staleness::Replayed);
+            send(stale, (THERE, "vote"), [0], was_cut);
+            send(stale, (BACK, "elect"), (100..40_000).step_by(100), true);
+            due(stale).len()
+        };
+        assert!((1..crossing(false) / 2).contains(&crossing(true)));
     }
 
     #[test]
