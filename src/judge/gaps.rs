@@ -142,6 +142,11 @@ impl Witnesses<'_> {
                 return None;
             }
         }
+        let is_stale = |window: &FaultWindow| window.kind.staleness().is_some();
+        if run.traffic.messages == 0 && !run.faults.is_empty() && run.faults.iter().all(is_stale) {
+            let why = "the nodes sent each other no message to hold back or replay; choose another --nemesis";
+            return Some(Gap::Untested(why.to_owned()));
+        }
         (evidence.faults.contains_key(FaultKind::PARTITION.name) && run.traffic.cut == 0).then(|| {
             let why = "the partitions blocked no message between nodes; if these never send any, choose another \
                        --nemesis";
@@ -189,13 +194,14 @@ impl Witnesses<'_> {
         let Self { workload, run, .. } = *self;
         let service = &run.timing.service;
         let end = service.ended_at;
+        // A cluster should serve clients while messages are stale. Such writes must not hide that other faults stop it.
+        let first = run.faults.iter().filter(|window| window.from < end);
         let first =
-            run.faults.iter().map(|window| window.from).min().filter(|first| *first < end)?;
+            first.min_by_key(|window| (window.kind.staleness().is_some(), window.from))?.from;
         if service.during(first..end).writes.ok == 0 {
             return Some(Gap::NoWriteAfterFirstFault);
         }
         let (mut served, mut faults) = (0, 0);
-        // Faults that affect single messages are left out: a cluster should serve clients during them.
         for kind in FaultKind::ALL {
             let of_kind = run.faults.iter().filter(|window| window.kind == *kind);
             let mut ends: Vec<Nanos> =
