@@ -3,6 +3,7 @@
 mod bad;
 mod campaigns;
 mod known;
+mod stale;
 
 use std::process::{Command, Stdio};
 
