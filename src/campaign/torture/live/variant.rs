@@ -1,7 +1,8 @@
 //! Swarm testing of real nodes: each run has other clients, and other faults.
 //!
 //! What a real system survives is unknown, so a variant has no kind of fault that the workload lacks, except for slow
-//! links and the stale messages that its network allows, and no higher rate. Timeouts and typical latencies stay the same.
+//! links and the stale messages that its network allows, and no higher rate. Timeouts and typical latencies stay the
+//! same.
 
 use std::ops::RangeInclusive;
 
@@ -248,7 +249,7 @@ mod tests {
             let faults = (0..14).flat_map(|turn| draw(&base, turn, Seed(turn)).nemesis);
             let stale = faults.filter(|fault| fault.kind.staleness().is_some());
             let names: BTreeSet<_> = stale.map(|fault| fault.kind.name).collect();
-            assert_eq!(Vec::from_iter(names), expected, "{more}");
+            assert_eq!(names.into_iter().collect::<Vec<_>>(), expected, "{more}");
         }
     }
 }
