@@ -126,7 +126,7 @@ impl Nights<'_> {
         write_page()?;
         if left > bytes {
             tracing::warn!(
-                "{} has {:.2} MB, more than --max-size: findings and unfinished campaigns are never pruned",
+                "{} has {:.2} MB, more than --max-size: its page, latest summaries, findings and unfinished nights are never pruned",
                 dir.display(),
                 left as f64 / MEGABYTE as f64
             );

@@ -12,16 +12,18 @@ use super::interrupt::Interrupt;
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
-use crate::campaign::nightly::{Campaign, Concluded, FINDINGS, shrink_to_script};
+use crate::campaign::nightly::{Campaign, Concluded, FINDINGS, OfWorkload, shrink_to_script};
 use crate::campaign::shrink;
-use crate::campaign::torture::{self, CampaignStore, Group, Search, UNAVAILABLE, live, read_rows};
+use crate::campaign::torture::{
+    self, CampaignStore, FLOOD, Group, Search, UNAVAILABLE, live, read_rows,
+};
 use crate::compat;
 use crate::judge::Mark;
 use crate::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
 };
 use crate::time::show_duration;
-use crate::workload::{Workload, slug};
+use crate::workload::{Expectation, Workload, slug};
 
 /// Time limit for shrinking a run in which a client stays unavailable.
 const SHRINKING_MOST: Duration = Duration::from_secs(30);
@@ -139,6 +141,26 @@ impl Reported {
             let version = &manifest.quorate;
             let why =
                 format!("only quorate {version}, which found them, can reproduce some findings");
+            entry(&mut text, "note", &why);
+        }
+        let is_allowed = |group: &Group| {
+            !group.is_failure
+                && group.finding != FLOOD
+                && workloads[group.workload_index].expect == Expectation::Promise
+        };
+        if tally.groups.iter().any(is_allowed) {
+            entry(
+                &mut text,
+                "note",
+                "the guarantee allows what was only \"found\"; --expect linearizable fails for it",
+            );
+        }
+        let is_cut_short = |it: &OfWorkload| it.software.is_none() && 2 * it.failed > it.runs;
+        if let Some(one) = night.workloads.iter().find(|it| *remembers && is_cut_short(it)) {
+            let why = format!(
+                "{} of {} runs of {} ended at a finding, and tested little else",
+                one.failed, one.runs, one.name
+            );
             entry(&mut text, "note", &why);
         }
         if let Some(time) = time {

@@ -88,7 +88,7 @@ impl Suite {
         let tests = dir.map(|dir| RegressionTest::read_all(dir, workloads)).transpose();
         for test in tests.context("--regressions")?.into_iter().flatten() {
             // The campaign itself is the search for a simulated finding.
-            let is_searched = !test.workload.is_real() && is_of(&test, workloads);
+            let is_searched = !test.workload.is_real() && test.against.is_some();
             let runs = if is_searched { 1 } else { test.runs_needed() };
             suite.add(test, (runs, runs), true)?;
         }
@@ -176,10 +176,6 @@ impl Suite {
     }
 }
 
-fn is_of(test: &RegressionTest, workloads: &[Workload]) -> bool {
-    workloads.iter().any(|workload| test.found_in() == Some(&workload.name))
-}
-
 /// The workload of a file, after the members of a cluster that already runs have been discovered.
 fn discovered(mut file: File) -> Result<Workload> {
     if let Some(existing) = &file.resolve_to_run()?.existing {
@@ -216,15 +212,17 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
         (*name).clone_into(&mut workload.name);
         tests = read(&args.findings, &against)?;
     }
-    if let Some(idle) =
-        against.iter().find(|it| !tests.iter().any(|test| is_of(test, slice::from_ref(it))))
+    let is_used = |workload: &&Workload| {
+        tests.iter().any(|test| test.against.as_ref() == Some(&workload.name))
+    };
+    if let Some((path, _)) =
+        args.against.iter().zip(&against).find(|(_, workload)| !is_used(workload))
     {
-        let mut names: Vec<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
-        names.dedup();
+        let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
         bail!(
-            "--against: no finding is of the workload {}; expected one named {}",
-            idle.name,
-            names.join(" or ")
+            "--against: no finding is of {}; expected the workload {}, with the same kind of nodes",
+            path.display(),
+            Vec::from_iter(names).join(" or ")
         );
     }
     let mut suite = Suite { tests: Vec::new(), jobs: args.jobs };

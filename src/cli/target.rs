@@ -170,6 +170,11 @@ impl TargetArgs {
         Some(faults.iter().map(ToString::to_string).collect())
     }
 
+    /// Whether `--nemesis none` was given.
+    pub(super) fn has_no_faults(&self) -> bool {
+        self.nemesis.as_ref().is_some_and(|faults| faults == &["none"])
+    }
+
     /// Whether the cluster is the model of a database.
     pub(super) fn is_model(&self) -> bool {
         self.database.is_named(self.like.as_deref())

@@ -46,6 +46,7 @@ Each seed gets a guided search: short runs whose faults follow the steps of
 nodes, and which branch at near misses. Then comes one whole run, for which
 the seed determines the kinds and intensity of faults, the number of clients
 and registers, and all latencies; the cluster and its guarantee stay the same.
+Faults that cannot weaken that guarantee occur even if --nemesis lacks them.
 At the end of each run all faults are healed, and every client must then be able
 to read and write.
 
@@ -142,6 +143,11 @@ impl TortureArgs {
             ("--run-time", self.run_time.is_some()),
             ("--shrink-runs", self.shrink_runs.is_some()),
         ];
+        if self.target.has_no_faults() && plan.workloads.iter().any(|it| !it.is_real()) {
+            bail!(
+                "--nemesis none: a simulated campaign draws every fault that leaves the guarantee as it is; expected `quorate run`"
+            );
+        }
         let are_real = live::are_real(&plan.workloads, &simulated, &real)?;
         are_real.then(|| live::prepare(&mut plan.workloads, self.run_time, self.jobs)).transpose()
     }
@@ -189,9 +195,22 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
     let (dir, _lock) = args.store(&mut plan, &nights)?;
     crate::compat::campaign::keep_variants(&dir, &mut plan.workloads);
-    let mut about = nights.labelled(About::of(&dir)?);
+    let about = About::of(&dir)?;
+    if let Some(label) =
+        nights.label().filter(|label| !about.label.is_empty() && *label != about.label)
+    {
+        bail!(
+            "{} has runs with the label {}, not {label}; expected another --store",
+            dir.display(),
+            about.label
+        );
+    }
+    let mut about = nights.labelled(about);
     let (mut store, mut rows) =
         CampaignStore::open(&dir, &CampaignManifest::of(&plan), &plan.workloads)?;
+    if !quiet && plan.trial_count().is_some_and(|count| rows.len() as u64 >= count) {
+        tracing::warn!("{} has all these runs already, so none is run again", dir.display());
+    }
     Night::reopen(&dir)?;
     about.save(&dir)?;
     nights.recover(interrupt)?;

@@ -20,6 +20,13 @@ const OF_STORED: [&str; 6] = [
     "disk.fsync",
 ];
 
+/// Whether a script may have been generated for the CASPaxos of releases before 0.2.0, which had other timers and a ballot
+/// for each request.
+pub(crate) fn may_be_of_earlier_caspaxos(config: &Configuration, about: &str) -> bool {
+    config.protocol.name() == "caspaxos"
+        && ["A minimal reproduction", "Found by exhaustive"].iter().any(|it| about.starts_with(it))
+}
+
 /// The configuration with the ABD of releases before 0.2.0, whose writes query a write quorum; `None` for other
 /// protocols.
 pub(crate) fn with_earlier_query(config: &Configuration) -> Option<Configuration> {

@@ -350,8 +350,16 @@ fn script(file: &File, config: &Configuration, names: &[String]) -> Resolved<Opt
         };
         return Err(mistake(ScriptError { line, problem }));
     }
-    script.perform(&Arc::new(config.clone())).map_err(mistake)?;
-    Ok(Some(script))
+    let about = file.get_or("about", String::new())?;
+    match script.perform(&Arc::new(config.clone())).map_err(mistake) {
+        Err(error) if compat::workload::may_be_of_earlier_caspaxos(config, &about) => {
+            tracing::warn!(
+                "{error}; the protocol may have changed since, so impossible steps are skipped"
+            );
+            Ok(Some(script.lenient()))
+        }
+        performed => performed.map(|_| Some(script)),
+    }
 }
 
 fn numbered(count: i64) -> Vec<String> {

@@ -273,6 +273,7 @@ fn mistakes_are_refused_before_any_run() {
         ("--archive nights --shard 1/2", "expected --seed-from"),
         ("--archive nights --max-size 500", "expected a size with a unit"),
         ("--max-age 9d", "--archive"),
+        ("--nemesis none", "draws every fault"),
         ("--regressions none", "cannot read none"),
     ] {
         let err = shell.quorate(&format!("torture w.toml --runs 1 {options}")).ends(254).err;
@@ -285,6 +286,8 @@ fn mistakes_are_refused_before_any_run() {
 fn a_campaign_and_several_runs_have_a_report() {
     let shell = with_bug();
     shell.quorate("torture w.toml --runs 2 --store night --label <b>").ends(1);
+    let err = shell.quorate("torture w.toml --runs 2 --store night --label other").ends(254).err;
+    assert!(err.contains("has runs with the label <b>"), "{err}");
     shell.quorate("report night --junit night.xml --markdown night.md").ends(0);
     for file in ["night/report.html", "night.xml", "night.md"] {
         let text = read(&shell, file);

@@ -123,3 +123,17 @@ fn the_finding_of_every_mutant_fails_with_it_and_passes_without() {
         Mutant::all().len()
     );
 }
+
+#[test]
+fn a_script_that_was_shrunk_from_an_earlier_caspaxos_still_opens() {
+    let shell = Shell::new();
+    let script =
+        "script = \"w: write 1 at n1\\ntimer n1 1:77\"\n[cluster]\nprotocol = \"caspaxos\"";
+    shell.write("own.toml", script);
+    shell.quorate("run own.toml").ends(254);
+    shell.write(
+        "old.toml",
+        format!("about = \"A minimal reproduction of a stale-read.\"\n{script}"),
+    );
+    assert!(shell.quorate("run old.toml").ends(0).err.contains("impossible steps are skipped"));
+}

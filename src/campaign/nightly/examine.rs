@@ -178,9 +178,18 @@ pub(super) fn of_simulated_run(
     };
     let observed = |workload| fails(workload).map(|it| Observed::new(base, trial, anomaly, it));
     let is_sound = !shrunk.as_ref().is_some_and(outruns_clocks);
+    // A script has no final reads, so it may show a lost write as a stale read only.
+    let hides_loss = |shrunk: &Observed| {
+        let shown = shrunk.saved.as_ref().map_or("", |saved| &saved.finding.counterexample);
+        anomaly == Anomaly::LostWrite.name() && !shown.starts_with(anomaly)
+    };
     match shrunk.and_then(observed) {
-        Some(shrunk) if is_sound => Some(shrunk),
-        Some(shrunk) => Some(Observed { signature: shrunk.signature, ..observed(variant)? }),
+        Some(shrunk) if is_sound && !hides_loss(&shrunk) => Some(shrunk),
+        Some(shrunk) => {
+            let whole = observed(variant)
+                .map(|whole| Observed { signature: shrunk.signature.clone(), ..whole });
+            whole.or(is_sound.then_some(shrunk))
+        }
         None => observed(variant),
     }
 }

@@ -27,7 +27,7 @@ pub(crate) use archive::{Archive, Lock, copy_tree};
 pub(crate) use examine::shrink_to_script;
 pub(crate) use known::Known;
 use night::SUMMARY;
-pub(crate) use night::{Campaign, Concluded, Memory, Night};
+pub(crate) use night::{Campaign, Concluded, Memory, Night, OfWorkload};
 pub(crate) use prune::Limits;
 pub(crate) use regression::{Regression, RegressionTest, Regressions};
 pub(crate) use saved::Saved;

@@ -14,11 +14,12 @@ use super::{
     write_json,
 };
 use crate::campaign::listed;
+use crate::campaign::torture::live::NODE_FAILURE;
 use crate::campaign::torture::{
     CampaignManifest, Row, Tally, grouped, read_manifest, read_rows, read_workloads,
 };
 use crate::compat::format::Format;
-use crate::judge::{Headline, Mark};
+use crate::judge::{Headline, Mark, NO_FAULTS};
 use crate::store::{date, now};
 use crate::workload::Workload;
 
@@ -75,6 +76,7 @@ pub(crate) struct OfWorkload {
     pub(crate) software: Option<String>,
     pub(crate) runs: u64,
     pub(crate) inconclusive: u64,
+    pub(crate) failed: u64,
     pub(crate) headline: Headline,
 }
 
@@ -120,6 +122,7 @@ impl Campaign {
                 software: self.manifest.workloads[index].software.clone(),
                 runs: self.tally.runs_of(index),
                 inconclusive: inconclusive.map(|it| it.count).sum(),
+                failed: self.failed.iter().filter(|row| row.workload == index).count() as u64,
                 headline: self.tally.headline_of(&self.workloads, index, self.missing.as_deref()),
             }
         };
@@ -147,14 +150,40 @@ impl Campaign {
         if remembers {
             self.judge(&mut night);
         }
+        if night.headline.mark == Mark::Holds
+            && self.workloads.iter().all(|it| it.is_real() && it.nemesis.is_empty())
+        {
+            night.headline.text += NO_FAULTS;
+        }
         Ok(Concluded { night, remembers, observed })
+    }
+
+    /// Why a workload was not tested, if most of its runs were inconclusive or ended with the failure of a node. The
+    /// history of such a run is not checked, so accepting the failure must not make it a pass.
+    fn crashed(&self, workload: usize) -> Option<String> {
+        let is_crashed =
+            |row: &&Row| row.workload == workload && row.finding() == Some(NODE_FAILURE);
+        let (crashed, runs) =
+            (self.failed.iter().filter(is_crashed).count() as u64, self.tally.runs_of(workload));
+        let inconclusive =
+            self.tally.inconclusive.iter().filter(|it| it.workload_index == workload);
+        let untested = crashed + inconclusive.map(|it| it.count).sum::<u64>();
+        let name = &self.workloads[workload].name;
+        (crashed > 0 && 2 * untested > runs).then(|| {
+            format!(
+                "a node failed in {crashed} of {runs} runs of {name}, which tested nothing else"
+            )
+        })
     }
 
     /// Replaces the headlines by those in which known findings are no failures.
     fn judge(&self, night: &mut Night) {
         let mut accepted = self.tally.clone();
         accepted.groups.retain(|group| !group.is_failure);
-        let mut missing = self.missing.clone();
+        let mut missing = self
+            .missing
+            .clone()
+            .or_else(|| (0..self.workloads.len()).find_map(|it| self.crashed(it)));
         let is_open =
             |test: &&Regression| test.is_required && test.headline.mark == Mark::Inconclusive;
         if let Some(Regression { id, headline, .. }) = night.regressions.iter().find(is_open) {
@@ -171,7 +200,8 @@ impl Campaign {
                 it.signature.as_ref().is_some_and(|it| it.workload == workload.name)
             };
             let own: Vec<&Finding> = night.findings.iter().filter(is_own).collect();
-            let without = accepted.headline_of(&self.workloads, index, self.missing.as_deref());
+            let missing = self.missing.clone().or_else(|| self.crashed(index));
+            let without = accepted.headline_of(&self.workloads, index, missing.as_deref());
             workload.headline = self::headline(without, &own, workload.runs);
         }
         night.headline = headline;
@@ -226,11 +256,10 @@ impl Night {
         self.workloads.iter().find(|it| it.name == workload).map_or(0, |it| it.runs)
     }
 
-    pub(super) fn conclusive_runs_of(&self, workload: &str) -> u64 {
-        self.workloads
-            .iter()
-            .find(|it| it.name == workload)
-            .map_or(0, |it| it.runs - it.inconclusive)
+    /// The runs that could have shown a finding that none did. Another failure may have ended a run first.
+    pub(super) fn passed_runs_of(&self, workload: &str) -> u64 {
+        let own = self.workloads.iter().find(|it| it.name == workload);
+        own.map_or(0, |it| it.runs.saturating_sub(it.inconclusive + it.failed))
     }
 
     /// The findings that it saw.

@@ -38,6 +38,8 @@ const FORMAT: Format = Format { name: "the results of regression tests", version
 pub(crate) struct RegressionTest {
     pub(crate) id: String,
     pub(crate) path: PathBuf,
+    /// The name of the workload whose cluster it has, unless it has its own.
+    pub(crate) against: Option<String>,
     saved: Option<Saved>,
     /// The run that failed, with its seed. `None` if it has no seed, or does not fit the cluster any more.
     exact: Option<(Workload, Seed)>,
@@ -75,6 +77,12 @@ pub(crate) struct Regressions {
     pub(super) failures: Vec<Observed>,
 }
 
+impl Regression {
+    pub(super) fn passed_runs(&self) -> u64 {
+        self.runs.saturating_sub((self.headline.exit_code() == 1).into())
+    }
+}
+
 impl RegressionTest {
     /// Reads a file, or the files in a folder. A finding of one of these `workloads` gets that one's cluster.
     pub(crate) fn read_all(path: &Path, workloads: &[Workload]) -> Result<Vec<Self>> {
@@ -91,7 +99,9 @@ impl RegressionTest {
         let is_of =
             |saved: &Saved| workloads.iter().any(|it| it.name == saved.finding.signature.workload);
         let own = Saved::read_all(dir)?.into_iter().filter(|(_, saved)| is_of(saved));
-        own.map(|(path, _)| Self::read(&path, workloads)).collect()
+        let tests: Vec<Self> =
+            own.map(|(path, _)| Self::read(&path, workloads)).collect::<Result<_>>()?;
+        Ok(tests.into_iter().filter(|test| test.against.is_some()).collect())
     }
 
     fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {
@@ -103,6 +113,13 @@ impl RegressionTest {
         let current =
             record.and_then(|it| workloads.iter().find(|one| one.name == it.signature.workload));
         let mut exact: Table = text.parse()?;
+        // That a simulated cluster passes says nothing about a program of the same name.
+        let current = current.filter(|current| {
+            let own = table(current);
+            ["system", "maelstrom", "http"]
+                .iter()
+                .all(|kind| own.contains_key(*kind) == exact.contains_key(*kind))
+        });
         exact.retain(|name, _| name != "finding" && name != "seed");
         if let Some(toml::Value::String(script)) = exact.get_mut("script") {
             script.push_str("\nlenient");
@@ -148,6 +165,7 @@ impl RegressionTest {
         Ok(Self {
             id: saved.as_ref().map_or_else(stem, Saved::id),
             path: path.to_owned(),
+            against: current.map(|current| current.name.clone()),
             shows: Some(workload.expect).filter(|expect| expect.is_found() && saved.is_none()),
             saved,
             exact,

@@ -8,7 +8,7 @@ use super::examine::Observed;
 use super::known::Entry;
 use super::signature::Signature;
 use super::trend::{Sightings, sightings};
-use super::{Memory, Night, chance, rate};
+use super::{Memory, Night, Regression, chance, rate};
 use crate::campaign::statistics::Estimate;
 use crate::rng::Seed;
 
@@ -171,10 +171,9 @@ pub(super) fn compare(
             (.., None) if regression.is_none() => Status::New,
             _ => Status::BackAgain,
         };
-        // The search of a simulated regression test is one more run like the others.
         let chance = before.filter(|_| seen.is_none()).map(|before| {
-            let runs = night.conclusive_runs_of(&before.signature.workload)
-                + regression.map_or(0, |it| it.runs);
+            let runs = night.passed_runs_of(&before.signature.workload)
+                + regression.map_or(0, Regression::passed_runs);
             chance(rate(before.failures.max(1), before.runs), runs)
         });
         Finding {

@@ -7,7 +7,7 @@ use anyhow::Result;
 use quorate_checker::Cancel;
 
 use super::signature::Signature;
-use super::{Archive, Campaign, FINDINGS, Memory, Night, SUMMARY, Saved};
+use super::{Archive, Campaign, FINDINGS, Memory, Night, Regression, SUMMARY, Saved};
 
 /// When and how often a finding was seen.
 #[derive(Debug, Clone, Copy)]
@@ -42,8 +42,12 @@ pub(crate) fn sightings(nights: &[Night]) -> BTreeMap<String, Sightings<'_>> {
         for (id, one) in all.iter_mut().filter(|(id, _)| night.seen().all(|it| it.id != **id)) {
             one.runs_since += night.runs_of(&one.signature.workload);
             one.nights_since += usize::from(night.runs_of(&one.signature.workload) > 0);
-            one.passes_since +=
-                night.regressions.iter().filter(|it| it.id == *id).map(|it| it.runs).sum::<u64>();
+            one.passes_since += night
+                .regressions
+                .iter()
+                .filter(|it| it.id == *id)
+                .map(Regression::passed_runs)
+                .sum::<u64>();
         }
         for finding in night.seen() {
             let Some(signature) = &finding.signature else { continue };

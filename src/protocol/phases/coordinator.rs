@@ -21,7 +21,7 @@ impl<P: Phased> Pending<P> {
                 Phase::Digest if to != cx.id() => cx.send(to, Message::Digest { op, key }),
                 Phase::Query | Phase::Digest => cx.send(to, Message::Query { op, key }),
                 Phase::Store(state) => {
-                    cx.send(to, Message::Store { op, key, state: state.clone() })
+                    cx.send(to, Message::Store { op, key, state: state.clone() });
                 }
             }
         }

@@ -100,12 +100,17 @@ impl NightReport<'_> {
     /// The regression tests in one clause; `None` if there were none.
     fn regressions(&self) -> Option<String> {
         let tests = &self.night.regressions;
-        let counts = [(0, "passed"), (1, "failed"), (2, "had too few runs")]
-            .into_iter()
-            .filter_map(|(code, what)| {
+        let failed = if self.night.seen().any(|it| it.status.fails()) {
+            "failed"
+        } else {
+            "failed, as is known"
+        };
+        let counts = [(0, "passed"), (1, failed), (2, "had too few runs")].into_iter().filter_map(
+            |(code, what)| {
                 let count = tests.iter().filter(|test| test.headline.exit_code() == code).count();
                 (count > 0).then(|| format!("{count} {what}"))
-            });
+            },
+        );
         (!tests.is_empty()).then(|| counts.collect::<Vec<_>>().join(", "))
     }
 
@@ -134,7 +139,11 @@ impl NightReport<'_> {
                 status.name().to_owned()
             };
             out += &format!("\n{name}: {id}\n");
-            entry(&mut out, "tonight", &sighting(finding));
+            entry(
+                &mut out,
+                if *status == Status::NotSeen { "tonight" } else { "seen" },
+                &sighting(finding),
+            );
             if let (Some(first), Some(last)) = (&finding.first_seen, &finding.last_seen) {
                 entry(
                     &mut out,
@@ -149,8 +158,18 @@ impl NightReport<'_> {
                 entry(&mut out, "regression", &fit(&test.headline.to_string()));
             }
             if status.fails() {
-                if let Some(title) = self.counterexample(finding).lines().next() {
-                    entry(&mut out, "example", &fit(title));
+                let mut lines = self.counterexample(finding).lines();
+                if let Some(title) = lines.next() {
+                    // The failure of a node ends with its log.
+                    let last = lines
+                        .last()
+                        .filter(|_| title.ends_with(':'))
+                        .map(|line| format!(" {}", line.trim()));
+                    entry(
+                        &mut out,
+                        "example",
+                        &fit(&(title.to_owned() + &last.unwrap_or_default())),
+                    );
                 }
                 out.extend(
                     self.command(finding).map(|command| format!("reproduce    {command}\n")),
