@@ -29,6 +29,9 @@ const CONFIDENCE: f64 = 0.99;
 const REAL_RUNS_MIN: u64 = 3;
 /// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
 const SIMULATED_RUNS: (u64, u64) = (20, 1000);
+/// The most runs that are started for each conclusive one. Some variants of every workload test nothing.
+const SIMULATED_ATTEMPTS: u64 = 10;
+const REAL_ATTEMPTS: u64 = 2;
 
 const FILE: &str = "regressions.json";
 const FORMAT: Format = Format { name: "the results of regression tests", version: 1, earlier: &[] };
@@ -246,7 +249,7 @@ impl RegressionTest {
             }
         }
         let ((first, ops), base, mut passed) = (self.trial(), &self.workload, 0);
-        for trial in 0..attempts(runs) {
+        for trial in 0..runs * SIMULATED_ATTEMPTS {
             let seed = Seed(first.0.wrapping_add(trial));
             let done = (passed < runs)
                 .then(|| run_trial(base, 0, trial, seed, ops, Search::Guided, cancel));
@@ -274,7 +277,10 @@ impl RegressionTest {
     ) -> Result<(u64, Option<Observed>)> {
         let seed = self.exact.as_ref().map_or(self.trial().0, |(_, seed)| *seed);
         let (mut passed, mut begun) = (0, 0);
-        while passed < runs && begun < attempts(runs) && !live.cancel.is_requested() {
+        while passed < runs
+            && begun < (runs + 1).saturating_mul(REAL_ATTEMPTS)
+            && !live.cancel.is_requested()
+        {
             let jobs = (live.jobs as u64).min(runs - passed);
             let dirs: Vec<PathBuf> =
                 (begun..begun + jobs).map(|nth| dir.join(format!("{}-{nth}", self.id))).collect();
@@ -313,11 +319,6 @@ impl RegressionTest {
         }
         Ok((passed, None))
     }
-}
-
-/// The most runs that are started for this many conclusive ones. Some variants of every workload test nothing.
-fn attempts(runs: u64) -> u64 {
-    runs.saturating_mul(2).saturating_add(2)
 }
 
 impl Regressions {
