@@ -122,7 +122,11 @@ fn only_what_is_listed_is_accepted_and_only_within_its_limits() {
     );
     assert!(read(&shell, "j.xml").contains("failures=\"0\" errors=\"0\" skipped=\"2\""));
     // A known finding does not make an incomplete night pass.
-    shell.quorate(&format!("{NIGHT} --runs 1000000 --time-limit 300ms --known known.toml")).ends(2);
+    shell
+        .quorate(&format!(
+            "{NIGHT} --runs 1000000 --seed-from 1 --time-limit 300ms --known known.toml"
+        ))
+        .ends(2);
     shell.write("w.toml", "");
     shell.quorate(&format!("{NIGHT} --runs 4 --seed-from 1")).ends(0);
     shell.write("w.toml", BUG);

@@ -49,7 +49,9 @@ fn every_file_of_a_finding_fails_alone_and_passes_once_the_messages_differ() {
     let out = shell.quorate("regress night --junit j.xml").ends(0).out;
     assert!(out.contains("passed 20 runs"), "{out}");
     shell.quorate("regress night --against w.toml").ends(1);
-    shell.quorate("regress night --time-limit 1ns").ends(2);
+    let saved = fs::read_to_string(shell.path(&all[2])).expect("it is readable");
+    shell.write("rare.toml", saved.replace("\nruns = 1\n", "\nruns = 1000\n"));
+    assert!(shell.quorate("regress rare.toml --time-limit 1ms").ends(2).out.contains("1000"));
     // A finding in the user's folder fails a night that would not have seen it.
     shell
         .quorate("torture w.toml --runs 1 --ops 1 --regressions night/findings --store next")

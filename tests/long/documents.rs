@@ -113,7 +113,7 @@ fn the_workload_reference_is_a_valid_workload() {
     let blocks = text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
     for block in blocks {
         let file = File::parse(&path, block).expect("valid TOML");
-        file.resolve().expect("a valid workload");
+        file.resolve_to_run().expect("a valid workload");
     }
 }
 
