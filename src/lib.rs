@@ -34,8 +34,8 @@
 //! | [`timing`] | latencies of operations, measured from their scheduled start, and how many succeeded between faults | |
 //! | [`run`] | executes one run: generates operations, passes them to the world, and records them | check the history |
 //! | [`judge`] | the headline of a run, and its evidence | |
+//! | [`store`] | run directories, dates, and files that are replaced atomically | |
 //! | [`campaign`] | many runs that answer one question | |
-//! | [`store`] | run directories | |
 //! | [`report`] | results as text, JSON, HTML and SVG | recompute verdicts |
 //! | [`export`] | histories for external tools: tables of operations, and trace events | interpret histories |
 //! | [`serve`] | a local website of the runs in a store | write, or follow paths out of the store |
