@@ -68,6 +68,7 @@ mod shape;
 mod staleness;
 mod stream;
 mod tested;
+pub mod text;
 mod transactions;
 mod value;
 mod verdict;

@@ -58,7 +58,7 @@ impl Source {
         let is_large = size >= LARGE_BYTES && metadata.is_ok_and(|metadata| metadata.is_file());
         let events = if is_large && reader.has_parts() {
             let input = Decoded::new(counting(open(path)?)).with_context(in_file)?;
-            Events::InBlocks(Blocks::new(input, format))
+            Events::InBlocks(Blocks::new(input.for_blocks(), format))
         } else {
             Events::OneByOne(Box::new(reader))
         };

@@ -1,4 +1,4 @@
-//! Transparent decoding of gzip and zstd, and of UTF-16 as written by Windows.
+//! Transparent decoding of gzip and zstd, and of the encodings of text.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -6,67 +6,89 @@ use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-/// A reader that decodes gzip, zstd and UTF-16 and passes on all other input unchanged.
-pub struct Decoded<R: BufRead>(Coding<R>);
+use crate::text::Utf8;
 
-enum Coding<R: BufRead> {
+/// The largest window that `zstd --long` writes.
+const WINDOW_BYTES_MAX: u64 = 2 << 30;
+
+/// A reader that decompresses gzip and zstd, and converts text to UTF-8. A binary history is passed on unchanged.
+pub struct Decoded<R: BufRead>(Utf8<Decompressed<R>>);
+
+enum Decompressed<R: BufRead> {
     None(R),
     Gzip(Box<BufReader<MultiGzDecoder<R>>>),
     Zstd(Box<BufReader<Zstd<R>>>),
-    Utf16(Box<BufReader<Utf16<R>>>),
 }
 
 impl<R: BufRead> Decoded<R> {
-    /// Detects the encoding from the first bytes.
+    /// Detects the compression from the first bytes.
     ///
     /// # Errors
     /// If the first bytes cannot be read.
     pub fn new(mut input: R) -> io::Result<Self> {
-        let utf16 = |input, is_little| {
-            Coding::Utf16(Box::new(BufReader::new(Utf16 { input, is_little, rest: Vec::new() })))
-        };
-        Ok(Self(match input.fill_buf()? {
-            [0x1f, 0x8b, ..] => Coding::Gzip(Box::new(BufReader::with_capacity(
+        Ok(Self(Utf8::new(match input.fill_buf()? {
+            [0x1f, 0x8b, ..] => Decompressed::Gzip(Box::new(BufReader::with_capacity(
                 1 << 18,
                 MultiGzDecoder::new(input),
             ))),
             // A frame with data, or one to skip.
             [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
-                Coding::Zstd(Box::new(BufReader::new(Zstd { input, frame: FrameDecoder::new() })))
+                let zstd = Zstd { input, frame: FrameDecoder::new(), window: Window::default() };
+                Decompressed::Zstd(Box::new(BufReader::new(zstd)))
             }
-            // A byte-order mark, or a bracket in two bytes.
-            [0xff, 0xfe, ..] | [b'{' | b'[' | b'(', 0, ..] => utf16(input, true),
-            [0xfe, 0xff, ..] | [0, b'{' | b'[' | b'(', ..] => utf16(input, false),
-            _ => Coding::None(input),
-        }))
+            _ => Decompressed::None(input),
+        })))
+    }
+
+    /// Leaves Windows-1252 as it is, for [`Blocks`](super::Blocks), which converts it on all cores.
+    #[must_use]
+    pub fn for_blocks(mut self) -> Self {
+        self.0.converts_bytes = false;
+        self
     }
 }
 
 impl<R: BufRead> BufRead for Decoded<R> {
     #[inline]
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
-        match &mut self.0 {
-            Coding::None(input) => input.fill_buf(),
-            Coding::Gzip(input) => input.fill_buf().map_err(|error| damaged(&error)),
-            Coding::Zstd(input) => input.fill_buf().map_err(|error| damaged(&error)),
-            Coding::Utf16(input) => input.fill_buf(),
-        }
+        self.0.fill_buf()
     }
 
     #[inline]
     fn consume(&mut self, count: usize) {
-        match &mut self.0 {
-            Coding::None(input) => input.consume(count),
-            Coding::Gzip(input) => input.consume(count),
-            Coding::Zstd(input) => input.consume(count),
-            Coding::Utf16(input) => input.consume(count),
-        }
+        self.0.consume(count);
     }
 }
 
 impl<R: BufRead> Read for Decoded<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if let Coding::None(input) = &mut self.0 {
+        self.0.read(buffer)
+    }
+}
+
+impl<R: BufRead> BufRead for Decompressed<R> {
+    #[inline]
+    fn fill_buf(&mut self) -> io::Result<&[u8]> {
+        match self {
+            Self::None(input) => input.fill_buf(),
+            Self::Gzip(input) => input.fill_buf().map_err(damaged),
+            Self::Zstd(input) => input.fill_buf().map_err(damaged),
+        }
+    }
+
+    #[inline]
+    fn consume(&mut self, count: usize) {
+        match self {
+            Self::None(input) => input.consume(count),
+            Self::Gzip(input) => input.consume(count),
+            Self::Zstd(input) => input.consume(count),
+        }
+    }
+}
+
+impl<R: BufRead> Read for Decompressed<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if let Self::None(input) = self {
             return input.read(buffer);
         }
         let count = self.fill_buf()?.read(buffer)?;
@@ -75,7 +97,10 @@ impl<R: BufRead> Read for Decoded<R> {
     }
 }
 
-fn damaged(error: &io::Error) -> io::Error {
+fn damaged(error: io::Error) -> io::Error {
+    if error.kind() == io::ErrorKind::OutOfMemory {
+        return error;
+    }
     io::Error::new(error.kind(), format!("the compressed file is damaged or truncated ({error})"))
 }
 
@@ -83,6 +108,33 @@ fn damaged(error: &io::Error) -> io::Error {
 struct Zstd<R> {
     input: R,
     frame: FrameDecoder,
+    window: Window,
+}
+
+/// An upper bound on the bytes that the decoder holds back.
+#[derive(Default)]
+struct Window {
+    bytes: usize,
+}
+
+impl Window {
+    /// Adds a block. The decoder panics if it cannot double its buffer, so that much memory is tried first.
+    fn grow(&mut self) -> io::Result<()> {
+        const BLOCK_BYTES_MAX: usize = 128 << 10;
+        self.bytes = self.bytes.saturating_add(BLOCK_BYTES_MAX);
+        let next = self.bytes.saturating_mul(2);
+        let doubles = self.bytes.is_power_of_two() && next as u64 <= WINDOW_BYTES_MAX;
+        let mut tried = Vec::<u8>::new();
+        if doubles && tried.try_reserve_exact(next + 4 * BLOCK_BYTES_MAX).is_err() {
+            let problem = format!(
+                "not enough memory for a zstd window of {} MiB; expected a file compressed without --long",
+                next >> 20
+            );
+            return Err(io::Error::new(io::ErrorKind::OutOfMemory, problem));
+        }
+        std::hint::black_box(tried);
+        Ok(())
+    }
 }
 
 impl<R: BufRead> Read for Zstd<R> {
@@ -93,6 +145,9 @@ impl<R: BufRead> Read for Zstd<R> {
             if !frame.is_finished() {
                 let one = BlockDecodingStrategy::UptoBlocks(1);
                 frame.decode_blocks(&mut *input, one).map_err(io::Error::other)?;
+                if frame.can_collect() == 0 {
+                    self.window.grow()?;
+                }
                 continue;
             }
             let stored = frame.get_checksum_from_data();
@@ -102,7 +157,17 @@ impl<R: BufRead> Read for Zstd<R> {
             if input.fill_buf()?.is_empty() {
                 return Ok(0);
             }
+            // A decoder that is used again reserves its whole window at once.
+            (*frame, self.window) = (FrameDecoder::new(), Window::default());
+            frame.set_max_window_size(WINDOW_BYTES_MAX);
             match frame.reset(&mut *input) {
+                Err(FrameDecoderError::WindowSizeTooBig { requested, .. }) => {
+                    let problem = format!(
+                        "a zstd window of {} MiB; expected at most 2 GiB, as with --long=31",
+                        requested >> 20
+                    );
+                    return Err(io::Error::new(io::ErrorKind::OutOfMemory, problem));
+                }
                 Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
                     length,
                     ..
@@ -116,47 +181,5 @@ impl<R: BufRead> Read for Zstd<R> {
             }
         }
         frame.read(buffer)
-    }
-}
-
-/// Converts UTF-16 to UTF-8.
-struct Utf16<R> {
-    input: R,
-    is_little: bool,
-    /// The rest of a character that did not fit into the buffer.
-    rest: Vec<u8>,
-}
-
-impl<R: BufRead> Utf16<R> {
-    /// The next code unit. Half a unit at the end of the file is ignored.
-    fn unit(&mut self) -> io::Result<Option<u16>> {
-        let mut pair = [0; 2];
-        match self.input.read_exact(&mut pair) {
-            Ok(()) if self.is_little => Ok(Some(u16::from_le_bytes(pair))),
-            Ok(()) => Ok(Some(u16::from_be_bytes(pair))),
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-
-    fn character(&mut self) -> io::Result<Option<char>> {
-        let Some(first) = self.unit()? else { return Ok(None) };
-        let is_half = (0xd800..0xdc00).contains(&first);
-        let units = [Some(first), if is_half { self.unit()? } else { None }];
-        let next = char::decode_utf16(units.into_iter().flatten()).next();
-        Ok(next.map(|decoded| decoded.unwrap_or(char::REPLACEMENT_CHARACTER)))
-    }
-}
-
-impl<R: BufRead> Read for Utf16<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.rest.len() < buffer.len() {
-            let Some(character) = self.character()? else { break };
-            self.rest.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
-        }
-        let count = self.rest.len().min(buffer.len());
-        buffer[..count].copy_from_slice(&self.rest[..count]);
-        self.rest.drain(..count);
-        Ok(count)
     }
 }

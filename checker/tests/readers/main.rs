@@ -4,6 +4,7 @@
 mod formats;
 mod keys;
 mod random;
+mod text;
 
 use expect_test::{Expect, expect};
 use quorate_checker::{
@@ -57,7 +58,9 @@ fn files_that_are_not_histories() {
     );
     error(
         [INVOKE.as_bytes(), b"\n\xff\xfe\n"].concat(),
-        &expect!["line 2: not UTF-8 text: byte 0xff; expected a text file"],
+        &expect![[
+            r#"line 2: column 1: expected value; expected one JSON object per line, such as {"process":3,"type":"invoke","f":"write","key":"x","value":7}"#
+        ]],
     );
 }
 
