@@ -21,6 +21,9 @@ use crate::workload::Expectation;
 const PART_BITS: u32 = 6;
 /// Number of states expanded before their successors are compared with the known states.
 const BATCH: usize = 1 << 14;
+/// Up to this many nodes, `BATCH` and `STATE_BYTES` apply as they are. Both the size of a state and the number of its
+/// successors grow with the nodes.
+const FEW_NODES: usize = 5;
 /// Estimated memory per state beyond what it shares with others: about one changed node.
 const STATE_BYTES: usize = size_of::<Node>() + 1_000;
 
@@ -101,7 +104,7 @@ impl<'q> Exploration<'q> {
                 return End::OutOf("depth");
             }
             let mut next = Vec::new();
-            for batch in level.chunks(BATCH) {
+            for batch in level.chunks((BATCH * FEW_NODES.pow(2) / self.nodes().pow(2)).max(1)) {
                 let reached = self.expand(batch);
                 if self.cancel.is_requested() {
                     return End::Stopped;
@@ -205,13 +208,18 @@ impl<'q> Exploration<'q> {
         None
     }
 
+    /// The number of nodes by which batches and estimates are scaled.
+    fn nodes(&self) -> usize {
+        usize::from(self.setting.config.n).max(FEW_NODES)
+    }
+
     fn bound_met(&self, open: usize) -> Option<&'static str> {
         let bounds = &self.setting.question.bounds;
         // Each slot of a hash set takes 8 bytes and 1 control byte.
         let known: usize = self.known.iter().map(|part| part.capacity() * 9).sum();
         if self.proof.states > bounds.states {
             Some("states")
-        } else if (known + open * STATE_BYTES) as u64 > bounds.memory {
+        } else if (known + open * STATE_BYTES * self.nodes() / FEW_NODES) as u64 > bounds.memory {
             Some("memory")
         } else {
             None

@@ -1,6 +1,7 @@
 //! 64-bit fingerprints of states, equal for states that differ only in a permutation of the nodes.
 
 use std::hash::{Hash, Hasher};
+use std::ops::Range;
 
 use super::state::State;
 use crate::protocol::NodeId;
@@ -18,6 +19,20 @@ struct Renamed<'a>(&'a [NodeId]);
 
 /// Distinguishes one node from all others, which are treated as identical.
 struct SeenFrom(NodeId);
+
+/// Knows of each node only its colour.
+struct Coloured<'a>(&'a [u64]);
+
+impl Naming for Coloured<'_> {
+    fn node(&self, node: u16) -> u64 {
+        self.0.get(usize::from(node)).copied().unwrap_or(node.into())
+    }
+
+    fn set(&self, nodes: u64) -> u64 {
+        let members = self.0.iter().enumerate().filter(|(node, _)| nodes >> node & 1 == 1);
+        members.map(|(_, colour)| *colour).fold(0, u64::wrapping_add)
+    }
+}
 
 impl Naming for Renamed<'_> {
     fn node(&self, node: u16) -> u64 {
@@ -102,40 +117,72 @@ impl<N: Naming> Hasher for Namer<'_, N> {
     }
 }
 
-/// The fingerprint of a state. If the nodes are `alike`, it is the same for all permutations of them.
+/// The fingerprint of a state. If the nodes are `alike`, it is the same for permutations of them.
+///
+/// Nodes are put into a canonical order by individualisation and refinement (McKay, "Practical graph isomorphism",
+/// 1981), without backtracking, so the time is polynomial. The result is always the fingerprint of some permutation of
+/// the state. So if the order is not canonical, a state is explored twice, but none is missed.
 pub(super) fn fingerprint(state: &State, n: u16, alike: bool) -> u64 {
     let mut order: Vec<NodeId> = (0..n).collect();
     if !alike {
-        return named(state, &order);
+        return whole(state, n, &Renamed(&order));
     }
-    // A colour does not depend on node ids, so sorting by colour gives a canonical order, except among nodes of the
-    // same colour: all orders of those are tried, and the lowest fingerprint wins.
-    let colours: Vec<u64> = order.iter().map(|node| colour(state, *node)).collect();
-    order.sort_by_key(|node| colours[usize::from(*node)]);
-    let mut least = u64::MAX;
-    each_order(&mut order, 0, &colours, &mut |order| {
-        let mut names = vec![0; order.len()];
-        for (name, node) in (0..).zip(order) {
-            names[usize::from(*node)] = name;
+    let mut colours: Vec<u64> = order.iter().map(|node| colour(state, *node)).collect();
+    let mut from = 0;
+    loop {
+        order[from..].sort_by_key(|node| colours[usize::from(*node)]);
+        let hash = in_order(state, &order);
+        let is_tied = |a: &NodeId, b: &NodeId| colours[usize::from(*a)] == colours[usize::from(*b)];
+        let mut classes = order[from..].chunk_by(is_tied);
+        let unsettled = classes.find(|class| {
+            let is_settled = is_symmetric(state, &order, from..from + class.len(), hash);
+            from += if is_settled { class.len() } else { 0 };
+            !is_settled
+        });
+        let Some(class) = unsettled else { return hash };
+        if !refine(state, class, &mut colours) {
+            // No colour tells these nodes apart, so any of them can come first.
+            colours[usize::from(class[0])] = mix(0, from as u64);
+            from += 1;
         }
-        least = least.min(named(state, &names));
-    });
-    least
+    }
 }
 
-/// Calls `see` with every permutation of `order[from..]` that only swaps nodes of the same colour.
-fn each_order(order: &mut [NodeId], from: usize, colours: &[u64], see: &mut impl FnMut(&[NodeId])) {
-    if from == order.len() {
-        return see(order);
-    }
-    let colour = colours[usize::from(order[from])];
-    for other in from..order.len() {
-        if colours[usize::from(order[other])] == colour {
-            order.swap(from, other);
-            each_order(order, from + 1, colours, see);
-            order.swap(from, other);
+/// Whether every order of the nodes at these places gives the same `hash`. A swap and a rotation generate all orders.
+fn is_symmetric(state: &State, order: &[NodeId], places: Range<usize>, hash: u64) -> bool {
+    let survives = |count: usize| {
+        let mut order = order.to_vec();
+        order[places.clone()][..count].rotate_left(1);
+        in_order(state, &order) == hash
+    };
+    places.len() < 2 || survives(2) && (places.len() == 2 || survives(places.len()))
+}
+
+/// Recolours the nodes of a class by how the state looks from each. Returns whether that splits the class.
+fn refine(state: &State, class: &[NodeId], colours: &mut [u64]) -> bool {
+    let n = colours.len() as u16;
+    let seen_from = |node: &NodeId| {
+        let mut colours = colours.to_vec();
+        colours[usize::from(*node)] = mix(colours[usize::from(*node)], 1);
+        whole(state, n, &Coloured(&colours))
+    };
+    let refined: Vec<u64> = class.iter().map(seen_from).collect();
+    let is_split = refined.iter().any(|colour| *colour != refined[0]);
+    if is_split {
+        for (node, colour) in class.iter().zip(refined) {
+            colours[usize::from(*node)] = colour;
         }
     }
+    is_split
+}
+
+/// The fingerprint with nodes renumbered by their place in `order`.
+fn in_order(state: &State, order: &[NodeId]) -> u64 {
+    let mut names = vec![0; order.len()];
+    for (name, node) in (0..).zip(order) {
+        names[usize::from(*node)] = name;
+    }
+    whole(state, order.len() as u16, &Renamed(&names))
 }
 
 /// A hash of a node's state and messages that does not depend on node ids.
@@ -145,11 +192,10 @@ fn colour(state: &State, node: NodeId) -> u64 {
     mix(Namer::hash(naming, &state.scheduler.machine(node)), messages)
 }
 
-/// The fingerprint with nodes renamed to `names`.
-fn named(state: &State, names: &[NodeId]) -> u64 {
-    let naming = &Renamed(names);
-    let machine = |node: usize| Namer::hash(naming, &state.scheduler.machine(node as NodeId));
-    let machines = (0..names.len()).map(machine).fold(0, u64::wrapping_add);
+/// A hash of the whole state.
+fn whole(state: &State, n: u16, naming: &impl Naming) -> u64 {
+    let machine = |node: NodeId| Namer::hash(naming, &state.scheduler.machine(node));
+    let machines = (0..n).map(machine).fold(0, u64::wrapping_add);
     let waiting = state.scheduler.waiting().map(|waiting| Namer::hash(naming, &waiting));
     let waiting = waiting.fold(0, u64::wrapping_add);
     let rest = Namer::hash(naming, &(&state.story, &state.left, state.scheduler.timers()));
@@ -163,4 +209,58 @@ fn envelopes(state: &State, naming: &impl Naming) -> u64 {
         mix(Namer::hash(naming, envelope), answers.fold(0, u64::wrapping_add))
     };
     state.scheduler.wire().iter().zip(&state.earlier).map(each).fold(0, u64::wrapping_add)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, VecDeque};
+    use std::path::Path;
+
+    use super::super::state::Setting;
+    use super::super::{Bounds, ExplorationPlan};
+    use super::*;
+    use crate::workload::File;
+
+    fn least_of_all_orders(state: &State, order: &mut [NodeId], from: usize) -> u64 {
+        let each = (from..order.len()).map(|other| {
+            order.swap(from, other);
+            let least = least_of_all_orders(state, order, from + 1);
+            order.swap(from, other);
+            least
+        });
+        each.min().unwrap_or_else(|| in_order(state, order))
+    }
+
+    #[test]
+    fn fingerprints_are_equal_exactly_if_some_permutation_makes_the_states_equal() {
+        for (protocol, n) in [("abd", 3), ("abd", 4), ("lww", 4), ("gifford", 4)] {
+            let text = format!("[cluster]\nprotocol = '{protocol}'\nnodes = {n}\n");
+            let workload = File::parse(Path::new("test"), &text).unwrap().resolve().unwrap();
+            let bounds = Bounds {
+                crashes: 1,
+                duplicates: 0,
+                skews: 0,
+                timers: 2,
+                depth: None,
+                states: 0,
+                memory: 0,
+            };
+            let plan = ExplorationPlan::new(&workload, 1, 1, 1, bounds);
+            let setting = Setting::new(&plan);
+            let (mut ours, mut exact) = (BTreeMap::new(), BTreeMap::new());
+            let mut open = VecDeque::from([State::first(&setting)]);
+            let mut count = 0;
+            while let Some(state) = open.pop_front().filter(|_| count < 1500) {
+                count += 1;
+                let found = fingerprint(&state, n, true);
+                let least = least_of_all_orders(&state, &mut (0..n).collect::<Vec<_>>(), 0);
+                let is_new = !ours.contains_key(&found);
+                assert_eq!(*ours.entry(found).or_insert(least), least, "{protocol}: merged");
+                assert_eq!(*exact.entry(least).or_insert(found), found, "{protocol}: apart");
+                let moves = if is_new { state.moves(&setting) } else { Vec::new() };
+                open.extend(moves.into_iter().map(|way| state.after(way, &setting, &mut |_| {}).0));
+            }
+            assert!(ours.len() > 50 && 2 * ours.len() < count, "{} of {count}", ours.len());
+        }
+    }
 }
