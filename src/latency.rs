@@ -4,6 +4,7 @@
 //! the same result on every machine, since the tables are computed with `libm` rather than the platform's math library.
 
 mod measured;
+mod table;
 
 use std::fmt;
 use std::str::FromStr;

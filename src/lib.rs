@@ -9,6 +9,7 @@
 //! |---|---|---|
 //! | [`version`] | the version of this program, and the commit that it was built from | |
 //! | [`feature`] | the error for a cargo feature that this build lacks | |
+//! | [`text`] | users' text files, in any encoding and letter case | know what they mean |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
 //! | [`latency`] | distributions of latencies | |
@@ -73,6 +74,7 @@ pub mod serve;
 pub mod setup;
 pub mod store;
 pub mod systems;
+pub mod text;
 pub mod time;
 pub mod timing;
 pub mod topology;

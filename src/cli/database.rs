@@ -89,13 +89,13 @@ fn read(path: &PathBuf) -> Result<(String, String)> {
         // A list of settings makes a deployment of the same files several times.
         static INPUT: OnceLock<String> = OnceLock::new();
         let read =
-            || std::io::read_to_string(std::io::stdin()).map(|text| INPUT.get_or_init(|| text));
+            || crate::text::read_from(std::io::stdin()).map(|text| INPUT.get_or_init(|| text));
         INPUT.get().map_or_else(read, Ok).cloned()
     } else {
-        std::fs::read_to_string(path)
+        crate::text::read(path)
     };
     let text = text.with_context(|| format!("cannot read {name}"))?;
-    Ok((name, text.replace("\r\n", "\n").replace('\r', "\n")))
+    Ok((name, text))
 }
 
 /// Help on the settings of all supported databases.

@@ -18,8 +18,9 @@ use crate::deployment::{Deployment, is_deployment};
 use crate::promise::weaknesses;
 use crate::protocol::{Configuration, Protocol};
 use crate::quorum::{
-    Explanation, Failures, Goal, Limits, Names, NodeProperties, NodeSet, Outcome, ReadFraction,
-    ReadWriteSystem, Search, StrategyRequirements, Subject, Weaknesses, Zone, quorum_size, search,
+    Explanation, Failures, Goal, Limits, NODES_MAX, Names, NodeProperties, NodeSet, Outcome,
+    ReadFraction, ReadWriteSystem, Search, StrategyRequirements, Subject, Weaknesses, Zone,
+    quorum_size, search,
 };
 use crate::report::{
     drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
@@ -178,7 +179,7 @@ struct StrategyArgs {
 /// The search for a quorum system.
 #[derive(Debug, Clone, Args)]
 struct SearchArgs {
-    /// Find the best quorum system for these nodes, instead of explaining a given one.
+    /// Find the best quorum system for so many nodes, or for those with these names, instead of explaining a given one.
     #[arg(long, value_name = "NODES", value_delimiter = ',', conflicts_with_all = ["n", "reads", "quorums"])]
     search: Vec<String>,
     /// Number of failures that the quorum system must tolerate.
@@ -286,6 +287,14 @@ impl SystemArgs {
 
 /// Parses distinct names.
 fn named(names: &[String], option: &str) -> Result<Names> {
+    if let [count] = names
+        && !count.is_empty()
+        && count.bytes().all(|byte| byte.is_ascii_digit())
+    {
+        let count = count.parse().ok().filter(|count| (1..=NODES_MAX).contains(count));
+        let expected = || format!("{option}: expected 1 to {NODES_MAX} nodes, or their names");
+        return count.map(Names::numbered).with_context(expected);
+    }
     let mut known = Names::default();
     for name in names {
         if known.find(name).is_some() {
@@ -405,7 +414,9 @@ fn zones(given: &[String], names: &Names) -> Result<Vec<Zone>> {
         let nodes: NodeSet = nodes.collect::<Result<Vec<usize>>>()?.into_iter().collect();
         Ok(Zone { name: name.to_owned(), nodes })
     };
-    given.iter().map(zone).collect()
+    let zones: Vec<Zone> = given.iter().map(zone).collect::<Result<_>>()?;
+    crate::text::warn_of_near_duplicates("zones", zones.iter().map(|zone| zone.name.as_str()));
+    Ok(zones)
 }
 
 impl SearchArgs {
@@ -476,7 +487,7 @@ impl ExplainArgs {
         if System::named(name).is_some() || !is_file {
             return self.deployment(Some(name), &self.database);
         }
-        if path.is_file() && std::fs::read_to_string(path).is_ok_and(|text| is_deployment(&text)) {
+        if path.is_file() && crate::text::read(path).is_ok_and(|text| is_deployment(&text)) {
             let mut database = self.database.clone();
             database.from.push(path.to_owned());
             return self.deployment(None, &database);

@@ -7,12 +7,14 @@ use anyhow::{Context, Error, Result, bail};
 use crate::latency::LatencyMatrix;
 use crate::protocol::NodeId;
 use crate::quorum::{NodeSet, Zone};
+use crate::text::{self, warn_once};
+use crate::topology::some_of;
 use crate::workload::Workload;
 
 /// Reads a file of round-trip times.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {
     let in_file = || path.display().to_string();
-    let text = std::fs::read_to_string(path).with_context(in_file)?;
+    let text = text::read(path).with_context(in_file)?;
     LatencyMatrix::read(&text).with_context(in_file)
 }
 
@@ -36,8 +38,10 @@ pub(super) fn apply(
     // The table may be about data centres instead of nodes.
     let names: Vec<String> = (0..workload.node_names.len()).map(data_centre).collect();
     let links = measured.links(&names).map_err(Error::msg).with_context(in_file)?;
+    let places = measured.zones(&names).map_err(Error::msg)?;
+    check_complete(path, measured, &places, is_of_nodes)?;
     let mut zones: Vec<Zone> = Vec::new();
-    for (node, name) in measured.zones(&names).map_err(Error::msg)?.into_iter().enumerate() {
+    for (node, name) in places.into_iter().enumerate() {
         let nodes: NodeSet = std::iter::once(node).collect();
         match zones.iter_mut().find(|zone| zone.name == name) {
             Some(zone) => zone.nodes = zone.nodes.union(nodes),
@@ -48,4 +52,33 @@ pub(super) fn apply(
     workload.sim.network.links =
         links.map(|(from, to, time)| (from as NodeId, to as NodeId, time)).collect();
     Ok(if zones.len() > 1 { zones } else { Vec::new() })
+}
+
+/// Refuses a table that lacks the time between two zones, since no default is near it. Warns of other links that it
+/// lacks: a table of nodes may list only the slow ones.
+fn check_complete(
+    path: &Path,
+    measured: &LatencyMatrix,
+    zones: &[&str],
+    is_of_nodes: bool,
+) -> Result<()> {
+    const DEFAULT: &str = "these links keep the default latency of the workload's network";
+    let (path, lacking) = (path.display(), measured.unmeasured(zones));
+    if !lacking.between.is_empty() {
+        let pairs: Vec<String> = lacking.between.iter().map(|pair| pair.join(" and ")).collect();
+        let problem = format!("{path}: no time between {}", some_of(&pairs));
+        if !is_of_nodes {
+            bail!("{problem}; expected a time for every two zones that have nodes");
+        }
+        warn_once(&format!("{problem}: {DEFAULT}"));
+    }
+    if !lacking.within.is_empty() {
+        let taken = lacking.like.map(|zone| format!("these links take the times within {zone}"));
+        let zones = some_of(&lacking.within);
+        warn_once(&format!(
+            "{path}: no time within {zones}: {}",
+            taken.as_deref().unwrap_or(DEFAULT)
+        ));
+    }
+    Ok(())
 }

@@ -39,10 +39,13 @@ pub fn is_deployment(text: &str) -> bool {
     let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
     let mut fields =
         lines.take_while(|line| !line.starts_with('[')).filter_map(|line| line.split_once('='));
-    fields.any(|(name, value)| name.trim() == "system" && value.trim().starts_with(['"', '\'']))
+    fields.any(|(name, value)| {
+        name.trim().eq_ignore_ascii_case("system") && value.trim().starts_with(['"', '\''])
+    })
 }
 
 pub(super) fn read(path: &str, text: &str) -> Result<Deployment, String> {
+    let text = &crate::text::with_lower_case_keys(text);
     let at = |offset: usize, problem: &str| {
         let line = text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1;
         format!("{path}:{line}: {problem}")

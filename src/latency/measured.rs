@@ -1,24 +1,20 @@
-//! Measured latencies: a table of round-trip times, as CSV.
+//! Measured latencies between nodes or zones, and the links that they apply to.
 
 use std::collections::BTreeMap;
 
-use csv::{ReaderBuilder, StringRecord};
-
-use super::Latency;
+use super::{Latency, table};
+use crate::text::{folded, warn_once};
 use crate::time::Nanos;
-
-/// A one-way latency is half the round-trip time.
-const WAYS: f64 = 2.0;
-/// The longest round-trip time accepted, in nanoseconds.
-const LONGEST: f64 = 3.6e12;
 
 /// Measured one-way latencies between nodes or zones.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct LatencyMatrix {
     /// Latencies of links that are not listed in `links`.
     all: Vec<Nanos>,
-    /// Latencies of individual links, by the names of both ends.
+    /// Latencies of individual links, by the [`folded`] names of both ends.
     links: BTreeMap<(String, String), Vec<Nanos>>,
+    /// The first spelling of each folded name.
+    spellings: BTreeMap<String, String>,
 }
 
 /// An error in a table of latencies.
@@ -29,17 +25,14 @@ pub struct MeasuredError {
     problem: String,
 }
 
-const FORMS: &str = "expected a header `rtt_ms` (times of any link), `from,to,rtt_ms` (times per link), or \
-                     `rtt_ms,ZONE,ZONE,…` (a row of times per zone); the units _us, _ns and _s work as well";
-
-/// The layout of a table, as its header declares it.
-enum Form {
-    /// One round-trip time per line.
-    Times,
-    /// Both ends of a link and its round-trip time.
-    Links,
-    /// The name of a zone, and its round-trip time to each of these zones.
-    Matrix(Vec<String>),
+/// The pairs of nodes or zones that are needed, but not in a table.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Unmeasured<'a> {
+    pub(crate) between: Vec<[&'a str; 2]>,
+    /// Zones with several nodes, but without a time of their own.
+    pub(crate) within: Vec<&'a str>,
+    /// The zone whose time these take, if any has one.
+    pub(crate) like: Option<&'a str>,
 }
 
 impl LatencyMatrix {
@@ -48,50 +41,35 @@ impl LatencyMatrix {
     /// # Errors
     /// If the table is malformed, with the line and what was expected.
     pub fn read(text: &str) -> Result<Self, MeasuredError> {
-        let mut reader =
-            ReaderBuilder::new().trim(csv::Trim::All).flexible(true).from_reader(text.as_bytes());
-        let header = reader.headers().map_err(|error| broken(&error))?.clone();
-        let (form, unit) = form(&header)
-            .ok_or_else(|| wrong(1, format!("found `{}`; {FORMS}", joined(&header))))?;
         let mut measured = Self::default();
-        for record in reader.records() {
-            let record = record.map_err(|error| broken(&error))?;
-            let line = record.position().map_or(0, csv::Position::line);
-            measured.take(&form, unit, &record).map_err(|problem| wrong(line, problem))?;
-        }
-        if measured.all.is_empty() && measured.links.is_empty() {
-            return Err(wrong(2, "no times; expected at least one".to_owned()));
-        }
+        let read = table::read(text, |sample| match sample.ends {
+            Some(ends) => {
+                let ends = ends.map(|name| measured.fold(name)).into();
+                measured.links.entry(ends).or_default().push(sample.time);
+            }
+            None => measured.all.push(sample.time),
+        });
+        read.map_err(|mut error| {
+            let line = std::mem::take(&mut error.line);
+            MeasuredError { line, problem: error.to_string() }
+        })?;
         Ok(measured)
     }
 
-    fn take(&mut self, form: &Form, unit: f64, record: &StringRecord) -> Result<(), String> {
-        let fields: Vec<&str> = record.iter().collect();
-        match (form, fields.as_slice()) {
-            (Form::Times, [time]) => self.all.push(one_way(time, unit)?),
-            (Form::Links, [from, to, time]) => self.add(from, to, one_way(time, unit)?),
-            (Form::Matrix(names), [from, times @ ..]) if times.len() == names.len() => {
-                for (to, time) in names.iter().zip(times) {
-                    self.add(from, to, one_way(time, unit)?);
-                }
-            }
-            (Form::Times, _) => return Err(count(fields.len(), 1)),
-            (Form::Links, _) => return Err(count(fields.len(), 3)),
-            (Form::Matrix(names), _) => return Err(count(fields.len(), names.len() + 1)),
+    /// Folds a name, and remembers how it is written.
+    fn fold(&mut self, name: &str) -> String {
+        let key = folded(name);
+        let first = self.spellings.entry(key.clone()).or_insert_with(|| name.to_owned());
+        if first != name {
+            warn_once(&format!("in the table of latencies, `{name}` is taken as `{first}`"));
         }
-        Ok(())
-    }
-
-    fn add(&mut self, from: &str, to: &str, time: Nanos) {
-        self.links.entry((from.to_owned(), to.to_owned())).or_default().push(time);
+        key
     }
 
     /// The names of all nodes or zones, sorted.
     fn names(&self) -> Vec<&str> {
-        let mut names: Vec<&str> =
-            self.links.keys().flat_map(|(from, to)| [from.as_str(), to]).collect();
+        let mut names: Vec<&str> = self.spellings.values().map(String::as_str).collect();
         names.sort_unstable();
-        names.dedup();
         names
     }
 
@@ -100,9 +78,9 @@ impl LatencyMatrix {
         !self.links.is_empty()
     }
 
-    /// Whether the table has times for a node or zone.
+    /// Whether the table has times for a node or zone, in any letter case.
     pub fn knows(&self, name: &str) -> bool {
-        self.names().contains(&name)
+        self.spellings.contains_key(&folded(name))
     }
 
     /// Assigns a zone to each node: its own name if the table lists nodes, otherwise the zones of the table in turn; an
@@ -112,7 +90,7 @@ impl LatencyMatrix {
     /// If the table lists some of the nodes, but not all.
     pub fn zones<'a>(&'a self, nodes: &'a [String]) -> Result<Vec<&'a str>, String> {
         let names = self.names();
-        let known = nodes.iter().filter(|node| names.contains(&node.as_str())).count();
+        let known = nodes.iter().filter(|node| self.knows(node)).count();
         if known > 0 && known < nodes.len() {
             let (nodes, names) = (nodes.join(", "), names.join(", "));
             return Err(format!(
@@ -141,73 +119,50 @@ impl LatencyMatrix {
     /// See [`zones`](Self::zones).
     pub fn links(&self, nodes: &[String]) -> Result<Vec<(usize, usize, Latency)>, String> {
         let zones = self.zones(nodes)?;
+        let mut latencies = BTreeMap::new();
         let mut links = Vec::new();
-        for from in 0..nodes.len() {
-            for to in (0..nodes.len()).filter(|to| *to != from) {
-                let times = self.between(zones[from], zones[to]);
-                links.extend(times.map(|times| (from, to, Latency::of_times(times))));
-            }
+        for (from, to) in pairs(nodes.len()) {
+            // Links within the same zones have the same times, which may be millions.
+            let latency =
+                latencies.entry([zones[from], zones[to]]).or_insert_with_key(|[from, to]| {
+                    let like = self.inside().filter(|_| from == to).map(|(_, times)| times);
+                    let all = (!self.all.is_empty()).then_some(&self.all[..]);
+                    self.own(from, to).or(like).or(all).map(Latency::of_times)
+                });
+            links.extend(latency.map(|latency| (from, to, latency)));
         }
         Ok(links)
     }
 
-    fn between(&self, from: &str, to: &str) -> Option<&[Nanos]> {
-        let times = |from: &str, to: &str| self.links.get(&(from.to_owned(), to.to_owned()));
-        let own = times(from, to).or_else(|| times(to, from));
-        // Unless measured, one zone is like another inside.
-        let inside = || self.links.iter().find(|((one, other), _)| one == other);
-        let own = own.or_else(|| inside().filter(|_| from == to).map(|(_, times)| times));
-        own.map(Vec::as_slice).or((!self.all.is_empty()).then_some(&self.all))
+    /// What the table lacks for nodes in these [`zones`](Self::zones).
+    pub(crate) fn unmeasured<'a>(&'a self, zones: &[&'a str]) -> Unmeasured<'a> {
+        let pairs = pairs(zones.len()).map(|(from, to)| [zones[from], zones[to]]);
+        let mut pairs: Vec<_> = pairs.filter(|[from, to]| from <= to).collect();
+        pairs.sort_unstable();
+        pairs.dedup();
+        pairs.retain(|[from, to]| self.has_names() && self.own(from, to).is_none());
+        let (within, between): (Vec<_>, _) = pairs.into_iter().partition(|[from, to]| from == to);
+        let within = within.into_iter().map(|[zone, _]| zone).collect();
+        Unmeasured { between, within, like: self.inside().map(|(zone, _)| zone) }
+    }
+
+    /// The times of a link, or else those of its reverse.
+    fn own(&self, from: &str, to: &str) -> Option<&[Nanos]> {
+        let times = |from: &str, to: &str| self.links.get(&(folded(from), folded(to)));
+        times(from, to).or_else(|| times(to, from)).map(Vec::as_slice)
+    }
+
+    /// The first zone that has times within itself. Unless measured, one zone is like another inside.
+    fn inside(&self) -> Option<(&str, &[Nanos])> {
+        let inside = self.links.iter().filter(|((one, other), _)| one == other);
+        inside.map(|((zone, _), times)| (self.spellings[zone].as_str(), &times[..])).min()
     }
 }
 
-fn form(header: &StringRecord) -> Option<(Form, f64)> {
-    let fields: Vec<&str> = header.iter().collect();
-    match fields.as_slice() {
-        [time] => Some((Form::Times, unit(time)?)),
-        ["from", "to", time] => Some((Form::Links, unit(time)?)),
-        [time, names @ ..] => {
-            let names = names.iter().map(|name| (*name).to_owned()).collect();
-            Some((Form::Matrix(names), unit(time)?))
-        }
-        [] => None,
-    }
-}
-
-/// The unit in the name of a column, in nanoseconds.
-fn unit(column: &str) -> Option<f64> {
-    match column.strip_prefix("rtt_")? {
-        "s" => Some(1e9),
-        "ms" => Some(1e6),
-        "us" => Some(1e3),
-        "ns" => Some(1.0),
-        _ => None,
-    }
-}
-
-fn one_way(time: &str, unit: f64) -> Result<Nanos, String> {
-    let nanos = time.parse::<f64>().ok().map(|time| time * unit);
-    nanos
-        .filter(|nanos| (0.0..=LONGEST).contains(nanos))
-        .map(|nanos| (nanos / WAYS) as Nanos)
-        .ok_or_else(|| format!("found `{time}`; expected a time from 0 to an hour, such as 1.25"))
-}
-
-fn count(found: usize, expected: usize) -> String {
-    format!("found {found} fields; expected {expected}, as in the header")
-}
-
-fn joined(header: &StringRecord) -> String {
-    let fields: Vec<&str> = header.iter().collect();
-    fields.join(",").chars().take(60).collect()
-}
-
-fn wrong(line: u64, problem: String) -> MeasuredError {
-    MeasuredError { line, problem }
-}
-
-fn broken(error: &csv::Error) -> MeasuredError {
-    wrong(error.position().map_or(1, csv::Position::line), error.to_string())
+/// All ordered pairs of different nodes.
+fn pairs(count: usize) -> impl Iterator<Item = (usize, usize)> {
+    let all = (0..count).flat_map(move |from| (0..count).map(move |to| (from, to)));
+    all.filter(|(from, to)| from != to)
 }
 
 #[cfg(test)]
@@ -238,10 +193,29 @@ mod tests {
     }
 
     #[test]
+    fn what_a_table_lacks_is_known() {
+        let table = LatencyMatrix::read("rtt_ms,eu,us,ap\neu,1,80,200\nUS,,,\n").unwrap();
+        let lacking =
+            Unmeasured { between: vec![["ap", "us"]], within: vec!["us"], like: Some("eu") };
+        assert_eq!(table.unmeasured(&["eu", "us", "ap", "eu", "us"]), lacking);
+        let all = LatencyMatrix::read("rtt_ms\n1\n").unwrap();
+        assert_eq!(all.unmeasured(&["", ""]), Unmeasured::default());
+    }
+
+    #[test]
     fn what_is_wrong_has_its_line() {
         for (text, expected) in [
             ("", "line 1: found ``; expected a header"),
-            ("rtt\n1\n", "line 1: found `rtt`; expected a header"),
+            ("latency_ms\n1\n", "line 1: found `latency_ms`; expected a header"),
+            ("rtt\n1\n", "line 2: found `1`; expected a unit"),
+            ("a,b,rtt_ms\neu,us,80\n", "line 1: found the columns `a`, `b`, but not one `from`"),
+            ("to,rtt_ms\nus,80\n", "line 1: found the columns `to`, but not one `from`"),
+            ("rtt_ms,rtt_us\n1,1000\n", "line 1: both `rtt_ms` and `rtt_us` have times"),
+            ("from,to,rtt_ms,\na,b,76,2\n", "line 2: found 4 fields; expected 3"),
+            ("from,to,rtt_ms\n,b,76\n", "line 2: field 1 is empty"),
+            ("rtt_ms,a,b\na,1,2\nTotal,1,2\n", "line 3: `Total` sums up other times"),
+            ("rtt_us\n1,234\n", "line 2: `1,234` may have a decimal mark"),
+            ("from;to;rtt_us\na;b;1.234\n", "line 2: `1.234` may have a decimal mark"),
             ("rtt_ms\n", "line 2: no times"),
             ("rtt_ms\n1\nfast\n", "line 3: found `fast`; expected a time"),
             ("rtt_ms\n-1\n", "line 2: found `-1`"),

@@ -151,7 +151,8 @@ impl Topology {
         Ok(nodes)
     }
 
-    /// Checks that names are distinct, and that all nodes have a region if any has.
+    /// Checks that names are distinct, and that all nodes have a region if any has. Warns of zones whose
+    /// names differ only in letter case.
     ///
     /// # Errors
     /// With the first node that is wrong.
@@ -165,6 +166,12 @@ impl Topology {
         }
         if names.iter().any(|name| name.is_empty()) {
             return Err("a node has no name; expected one".to_owned());
+        }
+        for (domain, kind) in [(Domain::Region, "regions"), (Domain::Rack, "racks")] {
+            crate::text::warn_of_near_duplicates(
+                kind,
+                self.zones(domain).names.iter().map(String::as_str),
+            );
         }
         let find =
             |has_region: bool| self.nodes.iter().find(|node| node.region.is_empty() != has_region);

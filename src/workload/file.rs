@@ -24,6 +24,7 @@ pub struct File {
     /// All fields by name, such as `clients.count`, except those of `nemesis`.
     fields: BTreeMap<String, Field<toml::Value>>,
     pub(super) nemesis: Vec<RawFault>,
+    links: Vec<RawLink>,
     /// The configuration of a real system that the cluster models, if any.
     pub(super) terms: Option<DatabaseConfig>,
     /// The cluster of the URL, once it has been discovered.
@@ -49,11 +50,28 @@ pub struct WorkloadError {
 impl File {
     /// Parses the text of a workload file. `path` is used only in errors.
     pub fn parse(path: &Path, text: &str) -> Result<Self, WorkloadError> {
+        let file = Self::parse_exactly(path, &crate::text::with_lower_case_keys(text))?;
+        if file.fields.is_empty() && file.nemesis.is_empty() && !path.as_os_str().is_empty() {
+            let path = path.display();
+            crate::text::warn_once(&format!(
+                "{path} has no settings: whatever no option gives is the default"
+            ));
+        }
+        Ok(file)
+    }
+
+    fn parse_exactly(path: &Path, text: &str) -> Result<Self, WorkloadError> {
         let source = Source { path: path.to_owned(), text: text.to_owned() };
-        let raw: RawWorkload = toml::from_str(text).map_err(|error| WorkloadError {
+        let wrong = |error: toml::de::Error| WorkloadError {
             place: source.place(error.span()),
             problem: in_plain_words(error.message()),
-        })?;
+        };
+        let raw: RawWorkload = toml::from_str(text).map_err(wrong)?;
+        let links = if raw.network.contains_key("links") {
+            toml::from_str::<Linked>(text).map_err(wrong)?.network.links
+        } else {
+            Vec::new()
+        };
         let RawWorkload { name, about, expect, script, seed, nemesis, .. } = raw;
         let seed = seed.map(|Field { value, place }| {
             // TOML has no integers beyond 2^63, so a seed may be a string.
@@ -103,7 +121,7 @@ impl File {
                 );
             }
         }
-        Ok(Self { source, fields, nemesis, terms: None, discovered: None, seed })
+        Ok(Self { source, fields, nemesis, links, terms: None, discovered: None, seed })
     }
 
     /// The seed of runs for which no other one is given.
@@ -186,18 +204,7 @@ impl File {
 
     /// The links with a latency of their own.
     pub(super) fn links(&self) -> Vec<RawLink> {
-        #[derive(Default, Deserialize)]
-        #[serde(default)]
-        struct Network {
-            links: Vec<RawLink>,
-        }
-        #[derive(Default, Deserialize)]
-        #[serde(default)]
-        struct Linked {
-            network: Network,
-        }
-        // Here nothing but the links is read, so that errors name the places of their fields.
-        toml::from_str::<Linked>(&self.source.text).unwrap_or_default().network.links
+        self.links.clone()
     }
 
     /// Whether the workload runs an installed system.
@@ -548,6 +555,17 @@ impl<'de> Deserialize<'de> for Nodes {
             ))),
         }
     }
+}
+
+/// Nothing but the links of a workload, so that errors name the places of their fields.
+#[derive(Deserialize)]
+struct Linked {
+    network: Links,
+}
+
+#[derive(Deserialize)]
+struct Links {
+    links: Vec<RawLink>,
 }
 
 #[derive(Debug, Clone, Deserialize)]

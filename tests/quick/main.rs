@@ -11,3 +11,4 @@ mod protocol;
 mod quorum;
 mod random_quorum;
 mod simulator;
+mod variants;

@@ -1,7 +1,6 @@
 //! The user's file of known findings, which do not fail a campaign.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -43,10 +42,11 @@ struct RawEntry {
 
 impl Known {
     pub(crate) fn read(path: &Path) -> Result<Self> {
-        let text = fs::read_to_string(path).with_context(|| {
+        let text = crate::text::read(path).with_context(|| {
             format!("cannot read {}; expected a file, which may be empty", path.display())
         })?;
-        Self::parse(&text).map_err(|error| anyhow::anyhow!("{}:{error:#}", path.display()))
+        Self::parse(&crate::text::with_lower_case_keys(&text))
+            .map_err(|error| anyhow::anyhow!("{}:{error:#}", path.display()))
     }
 
     /// Errors begin with the number of their line.

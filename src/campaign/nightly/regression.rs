@@ -3,7 +3,6 @@
 //! That one run passes says little: a fix changes the messages of a script, and real nodes are not deterministic. So a
 //! test goes on for as many runs as would show the bug at its known rate.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -109,7 +108,7 @@ impl RegressionTest {
 
     fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {
         let text =
-            fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+            crate::text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         let seed = File::parse(path, &text)?.seed();
         let saved = Saved::parse(&text).with_context(|| path.display().to_string())?;
         let record = saved.as_ref().map(|saved| &saved.finding);

@@ -29,7 +29,7 @@ struct Saved {
 /// The system that a file is about, and the times of its nodes.
 pub(super) fn read(path: &Path) -> Result<(String, NodeModel)> {
     let place = || format!("--model {}", path.display());
-    let text = std::fs::read_to_string(path).with_context(place)?;
+    let text = crate::text::read(path).with_context(place)?;
     let saved = serde_json::from_str(&text).ok().filter(|saved: &Saved| {
         let NodeModel { read, write, message, cores } = saved.nodes;
         saved.version == VERSION && cores > 0 && read.max(write).max(message) <= 60 * SECOND
