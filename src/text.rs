@@ -61,7 +61,7 @@ fn near_duplicates<'a>(names: impl IntoIterator<Item = &'a str>) -> Option<(&'a 
 pub(crate) fn warn_of_near_duplicates<'a>(kind: &str, names: impl IntoIterator<Item = &'a str>) {
     if let Some((one, other)) = near_duplicates(names) {
         warn_once(&format!(
-            "`{one}` and `{other}` differ only in letter case, and count as two {kind}; write them alike if they are one"
+            "`{one}` and `{other}` look alike, but count as two {kind}; give them the same spelling and letter case if they are one"
         ));
     }
 }

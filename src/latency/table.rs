@@ -40,8 +40,11 @@ enum Form {
         ends: [usize; 2],
         time: usize,
     },
-    /// The columns that are zones. The first column names the zone of each row.
-    Matrix(Vec<usize>),
+    /// The column that names the zone of each row, and the columns that are zones.
+    Matrix {
+        label: usize,
+        zones: Vec<usize>,
+    },
 }
 
 /// Passes on every time in the table, of which there is at least one.
@@ -52,7 +55,7 @@ pub(super) fn read(text: &str, mut take: impl FnMut(Sample<'_>)) -> Result<(), R
     let form = form(text, &header, time)?;
     let columns = match &form {
         Form::Times(time) | Form::Links { time, .. } => std::slice::from_ref(time),
-        Form::Matrix(zones) => zones,
+        Form::Matrix { zones, .. } => zones,
     };
     let mark = decimal_mark(text, columns, header.cells.len() > 1 && table.delimiter() == b';')?;
     let mut is_empty = true;
@@ -63,8 +66,8 @@ pub(super) fn read(text: &str, mut take: impl FnMut(Sample<'_>)) -> Result<(), R
                 Form::Times(_) => None,
                 Form::Links { ends: [from, to], .. } => Some([name(&row, from)?, name(&row, to)?]),
                 // Half of a matrix is often left out, and so is its diagonal.
-                Form::Matrix(_) if is_blank(row.cell(column)) => continue,
-                Form::Matrix(_) => Some([name(&row, 0)?, name(&header, column)?]),
+                Form::Matrix { .. } if is_blank(row.cell(column)) => continue,
+                Form::Matrix { label, .. } => Some([name(&row, label)?, name(&header, column)?]),
             };
             let time = one_way(&row, column, unit, mark)?;
             take(Sample { ends, time });
@@ -155,18 +158,21 @@ fn form(text: &str, header: &Row, time: usize) -> Result<Form, ReadError> {
     let (mut labels, mut with_times, mut with_text) =
         (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for_each_row(text, |row| {
-        labels.extend(Some(folded(row.cell(0))).filter(|label| zones.contains(label)));
+        labels.extend(Some(folded(row.cell(time))).filter(|label| zones.contains(label)));
         for (column, cell) in row.cells.iter().enumerate().filter(|(_, cell)| !is_blank(cell)) {
             if is_time(cell) { &mut with_times } else { &mut with_text }.insert(column);
         }
     })?;
-    if time == 0 && (!labels.is_empty() || !with_times.contains(&0)) {
+    if !labels.is_empty() || time == 0 && !with_times.contains(&time) {
         let is_zone = |column: &usize| {
             with_times.contains(column)
                 || !with_text.contains(column)
                 || labels.contains(&folded(header.cell(*column)))
         };
-        return Ok(Form::Matrix(others.into_iter().filter(is_zone).collect()));
+        return Ok(Form::Matrix {
+            label: time,
+            zones: others.into_iter().filter(is_zone).collect(),
+        });
     }
     let names: Vec<&str> = others.iter().map(|column| header.cell(*column)).collect();
     let names = names.join("`, `");
@@ -214,7 +220,7 @@ fn check_length(row: &Row, header: &Row, form: &Form) -> Result<(), ReadError> {
     let needed = match form {
         Form::Times(time) => *time,
         Form::Links { ends: [from, to], time } => *from.max(to).max(time),
-        Form::Matrix(zones) => zones.last().copied().unwrap_or(0),
+        Form::Matrix { label, zones } => *zones.last().map_or(label, |last| last.max(label)),
     };
     let hint = match filled(row) > filled(header) {
         true => "; a number with a comma needs quotes, or semicolons between the fields",

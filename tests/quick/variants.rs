@@ -177,8 +177,11 @@ proptest! {
             left_out.filter(|_| from >= to).map_or(time, str::to_owned)
         };
         let row = |first: &str, cells: [String; 3]| [first.to_owned()].into_iter().chain(cells).collect();
-        let mut rows = vec![row("RTT_ms", order.map(|zone| ZONES[zone].to_owned()))];
+        let mut rows: Vec<Vec<String>> = vec![row("RTT_ms", order.map(|zone| ZONES[zone].to_owned()))];
         rows.extend((0..3).map(|from| row(ZONES[from], order.map(|to| cell(from, to)))));
+        for row in &mut rows {
+            row.rotate_left(order[0]);
+        }
         assert_links(&editor.round_trip(&dialect.table(&rows)), tenths);
     }
 

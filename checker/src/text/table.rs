@@ -149,10 +149,12 @@ impl<R: BufRead> Table<R> {
     /// A row whose first cell begins with `#` is data if it has all its cells.
     fn is_comment(&self, text: &str) -> bool {
         let columns = self.header().len();
-        text.starts_with('#') && {
-            let cells = split(text, self.delimiter);
-            columns == 1 || cells.len() != columns || cells[1..].iter().all(String::is_empty)
-        }
+        let is_code_fence = text.trim() == "```";
+        is_code_fence
+            || text.starts_with('#') && {
+                let cells = split(text, self.delimiter);
+                columns == 1 || cells.len() != columns || cells[1..].iter().all(String::is_empty)
+            }
     }
 }
 

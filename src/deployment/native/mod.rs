@@ -62,7 +62,9 @@ pub(super) fn read(files: &[(String, String)]) -> Result<Deployment, String> {
             }
         }
         if !is_known {
-            return Err(format!("{}: found nothing that is known; {}", file.path, expected()));
+            let is_empty = file.lines().all(|line| line.text.is_empty());
+            let found = if is_empty { "the file is empty" } else { "found nothing that is known" };
+            return Err(format!("{}: {found}; {}", file.path, expected()));
         }
     }
     let (format, _) = first.ok_or_else(|| format!("found no file; {}", expected()))?;
