@@ -1,12 +1,29 @@
 //! A key-value store of strings: get, put and append, as in Porcupine's test data.
 
+mod blocks;
+mod order;
+mod origin;
+#[cfg(test)]
+mod tests;
+mod traced;
+mod writers;
+
+pub(super) use traced::read;
+
 use super::events::{unknown_function, wrong_value};
-use super::{Model, Object, Operation};
+use super::{Model, Object, Operation, VersionOrder};
+use crate::budget::Budget;
+use crate::call::Call;
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::Event;
+use crate::verdict::Engine;
 
 /// One key of a string store. Keys are checked separately, so the state is a single string, initially empty.
+///
+/// If the gets show the order of the writes, a valid history needs no search. In a
+/// [`LoadedHistory`](crate::LoadedHistory) an invalid one needs none either, and its counterexample is restricted to a
+/// few values.
 #[derive(Debug, Clone, Copy)]
 pub struct Kv;
 
@@ -19,6 +36,20 @@ pub enum KvOp {
     Put(Box<str>),
     /// Appends to the string.
     Append(Box<str>),
+}
+
+impl KvOp {
+    /// The value that is put or appended.
+    fn written(&self) -> Option<&str> {
+        match self {
+            Self::Get(_) => None,
+            Self::Put(value) | Self::Append(value) => Some(value),
+        }
+    }
+
+    fn is_empty_append(&self) -> bool {
+        matches!(self, Self::Append(end) if end.is_empty())
+    }
 }
 
 impl Model for Kv {
@@ -69,6 +100,18 @@ impl Model for Kv {
             KvOp::Put(new) => format!("put of {new:?}"),
             KvOp::Append(end) => format!("append of {end:?}"),
         }
+    }
+
+    fn version_order(&self, calls: &[Call<KvOp>], _: Budget) -> Option<VersionOrder> {
+        let origins = origin::trace(calls.iter().map(|call| &call.op));
+        let traced = calls.iter().zip(&origins).map(|(call, origin)| call.with((&call.op, origin)));
+        // This model has no elements, so only a search can prove a contradiction.
+        order::decide(&traced.collect::<Vec<_>>())
+            .filter(|decided| matches!(decided, VersionOrder::Linearization(_)))
+    }
+
+    fn without_search(&self) -> (Engine, &'static str) {
+        (Engine::VersionOrder, "the gets show the order of the puts and appends")
     }
 
     fn bytes(&self, state: &String) -> usize {

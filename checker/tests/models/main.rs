@@ -5,6 +5,8 @@
 mod common;
 #[path = "../common/forged.rs"]
 mod forged;
+#[path = "../common/kv.rs"]
+mod lab;
 #[path = "../common/queues.rs"]
 mod queues;
 #[path = "../common/verdicts.rs"]
@@ -14,6 +16,7 @@ mod bank;
 mod collections;
 mod etcd;
 mod growing;
+mod kv;
 mod limits;
 mod log;
 mod objects;
