@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use quorate_checker::{BinaryWriter, write_jsonl};
 
 use crate::large::{self, Large};
+use crate::machine::cpu_seconds_of_children;
 
 /// If this environment variable is set, the largest history has a hundred million operations.
 const HUGE: &str = "QUORATE_HUGE";
@@ -120,13 +121,4 @@ pub(crate) fn run(command: &mut Command) -> (Run, String, Option<i32>) {
     let mut text = String::new();
     output.rewind().and_then(|()| output.read_to_string(&mut text)).expect("it is text");
     (run, text, code.code())
-}
-
-/// User and system time of all terminated child processes, in steps of 10 ms.
-fn cpu_seconds_of_children() -> f64 {
-    let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    // The program name in parentheses may contain spaces; only numbers follow it.
-    let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
-    let ticks: f64 = fields.skip(13).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
-    ticks / 100.0
 }

@@ -1,4 +1,4 @@
-//! Describes the machine.
+//! Describes the machine, and reads its clock of CPU time.
 
 use std::fs;
 
@@ -20,4 +20,13 @@ fn field(file: &str, name: &str) -> Option<String> {
     let text = fs::read_to_string(file).ok()?;
     let line = text.lines().find(|line| line.starts_with(name))?;
     Some(line.split_once(':')?.1.trim().to_owned())
+}
+
+/// User and system time of all terminated child processes, in steps of 10 ms.
+pub(crate) fn cpu_seconds_of_children() -> f64 {
+    let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
+    // The program name in parentheses may contain spaces; only numbers follow it.
+    let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
+    let ticks: f64 = fields.skip(13).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
+    ticks / 100.0
 }

@@ -1,12 +1,14 @@
-//! Compares the checker with Porcupine on the same histories in memory, if Go is installed. Then measures how the time
-//! grows with the history, `quorate check` on files, also beside tools for queues and transactions, and a corpus of other
-//! projects' histories, if there is one.
+//! Compares the checker with Porcupine, if Go is installed: on registers in memory, and on key-value stores as whole
+//! processes. Then measures how the time grows with the history, `quorate check` on files, also beside tools for queues
+//! and transactions, and a corpus of other projects' histories, if there is one.
 //!
 //! `cargo bench --features bench --bench peers` runs all parts, and `... -- specialised` only that one. `QUORATE_HUGE=1`
-//! adds a history of a hundred million operations.
+//! adds a history of a hundred million operations. `QUORATE_BINARY` names another build of `quorate` for the part `kv`.
 
 #[path = "../../checker/tests/common/index.rs"]
 mod index;
+#[path = "../../checker/tests/common/kv.rs"]
+mod lab;
 #[path = "../../checker/tests/common/large.rs"]
 mod large;
 #[path = "../../checker/tests/transactions/made.rs"]
@@ -19,6 +21,7 @@ mod store;
 
 mod corpus;
 mod end_to_end;
+mod kv;
 mod machine;
 mod specialised;
 
@@ -38,6 +41,8 @@ use quorate_checker::{
 #[global_allocator]
 static MEMORY: PeakAlloc = PeakAlloc;
 
+/// The program that calls Porcupine.
+const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/peers/porcupine");
 /// Limits for Porcupine.
 const SECONDS_MAX: &str = "20";
 const MEGABYTES_MAX: &str = "4000";
@@ -160,8 +165,7 @@ fn curve() {
 /// Builds the Porcupine program; `None` without Go.
 fn build_porcupine(dir: &Path) -> Option<PathBuf> {
     let binary = dir.join("porcupine");
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/peers/porcupine");
-    let built = Command::new("go").arg("build").arg("-o").arg(&binary).current_dir(source).status();
+    let built = Command::new("go").arg("build").arg("-o").arg(&binary).current_dir(SOURCE).status();
     built.is_ok_and(|status| status.success()).then_some(binary)
 }
 
@@ -179,8 +183,9 @@ fn porcupine(binary: &Path, file: &Path) -> Cost {
 
 fn main() {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let parts: [(&str, &dyn Fn()); 5] = [
+    let parts: [(&str, &dyn Fn()); 6] = [
         ("porcupine", &|| beside_porcupine(dir)),
+        ("kv", &|| stores_beside_porcupine(dir)),
         ("curve", &curve),
         ("files", &|| end_to_end::table(dir)),
         ("specialised", &|| specialised::table(dir)),
@@ -199,6 +204,15 @@ fn main() {
             print();
         }
     }
+}
+
+fn stores_beside_porcupine(dir: &Path) {
+    let Some(porcupine) = build_porcupine(dir) else {
+        return println!("skipped: needs go, to build Porcupine");
+    };
+    let quorate = std::env::var_os("QUORATE_BINARY");
+    let quorate = quorate.unwrap_or_else(|| env!("CARGO_BIN_EXE_quorate").into());
+    kv::table(dir, Path::new(&quorate), &porcupine, Path::new(SOURCE));
 }
 
 fn beside_porcupine(dir: &Path) {

@@ -4,6 +4,10 @@
 //
 // As in Porcupine's own tests, failed operations are omitted, and those with unknown outcome return at the end. Stops
 // after SECONDS, or when the heap exceeds MEGABYTES.
+//
+// Or checks a history of gets, puts and appends in the format of Porcupine's test data, and prints the result:
+//
+//	porcupine kv HISTORY SECONDS
 package main
 
 import (
@@ -140,7 +144,15 @@ func read(path string) []porcupine.Event {
 
 func value(e event) int { return number(e.Value) }
 
+var words = map[porcupine.CheckResult]string{
+	porcupine.Ok: "valid", porcupine.Illegal: "invalid", porcupine.Unknown: "time",
+}
+
 func main() {
+	if os.Args[1] == "kv" {
+		checkStore(os.Args[2], os.Args[3])
+		return
+	}
 	seconds, err := strconv.ParseFloat(os.Args[2], 64)
 	must(err)
 	megabytes, err := strconv.ParseUint(os.Args[3], 10, 64)
@@ -163,8 +175,5 @@ func main() {
 	}()
 	limit := time.Duration(seconds * float64(time.Second))
 	result := porcupine.CheckEventsTimeout(register, history, limit)
-	words := map[porcupine.CheckResult]string{
-		porcupine.Ok: "valid", porcupine.Illegal: "invalid", porcupine.Unknown: "time",
-	}
 	fmt.Printf("%s %.4f %d\n", words[result], time.Since(begun).Seconds(), peak.Load())
 }
