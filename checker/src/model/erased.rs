@@ -97,6 +97,9 @@ pub(crate) trait Part {
     fn first_equal(&self) -> Vec<u32>;
     /// The states of the object.
     fn states(&self) -> Box<dyn States + '_>;
+    /// Applies one operation after another. Only the latest state is kept: all states of a growing string would take
+    /// quadratic memory.
+    fn in_sequence(&self) -> Box<dyn FnMut(u32) -> Result<(), String> + '_>;
 
     /// See [`Model::describe`].
     fn describe(&self, op: u32) -> String;
@@ -189,6 +192,14 @@ impl<M: Model> Part for Typed<'_, M> {
             bytes: self.model.bytes(&initial),
             numbers: FxHashMap::from_iter([(initial.clone(), 0)]),
             states: vec![initial],
+        })
+    }
+
+    fn in_sequence(&self) -> Box<dyn FnMut(u32) -> Result<(), String> + '_> {
+        let mut state = self.model.initial();
+        Box::new(move |op| {
+            state = self.model.step(&state, self.op(op))?;
+            Ok(())
         })
     }
 

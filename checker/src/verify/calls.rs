@@ -25,9 +25,9 @@ pub(crate) fn verify_part(part: &dyn Part, proof: &CallProof) -> Result<(), Reje
 }
 
 fn follow(part: &dyn Part, order: &[u32]) -> Result<(), Rejection> {
-    let (calls, mut states) = (part.calls(), part.states());
+    let (calls, mut apply) = (part.calls(), part.in_sequence());
     let mut placed = vec![false; calls.len()];
-    let (mut latest_call, mut state) = (0, 0);
+    let mut latest_call = 0;
     for number in order {
         let call = calls.get(*number as usize).ok_or(Rejection::NoSuchOperation(*number))?;
         if std::mem::replace(&mut placed[*number as usize], true) {
@@ -37,8 +37,7 @@ fn follow(part: &dyn Part, order: &[u32]) -> Result<(), Rejection> {
             return Err(Rejection::OutOfOrder(*number));
         }
         latest_call = latest_call.max(call.call);
-        let next = states.step(state, *number);
-        state = next.map_err(|why| Rejection::Impossible { op: *number, why })?;
+        apply(*number).map_err(|why| Rejection::Impossible { op: *number, why })?;
     }
     let missing = (0..calls.len()).find(|number| calls[*number].ret != OPEN && !placed[*number]);
     missing.map_or(Ok(()), |number| Err(Rejection::Missing(number as u32)))
