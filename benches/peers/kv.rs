@@ -15,8 +15,7 @@ const SECONDS_PER_TURN: f64 = 0.3;
 /// Porcupine's time limit.
 const SECONDS_MAX: &str = "20";
 /// Clients and operations. The least of each are about those of Porcupine's files.
-const SIZES: [(usize, u32); 6] =
-    [(10, 400), (10, 4_000), (10, 40_000), (50, 2_000), (50, 20_000), (50, 200_000)];
+const SIZES: [(usize, u32); 5] = [(10, 400), (10, 4_000), (10, 40_000), (50, 2_000), (50, 20_000)];
 
 /// Prints a table with a row per history. `source` is the directory of the program that calls Porcupine.
 pub(crate) fn table(dir: &Path, quorate: &Path, porcupine: &Path, source: &Path) {
