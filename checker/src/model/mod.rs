@@ -88,7 +88,7 @@ objects! {
         if |_| false => Kind::Model(|reading, batches| read_empty(FencedLock::LEASE, reading, batches));
     Kv: "kv", "Strings by key", ["get", "put", "append"]
         if |event| event.f != "append" || matches!(event.value, Datum::Text(_))
-        => Kind::Model(|reading, batches| read_empty(Kv, reading, batches));
+        => Kind::Model(kv::read);
     Set: "set" | "set-full" | "causal-reverse", "A set", ["add", "broadcast", "remove", "contains", "read"]
         if |event| reads(event, |value| matches!(value, Datum::List(_)))
         => Kind::Model(set::read);
