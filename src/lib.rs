@@ -11,6 +11,7 @@
 //! | [`feature`] | the error for a cargo feature that this build lacks | |
 //! | [`text`] | users' text files, in any encoding and letter case | know what they mean |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
+//! | `memory` | how much more memory this process may use | decide what to do about it |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
 //! | [`latency`] | distributions of latencies | |
 //! | [`quorum`] | quorum systems and their properties | know protocols |
@@ -59,6 +60,7 @@ pub mod http;
 pub mod judge;
 pub mod latency;
 pub mod leftovers;
+mod memory;
 pub mod nemesis;
 pub mod node;
 pub mod object;

@@ -4,12 +4,14 @@
 //! healed, the final reads are done, and no operation is in flight.
 
 mod assignment;
+mod bounds;
 mod faults;
 mod object_ops;
 mod runner;
 mod script;
 
 pub use assignment::NodeAssignment;
+pub(crate) use bounds::{Bounds, Cut, Extent, GRACE};
 pub use faults::FaultWindow;
 pub(crate) use runner::{Ended, Load, Observed, Routing, Served, offer};
 pub use runner::{FinalReads, Recovery, SimulatedRun};

@@ -1,4 +1,4 @@
-//! Graceful stops on SIGINT, SIGTERM or a time limit. A second signal exits immediately.
+//! Graceful stops on SIGINT, SIGTERM, a time limit or a lack of memory. A second signal exits immediately.
 
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -9,7 +9,10 @@ use std::time::Duration;
 use quorate_checker::Cancel;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// Whether a signal was received.
+use super::Exit;
+use crate::memory::{MIB, Memory, show_bytes};
+
+/// Whether a signal was received, or memory ran short.
 static SIGNALLED: AtomicBool = AtomicBool::new(false);
 /// Whether to stop, because of a signal or a time limit.
 static OVER: AtomicBool = AtomicBool::new(false);
@@ -53,6 +56,32 @@ fn end(why: &'static str) {
     }
 }
 
+/// Stops the command like a signal when memory runs short, and exits if it keeps growing.
+async fn watch_memory() {
+    /// No command grows faster, in bytes per millisecond.
+    const GROWTH_MAX: u64 = 4 * MIB;
+    let mut pause = 20;
+    loop {
+        tokio::time::sleep(Duration::from_millis(pause)).await;
+        let Some(limit) = Memory::now().tightest() else { return };
+        pause = (limit.room() / GROWTH_MAX).clamp(5, 1000);
+        let tell = |what: &str| {
+            eprintln!(
+                "quorate: {what}: {} are in use, and {limit} is near; expected fewer --ops or --jobs, a smaller \
+                 --budget, `run --record-only` or `check --stream`",
+                show_bytes(limit.held)
+            );
+        };
+        if limit.room() == 0 && !SIGNALLED.swap(true, SeqCst) {
+            tell("stopping for lack of memory");
+            end("interrupted");
+        } else if limit.is_exhausted() {
+            tell("out of memory");
+            std::process::exit(Exit::BadInput.code().into());
+        }
+    }
+}
+
 /// Whether a signal was received by a command that handles them.
 pub(super) fn was_signalled() -> bool {
     SIGNALLED.load(SeqCst)
@@ -72,6 +101,8 @@ impl Interrupt {
             Signals::new()?
         };
         thread::spawn(move || {
+            // On this thread, since another one would reserve memory itself.
+            runtime.spawn(watch_memory());
             runtime.block_on(async {
                 loop {
                     let code = signals.next().await;

@@ -36,6 +36,7 @@ mod regress;
 mod replay;
 mod report;
 mod requirements;
+mod room;
 mod run;
 mod script;
 mod serve;

@@ -1,5 +1,7 @@
 //! `quorate replay`.
 
+use std::cell::Cell;
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
@@ -11,8 +13,9 @@ use super::check::{Checked, check_run};
 use super::output::OutputArgs;
 use super::progress::Progress;
 use crate::judge::{Headline, Mark};
+use crate::record::Recorder;
 use crate::report::{counted, wrap};
-use crate::run::simulate;
+use crate::run::simulate_with;
 use crate::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
 use crate::world::{WorldKind, sim};
 
@@ -102,11 +105,33 @@ fn repeat(dir: &RunDir, info: &RunInfo, quiet: bool) -> Result<Compared> {
     let mut comparison = Comparison::new(dir)?;
     let decided = comparison.decided();
     let mut progress = Progress::begin("replaying", 1000, quiet);
-    simulate(&workload, info.seed, Some(&mut comparison), &mut |now| {
+    let lines = Cell::new(0);
+    let mut file = Counting { out: &mut comparison, lines: &lines };
+    let recorder = Recorder::new(Some(&mut file)).only_to_file();
+    simulate_with(&workload, info.seed, recorder, sim::Detail::History, &mut |now| {
         progress.set(now.permille(&workload.clients));
-        !decided.get()
+        // What a stopped run did not wait for may take days.
+        !decided.get() && info.stopped_at.is_none_or(|at| lines.get() < u64::from(at))
     })?;
     comparison.finish().context("cannot read the history")
+}
+
+/// Counts the lines that a recorder writes, one at a time.
+struct Counting<'a> {
+    out: &'a mut Comparison,
+    lines: &'a Cell<u64>,
+}
+
+impl Write for Counting<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.out.write_all(bytes)?;
+        self.lines.set(self.lines.get() + u64::from(bytes.ends_with(b"\n")));
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
 }
 
 /// Why simulating a run again does not give its history, as a clause; `None` if it does.

@@ -13,10 +13,12 @@ use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::OutputArgs;
 use super::progress::Progress;
+use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
-use crate::judge::{checked_as, gaps_of_streamed, judge_with_grounds, streamed};
+use crate::judge::{Headline, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed};
+use crate::memory::{Limit, Memory};
 use crate::nemesis::FaultKind;
 use crate::protocol::Object;
 use crate::record::Recorder;
@@ -24,7 +26,7 @@ use crate::report::{
     TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
 };
 use crate::rng::Seed;
-use crate::run::{self, Run, RunError, Stage, run_live, simulate_with};
+use crate::run::{self, Bounds, Cut, GRACE, Run, RunError, Stage, run_live, simulate_with};
 use crate::store::{HistoryFile, RunDir, RunInfo, Status};
 use crate::time::{Nanos, parse_duration, show_duration};
 use crate::workload::{Overrides, Workload};
@@ -73,7 +75,7 @@ pub(super) struct RunArgs {
     /// Number of operations, such as 500 or 10k.
     #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
     ops: Option<i64>,
-    /// Time limit, such as 30s; in virtual time if simulated.
+    /// Time limit, such as 30s; in virtual time if simulated. Each later phase may take as long, and 10 minutes more.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     time_limit: Option<Nanos>,
     /// Seed of all random choices: a number, 0x… or a git commit (default: that of the workload file, or random).
@@ -171,6 +173,10 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         reject_unsupported(&workload, world)?;
     }
     check_hosts(&args.hosts, world, &workload)?;
+    // A violation may end the run at any time.
+    if !args.keep.record_only && !args.keep.until_violation {
+        ensure_for_run(&workload, seed, world)?;
+    }
     if workload.system.is_some() && workload.existing.is_none() && workload.hazards().lost_unsynced
     {
         enter_own_mounts().context("power failures need root, and a mount namespace")?;
@@ -185,25 +191,33 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
 
     let quiet = args.output.hides_progress();
     let mut trace = TraceBuilder::new();
-    let run = record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event))?;
+    let (run, cut) =
+        record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event))?;
     if args.keep.record_only {
-        return recorded_only(&dir, &workload, &run, quiet);
+        return recorded_only(&dir, &workload, &run, cut, quiet);
     }
     let (duration, traffic, interrupted) = (run.duration, run.traffic, run.stopped_at.is_some());
     let timing = run.timing.clone();
     let is_interrupted = interrupt.take();
     let mut progress = Progress::begin("checking", run.key_count() as u64, quiet);
     let mut checked = 0;
-    let (result, assessment) =
-        judge_with_grounds(&workload, run, args.budget.within(interrupt.cancel()), || {
+    // Virtual time says nothing about how long the user wants to wait.
+    let real_time = args.time_limit.filter(|_| world != WorldKind::Sim);
+    let limit = interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
+    let (mut result, assessment) =
+        judge_with_grounds(&workload, run, args.budget.within(limit.cancel()), || {
             checked += 1;
             progress.set(checked);
         });
+    limit.end();
     drop(progress);
+    if let Some(cut) = cut.filter(|_| result.headline.mark == Mark::Inconclusive) {
+        result.headline = Headline::inconclusive(why_cut(cut));
+    }
 
     let verdict =
         VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result);
-    save_gaps(&dir, assessment.gaps())?;
+    save_gaps(&dir, &with_cut(assessment.gaps(), cut))?;
     verdict.save(&dir)?;
     dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
     super::report::write_into(&dir, verdict.clone(), result.certificate.clone(), trace.finish())?;
@@ -214,7 +228,9 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
         {
             text += &format!("\n{assumed}");
         }
-        if interrupted {
+        if let Some(cut) = cut {
+            text += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
+        } else if interrupted {
             let by = if is_interrupted { "interrupted" } else { "stopped at the first violation" };
             text += &format!("\nThe run was {by}; the result covers everything up to then.\n");
         }
@@ -233,10 +249,54 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     Ok(Exit::of_headline(&result.headline))
 }
 
+/// Why a run was cut short, as a clause.
+fn why_cut(cut: Cut) -> String {
+    let doing = match cut {
+        Cut::Memory { ops } => {
+            return format!("memory ran short after {}", counted(ops, "operation"));
+        }
+        Cut::Time(Stage::Faults) => "while clients waited for responses",
+        Cut::Time(Stage::Restart) => "while waiting for all nodes to respond",
+        Cut::Time(Stage::FinalReads) => "before the final reads were done",
+    };
+    format!("the time limit was reached {doing}")
+}
+
+fn what_helps(cut: Cut) -> String {
+    let helps = match cut {
+        Cut::Memory { .. } => "--record-only, and then `quorate check --stream`",
+        Cut::Time(_) => {
+            "a longer --time-limit, or a shorter timeout, restart_timeout, settle or recovery in the workload"
+        }
+    };
+    format!(
+        "The run was stopped early; the result covers everything up to then. What helps: {helps}."
+    )
+}
+
+/// The gaps of a run, with the reason why it was stopped.
+fn with_cut(gaps: &[Gap], cut: Option<Cut>) -> Vec<Gap> {
+    let told = |gap: &Gap| match (gap, cut) {
+        (Gap::Stopped { .. }, Some(cut)) => Gap::Untested(why_cut(cut)),
+        _ => gap.clone(),
+    };
+    gaps.iter().map(told).collect()
+}
+
 /// Prints the result of a run whose history is not in memory.
-fn recorded_only(dir: &RunDir, workload: &Workload, run: &Run, quiet: bool) -> Result<Exit> {
-    save_gaps(dir, &gaps_of_streamed(workload, run))?;
-    let headline = streamed(workload, run);
+fn recorded_only(
+    dir: &RunDir,
+    workload: &Workload,
+    run: &Run,
+    cut: Option<Cut>,
+    quiet: bool,
+) -> Result<Exit> {
+    save_gaps(dir, &with_cut(&gaps_of_streamed(workload, run), cut))?;
+    let headline = match (streamed(workload, run), cut) {
+        (Some(headline), _) if headline.mark == Mark::Violated => Some(headline),
+        (_, Some(cut)) => Some(Headline::inconclusive(why_cut(cut))),
+        (headline, None) => headline,
+    };
     let mut text = String::new();
     if let Some(headline) = &headline {
         text = wrap(&headline.to_string(), 0, 2) + "\n";
@@ -288,7 +348,7 @@ fn pace_and_faults(now: run::Progress, passed: Duration) -> String {
     std::iter::once(format!("{pace:.0} ops/s")).chain(faults).collect::<Vec<_>>().join(", ")
 }
 
-/// Runs the workload, and records its history on disk.
+/// Runs the workload, and records its history on disk. Also returns why it was cut short, if it was.
 fn record(
     args: &RunArgs,
     workload: &Workload,
@@ -296,7 +356,14 @@ fn record(
     info: &mut RunInfo,
     interrupt: Interrupt,
     observer: &mut dyn FnMut(&Event),
-) -> Result<Run> {
+) -> Result<(Run, Option<Cut>)> {
+    let room = Memory::now().tightest().filter(|_| !args.keep.record_only).map(Limit::room);
+    let (mut bounds, mut cut) = (Bounds::new(workload, room, args.time_limit), None);
+    if bounds.forbids_settling() {
+        tracing::warn!(
+            "`clients.settle` is longer than --time-limit allows, so this run cannot pass"
+        );
+    }
     let mut file = dir.history()?;
     let mut progress = Progress::begin("running", 1000, args.output.hides_progress());
     let begun = Instant::now();
@@ -318,7 +385,8 @@ fn record(
             progress.wait(healed);
         }
         progress.describe(|| pace_and_faults(now, begun.elapsed()));
-        !interrupt.pressed()
+        cut = cut.or_else(|| bounds.cut(now));
+        cut.is_none() && !interrupt.pressed()
     });
     drop(progress);
     let run =
@@ -331,7 +399,7 @@ fn record(
         dir.replace("traffic.json", |out| Ok(serde_json::to_writer(out, traffic_timeline)?))?;
     }
     dir.save_info(info)?;
-    Ok(run)
+    Ok((run, cut))
 }
 
 /// The executable of node processes.

@@ -35,7 +35,7 @@ use crate::nemesis::{Fault, Nemesis};
 use crate::protocol::{Key, NodeId, NodeSet};
 use crate::record::{RecordError, Recorder};
 use crate::rng::{Rng, Seed};
-use crate::time::{MILLISECOND, Nanos};
+use crate::time::{MILLISECOND, Nanos, SECOND};
 use crate::timing::Timing;
 use crate::workload::Workload;
 use crate::world::{Completion, World};
@@ -47,6 +47,9 @@ const RECONNECT: Nanos = 20 * MILLISECOND;
 const HOLD_SHARE: Nanos = 10;
 /// In real time, the longest delay before events are flushed to the history file.
 const FLUSH: Nanos = 50 * MILLISECOND;
+
+/// A wait that takes longer than this can be stopped.
+const LONG_WAIT: Nanos = 10 * SECOND;
 
 /// Called regularly with the progress of the run; returns false to stop it.
 type Watch<'a> = &'a mut dyn FnMut(Progress) -> bool;
@@ -102,6 +105,8 @@ pub(super) struct Runner<'w, 'f, W> {
     elsewhere: BTreeMap<u32, NodeId>,
     /// In real time, when to call `watch` and flush the history file next.
     flush_at: Nanos,
+    /// When `is_stopped` last called `watch`.
+    watched_at: Nanos,
     /// Number of calls to `is_stopped`.
     steps: u64,
     /// The number of events when the run was stopped early; `None` if it was not.
@@ -158,6 +163,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             locks: Locks::new(clients),
             elsewhere: BTreeMap::new(),
             flush_at: 0,
+            watched_at: 0,
             steps: 0,
             stopped_at: None,
             stage: Stage::Faults,
@@ -181,7 +187,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         }
         self.await_changes()?;
         let (final_reads, recovery) = self.finish(watch)?;
-        self.drain()?;
+        self.drain(watch)?;
         let duration = self.world.now();
         let (faults, unconfirmed) = self.faults.windows(duration, &self.world.unconfirmed());
         for window in unconfirmed {
@@ -247,7 +253,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             };
             let fault = self.nemesis.next_at().unwrap_or(Nanos::MAX);
             let until = until.min(self.rested_at()).min(fault);
-            self.wait(until)?;
+            self.wait_watched(until, watch)?;
             return Ok(Some(until));
         }
         Ok(None)
@@ -282,7 +288,12 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             return Ok(true);
         }
         let now = self.wake();
-        let is_watched = self.steps.is_multiple_of(WATCH_EVERY) || self.save_history(now)?;
+        let is_watched = self.steps.is_multiple_of(WATCH_EVERY)
+            || self.save_history(now)?
+            || now.saturating_sub(self.watched_at) > LONG_WAIT;
+        if is_watched {
+            self.watched_at = now;
+        }
         self.steps += 1;
         let is_violated = self.recorder.verdict() == Some(Verdict::Invalid);
         let is_flooded = self.world.traffic().messages > self.messages_most;
@@ -333,6 +344,36 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.world.failure().map_or(Ok(None), |failure| Err(failure.into()))
     }
 
+    /// Like [`Self::wait`], but `watch` can stop the run meanwhile: simulated nodes may exchange heartbeats for days.
+    /// Nothing else happens between the parts of the wait, so the history is the same.
+    fn wait_watched(&mut self, until: Nanos, watch: Watch<'_>) -> Result<bool, RunError> {
+        let mut part = LONG_WAIT;
+        loop {
+            let end = until.min(self.world.now().saturating_add(part));
+            let messages = self.world.traffic().messages;
+            let has_completed = self.wait(end)?.is_some();
+            if has_completed
+                || end == until
+                || self.world.now() < end
+                || self.is_told_to_stop(watch)
+            {
+                return Ok(has_completed);
+            }
+            if self.world.traffic().messages == messages {
+                part = part.saturating_mul(2);
+            }
+        }
+    }
+
+    /// Asks `watch`, and stops the run if it says so.
+    fn is_told_to_stop(&mut self, watch: Watch<'_>) -> bool {
+        let stops = !watch(self.progress());
+        if stops {
+            self.stopped_at.get_or_insert(self.recorder.position());
+        }
+        stops
+    }
+
     /// Sends the next request of an operation that takes several. Returns its completion if there is none.
     fn continue_operation(&mut self, completion: Completion) -> Option<Completion> {
         let Some(locks) = &mut self.locks else { return Some(completion) };
@@ -358,12 +399,17 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         Ok(true)
     }
 
-    /// Waits until no operation is in flight.
-    fn drain(&mut self) -> Result<(), RunError> {
+    /// Waits until no operation is in flight. If that takes long and the run is stopped, they stay incomplete.
+    fn drain(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+        let begun = self.world.now();
         while self.free.len() + self.resting.len() < self.workers.len() {
             self.save_history(self.world.now())?;
-            let has_happened = self.wait(Nanos::MAX)?.is_some();
-            if !has_happened && self.world.poll_interval().is_none() {
+            let has_happened = self.wait_watched(Nanos::MAX, watch)?;
+            let is_over = match self.world.poll_interval() {
+                None => !has_happened,
+                Some(_) => self.world.now() - begun > LONG_WAIT && self.is_told_to_stop(watch),
+            };
+            if is_over {
                 break;
             }
         }

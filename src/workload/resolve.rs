@@ -13,20 +13,27 @@ use crate::client::Action;
 use crate::compat;
 use crate::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
 use crate::latency::Latency;
-use crate::nemesis::Targets;
+use crate::nemesis::{FaultSchedule, Targets};
 use crate::program::maelstrom::MaelstromWorkload;
 use crate::program::{Interface, Program};
 use crate::promise::{self, Impossible};
 use crate::protocol::{self, Configuration, NODE_COUNT_MAX, NodeId, Object, Protocol, list};
 use crate::quorum::Rule;
 use crate::systems::{Existing, System};
-use crate::time::{MILLISECOND, Nanos, SECOND};
+use crate::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use crate::world::Bandwidth;
 use crate::world::live::{Cut, LiveSettings};
 use crate::world::scheduler::{Script, ScriptError};
 use crate::world::sim::{NetworkSettings, SimSettings};
 
 pub(super) type Resolved<T> = Result<T, WorkloadError>;
+
+/// The shortest time from one fault of a kind to the next. With less, the faults would crowd out the operations.
+const FAULT_CYCLE_LEAST: Nanos = MILLISECOND / 100;
+/// The most `[[nemesis]]` tables. Every step of a run looks at each.
+const FAULTS_MAX: usize = 1000;
+/// The longest pause before the final reads: the default with the longest timeout.
+const SETTLE_MAX: Nanos = 60 * 24 * 3600 * SECOND;
 
 /// Defaults that apply to every kind of node.
 mod default {
@@ -178,6 +185,10 @@ impl File {
         let network = network(self, &config, &node_names)?;
         let is_undiscovered = existing.is_some() && self.discovered.is_none();
         let has_data_centres = config.data_centres.len() > 1 || is_undiscovered;
+        if let Some(raw) = self.nemesis.get(FAULTS_MAX) {
+            let problem = format!("{} faults; expected at most {FAULTS_MAX}", self.nemesis.len());
+            return Err(source.error(&raw.fault.place, "nemesis.fault", problem));
+        }
         let mut workload = Workload {
             name: name::name(self, system.as_ref(), program.as_ref(), &config),
             about: self.get_or("about", String::new())?,
@@ -200,7 +211,10 @@ impl File {
             nemesis: self
                 .nemesis
                 .iter()
-                .map(|raw| fault(source, raw, &traits, has_data_centres))
+                .map(|raw| {
+                    let schedule = fault(source, raw, &traits, has_data_centres)?;
+                    not_too_frequent(source, &raw.fault.place, schedule)
+                })
                 .collect::<Resolved<_>>()?,
             schedule: schedule::schedule(self, &traits)?,
             script,
@@ -436,13 +450,40 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         final_reads: file.get_or("clients.final_reads", true)?,
         fencing: objects::fencing(file, object)?,
         restart_timeout: time(file, "clients.restart_timeout", default::RESTART_TIMEOUT)?,
-        settle: file.get_or("clients.settle", Duration(2 * timeout))?.0,
+        settle: settle(file, timeout)?,
         recovery: match file.place("clients.recovery") {
             None => None,
             Some(_) => Some(time(file, "clients.recovery", 0)?),
         },
         recovery_without: Vec::new(),
     })
+}
+
+fn settle(file: &File, timeout: Nanos) -> Resolved<Nanos> {
+    match file.get("clients.settle")? {
+        None => Ok(2 * timeout),
+        Some(Field { value: Duration(time @ ..=SETTLE_MAX), .. }) => Ok(time),
+        Some(Field { value: Duration(time), place }) => {
+            let problem = format!("{}; expected up to 60 days", show_duration(time));
+            Err(file.source.error(&place, "clients.settle", problem))
+        }
+    }
+}
+
+fn not_too_frequent(
+    source: &Source,
+    place: &Place,
+    fault: FaultSchedule,
+) -> Resolved<FaultSchedule> {
+    let cycle = fault.interval + fault.duration;
+    if cycle >= FAULT_CYCLE_LEAST {
+        return Ok(fault);
+    }
+    let [cycle, least] = [cycle, FAULT_CYCLE_LEAST].map(show_duration);
+    let problem = format!(
+        "a fault every {cycle}; expected an interval and a duration of at least {least} together"
+    );
+    Err(source.error(place, "nemesis.interval", problem))
 }
 
 /// The nodes that stay isolated during the check of recovery.
@@ -569,7 +610,9 @@ pub(super) fn duration(
     otherwise: Nanos,
 ) -> Resolved<Nanos> {
     let Some(Field { value, place }) = field else { return Ok(otherwise) };
-    protocol::within_a_month(value.0).map_err(|problem| source.error(place, name, problem))
+    protocol::within_a_month(value.0).map_err(|problem| {
+        source.error(place, name, format!("{}; {problem}", show_duration(value.0)))
+    })
 }
 
 pub(super) fn one_of<T: Copy>(

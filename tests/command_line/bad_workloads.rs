@@ -193,7 +193,7 @@ fn invalid_clients() {
     refused(
         "[clients]\ntimeout = \"0s\"\n",
         &expect![[
-            r#"quorate: bad.toml:2: field `clients.timeout`: expected a duration above zero and up to 30 days"#
+            r#"quorate: bad.toml:2: field `clients.timeout`: 0ns; expected a duration above zero and up to 30 days"#
         ]],
     );
     refused(

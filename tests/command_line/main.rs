@@ -3,6 +3,8 @@
 mod agreement;
 mod bad_workloads;
 mod campaigns;
+#[cfg(target_os = "linux")]
+mod capped;
 mod compare;
 mod conditions;
 mod data_centres;
@@ -18,6 +20,8 @@ mod histories;
 mod interrupted;
 #[cfg(unix)]
 mod limits;
+#[cfg(target_os = "linux")]
+mod memory;
 #[cfg(not(any(feature = "object-storage", feature = "parquet", feature = "tls")))]
 mod missing_features;
 #[cfg(unix)]
@@ -40,6 +44,9 @@ mod runs;
 mod shell;
 #[path = "../common/skip.rs"]
 mod skip;
+#[cfg(target_os = "linux")]
+mod stated_limits;
+mod time_limit;
 mod transactions;
 mod untested;
 mod widths;

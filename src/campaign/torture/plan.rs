@@ -33,6 +33,8 @@ pub struct Shard {
 impl Shard {
     /// The whole campaign as a single shard.
     pub const WHOLE: Self = Self { number: 1, count: 1 };
+    /// The most shards of a campaign.
+    const COUNT_MAX: u64 = 100_000;
 }
 
 impl fmt::Display for Shard {
@@ -50,6 +52,9 @@ impl FromStr for Shard {
         let shard = parts.and_then(|(number, count)| {
             Some(Self { number: number.parse().ok()?, count: count.parse().ok()? })
         });
+        if let Some(Self { count, .. }) = shard.filter(|shard| shard.count > Self::COUNT_MAX) {
+            return Err(format!("{count} shards; expected at most {}", Self::COUNT_MAX));
+        }
         shard
             .filter(|shard| (1..=shard.count).contains(&shard.number))
             .ok_or_else(|| format!("`{text}` is not a shard; expected NUMBER/COUNT, such as 1/8"))

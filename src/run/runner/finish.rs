@@ -59,7 +59,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let recovered = self.recover_without_some(watch)?;
         let mut begun = self.world.now();
         self.stage = Stage::Restart;
-        self.drain()?;
+        self.drain(watch)?;
         let mut silent = self.wait_for_nodes(watch)?;
         while silent.is_empty() && self.crash_again(watch)? {
             begun = self.world.now();
@@ -79,7 +79,12 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         }
         let recovery = match clients.recovery {
             _ if recovered.is_some() => recovered,
-            Some(within) if self.stopped_at.is_none() => Some(self.recover(within, waited, watch)?),
+            Some(within) if self.stopped_at.is_none() => {
+                let recovery = self.recover(within, waited, watch)?;
+                // Clients that were stopped are not stuck.
+                Some(recovery)
+                    .filter(|recovery| recovery.took.is_some() || self.stopped_at.is_none())
+            }
             _ => None,
         };
         if has_end {
@@ -211,6 +216,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let clients = &self.workload.clients;
         reads.quiet = clients.settle;
         self.be_quiet(clients.settle, watch)?;
+        if self.stopped_at.is_some() {
+            return Ok(());
+        }
         self.settle()?;
         let keys: Vec<Key> = self.keys.iter().copied().collect();
         let (object, n) = (clients.registers.object, self.workload.config.n);

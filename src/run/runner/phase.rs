@@ -41,7 +41,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         until: Nanos,
         watch: Watch<'_>,
     ) -> Result<(), RunError> {
-        self.drain()?;
+        self.drain(watch)?;
         let begun = self.world.now();
         let mut finished = Vec::new();
         while finished.len() < self.workers.len() && !self.is_stopped(watch)? {
@@ -82,10 +82,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
 
     /// Waits for all operations to complete, and then for `time` without new ones.
     pub(super) fn be_quiet(&mut self, time: Nanos, watch: Watch<'_>) -> Result<(), RunError> {
-        self.drain()?;
+        self.drain(watch)?;
         let until = self.world.now().saturating_add(time);
         while !self.is_stopped(watch)? && self.world.now() < until {
-            self.wait(until)?;
+            self.wait_watched(until, watch)?;
         }
         Ok(())
     }

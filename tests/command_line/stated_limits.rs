@@ -1,0 +1,187 @@
+//! Every limit of `docs/limits.md` is enforced just beyond its value, under a cap on memory and time.
+
+use std::fs;
+
+use super::{Called, Shell, project};
+
+const FREQUENT: &str = "[[nemesis]]\nfault = \"pause\"\ninterval = \"1us\"\nduration = \"{}us\"";
+
+/// The file that a call reads, which is its second word.
+#[derive(Clone, Copy)]
+enum Input {
+    None,
+    /// `{}` stands for the value.
+    Text(&'static str),
+    Made(fn(usize) -> Vec<u8>),
+}
+
+/// How to try a limit.
+#[derive(Clone, Copy)]
+struct Probe {
+    /// `{}` stands for the value.
+    call: &'static str,
+    input: Input,
+    /// The last value that is accepted; `None` if that is expensive, or needs more than this call.
+    at: Option<usize>,
+    beyond: usize,
+    /// What the message says, if not the limit.
+    says: Option<&'static str>,
+}
+
+fn option(call: &'static str, most: usize) -> Probe {
+    Probe { call, input: Input::None, at: Some(most), beyond: most + 1, says: None }
+}
+
+fn field(text: &'static str, most: usize) -> Probe {
+    Probe { input: Input::Text(text), ..option("run w.toml --ops 10 --seed 1", most) }
+}
+
+fn file(call: &'static str, most: usize, make: fn(usize) -> Vec<u8>) -> Probe {
+    Probe { input: Input::Made(make), ..option(call, most) }
+}
+
+impl Probe {
+    fn only_beyond(self) -> Self {
+        Self { at: None, ..self }
+    }
+
+    fn saying(self, says: &'static str) -> Self {
+        Self { says: Some(says), ..self }
+    }
+
+    fn with(self, value: usize) -> Called {
+        let shell = Shell::new();
+        let filled = |text: &str| text.replace("{}", &value.to_string());
+        let name = self.call.split(' ').nth(1).expect("a second word");
+        match self.input {
+            Input::None => {}
+            Input::Text(text) => shell.write(name, filled(text)),
+            Input::Made(make) => shell.write(name, make(value)),
+        }
+        shell.capped("-v 4000000", &filled(self.call))
+    }
+}
+
+fn nested(open: &str, inner: &str, close: &str, depth: usize) -> String {
+    format!("{}{inner}{}", open.repeat(depth), close.repeat(depth))
+}
+
+fn nested_quorums(depth: usize) -> Vec<u8> {
+    format!("[cluster]\nread_quorums = \"{}\"", nested("(", "a", ")", depth - 1)).into()
+}
+
+fn weighted_quorums(weight: usize) -> Vec<u8> {
+    format!("[cluster]\nread_quorums = \"weighted 2 of (a: {weight}, b: 1, c: 1)\"").into()
+}
+
+fn many_faults(count: usize) -> Vec<u8> {
+    "[[nemesis]]\nfault = \"pause\"\n".repeat(count).into()
+}
+
+fn long_comment(bytes: usize) -> Vec<u8> {
+    vec![b'#'; bytes]
+}
+
+fn json_write(value: &str) -> String {
+    format!(r#"{{"process":0,"type":"invoke","f":"write","value":{value}}}"#)
+}
+
+fn long_event(bytes: usize) -> Vec<u8> {
+    let text = "a".repeat(bytes - json_write("\"\"").len());
+    (json_write(&format!("\"{text}\"")) + "\n").into()
+}
+
+fn nested_json(depth: usize) -> Vec<u8> {
+    (json_write(&nested("[", "1", "]", depth - 1)) + "\n").into()
+}
+
+fn nested_edn(depth: usize) -> Vec<u8> {
+    format!("{{:process 0 :type :invoke :f :write :value {}}}\n", nested("[", "1", "]", depth - 1))
+        .into()
+}
+
+/// An empty frame with a window of 2 to this power.
+fn zstd_window(power: usize) -> Vec<u8> {
+    vec![0x28, 0xb5, 0x2f, 0xfd, 0, (power as u8 - 10) << 3, 1, 0, 0]
+}
+
+/// The first two columns of the page, and how to try each limit.
+#[rustfmt::skip]
+fn limits() -> Vec<(&'static str, &'static str, Probe)> {
+    vec![
+        ("Replicas of a key: `--n`, `cluster.nodes`, `--rf`", "64", option("run --ops 10 --n {}", 64)),
+        ("Nodes of a deployment: `--nodes`", "10,000", option("explain cassandra --rf 3 --nodes {}", 10_000)),
+        ("Racks: `--racks`", "10,000", option("explain cassandra --nodes 6 --racks {}", 10_000).only_beyond()),
+        ("Nesting of a quorum expression", "100", file("run w.toml --ops 10", 100, nested_quorums)),
+        ("Weight in a quorum expression", "10,000", file("run w.toml --ops 10", 10_000, weighted_quorums)),
+        ("Clients: `--clients`, `clients.count`", "100,000", option("run --ops 10 --clients {}", 100_000)),
+        ("Keys: `--keys`, `clients.keys`", "10,000,000", option("run --ops 10 --keys {}", 10_000_000)),
+        ("Operations: `--ops`, `clients.ops`", "1,000,000,000", option("run --time-limit 10ms --ops {}", 1_000_000_000)),
+        ("Operations per key: `clients.ops_per_key`", "4,294,967,295", field("[clients]\nops_per_key = {}", 4_294_967_295)),
+        ("Operations per second: `--rate`, `clients.rate`", "100,000,000", option("run --ops 10 --rate {}", 100_000_000)),
+        ("Distinct values: `clients.values`", "1,000,000", field("[clients]\nvalues = {}", 1_000_000)),
+        ("Weight in `clients.mix`", "1,000", field("[clients]\nmix = { read = {}, write = 1 }", 1000)),
+        ("Durations: `--time-limit`, timeouts, recovery, faults", "30 days", option("run --ops 10 --time-limit {}days", 30)),
+        ("Pause before the final reads: `clients.settle`", "60 days", field("[clients]\nsettle = \"{}days\"", 60)),
+        ("Bytes per second: `network.bandwidth`", "1,000,000,000,000", field("[network]\nbandwidth = {}", 1_000_000_000_000)),
+        ("`[[nemesis]]` tables", "1,000", file("run w.toml --ops 10", 1000, many_faults)),
+        ("`interval` plus `duration` of a fault", "at least 10us", Probe { beyond: 8, ..field(FREQUENT, 9) }),
+        ("Slowdown of links or disks: `factor`", "1,000,000", field("[[nemesis]]\nfault = \"slow-links\"\nfactor = {}", 1_000_000)),
+        ("`schedule.change_points`", "100", field("[schedule]\nchange_points = {}", 100)),
+        ("Operations of a run: `--ops` of `torture` and `calibrate`", "10,000,000", option("torture --runs 1 --ops {}", 10_000_000).only_beyond()),
+        ("Parallel runs: `--jobs`", "1,024", option("torture --runs 1 --jobs {}", 1024).only_beyond()),
+        ("Shards: `--shard`", "100,000", option("torture --runs 1 --ops 50 --shard 1/{}", 100_000)),
+        ("`torture --shrink-runs`", "1,000", option("torture --runs 1 --shrink-runs {}", 1000).only_beyond()),
+        ("`compare --rounds`", "100,000", option("compare --n 3 --rounds {}", 100_000).only_beyond()),
+        ("`compare --rate`, also the end of a sweep", "10,000,000", option("compare --n 3 --ops 10 --rounds 1 --rate {}", 10_000_000)),
+        ("`compare --value-size`, in bytes", "262,144", option("compare --n 3 --value-size {}", 262_144).only_beyond()),
+        ("`compare --threads`", "1,024", option("compare --n 3 --threads {}", 1024).only_beyond()),
+        ("Operations of all clients in `prove`", "32", option("prove --states 10 --writers 1 --readers 0 --ops-per-client {}", 32)),
+        ("A workload, deployment, table or other text file", "64 MiB", file("run w.toml", 64 << 20, long_comment).only_beyond()),
+        ("An event of a history", "4 MiB", file("check h.jsonl", 4 << 20, long_event).only_beyond()),
+        ("Nesting of an EDN event", "64", file("check h.edn", 64, nested_edn).only_beyond()),
+        ("Nesting of a JSON event", "127", file("check h.jsonl", 127, nested_json).saying("recursion limit")),
+        ("Window of a zstd file", "2 GiB", file("check h.zst", 31, zstd_window).only_beyond()),
+    ]
+}
+
+#[test]
+fn the_page_states_the_limits_that_are_tested() {
+    let page = fs::read_to_string(project("docs/limits.md")).expect("it is readable");
+    let tables = page.split("| What | Limit | Beyond it |\n|---|---|---|\n").skip(1);
+    let rows = tables.flat_map(|table| table.lines().take_while(|line| line.starts_with('|')));
+    let stated: Vec<Vec<&str>> =
+        rows.map(|row| row.split('|').skip(1).take(2).map(str::trim).collect()).collect();
+    let tested: Vec<Vec<&str>> =
+        limits().iter().map(|(what, limit, _)| vec![*what, *limit]).collect();
+    assert_eq!(stated, tested);
+}
+
+#[test]
+fn a_value_beyond_a_limit_is_refused_with_that_limit() {
+    let mut wrong = Vec::new();
+    for (what, limit, probe) in limits() {
+        let called = probe.with(probe.beyond);
+        let limit = probe.says.map_or_else(|| limit.replace(',', ""), str::to_owned);
+        // With more digits, it would be another number.
+        let is_named = called.err.match_indices(&limit).any(|(at, _)| {
+            !called.err[at + limit.len()..].starts_with(|next: char| next.is_ascii_digit())
+        });
+        if called.code != Some(254) || !is_named {
+            wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn a_value_at_a_limit_is_accepted() {
+    let mut wrong = Vec::new();
+    for (what, _, probe) in limits() {
+        let Some(called) = probe.at.map(|at| probe.with(at)) else { continue };
+        if !matches!(called.code, Some(0..=2)) {
+            wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
