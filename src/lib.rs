@@ -84,4 +84,6 @@ pub mod version;
 pub mod workload;
 pub mod world;
 
+#[doc(hidden)]
+pub use memory::limit_arenas;
 pub use protocol::promise;

@@ -1,5 +1,6 @@
 //! The `quorate` command.
 
 fn main() -> std::process::ExitCode {
+    quorate::limit_arenas();
     quorate::cli::main()
 }

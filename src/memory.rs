@@ -3,8 +3,10 @@
 //! A failed allocation aborts a Rust program, and the kernel kills one that exceeds its cgroup. So commands ask here
 //! before they begin, and again while they grow.
 
+use std::env;
 use std::fmt;
 use std::fs;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
@@ -13,7 +15,7 @@ use rustix::process::{Resource, getrlimit};
 
 /// One mebibyte.
 pub(crate) const MIB: u64 = 1 << 20;
-/// The address space that glibc reserves for the allocations of a thread, for up to eight threads per core.
+/// The address space that glibc reserves for the allocations of a thread.
 const ARENA: u64 = 64 * MIB;
 /// The stack of a thread.
 const STACK: u64 = 2 * MIB;
@@ -132,19 +134,28 @@ impl Memory {
         sudden.map(|limit| limit.room()).min()
     }
 
-    /// The memory after starting so many threads on so many cores. The arenas of one thread per core are not counted,
-    /// since these threads' data is.
-    pub(crate) fn with_threads(mut self, threads: u64, cores: u64) -> Self {
-        let arenas = threads.min(8 * cores).saturating_sub(cores);
-        for limit in &mut self.limits {
-            limit.free = limit.free.saturating_sub(match limit.by {
-                Limiter::AddressSpace => threads * STACK + arenas * ARENA,
-                Limiter::Data => threads * STACK,
-                Limiter::Cgroup | Limiter::Machine => 0,
-            });
+    /// The memory after starting so many threads.
+    pub(crate) fn with_threads(mut self, threads: u64) -> Self {
+        for limit in self.limits.iter_mut().filter(|limit| limit.by.counts_reserved()) {
+            limit.free = limit.free.saturating_sub(threads * STACK);
         }
         self
     }
+}
+
+/// Under a limit of address space, replaces this process by one whose threads reserve an eighth of it at most. Call it
+/// first in `main`.
+///
+/// Otherwise glibc lets a few idle threads take all of it. It only reads its setting when a program starts.
+pub fn limit_arenas() {
+    const SETTING: &str = "MALLOC_ARENA_MAX";
+    let is_open = cfg!(target_env = "gnu") && env::var_os(SETTING).is_none();
+    let Some(most) = getrlimit(Resource::As).current.filter(|_| is_open) else { return };
+    let mut arguments = env::args_os();
+    let (Ok(program), Some(name)) = (env::current_exe(), arguments.next()) else { return };
+    let arenas = (most / 8 / ARENA).max(1).to_string();
+    // If this fails, the process goes on as it is.
+    let _ = Command::new(program).arg0(name).args(arguments).env(SETTING, arenas).exec();
 }
 
 /// Reads a file of the kernel.
@@ -229,7 +240,7 @@ mod tests {
         let limited = memory(&[], [Some(1000 * MIB), None]);
         assert_eq!(tightest(&limited), (Limiter::AddressSpace, 300));
         assert_eq!(limited.room_at_once(), Some(300 * MIB));
-        assert_eq!(tightest(&limited.with_threads(4, 2)), (Limiter::AddressSpace, 300 - 4 - 64));
+        assert_eq!(tightest(&limited.with_threads(4)), (Limiter::AddressSpace, 300 - 4));
         let both = memory(&[], [Some(1000 * MIB), Some(150 * MIB)]);
         assert_eq!(tightest(&both), (Limiter::Data, 0));
     }

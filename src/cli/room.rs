@@ -54,7 +54,7 @@ pub(super) fn ensure_for_run(workload: &Workload, seed: Seed, world: WorldKind) 
 
 /// Fails if the threads of so many parallel runs do not fit into memory.
 pub(super) fn ensure_for_jobs(jobs: usize) -> Result<()> {
-    match Memory::now().with_threads(jobs as u64, cores()).tightest() {
+    match Memory::now().with_threads(jobs as u64).tightest() {
         Some(limit) if limit.room() < jobs as u64 * 2 * MIB => {
             bail!("--jobs {jobs}: {limit} leaves no room for so many runs; expected fewer")
         }

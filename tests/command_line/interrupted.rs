@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use super::{Called, Shell};
 
-const LONG: &str = "run --ops 1000000000 --keys 3 --time-limit 700h --nemesis partition --seed 5";
+const LONG: &str = "run --ops 2M --keys 3 --time-limit 700h --nemesis partition --seed 5";
 
-/// Starts a run that would take hours, and waits until its history has some events.
+/// Starts a long run that fits into memory, and waits until its history has some events.
 fn begin(shell: &Shell) -> Child {
     let child = shell.command(LONG).spawn().expect("it starts");
     let deadline = Instant::now() + Duration::from_secs(60);

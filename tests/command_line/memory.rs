@@ -44,10 +44,19 @@ fn more_jobs_than_fit_are_refused() {
 }
 
 #[test]
+fn threads_leave_the_address_space_to_the_work() {
+    let program = std::fs::metadata(env!("CARGO_BIN_EXE_quorate")).expect("it is built").len();
+    let cap = format!("-v {}", (program >> 10) + 300_000);
+    let called = Shell::new().capped(&cap, "torture --runs 8 --ops 300 --jobs 8").ends(0);
+    assert!(!called.err.contains("memory"), "{called:#?}");
+}
+
+#[test]
 fn a_comparison_that_outgrows_memory_is_stopped() {
-    let called =
-        Shell::new().capped(LITTLE, "compare --n 9 --r all --w all --clients 5000").ends(2);
-    assert_says(&called.err, &["stopping for lack of memory"]);
+    let called = Shell::new().capped(LITTLE, "compare --n 9 --r all --w all --clients 5000");
+    // It exits at once if it grows much further before it notices.
+    assert!(matches!(called.code, Some(2 | 254)), "{called:#?}");
+    assert_says(&called.err, &["stopping for lack of memory", "ulimit -d"]);
 }
 
 /// A zstd file of a few kilobytes with so many writes of 1 MiB each, and nothing else.
