@@ -10,6 +10,7 @@
 //! | [`version`] | the version of this program, and the commit that it was built from | |
 //! | [`feature`] | the error for a cargo feature that this build lacks | |
 //! | [`text`] | users' text files, in any encoding and letter case | know what they mean |
+//! | [`escape`] | users' text as a shell word, Markdown, XML, TOML, CSV, a file name, or for a terminal | shorten or print it |
 //! | [`time`] | times and durations in nanoseconds, and their text form | read clocks |
 //! | `memory` | how much more memory this process may use | decide what to do about it |
 //! | [`rng`] | random numbers from one seed, forked by name | use other sources of randomness |
@@ -53,6 +54,7 @@ pub mod client;
 pub mod compat;
 pub mod deployment;
 pub mod endpoint;
+pub mod escape;
 pub mod export;
 pub mod feature;
 pub mod generator;

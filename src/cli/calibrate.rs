@@ -97,6 +97,7 @@ fn mutant(name: &str) -> Result<Mutant, String> {
 }
 
 fn bug(name: &str) -> Result<String, String> {
+    let name = name.trim();
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
         return Err("expected letters, digits, - and _, such as votes-twice".to_owned());
     }
@@ -181,10 +182,10 @@ pub(super) fn calibrate(args: &CalibrateArgs) -> Result<Exit> {
     match &args.save {
         // An incomplete calibration would be taken for a complete one.
         Some(path) if interrupt.pressed() => {
-            eprintln!(
+            super::print_aside(&format!(
                 "quorate: {} was not written, since the calibration is incomplete",
                 path.display()
-            );
+            ));
         }
         Some(path) => {
             let text = serde_json::to_string_pretty(&power)? + "\n";

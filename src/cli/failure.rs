@@ -1,11 +1,11 @@
 //! Error output: text on standard error or, with `--json`, a JSON document on standard output.
 
-use std::io::{self, Write as _};
 use std::process::ExitCode;
 
 use serde_json::json;
 
-use super::{Exit, print_json};
+use super::{Exit, print_aside, print_json};
+use crate::escape;
 
 /// Whether `--json` was given, even if the arguments could not be parsed.
 fn is_for_programs() -> bool {
@@ -18,12 +18,12 @@ pub(super) fn report_error(error: &str, exit_code: u8) -> ExitCode {
         error,
         std::env::args_os().filter_map(|argument| argument.into_string().ok()),
     );
-    // If this fails, there is nowhere left to report it.
-    let _ = if is_for_programs() {
-        print_json(&json!({ "error": { "message": error, "exit_code": exit_code } }))
+    if is_for_programs() {
+        // If this fails, there is nowhere left to report it.
+        let _ = print_json(&json!({ "error": { "message": error, "exit_code": exit_code } }));
     } else {
-        writeln!(io::stderr(), "quorate: {error}")
-    };
+        print_aside(&format!("quorate: {error}"));
+    }
     ExitCode::from(exit_code)
 }
 
@@ -38,11 +38,14 @@ pub(super) fn of_arguments(error: &clap::Error) -> ExitCode {
         &text,
         std::env::args_os().filter_map(|argument| argument.into_string().ok()),
     );
-    let _ = if hidden == text || !error.use_stderr() {
-        error.print()
+    // clap would print the escape sequences of an argument along with its own colours.
+    let is_harmless =
+        std::env::args_os().all(|it| !it.to_string_lossy().contains(escape::is_hidden));
+    if hidden == text && is_harmless || !error.use_stderr() {
+        let _ = error.print();
     } else {
-        write!(io::stderr(), "{hidden}")
-    };
+        print_aside(hidden.trim_end());
+    }
     if error.use_stderr() { ExitCode::from(bad_input) } else { ExitCode::SUCCESS }
 }
 

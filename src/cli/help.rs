@@ -56,7 +56,7 @@ const SUBJECTS: [(&str, &str); 18] = [
     ("Limits", "time_limit time rounds depth states memory budget"),
     (
         "Result",
-        "condition expect until_violation record_only store into save certificate csv html svg hdr baseline tolerance junit \
+        "condition expect until_violation record_only store into save certificate csv raw html svg hdr baseline tolerance junit \
          markdown output json quiet",
     ),
 ];
@@ -68,7 +68,8 @@ const MARGIN: usize = 16;
 
 /// The command-line definition with grouped help.
 pub(super) fn command() -> Command {
-    let command = Cli::command().term_width(columns()).mut_subcommands(by_subject);
+    let command =
+        super::names::lenient(Cli::command()).term_width(columns()).mut_subcommands(by_subject);
     let tasks = by_task(&command);
     command.help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{tasks}{}\n{{options}}{{after-help}}",

@@ -16,6 +16,7 @@ use super::number::number_in;
 use super::output::OutputArgs;
 use super::progress::Progress;
 use super::run::this_program;
+use crate::escape;
 use crate::judge::quantile;
 use crate::leftovers::TempDir;
 use crate::systems::{Existing, Mode, Modes, SystemWithModes};
@@ -73,7 +74,7 @@ impl MeasureArgs {
         let facts = existing.system.facts();
         let mode = |option: &str, given: &Option<String>, modes: &'static [Mode]| {
             let Some(given) = given else { return Ok(modes[0].name) };
-            let found = modes.iter().find(|mode| mode.name == given);
+            let found = modes.iter().find(|mode| mode.name.eq_ignore_ascii_case(given));
             found.map(|mode| mode.name).with_context(|| {
                 let names: Vec<&str> = modes.iter().map(|mode| mode.name).collect();
                 format!("{option} {given}: expected {}", names.join(", "))
@@ -97,7 +98,7 @@ impl MeasureArgs {
                 bail!("--zone {text}: expected a name and its nodes, such as dc1=a1,a2")
             };
             first.get_or_insert(zone);
-            for name in nodes.split(',') {
+            for name in nodes.split(',').map(str::trim) {
                 let Some(place) = existing.nodes.iter().position(|node| node.name == name) else {
                     let names: Vec<&str> =
                         existing.nodes.iter().map(|node| node.name.as_str()).collect();
@@ -125,6 +126,15 @@ impl MeasureArgs {
         if !zones.contains(&from) {
             bail!("--from {from}: expected one of the zones");
         }
+        // The file is read again, so an apostrophe would change the name.
+        if let Some(zone) =
+            zones.iter().find(|zone| self.save.is_some() && escape::is_formula(zone))
+        {
+            bail!(
+                "--save: a spreadsheet would take the zone `{zone}` for a formula; expected a name that does not \
+                 start with =, +, - or @"
+            );
+        }
         Ok((from, zones))
     }
 }
@@ -139,6 +149,7 @@ fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -
     }
     let mut text = if old.is_empty() { format!("{HEADER}\n") } else { String::new() };
     for (zone, node) in zones.iter().zip(measured) {
+        let [from, zone] = [from, zone.as_str()].map(escape::raw_csv_cell);
         for time in &node.connects {
             text += &format!("{from},{zone},{}\n", millis(*time));
         }

@@ -67,7 +67,7 @@ fn merge_all(args: &MergeArgs, stores: Vec<PathBuf>, nights: &Nights) -> Result<
     for stores in &campaigns {
         if let Some(earlier) = last.take() {
             let night = &earlier.concluded.night;
-            eprintln!("{}: {}", night.about.started, night.headline);
+            super::print_aside(&format!("{}: {}", night.about.started, night.headline));
             worst = worst.or_worse(Exit::of_headline(&night.headline));
         }
         let temporary = TempDir::anywhere().context("cannot create a temporary directory")?;

@@ -23,6 +23,7 @@ mod latencies;
 mod live;
 mod measure;
 mod merge;
+mod names;
 mod nights;
 mod node;
 mod number;
@@ -64,9 +65,10 @@ use tracing::Level;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 
+use self::names::find_named;
 use crate::judge::Headline;
 use crate::report::set_columns;
-use crate::{compat, version};
+use crate::{compat, escape, version};
 
 /// Does this quorum configuration really give the consistency it promises?
 ///
@@ -251,19 +253,6 @@ fn completions(shell: clap_complete::Shell) -> anyhow::Result<Exit> {
     Ok(Exit::AsExpected)
 }
 
-/// Finds a value by its name. The error lists all names.
-fn find_named<T: Copy>(
-    all: &[T],
-    name_of: fn(T) -> &'static str,
-    wanted: &str,
-) -> Result<T, String> {
-    let find = |name| all.iter().copied().find(|one| name_of(*one) == name);
-    find(wanted).or_else(|| find(compat::names::value(wanted))).ok_or_else(|| {
-        let names: Vec<&str> = all.iter().map(|one| name_of(*one)).collect();
-        format!("expected {}", names.join(", "))
-    })
-}
-
 /// Whether the reader has closed the pipe, as in `quorate … | head`.
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
     let io_error = error.chain().find_map(|cause| cause.downcast_ref::<io::Error>());
@@ -276,7 +265,7 @@ fn log_to_stderr(verbose: u8) {
         1 => Targets::new().with_target("quorate", Level::INFO),
         _ => Targets::new().with_target("quorate", Level::DEBUG),
     };
-    let log = tracing_subscriber::fmt::layer().with_writer(io::stderr).without_time();
+    let log = tracing_subscriber::fmt::layer().with_writer(|| terminal::Log).without_time();
     tracing_subscriber::registry().with(log.with_filter(shown)).init();
 }
 
@@ -285,17 +274,23 @@ fn log_of_a_node(verbose: u8) {
     let (own, others) =
         if verbose == 0 { (Level::INFO, Level::WARN) } else { (Level::DEBUG, Level::INFO) };
     let shown = Targets::new().with_target("quorate", own).with_default(others);
-    let log = tracing_subscriber::fmt::layer().with_writer(io::stderr).with_ansi(false);
+    let log = tracing_subscriber::fmt::layer().with_writer(|| terminal::Log).with_ansi(false);
     tracing_subscriber::registry().with(log.with_filter(shown)).init();
 }
 
-/// Prints text, with coloured verdict signs on a terminal.
+/// Prints text, with hidden characters spelled out, and coloured verdict signs on a terminal.
 fn print(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    out.write_all(terminal::painted(text).as_bytes())?;
+    out.write_all(terminal::painted(&escape::terminal(text)).as_bytes())?;
     out.flush()
 }
 
 fn print_json(value: &impl Serialize) -> io::Result<()> {
-    print(&compat::output::to_json(value)?)
+    print(&escape::json(&compat::output::to_json(value)?))
+}
+
+/// Prints a line on standard error, with hidden characters spelled out.
+fn print_aside(line: &str) {
+    // If this fails, there is nowhere left to report it.
+    let _ = writeln!(io::stderr(), "{}", escape::terminal(line));
 }

@@ -17,13 +17,13 @@ use crate::campaign::shrink;
 use crate::campaign::torture::{
     self, CampaignStore, FLOOD, Group, Search, UNAVAILABLE, live, read_rows,
 };
-use crate::compat;
 use crate::judge::Mark;
 use crate::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
 };
 use crate::time::show_duration;
-use crate::workload::{Expectation, Workload, slug};
+use crate::workload::{Expectation, Workload};
+use crate::{compat, escape};
 
 /// Time limit for shrinking a run in which a client stays unavailable.
 const SHRINKING_MOST: Duration = Duration::from_secs(30);
@@ -217,9 +217,9 @@ fn saved(
         return Ok(Some(live::reproduction(store, group)));
     }
     let Group { finding, seed, .. } = group;
-    // Any other name is safe as that of a file, and earlier releases have used it.
-    let is_path = group.workload.contains(['/', '\\']) || group.workload.starts_with('.');
-    let name = if is_path { slug(&group.workload) } else { group.workload.clone() };
+    // Earlier releases have used the name as it is.
+    let name = &group.workload;
+    let name = if escape::is_file_name(name) { name.clone() } else { escape::file_name(name) };
     let path = store.file(&format!("{name}-{finding}-{seed}-shrunk.toml"));
     let is_run = finding == UNAVAILABLE;
     let again = |path: &Path| {
@@ -227,10 +227,13 @@ fn saved(
         format!("{}{seed}", path.display())
     };
     // It may exist from an earlier session of the campaign.
-    let earlier = compat::campaign::finding_names(finding)
-        .map(|finding| store.file(&format!("{name}-{finding}-{seed}-shrunk.toml")));
-    if let Some(path) = earlier.iter().find(|path| path.exists()) {
-        return Ok(Some(again(path)));
+    let earlier = |name: &String| {
+        compat::campaign::finding_names(finding).into_iter().find_map(|finding| {
+            compat::campaign::file(&store.file(""), &format!("{name}-{finding}-{seed}-shrunk.toml"))
+        })
+    };
+    if let Some(path) = earlier(&name).or_else(|| earlier(&group.workload)) {
+        return Ok(Some(again(&path)));
     }
     let workload = &workloads[group.workload_index];
     if store.manifest().is_of_another_version() {

@@ -1,9 +1,12 @@
 //! Progress on standard error: a bar or a spinner on a terminal, periodic lines elsewhere.
 
-use std::io::{IsTerminal, Write};
+use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+
+use super::print_aside;
+use crate::escape;
 
 /// Interval between lines if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
@@ -60,7 +63,7 @@ impl Progress {
     pub(super) fn describe(&mut self, state: impl FnOnce() -> String) {
         match &self.bar {
             Some(bar) => {
-                bar.set_message(state());
+                bar.set_message(escape::line(&state()).into_owned());
                 bar.tick();
             }
             None if self.total.is_none() => self.print_line(state),
@@ -79,7 +82,7 @@ impl Progress {
     fn print_line(&mut self, state: impl FnOnce() -> String) {
         if self.last_line.is_some_and(|last| last.elapsed() >= LINE_EVERY) {
             self.last_line = Some(Instant::now());
-            let _ = writeln!(std::io::stderr(), "{}: {}", self.what, state());
+            print_aside(&format!("{}: {}", self.what, state()));
         }
     }
 }

@@ -18,6 +18,7 @@ use super::source::{Source, load};
 use super::writable::try_file;
 use super::{Exit, print};
 use crate::campaign::nightly::{FINDINGS, Trend, has_nights};
+use crate::escape::shell_path;
 use crate::judge::{CheckedProperty, Headline, Until, combined, examine};
 use crate::report::{
     ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions,
@@ -153,11 +154,13 @@ fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Resul
     let stored = fs::read_to_string(beside).ok().filter(|_| is_run && is_same_file(path, beside));
     match stored {
         // Only the simulator that made the run can draw them.
-        Some(stored) if diagram_count(&stored) > subject.spacetimes.len() => eprintln!(
-            "quorate: {} is kept, since this version cannot draw its space-time diagrams again; -o FILE writes a \
+        Some(stored) if diagram_count(&stored) > subject.spacetimes.len() => {
+            super::print_aside(&format!(
+                "quorate: {} is kept, since this version cannot draw its space-time diagrams again; -o FILE writes a \
              new page without them",
-            path.display()
-        ),
+                path.display()
+            ));
+        }
         Some(_) => save_page(&RunDir::open(source)?, &subject)?,
         None => write_file(path, &page(&subject))?,
     }
@@ -207,7 +210,8 @@ fn of_run(dir: &RunDir) -> Result<Subject> {
     let verdict = dir.file("verdict.json");
     ensure!(
         verdict.exists(),
-        "{path} has no verdict; expected `quorate report {path}/history.jsonl`, which checks its history"
+        "{path} has no verdict; expected `quorate report {}`, which checks its history",
+        shell_path(dir.file("history.jsonl"))
     );
     let result = VerdictFile::read(&verdict)?;
     let certificate = dir.file("certificate.json");
@@ -228,13 +232,15 @@ fn subject(
     let (info, path) = (dir.info()?, dir.path().display());
     let spacetimes = spacetimes(dir, &info, &result, &certificate, &trace)?;
     let commit = dir.build()?.commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
+    let [history, proof] =
+        ["history.jsonl", "certificate.json"].map(|name| shell_path(dir.file(name)));
     let origin = vec![
         ("run", path.to_string()),
         ("reproduce", super::run::again(dir, &info)),
         ("world", info.world.name().to_owned()),
         ("started", info.started),
         ("seed", info.seed.to_string()),
-        ("proof", format!("quorate verify {path}/history.jsonl {path}/certificate.json")),
+        ("proof", format!("quorate verify {history} {proof}")),
         ("version", format!("quorate {}{commit}", info.quorate)),
     ];
     let (title, traffic_timeline) = (result.workload.clone(), dir.traffic_timeline()?);
@@ -290,7 +296,7 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
         ("format", loaded.format.name().to_owned()),
         ("object", recorded.object.name().to_owned()),
         ("initial", reading.initial.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("reproduce", format!("quorate check {}", path.display())),
+        ("reproduce", format!("quorate check {}", shell_path(path))),
         ("version", format!("quorate {}", crate::version::FULL)),
     ];
     if let Some(line) = loaded.truncated {

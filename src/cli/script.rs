@@ -7,6 +7,7 @@ use quorate_checker::Budget;
 use serde::Serialize;
 
 use super::output::write_file;
+use crate::escape;
 use crate::judge::judge;
 use crate::report::{entry, explanation, script_picture};
 use crate::rng::Seed;
@@ -50,5 +51,5 @@ pub(super) fn script_text(workload: &Workload, saved: &Saved) -> String {
     if let Some(picture) = &saved.picture {
         text += &format!("picture      {}\n", picture.display());
     }
-    text + &format!("reproduce    quorate run {path}\n")
+    text + &format!("reproduce    quorate run {}\n", escape::shell_path(&saved.path))
 }

@@ -16,6 +16,7 @@ use super::workloads::load;
 use super::{Exit, find_named, print};
 use crate::campaign::shrink::{self, Shrunk, Size, Unshrinkable};
 use crate::campaign::torture::UNAVAILABLE;
+use crate::escape;
 use crate::judge::{Headline, most_telling};
 use crate::promise::{Condition, promise};
 use crate::report::{VerdictFile, configuration, counted, entry, wrap};
@@ -139,8 +140,8 @@ fn shrink_stuck(
         );
         entry(&mut text, "before", &loaded(workload));
         entry(&mut text, "after", &loaded(&smallest));
-        let path = saved.display();
-        text + &format!("\nsaved        {path}\nreproduce    quorate run {path} --seed {seed}\n")
+        let (path, word) = (saved.display(), escape::shell_path(&saved));
+        text + &format!("\nsaved        {path}\nreproduce    quorate run {word} --seed {seed}\n")
     };
     args.output.print(json, text)?;
     Ok(exit(interrupt))

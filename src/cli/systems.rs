@@ -56,8 +56,9 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
     if let Some(Action::Install { systems, output }) = &args.action {
         return install(systems, *output);
     }
-    let chosen =
-        |system: &&dyn System| args.system.as_ref().is_none_or(|name| *name == system.facts().name);
+    let chosen = |system: &&dyn System| {
+        args.system.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(system.facts().name))
+    };
     let chosen: Vec<&dyn System> = SYSTEMS.iter().copied().filter(chosen).collect();
     if chosen.is_empty() {
         return Err(unknown(args.system.as_deref().unwrap_or_default()));
@@ -96,7 +97,7 @@ fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
                 println!("{} {version} is installed", name.split('@').next().unwrap_or_default());
             }
             Err(error) => {
-                eprintln!("error: {error}");
+                super::print_aside(&format!("error: {error}"));
                 exit = Exit::Unknown;
             }
         }
@@ -117,10 +118,10 @@ impl Package {
         match self {
             Self::Usual(facts) => {
                 if facts.find().is_err() {
-                    eprintln!(
+                    super::print_aside(&format!(
                         "installing {}: {}, about {} MB",
                         facts.name, facts.licence, facts.megabytes
-                    );
+                    ));
                 }
                 let version = facts.install()?.version;
                 Ok((
@@ -131,7 +132,10 @@ impl Package {
             }
             Self::Release(release) => {
                 if release.find().is_err() {
-                    eprintln!("installing {release} into {}", release.home().display());
+                    super::print_aside(&format!(
+                        "installing {release} into {}",
+                        release.home().display()
+                    ));
                 }
                 Ok((release.to_string(), release.install()?.version, Some(release.home())))
             }

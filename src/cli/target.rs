@@ -151,7 +151,7 @@ impl ClusterArgs {
     pub(super) fn counts(&self) -> Vec<String> {
         let counts = |nodes: &Nodes| match nodes {
             Nodes::Count(count) => vec![count.to_string()],
-            Nodes::ByRegion(text) => text.split(',').map(str::to_owned).collect(),
+            Nodes::ByRegion(text) => text.split(',').map(|count| count.trim().to_owned()).collect(),
         };
         self.n.iter().flat_map(counts).collect()
     }

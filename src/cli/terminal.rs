@@ -1,6 +1,8 @@
-//! The width and colours of standard output.
+//! The width and colours of standard output, and the log on standard error.
 
-use std::io::IsTerminal as _;
+use std::io::{self, IsTerminal as _, Write};
+
+use crate::escape;
 
 /// Minimum width of text, even on a narrower terminal.
 const LEAST: usize = 60;
@@ -15,7 +17,7 @@ pub(super) fn columns() -> usize {
 }
 
 fn width() -> Option<usize> {
-    let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
+    let size = rustix::termios::tcgetwinsize(io::stdout()).ok()?;
     Some(usize::from(size.ws_col)).filter(|width| *width > 0)
 }
 
@@ -23,7 +25,7 @@ fn width() -> Option<usize> {
 fn shows_colours() -> bool {
     let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let is_dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
-    std::io::stdout().is_terminal() && !is_set("NO_COLOR") && !is_dumb
+    io::stdout().is_terminal() && !is_set("NO_COLOR") && !is_dumb
 }
 
 /// Colours the verdict signs at the beginning of lines, if standard output shows colours.
@@ -41,6 +43,21 @@ fn with_sign(line: &str) -> String {
         }
     }
     line.to_owned()
+}
+
+/// Standard error for a log, which quotes servers and programs: hidden characters are spelled out.
+pub(super) struct Log;
+
+impl Write for Log {
+    /// Each event is written at once, so no character is cut in two.
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        io::stderr().write_all(escape::terminal(&String::from_utf8_lossy(event)).as_bytes())?;
+        Ok(event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        io::stderr().flush()
+    }
 }
 
 #[cfg(test)]

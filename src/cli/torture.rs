@@ -120,11 +120,21 @@ impl TortureArgs {
             workloads.push(self.resolve(None)?);
         }
         // Files and findings are named after them.
-        let mut names: Vec<String> =
-            workloads.iter().map(|workload| slug(&workload.name)).collect();
+        let mut names: Vec<(String, &str)> = workloads
+            .iter()
+            .map(|workload| (slug(&workload.name), workload.name.as_str()))
+            .collect();
         names.sort_unstable();
-        if let Some([twice, _]) = names.windows(2).find(|pair| pair[0] == pair[1]) {
-            bail!("duplicate workload name {twice}; expected distinct names");
+        if let Some([(file, one), (_, other)]) =
+            names.windows(2).find(|pair| pair[0].0 == pair[1].0)
+        {
+            if one == other {
+                bail!("duplicate workload name {one}; expected distinct names");
+            }
+            bail!(
+                "the files of the workloads `{one}` and `{other}` would both be called {file}; expected names that \
+                 differ in their ASCII letters or digits"
+            );
         }
         Ok(Plan {
             workloads,

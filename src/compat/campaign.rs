@@ -10,6 +10,7 @@ use super::format::Migration;
 use super::names;
 use super::workload::{lacks_query, with_earlier_query};
 use crate::campaign::torture::{Shard, UNDECIDED, read_manifest, read_workloads};
+use crate::escape;
 use crate::judge::NO_RESPONSE;
 use crate::workload::{Workload, slug};
 
@@ -54,6 +55,17 @@ pub(crate) fn migrate_row(row: &mut Json) {
 /// Where version 1 has a workload or a finding whose name is not made safe for a path.
 pub(crate) fn file(dir: &Path, name: &str) -> Option<PathBuf> {
     Some(dir.join(name)).filter(|path| !name.contains('/') && path.is_file())
+}
+
+/// The file of a workload in `dir`, under any name that a release has given it.
+pub(crate) fn workload_file(dir: &Path, name: &str) -> Option<PathBuf> {
+    let names = [name.to_owned(), slug(name), escape::ascii_words(name)];
+    names.iter().find_map(|name| file(dir, &format!("{name}.toml")))
+}
+
+/// What the files of a real run start with. Release 7e51d23 left out a name without ASCII letters or digits.
+pub(crate) fn prefix_of_run(workload: &str) -> String {
+    if escape::ascii_words(workload).is_empty() { String::new() } else { slug(workload) }
 }
 
 /// Gives workloads the variant of ABD with which an earlier release started the campaign in `dir`, if one did.

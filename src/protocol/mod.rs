@@ -48,6 +48,7 @@ pub use message::{ClientReply, ClientRequest, Object, Request, RequestId};
 pub use mutant::{Mutant, MutantClass};
 pub use registry::{Message, Node, Protocol, ProtocolInfo, ProtocolSettings, Record};
 pub use set::NodeSet;
+pub(crate) use setting::find_by_name;
 pub(crate) use setting::names;
 pub use setting::{
     Cluster, Setting, Value as SettingValue, in_plain_words, list, named, typed, within,

@@ -27,7 +27,7 @@ impl Value for Acks {
             toml::Value::Integer(count) => {
                 Self::Count(within(*count, 0, cluster.names.len() as i64 - 1)? as u16)
             }
-            toml::Value::String(word) if word == "insync" => Self::Insync,
+            toml::Value::String(word) if word.eq_ignore_ascii_case("insync") => Self::Insync,
             found => return Err(format!("found {found}; expected {}", self.valid(cluster))),
         };
         Ok(())

@@ -255,14 +255,24 @@ pub fn in_plain_words(problem: &str) -> String {
         .replace("expected f64", "expected a number")
 }
 
-/// The value with this name.
+/// The value with this name or an earlier one, in any letter case, and with any spaces around it.
+pub(crate) fn find_by_name<T: Copy>(
+    word: &str,
+    all: &[T],
+    name_of: impl Fn(T) -> &'static str,
+) -> Option<T> {
+    let word = word.trim().to_ascii_lowercase();
+    let find = |word| all.iter().copied().find(|one| name_of(*one).eq_ignore_ascii_case(word));
+    find(&word).or_else(|| find(compat::names::value(&word)))
+}
+
+/// The value with this name, in any letter case.
 pub fn named<T: Copy>(
     word: &str,
     all: &[T],
     name_of: impl Fn(T) -> &'static str,
 ) -> Result<T, String> {
-    let find = |word| all.iter().copied().find(|one| name_of(*one) == word);
-    find(word).or_else(|| find(compat::names::value(word))).ok_or_else(|| {
+    find_by_name(word, all, &name_of).ok_or_else(|| {
         let names: Vec<&str> = all.iter().map(|one| name_of(*one)).collect();
         format!("found \"{word}\"; expected {}", list(&names))
     })

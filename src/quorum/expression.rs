@@ -1,7 +1,10 @@
 //! Parses quorum expressions: `a*b + c*d`, `majority(a, b, c)`, `choose 2 of (a, b, c*d)`,
 //! `weighted 3 of (a: 2, b: 1, c: 1)`.
 //!
-//! `*` is "and", `+` is "or", and `*` binds tighter. Names are letters, digits, `_`, `-` and `.`.
+//! `*` is "and", `+` is "or", and `*` binds tighter. Names are letters, digits, `_`, `-` and `.`. Any other name
+//! stands in double quotes, within which a quote is doubled.
+
+use std::borrow::Cow;
 
 use thiserror::Error;
 
@@ -46,12 +49,22 @@ pub fn parse(text: &str, names: &mut Names, unknown: Unknown) -> Result<Rule, Ex
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Token {
     Word(String),
+    Quoted(String),
     Symbol(char),
     End,
 }
 
 fn is_word(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '-' | '.')
+}
+
+/// The name of a node as it stands in an expression.
+pub(super) fn spelled(name: &str) -> Cow<'_, str> {
+    let is_keyword = matches!(name, "majority" | "choose" | "weighted");
+    if name.is_empty() || is_keyword || !name.chars().all(is_word) {
+        return format!("\"{}\"", name.replace('"', "\"\"")).into();
+    }
+    name.into()
 }
 
 /// Splits text into tokens with their columns.
@@ -66,6 +79,22 @@ fn tokens(text: &str) -> Result<Vec<(usize, Token)>, ExpressionError> {
         }
         if matches!(c, '*' | '+' | '(' | ')' | ',' | ':') {
             tokens.push((column, Token::Symbol(c)));
+            continue;
+        }
+        if c == '"' {
+            let mut name = String::new();
+            loop {
+                let Some((c, last)) = characters.next() else {
+                    let problem = "unterminated quote; expected a closing one".to_owned();
+                    return Err(ExpressionError { column, problem });
+                };
+                end = last + 1;
+                if c == '"' && characters.next_if(|(next, _)| *next == '"').is_none() {
+                    break;
+                }
+                name.push(c);
+            }
+            tokens.push((column, Token::Quoted(name)));
             continue;
         }
         if !is_word(c) {
@@ -128,7 +157,7 @@ impl Parser<'_> {
 
     fn unexpected(&self, expected: &str) -> ExpressionError {
         let found = match self.peek() {
-            Token::Word(word) => format!("`{word}`"),
+            Token::Word(word) | Token::Quoted(word) => format!("`{word}`"),
             Token::Symbol(symbol) => format!("`{symbol}`"),
             Token::End => "end of input".to_owned(),
         };
@@ -164,6 +193,9 @@ impl Parser<'_> {
             let rule = self.sum()?;
             self.expect(')', "`*`, `+` or `)`")?;
             rule
+        } else if let Token::Quoted(name) = self.peek().clone() {
+            self.advance();
+            self.node(column, &name)?
         } else {
             let Token::Word(word) = self.peek().clone() else {
                 return Err(self.unexpected(
@@ -257,7 +289,7 @@ impl Parser<'_> {
         let column = self.column();
         let number = match self.peek() {
             Token::Word(word) => word.parse().ok(),
-            Token::Symbol(_) | Token::End => None,
+            Token::Quoted(_) | Token::Symbol(_) | Token::End => None,
         };
         let number = number.ok_or_else(|| self.unexpected(expected))?;
         self.advance();
@@ -285,6 +317,31 @@ mod tests {
         let mut names = Names::default();
         let rule = parse(text, &mut names, Unknown::Added)?;
         Ok((rule, names))
+    }
+
+    proptest::proptest! {
+        #![proptest_config(proptest::test_runner::Config {
+            rng_seed: proptest::test_runner::RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..Default::default()
+        })]
+
+        #[test]
+        fn any_names_are_read_back(
+            names in proptest::collection::btree_set("[a \"*+(),:\n]{0,4}|majority|choose|of|2", 3),
+        ) {
+            let mut names: Names = names.into_iter().collect();
+            for text in ["majority(a, b, c)", "a*b + c", "weighted 3 of (a: 2, b: 1, c: 1)"] {
+                let (rule, _) = read(text).unwrap();
+                let shown = rule.show(&names).to_string();
+                proptest::prop_assert_eq!(parse(&shown, &mut names, Unknown::Refused), Ok(rule));
+            }
+        }
+    }
+
+    #[test]
+    fn a_quote_must_be_closed() {
+        assert_eq!(read("a + \"b\"\"").unwrap_err().column, 5);
     }
 
     #[track_caller]

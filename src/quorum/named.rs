@@ -10,7 +10,8 @@ pub const FAMILIES: &str = "majority:N, thresholds:N,R,W, flexible:N,ELECTION,RE
 impl ReadWriteSystem {
     /// Parses a named quorum system (see [`FAMILIES`]).
     pub fn named(text: &str) -> Result<Self, SystemError> {
-        let (family, parameters) = text.split_once(':').unwrap_or((text, ""));
+        let lower = text.to_ascii_lowercase();
+        let (family, parameters) = lower.split_once(':').unwrap_or((&lower, ""));
         if let ("probabilistic", Some((n, l))) = (family, parameters.split_once(','))
             && let (Ok(n), Ok(l)) = (n.trim().parse(), l.trim().parse())
         {

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::expression::spelled;
 use super::names::Names;
 use super::set::NodeSet;
 
@@ -240,7 +241,7 @@ impl fmt::Display for Shown<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.rule {
             Rule::Threshold { among, .. } if among.len() == 1 => {
-                among.iter().try_for_each(|node| f.write_str(&self.names[node]))
+                among.iter().try_for_each(|node| f.write_str(&spelled(&self.names[node])))
             }
             Rule::Threshold { needed, among } => {
                 let nodes: Vec<Rule> = among.iter().map(Rule::node).collect();

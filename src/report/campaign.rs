@@ -3,9 +3,10 @@
 use serde_json::{Value as Json, json};
 
 use super::ci::{suite, test_case};
-use super::text::{counted, entry, subject, wrap};
+use super::text::{command_entry, counted, entry, subject, wrap};
 use crate::campaign::torture::live::NearMisses;
 use crate::campaign::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped};
+use crate::escape;
 use crate::judge::{Headline, Mark};
 use crate::time::show_duration;
 use crate::workload::Workload;
@@ -45,10 +46,17 @@ pub fn campaign_text(
         out += &format!("\n{}\n", title(workloads, group));
         entry(&mut out, "first", &format!("seed {} of the campaign", group.seed));
         if let Some(file) = &group.file {
-            entry(&mut out, "reproduce", &format!("quorate run {file}"));
+            command_entry(&mut out, "reproduce", &run_command(file));
         }
     }
     out
+}
+
+/// The command for [`Group::file`]: a path that ends in `.toml`, and perhaps `--seed` with a number.
+fn run_command(file: &str) -> String {
+    let end = file.rfind(".toml --seed ").filter(|_| file.ends_with(|c: char| c.is_ascii_digit()));
+    let (path, seed) = file.split_at(end.map_or(file.len(), |end| end + ".toml".len()));
+    format!("quorate run {}{seed}", escape::shell_path(path))
 }
 
 fn coverage(tally: &Tally) -> String {
@@ -100,7 +108,7 @@ pub fn campaign_junit(workloads: &[Workload], tally: &Tally, missing: Option<&st
 
 fn reproduction(workloads: &[Workload], group: &Group) -> String {
     let again = match &group.file {
-        Some(file) => format!("quorate run {file}"),
+        Some(file) => run_command(file),
         None => format!("seed {}", group.seed),
     };
     format!("{}\nreproduce: {again}\n", title(workloads, group))
@@ -129,17 +137,18 @@ pub fn near_misses_text(misses: NearMisses) -> String {
 
 /// The result of a campaign as Markdown.
 pub fn campaign_markdown(workloads: &[Workload], tally: &Tally, headline: &Headline) -> String {
-    let mut out = format!("### {headline}\n\n{}.\n\n", coverage(tally));
+    let mut out =
+        format!("### {}\n\n{}.\n\n", escape::markdown(&headline.to_string()), coverage(tally));
     if !tally.groups.is_empty() {
         out += "| workload | finding | runs | first seed | reproduce |\n|---|---|---|---|---|\n";
     }
     for group in &tally.groups {
-        let again = group.file.as_ref().map(|file| format!("`quorate run {file}`"));
+        let again = group.file.as_ref().map(|file| escape::markdown_code_cell(&run_command(file)));
         let sign = if group.is_failure { "✗ " } else { "" };
         out += &format!(
             "| {} | {sign}{} | {} | {} | {} |\n",
-            workloads[group.workload_index].name.replace('|', " "),
-            group.finding,
+            escape::markdown(&workloads[group.workload_index].name),
+            escape::markdown(&group.finding),
             group.count,
             group.seed,
             again.unwrap_or_default()

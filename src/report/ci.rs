@@ -4,6 +4,7 @@ use maud::{Markup, PreEscaped, html};
 
 use super::trace::{fit, fit_lines};
 use super::verdict::{Counterexample, VerdictFile};
+use crate::escape;
 use crate::judge::Headline;
 
 /// A summary shows at most this many counterexamples.
@@ -89,7 +90,7 @@ pub(super) fn run_case(title: &str, result: &VerdictFile) -> TestCase {
 
 /// The result as Markdown. Texts from a history are put in code blocks, where markup has no effect.
 pub fn markdown(title: &str, result: &VerdictFile) -> String {
-    let mut out = format!("### {}\n\n{}", plain(&one_line(result)), block(&fit(title)));
+    let mut out = format!("### {}\n\n{}", escape::markdown(&one_line(result)), block(&fit(title)));
     if let Some(promise) = &result.promise {
         let (condition, because, reason) = (&promise.condition, &promise.because, &promise.reason);
         out += &block(&format!("guaranteed {condition}: {because}\n{reason}"));
@@ -111,26 +112,9 @@ fn text(counterexample: &Counterexample) -> String {
     fit_lines(&format!("{title}\n{}\n\n{timeline}", story.join("\n")))
 }
 
-/// Escapes Markdown.
-pub(super) fn plain(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '<' => plain += "&lt;",
-            '&' => plain += "&amp;",
-            '\\' | '`' | '*' | '_' | '[' | ']' | '!' | '|' | '~' | '#' => plain.extend(['\\', c]),
-            _ => plain.push(c),
-        }
-    }
-    plain
-}
-
-/// A code block whose fence is longer than any run of backticks in the text.
+/// A code block, truncated if it is long.
 pub(super) fn block(text: &str) -> String {
-    let text = fit_lines(text);
-    let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
-    let fence = "`".repeat(longest.max(2) + 1);
-    format!("{fence}text\n{}\n{fence}\n\n", text.trim_end())
+    escape::markdown_block(&fit_lines(text))
 }
 
 #[cfg(test)]

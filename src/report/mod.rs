@@ -9,7 +9,6 @@ mod data_centres;
 mod deployment;
 mod faults;
 mod html;
-mod markup;
 mod nights;
 mod plots;
 mod promise;
@@ -55,7 +54,7 @@ pub(crate) use run_gaps::{gaps_of_run, save_gaps};
 pub(crate) use runs::{ListedRun, runs_junit, runs_page};
 pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
-pub(crate) use text::judged_with_timing;
+pub(crate) use text::{command_entry, judged_with_timing};
 pub use text::{
     configuration, counted, entry, entry_at, explanation, hierarchy, isolation, judged,
     not_linearizable_either, set_columns, title, wrap,

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use super::markup::escaped;
+use crate::escape::xml;
 use crate::quorum::{Explanation, Intersection, Names, NodeSet, QuorumProperties, TooMany};
 
 /// At most this many read quorums are drawn, and as many write quorums.
@@ -99,7 +99,7 @@ impl<'a> Drawing<'a> {
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" \
              height=\"{height}\" role=\"img\">\n<title>{}</title>\n<style>{STYLE}</style>\n\
              <rect class=\"paper\" width=\"{width}\" height=\"{height}\"/>\n{}</svg>\n",
-            escaped(&self.explanation.subject.system.to_string()),
+            xml(&self.explanation.subject.system.to_string()),
             self.out
         )
     }
@@ -115,7 +115,7 @@ impl<'a> Drawing<'a> {
     }
 
     fn text(&mut self, x: usize, y: usize, class: &str, text: &str) {
-        let text = escaped(text);
+        let text = xml(text);
         let _ = writeln!(self.out, "<text x=\"{x}\" y=\"{y}\" class=\"{class}\">{text}</text>");
     }
 

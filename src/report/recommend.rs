@@ -6,6 +6,7 @@ use super::{assumed, entry, required, wrap};
 use crate::campaign::compare::{Comparison, ComparisonPlan};
 use crate::campaign::recommend::{Candidate, Missed, Ranked, Requirements};
 use crate::deployment::{self, Requirement, Unmet};
+use crate::escape::shell_word;
 use crate::judge::Headline;
 use crate::time::{MILLISECOND, Nanos, show_duration};
 use crate::topology::Domain;
@@ -117,7 +118,7 @@ impl Recommendation<'_> {
             for remark in best.remarks.iter().filter(is_new) {
                 entry(&mut out, "caveat", remark);
             }
-            let settings: Vec<String> = best.arguments.iter().map(|word| quoted(word)).collect();
+            let settings: Vec<String> = best.arguments.iter().map(shell_word).collect();
             let settings = settings.join(" ");
             let faults = match &background.nemesis[..] {
                 [] => String::new(),
@@ -126,7 +127,7 @@ impl Recommendation<'_> {
                 }
                 faults => format!(" --nemesis partition,{}", faults.join(",")),
             };
-            entry(
+            super::command_entry(
                 &mut out,
                 "try it",
                 &format!("quorate run --like {} {settings}{faults} --expect promise", self.system),
@@ -269,13 +270,6 @@ impl Recommendation<'_> {
 /// The settings, or that there is nothing to set.
 fn named(candidate: &Candidate) -> &str {
     if candidate.settings.is_empty() { "the default settings" } else { &candidate.settings }
-}
-
-/// A word for a shell.
-fn quoted(word: &str) -> String {
-    let is_plain =
-        word.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_=.,/:".contains(letter));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', "'\\''")) }
 }
 
 /// What settings give instead of a requirement that they miss.

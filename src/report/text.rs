@@ -393,6 +393,11 @@ pub fn entry(out: &mut String, name: &str, text: &str) {
     entry_at(out, MARGIN, name, text);
 }
 
+/// Like [`entry`], for a command: it stays on one line, so that it can be pasted.
+pub(crate) fn command_entry(out: &mut String, name: &str, command: &str) {
+    let _ = writeln!(out, "{name:MARGIN$}{command}");
+}
+
 /// Like [`entry`], with a margin of this many columns.
 pub fn entry_at(out: &mut String, margin: usize, name: &str, text: &str) {
     let first = margin.max(name.len() + 1);

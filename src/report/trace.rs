@@ -7,6 +7,7 @@ use rustc_hash::FxHashMap;
 
 use super::clocks::Clocks;
 use super::faults::{FaultSpan, Faults};
+use crate::escape::{is_hidden, spelled_out};
 
 /// Stands for a missing text or value.
 pub(super) const NONE: u32 = u32::MAX;
@@ -249,35 +250,21 @@ pub(super) fn shown_value(value: &Value) -> String {
 /// A text made safe for display: control, invisible and bidirectional characters are escaped, and a long text is
 /// truncated, followed by its length.
 pub fn fit(text: &str) -> String {
-    fit_to(text, TEXT_CHARS_MAX, has_no_shape)
+    fit_to(text, TEXT_CHARS_MAX, is_hidden)
 }
 
 /// Like [`fit`], for long texts with several lines.
 pub(super) fn fit_lines(text: &str) -> String {
-    fit_to(text, LINES_CHARS_MAX, |c| c != '\n' && has_no_shape(c))
+    fit_to(text, LINES_CHARS_MAX, |c| c != '\n' && is_hidden(c))
 }
 
 fn fit_to(text: &str, chars_max: usize, is_spelled_out: impl Fn(char) -> bool) -> String {
-    let mut fit = String::new();
-    for (length, c) in text.chars().enumerate() {
-        if length == chars_max {
-            fit.push_str(&format!("… ({} bytes)", text.len()));
-            break;
-        }
-        if is_spelled_out(c) {
-            fit.extend(c.escape_unicode());
-        } else {
-            fit.push(c);
+    match text.char_indices().nth(chars_max) {
+        None => spelled_out(text, is_spelled_out).into_owned(),
+        Some((end, _)) => {
+            format!("{}… ({} bytes)", spelled_out(&text[..end], is_spelled_out), text.len())
         }
     }
-    fit
-}
-
-/// Control characters, and those of Unicode's category Cf that can disguise a text.
-fn has_no_shape(c: char) -> bool {
-    c.is_control()
-        || matches!(c, '\u{ad}' | '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}')
-        || matches!(c, '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}')
 }
 
 #[cfg(test)]

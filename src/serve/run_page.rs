@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use super::index::{Entry, RunState};
 use super::page::{Page, badge, headline, way_back};
 use super::{address_of, compare, encoded};
+use crate::escape::shell_path;
 use crate::report::fit;
 use crate::world::WorldKind;
 
@@ -56,11 +57,11 @@ fn origin(entry: &Entry) -> Markup {
                 dt { "seed" } dd { (info.seed) }
                 dt { "world" } dd { (info.world.name()) }
                 @if info.world == WorldKind::Sim {
-                    dt { "reproduce" } dd { code { "quorate replay " (fit(&directory)) } }
+                    dt { "reproduce" } dd { code { "quorate replay " (shell_path(entry.dir.path())) } }
                 }
             }
             @if matches!(entry.state, RunState::Aborted) {
-                dt { "check" } dd { code { "quorate check " (fit(&directory)) "/history.jsonl" } }
+                dt { "check" } dd { code { "quorate check " (shell_path(entry.dir.file("history.jsonl"))) } }
             }
         }
     }

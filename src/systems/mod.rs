@@ -89,9 +89,9 @@ pub const SYSTEMS: &[&dyn System] = &[
     &zookeeper::ZooKeeper,
 ];
 
-/// Finds a system by name.
+/// Finds a system by name, in any letter case.
 pub fn named(name: &str) -> Option<&'static dyn System> {
-    SYSTEMS.iter().copied().find(|system| system.facts().name == name)
+    SYSTEMS.iter().copied().find(|system| system.facts().name.eq_ignore_ascii_case(name))
 }
 
 /// A boxed future.

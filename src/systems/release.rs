@@ -176,14 +176,15 @@ impl Release {
     /// Parses `NAME@VERSION`, or the name of a product for its newest release.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (name, version) = text.split_once('@').unwrap_or((text, ""));
-        let Some(product) = PRODUCTS.iter().find(|product| product.name == name) else {
+        let Some(product) = PRODUCTS.iter().find(|product| product.name.eq_ignore_ascii_case(name))
+        else {
             let names: Vec<&str> = PRODUCTS.iter().map(|product| product.name).collect();
             return Err(format!(
                 "`{name}` has no releases to choose from; expected {}",
                 list(&names)
             ));
         };
-        let version = version.trim_start_matches('v');
+        let version = version.trim_start_matches(['v', 'V']);
         let is_plain = |c: char| c.is_ascii_alphanumeric() || ".-".contains(c);
         if text.contains('@')
             && !(version.starts_with(|c: char| c.is_ascii_digit()) && version.chars().all(is_plain))

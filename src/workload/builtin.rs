@@ -28,9 +28,13 @@ impl BuiltIn {
         FILES.iter().copied()
     }
 
-    /// Those with this name, which may begin with the folder.
+    /// Those with this name in any letter case, which may begin with the folder.
     pub fn named(name: &str) -> Vec<Self> {
-        Self::all().filter(|one| one.name() == name || one.full_name() == name).collect()
+        Self::all()
+            .filter(|one| {
+                [one.name(), one.full_name()].iter().any(|own| own.eq_ignore_ascii_case(name))
+            })
+            .collect()
     }
 
     /// Its folder and name, such as `first-steps/stale-read`.

@@ -19,13 +19,13 @@ pub(super) fn fault(
     has_data_centres: bool,
 ) -> Resolved<FaultSchedule> {
     let is_maelstrom = matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
+    let name = raw.fault.value.to_ascii_lowercase();
     // Errors only suggest faults of single messages where they are possible.
-    let is_offered = |kind: &&FaultKind| {
-        is_maelstrom || kind.staleness().is_none() || kind.name == raw.fault.value
-    };
+    let is_offered =
+        |kind: &&FaultKind| is_maelstrom || kind.staleness().is_none() || kind.name == name;
     let offered: Vec<_> = FaultKind::every().filter(is_offered).collect();
     // `kill` is an alias for `crash`.
-    let kind = match raw.fault.value.as_str() {
+    let kind = match name.as_str() {
         "kill" => &FaultKind::CRASH,
         _ => one_of(source, &raw.fault, "nemesis.fault", offered, |kind| kind.name)?,
     };

@@ -1,6 +1,7 @@
 //! The name of a workload in titles, reports and run directories.
 
 use super::file::File;
+pub use crate::escape::file_name as slug;
 use crate::program::Program;
 use crate::protocol::{Configuration, Protocol, Setting};
 use crate::systems::SystemWithModes;
@@ -36,25 +37,6 @@ pub(super) fn of_cluster(config: &Configuration) -> String {
         }
         None => format!("{} N={n}", protocol.name()),
     }
-}
-
-/// Converts a name to part of a path: lower-case letters, digits and underscores, with hyphens between words.
-pub fn slug(name: &str) -> String {
-    let mut slug = String::new();
-    let mut letters = name.chars().peekable();
-    while let Some(letter) = letters.next() {
-        // N=5 becomes one word, but acks=all and dc1=3 become two.
-        let is_joint = letter == '='
-            && letters.peek().is_some_and(char::is_ascii_digit)
-            && slug.ends_with(|before: char| before.is_ascii_alphabetic());
-        if letter.is_ascii_alphanumeric() || letter == '_' {
-            slug.push(letter.to_ascii_lowercase());
-        } else if !is_joint && !slug.is_empty() && !slug.ends_with('-') {
-            slug.push('-');
-        }
-    }
-    slug.truncate(slug.trim_end_matches('-').len());
-    slug
 }
 
 #[cfg(test)]

@@ -19,7 +19,9 @@ pub(super) fn object(file: &File, traits: &NodeTraits) -> Result<Object, Workloa
     let common = [Object::Register, Object::Counter, Object::Set, Object::Queue, Object::Log];
     let all = Object::ALL.into_iter();
     let all = all.filter(|object| {
-        supported.contains(object) || common.contains(object) || object.name() == field.value
+        supported.contains(object)
+            || common.contains(object)
+            || object.name().eq_ignore_ascii_case(&field.value)
     });
     let object = one_of(source, &field, "clients.object", all, Object::name)?;
     if !supported.contains(&object) {

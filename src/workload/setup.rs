@@ -27,6 +27,8 @@ pub(super) fn release(name: &str) -> Result<Option<Selected>, String> {
         return Err("found a URL; expected --connect for that".to_owned());
     }
     // `valkey-cluster@9` is a cluster of that release.
+    let (product, version) = name.split_at(name.find('@').unwrap_or(name.len()));
+    let name = product.to_ascii_lowercase() + version;
     let product = name.replacen("-cluster", "", 1);
     let release = match Release::parse(&product) {
         Ok(release) => release,

@@ -93,15 +93,16 @@ fn isolation(
 ) -> Result<Option<&'static IsolationMode>, WorkloadError> {
     const FIELD: &str = "system.isolation";
     let object = file.get::<String>("clients.object")?.map(|field| field.value);
-    let are_transactions = Object::ALL
-        .iter()
-        .any(|one| one.has_transactions() && object.as_deref() == Some(one.name()));
+    let are_transactions = Object::ALL.iter().any(|one| {
+        one.has_transactions()
+            && object.as_ref().is_some_and(|it| it.eq_ignore_ascii_case(one.name()))
+    });
     let (levels, said) = (system.isolations(), file.get::<String>(FIELD)?);
     let Some(Field { value, place }) = said else {
         return Ok(levels.first().filter(|_| are_transactions));
     };
     let names: Vec<&str> = levels.iter().map(|level| level.name).collect();
-    let problem = match levels.iter().find(|level| level.name == value) {
+    let problem = match levels.iter().find(|level| level.name.eq_ignore_ascii_case(&value)) {
         _ if levels.is_empty() => format!("does not apply to {}", system.facts().name),
         Some(level) if are_transactions => return Ok(Some(level)),
         Some(_) => "has no effect without transactions; expected object = \"rw-register\" in \
@@ -141,7 +142,8 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
         return Err(source.error(place, "cluster.nodes", problem));
     }
     if let Some(Field { value, place }) = file.get::<String>("system.commands")? {
-        let Some(set) = COMMAND_SETS.iter().find(|set| set.name == value) else {
+        let Some(set) = COMMAND_SETS.iter().find(|set| set.name.eq_ignore_ascii_case(&value))
+        else {
             let names: Vec<&str> = COMMAND_SETS.iter().map(|set| set.name).collect();
             let problem = format!("found \"{value}\"; expected {}", list(&names));
             return Err(source.error(&place, "system.commands", problem));

@@ -6,6 +6,7 @@ use std::fmt::{self, Display, Write};
 use super::program::word;
 use super::{Workload, data_centres, objects, setup, slug};
 use crate::endpoint::TlsFiles;
+use crate::escape::{toml_key, toml_lines, toml_string};
 use crate::generator::{Pace, Values};
 use crate::nemesis::Part;
 use crate::nemesis::{FaultSchedule, SettingUnit};
@@ -37,30 +38,32 @@ impl Workload {
     fn write(&self, out: &mut String) -> fmt::Result {
         if slug(&self.name) != self.name {
             // No file has this name, so it would not be restored from the file name.
-            writeln!(out, "name = {}", quoted(&self.name))?;
+            writeln!(out, "name = {}", toml_string(&self.name))?;
         }
-        writeln!(out, "about = {}", quoted(&self.about))?;
+        writeln!(out, "about = {}", toml_string(&self.about))?;
         writeln!(out, "expect = \"{}\"", self.expect)?;
         if let Some(script) = &self.script {
-            writeln!(out, "script = {}", several_lines(script.text()))?;
+            writeln!(out, "script = {}", toml_lines(script.text()))?;
         }
         if let Some(SystemWithModes { system, modes }) = &self.system {
             match &self.existing {
                 None => writeln!(out, "\n[system]\nname = \"{}\"", setup::name(*system))?,
-                Some(existing) => writeln!(out, "\n[system]\nurl = {}", quoted(&existing.url))?,
+                Some(existing) => {
+                    writeln!(out, "\n[system]\nurl = {}", toml_string(&existing.url))?;
+                }
             }
             if let Some(TlsFiles { ca, identity }) =
                 self.existing.as_ref().and_then(|one| one.tls.as_ref())
             {
-                writeln!(out, "tls_ca = {}", quoted(&ca.to_string_lossy()))?;
+                writeln!(out, "tls_ca = {}", toml_string(&ca.to_string_lossy()))?;
                 if let Some((certificate, key)) = identity {
-                    writeln!(out, "tls_cert = {}", quoted(&certificate.to_string_lossy()))?;
-                    writeln!(out, "tls_key = {}", quoted(&key.to_string_lossy()))?;
+                    writeln!(out, "tls_cert = {}", toml_string(&certificate.to_string_lossy()))?;
+                    writeln!(out, "tls_key = {}", toml_string(&key.to_string_lossy()))?;
                 }
             }
             setup::write(system.setup(), self.existing.is_none(), out)?;
             for (name, command) in self.existing.iter().flat_map(|one| &one.commands) {
-                writeln!(out, "{name} = {}", quoted(command))?;
+                writeln!(out, "{name} = {}", toml_string(command))?;
             }
             writeln!(out, "read = \"{}\"\nwrite = \"{}\"", modes.read, modes.write)?;
             if let Some(isolation) = modes.isolation {
@@ -69,12 +72,12 @@ impl Workload {
             let statements = self.existing.iter().flat_map(|one| &one.statements.0);
             for (place, (name, statement)) in statements.enumerate() {
                 let table = if place == 0 { "\n[sql]\n" } else { "" };
-                writeln!(out, "{table}{name} = {}", quoted(statement))?;
+                writeln!(out, "{table}{name} = {}", toml_string(statement))?;
             }
         }
         if let Some(program) = &self.program {
             writeln!(out, "\n[{}]", program.interface.name())?;
-            writeln!(out, "start = {}", quoted(&program.start))?;
+            writeln!(out, "start = {}", toml_string(&program.start))?;
             if let Interface::Maelstrom(workload) = program.interface {
                 writeln!(out, "workload = \"{}\"", workload.name())?;
             }
@@ -82,7 +85,7 @@ impl Workload {
                 [("stop", &program.stop), ("kill", &program.kill), ("leader", &program.leader)]
             {
                 if let Some(command) = command {
-                    writeln!(out, "{name} = {}", quoted(command))?;
+                    writeln!(out, "{name} = {}", toml_string(command))?;
                 }
             }
             writeln!(out, "promise = \"{}\"", word(program.promised))?;
@@ -122,7 +125,7 @@ impl Workload {
             writeln!(out, "read_level = \"{}\"\nwrite_level = \"{}\"", read.name(), write.name())?;
         } else if let Some(system) = &config.system {
             let [reads, writes] = [&system.reads, &system.writes]
-                .map(|rule| quoted(&rule.show(&system.names).to_string()));
+                .map(|rule| toml_string(&rule.show(&system.names).to_string()));
             writeln!(out, "read_quorums = {reads}\nwrite_quorums = {writes}")?;
         } else if config.protocol.has(Setting::R) {
             writeln!(out, "r = {}\nw = {}", config.r, config.w)?;
@@ -142,7 +145,7 @@ impl Workload {
         if !self.config.data_centres.is_empty() && self.system.is_none() {
             let centre = |Zone { name, nodes }: &Zone| {
                 let nodes = texts(nodes.iter().map(|node| &self.node_names[node]));
-                format!("{} = {nodes}", quoted(name))
+                format!("{} = {nodes}", toml_key(name))
             };
             let centres: Vec<String> = self.config.data_centres.iter().map(centre).collect();
             writeln!(out, "data_centres = {{ {} }}", centres.join(", "))?;
@@ -169,7 +172,7 @@ impl Workload {
             writeln!(out, "data_centre_latency = \"{latency}\"")?;
         }
         for (from, to, latency) in &links {
-            let name = |node: &u16| quoted(&self.node_names[usize::from(*node)]);
+            let name = |node: &u16| toml_string(&self.node_names[usize::from(*node)]);
             writeln!(out, "\n[[network.links]]")?;
             writeln!(out, "from = {}\nto = {}", name(from), name(to))?;
             writeln!(out, "latency = \"{latency}\"")?;
@@ -254,18 +257,8 @@ fn write_fault(out: &mut String, fault: &FaultSchedule) -> fmt::Result {
     if *at_message { writeln!(out, "at_message = true") } else { Ok(()) }
 }
 
-fn quoted(text: &str) -> String {
-    toml::Value::String(text.to_owned()).to_string()
-}
-
-/// A multi-line string.
-fn several_lines(text: &str) -> String {
-    let text = text.replace('\\', "\\\\").replace("\"\"\"", "\\\"\\\"\\\"");
-    format!("\"\"\"\n{text}\n\"\"\"")
-}
-
 fn texts(items: impl IntoIterator<Item = impl Display>) -> String {
-    let items: Vec<String> = items.into_iter().map(|item| quoted(&item.to_string())).collect();
+    let items: Vec<String> = items.into_iter().map(|item| toml_string(&item.to_string())).collect();
     format!("[{}]", items.join(", "))
 }
 

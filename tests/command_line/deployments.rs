@@ -275,7 +275,7 @@ fn the_page_for_a_review_keeps_names_as_text() {
     shell.quorate("explain etcd --node a|b --node <c> --node d --markdown page.md").ends(0);
     let page = std::fs::read_to_string(shell.path("page.md")).expect("it is written");
     assert!(
-        page.starts_with("# Linearizability") && page.contains("| 1 | 1 | a\\|b, \\<c\\> |"),
+        page.starts_with("# Linearizability") && page.contains("| 1 | 1 | a\\|b, &lt;c> |"),
         "{page}"
     );
 }

@@ -1,6 +1,8 @@
 //! The command line: exit codes, output, errors, and files left on disk.
 
 mod agreement;
+#[cfg(unix)]
+mod awkward_names;
 mod bad_workloads;
 mod campaigns;
 #[cfg(target_os = "linux")]
@@ -18,6 +20,7 @@ mod five_nights;
 mod histories;
 #[cfg(unix)]
 mod interrupted;
+mod letter_case;
 #[cfg(unix)]
 mod limits;
 #[cfg(target_os = "linux")]

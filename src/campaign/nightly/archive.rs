@@ -17,6 +17,7 @@ use super::{
 };
 use crate::campaign::torture::{CampaignManifest, read_manifest};
 use crate::compat::format::Format;
+use crate::escape;
 use crate::rng::Seed;
 use crate::store::now;
 
@@ -93,7 +94,8 @@ impl Archive {
             FORMAT.read::<Json>(&dir.join(FILE))?;
         } else if has_nights(dir) {
             bail!(
-                "{shown} is the store of one campaign; expected an archive. `quorate merge {shown} --archive DIR` adds it to one"
+                "{shown} is the store of one campaign; expected an archive. `quorate merge {} --archive DIR` adds it to one",
+                escape::shell_path(dir)
             );
         } else {
             ensure!(is_empty, "{shown} has other files; expected an archive, or a new directory");

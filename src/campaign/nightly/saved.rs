@@ -99,7 +99,9 @@ impl Saved {
             version <= VERSION.into(),
             "written by a newer version of quorate: found format version {version}; expected at most {VERSION}"
         );
-        let workload = text.split("\n[finding]\n").next().unwrap_or_default().to_owned();
+        // The same line may also be part of a string.
+        let mut starts = text.match_indices("\n[finding]\n").map(|(end, _)| &text[..end]);
+        let workload = starts.find(|it| it.parse::<Table>().is_ok()).unwrap_or(text).to_owned();
         Ok(toml::from_str::<Tables<Record>>(text)?
             .finding
             .map(|finding| Self { workload, finding }))

@@ -143,7 +143,7 @@ fn error_words(error: &str) -> String {
     let words = plain
         .split_whitespace()
         .filter(|word| !word.contains(|it: char| it.is_ascii_digit() || it == '/'));
-    let words = words.map(slug).filter(|word| (1..=30).contains(&word.len()));
+    let words = words.map(crate::escape::ascii_words).filter(|word| (1..=30).contains(&word.len()));
     words.take(WORDS_MAX).collect::<Vec<_>>().join("-")
 }
 

@@ -184,7 +184,7 @@ pub fn read_rows(dir: &Path) -> Result<(Vec<Row>, u64)> {
 pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<Workload>> {
     let read = |listed: &Listed| {
         let own = dir.join(WORKLOADS);
-        let path = compat::campaign::file(&own, &format!("{}.toml", listed.name));
+        let path = compat::campaign::workload_file(&own, &listed.name);
         let path = path.unwrap_or_else(|| own.join(format!("{}.toml", slug(&listed.name))));
         let text =
             fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;

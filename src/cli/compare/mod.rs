@@ -75,7 +75,7 @@ pub(super) struct CompareArgs {
 
     /// Numbers of nodes, such as 3 or 3,5.
     #[arg(long, visible_alias = "nodes", value_name = "LIST", value_delimiter = ',',
-          value_parser = number::<i64>)]
+          value_parser = |n: &str| number::<i64>(n.trim()))]
     n: Vec<i64>,
     /// Read quorum sizes, such as 1,2, or all for 1 to N (default: the workload's, or a majority).
     #[arg(long, value_name = "LIST")]
@@ -146,6 +146,9 @@ pub(super) struct CompareArgs {
     /// Also write all figures as CSV.
     #[arg(long, value_name = "FILE")]
     csv: Option<PathBuf>,
+    /// Write names to the CSV unchanged, even if a spreadsheet would take them for formulas.
+    #[arg(long, requires = "csv")]
+    raw: bool,
     /// Also write an HTML page with the recommendation, charts and all figures.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -181,7 +184,7 @@ enum World {
 }
 
 fn condition(name: &str) -> Result<Scenario, String> {
-    find_named(&Scenario::ALL, Scenario::name, name.trim())
+    find_named(&Scenario::ALL, Scenario::name, name)
 }
 
 impl CompareArgs {

@@ -13,7 +13,8 @@ use crate::cli::interrupt::Interrupt;
 use crate::cli::output::write_file;
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
-use crate::report::{Baseline, Compared, HDR_HEADER, entry, hdr_lines};
+use crate::escape;
+use crate::report::{Baseline, Compared, HDR_HEADER, command_entry, hdr_lines};
 
 pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     let planned = Compared { plan, results: &Results::default(), regressions: None };
@@ -45,7 +46,9 @@ pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     };
     let save = args.save.as_deref().map(|path| beside_complete(path, &results));
     let files: [(&Option<PathBuf>, &dyn Fn() -> String); 4] = [
-        (&args.csv, &|| compared.csv()),
+        (&args.csv, &|| {
+            compared.csv(if args.raw { escape::raw_csv_cell } else { escape::csv_cell })
+        }),
         (&args.html, &|| compared.page(None)),
         (&args.svg, &|| compared.picture()),
         (&save, &|| format!("{:#}\n", json())),
@@ -57,7 +60,11 @@ pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
         let mut text = compared.table();
         if let Some(path) = &history {
             text.push('\n');
-            entry(&mut text, "evidence", &format!("quorate check {}", path.display()));
+            command_entry(
+                &mut text,
+                "evidence",
+                &format!("quorate check {}", escape::shell_path(path)),
+            );
         }
         text
     };

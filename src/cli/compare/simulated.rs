@@ -37,10 +37,10 @@ impl std::str::FromStr for Sizes {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        if text == "all" {
+        if text.eq_ignore_ascii_case("all") {
             return Ok(Self::All);
         }
-        let sizes: Result<Vec<i64>, _> = text.split(',').map(number).collect();
+        let sizes: Result<Vec<i64>, _> = text.split(',').map(str::trim).map(number).collect();
         sizes.map(Self::These).map_err(|_| "expected all, or numbers such as 1,2".to_owned())
     }
 }

@@ -62,9 +62,11 @@ impl Vocabulary {
     /// The values that a text stands for, and whether it only says "all of them".
     fn expand(self, name: &str, text: &str) -> (Vec<String>, bool) {
         let known = self.values(name);
-        // Where a value is spelled `all`, as Kafka's is, that word keeps its meaning.
-        let is_every =
-            text == "every" || text == "all" && !known.iter().any(|value| value == "all");
+        // Where a value is spelled `all`, as Kafka's is, that word keeps its meaning. So does Cassandra's `ALL`.
+        let is_every = text.eq_ignore_ascii_case("every")
+            || text == "all" && !known.iter().any(|value| value == "all")
+            || text.eq_ignore_ascii_case("all")
+                && !known.iter().any(|value| value.eq_ignore_ascii_case("all"));
         if is_every && !known.is_empty() {
             // Kafka's `-1` is another name for `all`.
             return (known.into_iter().filter(|value| value != "-1").collect(), true);
@@ -72,8 +74,9 @@ impl Vocabulary {
         // Some values have commas, such as the names of PostgreSQL's standbys.
         let is_one = match self {
             Self::Simulated(Some(system), n) => {
-                let are_values =
-                    text.split(',').all(|part| known.iter().any(|value| value == part.trim()));
+                let are_values = text
+                    .split(',')
+                    .all(|part| known.iter().any(|value| value.eq_ignore_ascii_case(part.trim())));
                 !are_values && system.resolve(name, text, n, &Vec::new()).is_ok()
             }
             _ => false,

@@ -2,7 +2,7 @@
 //! a dark page.
 
 use crate::campaign::statistics::Estimate;
-use crate::report::markup::escaped;
+use crate::escape::xml;
 
 /// An upper bound of the mean width of a character, in pixels.
 pub(super) const LETTER: f64 = 7.8;
@@ -102,7 +102,7 @@ impl Axis {
 }
 
 pub(super) fn text((x, y): (f64, f64), class: &str, text: &str) -> String {
-    format!("<text x=\"{x:.1}\" y=\"{y:.1}\" class=\"{class}\">{}</text>", escaped(text))
+    format!("<text x=\"{x:.1}\" y=\"{y:.1}\" class=\"{class}\">{}</text>", xml(text))
 }
 
 pub(super) fn path(class: &str, steps: &str) -> String {
@@ -135,7 +135,7 @@ pub(super) fn inked(row: usize, name: &str, marks: &str) -> String {
         "<g class=\"ink-{} dash-{}\"><title>{}</title>{marks}</g>",
         row % 6,
         row / 6 % 3,
-        escaped(name)
+        xml(name)
     )
 }
 
@@ -143,7 +143,7 @@ pub(super) fn svg(class: &str, title: &str, (width, height): (f64, f64), content
     format!(
         "<svg class=\"{class}\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" role=\"img\" \
          aria-label=\"{}\">{content}</svg>",
-        escaped(title)
+        xml(title)
     )
 }
 

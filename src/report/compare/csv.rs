@@ -72,9 +72,9 @@ const COLUMNS: &[(&str, Field)] = &[
     ("promise", |line| line.row.guarantee(line.point.scenario).name().to_owned()),
     ("judgement", |line| line.point.measured.judgement.map_or("", Judgement::name).to_owned()),
     ("on_pareto_front", |line| line.point.is_best.to_string()),
-    ("zone", |line| quoted(line.zone)),
-    ("name", |line| quoted(&without_commas(&full_name(line.row)))),
-    ("settings", |line| quoted(&without_commas(&row_name(line.row)))),
+    ("zone", |line| line.zone.to_owned()),
+    ("name", |line| without_commas(&full_name(line.row))),
+    ("settings", |line| without_commas(&row_name(line.row))),
     ("simulated", |line| line.plan.is_simulated().to_string()),
     ("offered_rate", |line| line.point.rate.to_string()),
     ("connections", |line| line.point.connections.to_string()),
@@ -97,8 +97,8 @@ const COLUMNS: &[(&str, Field)] = &[
 ];
 
 impl Compared<'_> {
-    /// With a confidence interval beside each estimate.
-    pub(crate) fn csv(&self) -> String {
+    /// With a confidence interval beside each estimate. `cell` escapes each field.
+    pub(crate) fn csv(&self, cell: fn(&str) -> String) -> String {
         let names: Vec<&str> = COLUMNS.iter().map(|(name, _)| *name).collect();
         let (headings, names): (Vec<&str>, Vec<&str>) =
             comparison_columns(&names).into_iter().unzip();
@@ -115,7 +115,7 @@ impl Compared<'_> {
             });
             for (zone, seen, predicted) in std::iter::once(all).chain(zones) {
                 let line = Line { plan: self.plan, row, point, zone, seen, predicted };
-                let fields: Vec<String> = columns.iter().map(|field| field(&line)).collect();
+                let fields: Vec<String> = columns.iter().map(|field| cell(&field(&line))).collect();
                 out += &(fields.join(",") + "\n");
             }
         }
@@ -126,14 +126,6 @@ impl Compared<'_> {
 /// Scripts split the lines at commas, whether or not these are quoted.
 fn without_commas(name: &str) -> String {
     name.replace(',', ";")
-}
-
-/// Quotes a field if it has to be.
-fn quoted(text: &str) -> String {
-    if text.contains([',', '"', '\n']) {
-        return format!("\"{}\"", text.replace('"', "\"\""));
-    }
-    text.to_owned()
 }
 
 fn value(estimate: Option<Estimate>) -> String {

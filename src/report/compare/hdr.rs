@@ -27,11 +27,10 @@ pub(crate) fn hdr_lines(
         .with_max_value_divisor(MILLISECOND as f64)
         .begin_log_with(&mut out, &mut serializer)?;
     // A tag has neither commas nor spaces.
-    let name = compared
-        .name(point.row)
+    let name = crate::escape::line(&compared.name(point.row))
         .replace(" = ", "=")
         .replace(", ", ";")
-        .replace([',', ' ', '\r', '\n'], ";");
+        .replace([',', ' '], ";");
     for (function, times) in [("read", &sample.all.reads), ("write", &sample.all.writes)] {
         let tag = format!("{name}:{}:{}:{function}", point.scenario.name(), rate(point.rate));
         log.write_histogram(

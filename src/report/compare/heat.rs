@@ -5,8 +5,8 @@ use std::fmt::Write;
 use super::Compared;
 use super::names::Group;
 use crate::campaign::compare::{Point, Scenario};
+use crate::escape::xml;
 use crate::protocol::Configuration;
-use crate::report::markup::escaped;
 use crate::time::MILLISECOND;
 
 const TILE: usize = 50;
@@ -153,7 +153,7 @@ fn tile((x, y): (usize, usize), config: &Configuration, badness: f64, text: &str
          style=\"--heat:{badness:.3}\"/><text x=\"{4}\" y=\"{5}\" class=\"middle small{ink}\">{2}</text>",
         x + 2,
         y + 2,
-        escaped(text),
+        xml(text),
         TILE - 4,
         x + TILE / 2,
         y + TILE / 2 + 4

@@ -68,7 +68,7 @@ pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Js
 
 /// A comparison as CSV, with a confidence interval beside each estimate.
 pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    Compared::with(question, comparison, |compared| compared.csv())
+    Compared::with(question, comparison, |compared| compared.csv(crate::escape::csv_cell))
 }
 
 /// A row of heat maps for each protocol, N and condition; for the settings of a database, their latencies.

@@ -9,8 +9,8 @@ use super::names::{row_name, troubles};
 use super::{Compared, margin, millis, percent, rate, shown};
 use crate::campaign::compare::{ClientStats, Point, Scenario};
 use crate::campaign::statistics::Estimate;
+use crate::escape::xml;
 use crate::judge::Mark;
-use crate::report::markup::escaped;
 
 const STYLE: &str = concat!(
     include_str!("../style/theme.css"),
@@ -48,12 +48,12 @@ impl Answer {
 fn definitions(entries: &[(&str, String)]) -> String {
     let entries = entries
         .iter()
-        .map(|(label, text)| format!("<dt>{}</dt><dd>{}</dd>\n", escaped(label), escaped(text)));
+        .map(|(label, text)| format!("<dt>{}</dt><dd>{}</dd>\n", xml(label), xml(text)));
     format!("<dl>\n{}</dl>\n", entries.collect::<String>())
 }
 
 fn paragraph(class: &str, text: &str) -> String {
-    format!("<p class=\"{class}\">{}</p>\n", escaped(text))
+    format!("<p class=\"{class}\">{}</p>\n", xml(text))
 }
 
 impl Compared<'_> {
@@ -72,7 +72,7 @@ impl Compared<'_> {
              <meta name=\"color-scheme\" content=\"light dark\">\n\
              <title>Quorate: comparison</title>\n<style>{STYLE}</style>\n</head>\n<body>\n<main>\n\
              <header>\n<h1>{}</h1>\n{body}{}</header>\n{sections}</main>\n</body>\n</html>\n",
-            escaped(&title),
+            xml(&title),
             definitions(&self.facts()),
         )
     }
@@ -118,7 +118,7 @@ impl Compared<'_> {
         if let Some((heading, capacities)) = self.capacities(scenario) {
             let lines = capacities
                 .iter()
-                .map(|(row, rate)| format!("<li>{}: {rate}</li>", escaped(&self.name(*row))));
+                .map(|(row, rate)| format!("<li>{}: {rate}</li>", xml(&self.name(*row))));
             let _ = writeln!(out, "<h3>{heading}</h3>\n<ul>{}</ul>", lines.collect::<String>());
             out +=
                 &paragraph("note", "Charts without an axis for throughput show the lowest rate.");
@@ -132,7 +132,7 @@ impl Compared<'_> {
                 (26.0, 10.0),
                 &inked(row, &self.name(row), &path("curve", "M0 5 H26")),
             );
-            format!("<li>{line} {}&ensp;{}</li>", row + 1, escaped(&self.name(row)))
+            format!("<li>{line} {}&ensp;{}</li>", row + 1, xml(&self.name(row)))
         });
         let charts = [self.load_curves(scenario), self.percentile_curves(scenario)].concat();
         let charts: String =
@@ -150,7 +150,7 @@ impl Compared<'_> {
             let _ = writeln!(
                 out,
                 "<h3>{}</h3>\n<div class=\"maps\">{}</div>",
-                escaped(&group.name),
+                xml(&group.name),
                 maps.join("\n")
             );
         }
@@ -167,7 +167,7 @@ impl Compared<'_> {
                        <th>p50</th><th>p99</th><th>p99.9</th><th>share</th><th>by, ms</th></tr>\n</thead>\n"
             .to_owned();
         for group in self.groups() {
-            let _ = writeln!(out, "<tr><th colspan=\"13\">{}</th></tr>", escaped(&group.name));
+            let _ = writeln!(out, "<tr><th colspan=\"13\">{}</th></tr>", xml(&group.name));
             for point in group.rows.iter().flat_map(|row| self.results.of(*row, scenario)) {
                 out += &self.lines(point, chosen == Some(point.row));
             }
@@ -210,7 +210,7 @@ impl Compared<'_> {
 
 fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark: &str) -> String {
     let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
-    let mut cells: Vec<String> = [escaped(name)].into_iter().chain(rates).collect();
+    let mut cells: Vec<String> = [xml(name)].into_iter().chain(rates).collect();
     for times in [&seen.reads, &seen.writes] {
         cells.extend(
             times.percentiles().map(|time| {
@@ -220,7 +220,7 @@ fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark:
         cells.push(shown(times.quantile(0.999).map(|time| time as f64), millis));
     }
     let shares = [value(seen.availability()).map(|ok| 1.0 - ok), value(seen.stale())];
-    cells.extend(shares.map(|share| escaped(&shown(share, percent))));
-    cells.extend([shown(seen.ages.quantile(0.99).map(|age| age as f64), millis), escaped(remark)]);
+    cells.extend(shares.map(|share| xml(&shown(share, percent))));
+    cells.extend([shown(seen.ages.quantile(0.99).map(|age| age as f64), millis), xml(remark)]);
     format!("<tr class=\"{class}\"><td>{}</td></tr>\n", cells.join("</td><td>"))
 }

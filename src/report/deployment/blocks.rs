@@ -1,5 +1,6 @@
 //! The parts of an answer, so that text and Markdown say the same.
 
+use crate::escape;
 use crate::report::{entry, wrap};
 
 #[derive(Debug, Clone)]
@@ -19,21 +20,16 @@ impl Block {
     }
 }
 
-/// Names come from files, and must not steer a terminal.
-pub(super) fn printable(text: &str) -> String {
-    text.replace(char::is_control, "\u{fffd}")
-}
-
 pub(super) fn text(blocks: &[Block]) -> String {
     let (mut out, mut is_apart) = (String::new(), false);
     for block in blocks {
         let mut own = String::new();
         match block {
             Block::Break => {}
-            Block::Heading(text) => own = wrap(&printable(text), 0, 2),
+            Block::Heading(text) => own = wrap(&escape::line(text), 0, 2),
             Block::Entry(label, lines) => {
                 for (place, line) in lines.iter().enumerate() {
-                    entry(&mut own, if place == 0 { label } else { "" }, &printable(line));
+                    entry(&mut own, if place == 0 { label } else { "" }, &escape::line(line));
                 }
             }
             Block::Table(rows) => own = columns(rows),
@@ -56,10 +52,10 @@ fn columns(rows: &[Vec<String>]) -> String {
         let first: Vec<String> = first
             .iter()
             .enumerate()
-            .map(|(column, cell)| format!("{:1$}", printable(cell), width(column)))
+            .map(|(column, cell)| format!("{:1$}", escape::line(cell), width(column)))
             .collect();
         let (first, margin) = (first.concat(), (0..first.len()).map(width).sum());
-        format!("{first}{}", &wrap(&printable(last), margin, margin)[margin..])
+        format!("{first}{}", &wrap(&escape::line(last), margin, margin)[margin..])
             .trim_end()
             .to_owned()
             + "\n"
@@ -67,29 +63,27 @@ fn columns(rows: &[Vec<String>]) -> String {
     rows.iter().map(line).collect()
 }
 
-fn escaped(text: &str) -> String {
-    let mut out = String::new();
-    for letter in printable(text).chars() {
-        out.extend("\\`*_[]<>|#&~".contains(letter).then_some('\\').into_iter().chain([letter]));
-    }
-    out
-}
-
 pub(super) fn markdown(headline: &str, blocks: &[Block]) -> String {
-    let mut parts = vec![format!("# {}\n", escaped(headline))];
+    let mut parts = vec![format!("# {}\n", escape::markdown(headline))];
     for block in blocks {
         parts.push(match block {
             Block::Break => continue,
-            Block::Heading(text) => format!("## {}\n", escaped(text)),
+            Block::Heading(text) => format!("## {}\n", escape::markdown(text)),
             Block::Entry(label, lines) => match &lines[..] {
                 [] => continue,
-                [line] => format!("**{}:** {}\n", super::capitalised(label), escaped(line)),
+                [line] => {
+                    format!("**{}:** {}\n", super::capitalised(label), escape::markdown(line))
+                }
                 _ => {
                     let item = |line: &String| {
                         let is_numbered = line
                             .split_once(". ")
                             .is_some_and(|(number, _)| number.parse::<u32>().is_ok());
-                        format!("{}{}\n", if is_numbered { "" } else { "- " }, escaped(line))
+                        format!(
+                            "{}{}\n",
+                            if is_numbered { "" } else { "- " },
+                            escape::markdown(line)
+                        )
                     };
                     format!(
                         "**{}:**\n\n{}",
@@ -102,7 +96,10 @@ pub(super) fn markdown(headline: &str, blocks: &[Block]) -> String {
                 let line = |row: &Vec<String>| {
                     format!(
                         "| {} |\n",
-                        row.iter().map(|cell| escaped(cell)).collect::<Vec<_>>().join(" | ")
+                        row.iter()
+                            .map(|cell| escape::markdown(cell))
+                            .collect::<Vec<_>>()
+                            .join(" | ")
                     )
                 };
                 let body: String = rows[1..].iter().map(line).collect();

@@ -304,7 +304,7 @@ impl Explained<'_> {
     }
 
     pub(crate) fn text(&self) -> String {
-        super::wrap(&blocks::printable(&self.headline()), 0, 2)
+        super::wrap(&crate::escape::line(&self.headline()), 0, 2)
             + &blocks::text(&[vec![Block::Break], self.blocks()].concat())
     }
 

@@ -11,11 +11,12 @@ pub(super) use page::{document, tone};
 pub(crate) use page::{trend_page, trend_policy};
 pub(crate) use regressions::{regressions_junit, regressions_markdown, regressions_text};
 
-use super::ci::{TestCase, block, plain, suite, test_case};
+use super::ci::{TestCase, block, suite, test_case};
 use super::text::{counted, entry};
 use super::trace::fit;
 use crate::campaign::nightly::{Finding, Night, Regression, Saved, Status};
 use crate::campaign::torture::grouped;
+use crate::escape;
 
 /// The text and the Markdown name at most this many findings that were not seen, the latest ones.
 const NOT_SEEN_MAX: usize = 10;
@@ -79,7 +80,7 @@ fn known_entry(finding: &Finding) -> String {
 impl NightReport<'_> {
     fn command(&self, finding: &Finding) -> Option<String> {
         let file = self.folder.join(format!("{}.toml", finding.id));
-        file.is_file().then(|| format!("quorate regress {}", file.display()))
+        file.is_file().then(|| format!("quorate regress {}", escape::shell_path(&file)))
     }
 
     fn counterexample(&self, finding: &Finding) -> &str {
@@ -201,8 +202,11 @@ impl NightReport<'_> {
         facts.extend(self.regressions().map(|text| format!("regression tests: {text}")));
         facts.extend(missing.as_ref().map(|why| format!("incomplete: {why}")));
         facts.extend((!about.label.is_empty()).then(|| format!("label {}", fit(&about.label))));
-        let mut out =
-            format!("### {}\n\n{}.\n\n", plain(&headline.to_string()), plain(&facts.join("; ")));
+        let mut out = format!(
+            "### {}\n\n{}.\n\n",
+            escape::markdown(&headline.to_string()),
+            escape::markdown(&facts.join("; "))
+        );
         let (listed, _) = self.listed();
         if !listed.is_empty() {
             out +=
@@ -214,10 +218,10 @@ impl NightReport<'_> {
             out += &format!(
                 "| {sign}{} | {} | {} | {} | {} |\n",
                 finding.status.name(),
-                plain(&finding.id),
+                escape::markdown(&finding.id),
                 sighting(finding),
                 finding.first_seen.as_deref().map_or(if is_seen { about.day() } else { "" }, day),
-                plain(&acceptance(finding).unwrap_or_default())
+                escape::markdown(&acceptance(finding).unwrap_or_default())
             );
         }
         out + &self.counterexamples()
@@ -226,7 +230,7 @@ impl NightReport<'_> {
     /// The counterexamples of the findings that fail the night, as Markdown.
     pub(crate) fn counterexamples(&self) -> String {
         let section = |finding: &Finding| {
-            let mut out = format!("\n#### {}\n\n", plain(&finding.id));
+            let mut out = format!("\n#### {}\n\n", escape::markdown(&finding.id));
             out.extend(
                 Some(self.counterexample(finding)).filter(|text| !text.is_empty()).map(block),
             );

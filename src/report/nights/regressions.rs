@@ -2,8 +2,9 @@
 
 use super::percent;
 use crate::campaign::nightly::Regression;
+use crate::escape;
 use crate::judge::{Headline, Mark};
-use crate::report::ci::{TestCase, block, plain, suite, test_case};
+use crate::report::ci::{TestCase, block, suite, test_case};
 use crate::report::text::wrap;
 use crate::report::trace::{fit, fit_lines};
 
@@ -35,9 +36,9 @@ pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> Str
 }
 
 pub(crate) fn regressions_markdown(headline: &Headline, tests: &[Regression]) -> String {
-    let mut out = format!("### {}\n\n", plain(&fit(&headline.to_string())));
+    let mut out = format!("### {}\n\n", escape::markdown(&fit(&headline.to_string())));
     for test in tests {
-        out += &format!("{}\n\n", plain(&line(test)));
+        out += &format!("{}\n\n", escape::markdown(&line(test)));
         out.extend((!test.counterexample.is_empty()).then(|| block(&test.counterexample)));
     }
     out

@@ -6,6 +6,7 @@ use plotters::prelude::*;
 use quorate_checker::Outcome;
 
 use super::{AxisUnit, Plot, Series};
+use crate::escape;
 use crate::report::faults::FaultSpan;
 use crate::report::trace::Trace;
 use crate::time::{SECOND, show_duration};
@@ -97,7 +98,7 @@ impl Plot {
             }
             chart
                 .draw_series(std::iter::empty::<Circle<(f64, f64), i32>>())?
-                .label(&series.name)
+                .label(escape::line(&series.name))
                 .legend(move |(x, y)| {
                     Rectangle::new([(x, y - 3), (x + 12, y + 3)], color.filled())
                 });

@@ -7,8 +7,9 @@ use super::line::Line;
 use super::scene::{Band, Outage, OutageKind, Scene};
 use super::{duration, letter, told};
 use crate::client::Action;
+use crate::escape::xml;
 use crate::protocol::{NodeId, Value};
-use crate::report::markup::{escaped, safe};
+use crate::report::trace::fit;
 use crate::time::Nanos;
 use crate::world::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
@@ -45,8 +46,8 @@ pub(super) fn file(scene: &Scene<'_>, style: &str, title: &str, about: &str) -> 
          <text x=\"8\" y=\"22\" class=\"heading\">{}</text>\n\
          <text x=\"8\" y=\"42\" class=\"soft\">{}</text>\n\
          <g transform=\"translate(0 {HEADING})\">\n{parts}</g>\n",
-        safe(title),
-        safe(about)
+        xml(&fit(title)),
+        xml(&fit(about))
     );
     svg(scene, (width, height), &parts)
 }
@@ -59,7 +60,7 @@ fn svg(scene: &Scene<'_>, (width, height): (f64, f64), parts: &str) -> String {
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"spacetime\" viewBox=\"0 0 {width:.0} {height:.0}\" \
          width=\"{width:.0}\" height=\"{height:.0}\" role=\"img\" aria-label=\"{}\">\n{parts}</svg>\n",
-        escaped(&label)
+        xml(&label)
     )
 }
 
@@ -107,7 +108,7 @@ impl Parts<'_, '_> {
     }
 
     fn name(&self, node: NodeId) -> String {
-        safe(&self.scene.names[usize::from(node)])
+        xml(&fit(&self.scene.names[usize::from(node)]))
     }
 
     fn lanes(&self, out: &mut String) {
@@ -131,7 +132,7 @@ impl Parts<'_, '_> {
         for (row, (what, from, to)) in self.scene.faults.iter().enumerate() {
             let (x, width, y) = (self.x(*from), self.x(*to) - self.x(*from), Layout::fault(row));
             let height = self.layout.bottom() - y;
-            let text = safe(what);
+            let text = xml(&fit(what));
             let _ = writeln!(
                 out,
                 "<g class=\"fault\"><title>{text}</title>\

@@ -86,7 +86,8 @@ pub enum LiveError {
     /// A cluster that already runs has registers that are not of this run.
     #[error(
         "the cluster already has {home}: another run uses it, or was killed; expected none. \
-         `quorate doctor --connect {url}` deletes whatever has that name"
+         `quorate doctor --connect {}` deletes whatever has that name",
+        crate::escape::shell_word(.url)
     )]
     Occupied {
         /// What contains the registers.

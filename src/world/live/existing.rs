@@ -605,7 +605,7 @@ impl Drop for ExistingNodes {
             Ok(()) => self.cleaner.take().into_iter().for_each(Watchdog::dismiss),
             Err(error) => {
                 self.cleaner.take().into_iter().for_each(Watchdog::release);
-                let (home, url) = (test_data.home(), &self.existing.url);
+                let (home, url) = (test_data.home(), crate::escape::shell_word(&self.existing.url));
                 tracing::error!(
                     %error,
                     "{home} could not be removed yet; this is repeated in the background for a minute. Later: \

@@ -166,11 +166,19 @@ fn try_each(
     nodes.iter().try_fold(false, |any, node| Ok(change(*node)? | any))
 }
 
-/// The name of a node, if it is valid as a file and host name; otherwise a generated one.
+/// The name of a node, if it is valid as a file and host name; otherwise one that no other node has.
 pub(super) fn file_name(names: &[String], id: NodeId) -> String {
     let name = &names[usize::from(id)];
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-    if name.chars().all(is_plain) { name.clone() } else { format!("node-{}", id + 1) }
+    // A label of DNS has at most 63 bytes.
+    if (1..=63).contains(&name.len()) && !name.starts_with('-') && name.chars().all(is_plain) {
+        return name.clone();
+    }
+    let mut generated = format!("node-{}", id + 1);
+    while names.contains(&generated) {
+        generated.push('x');
+    }
+    generated
 }
 
 /// Creates a directory and its parents, if missing.
@@ -185,5 +193,17 @@ pub(super) fn remove_dir(dir: &Path) -> Result<(), LiveError> {
             Err(LiveError::Dir { dir: dir.to_owned(), error })
         }
         Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_node_has_a_file_of_its_own() {
+        let names = ["../a", "node-1", "", "-rf", &"n".repeat(300), "db_1"].map(str::to_owned);
+        let files: Vec<String> = (0..6).map(|id| file_name(&names, id)).collect();
+        assert_eq!(files, ["node-1x", "node-1", "node-3", "node-4", "node-5", "db_1"]);
     }
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use super::filter::{Filter, joined};
 use super::{LiveError, RunPaths};
+use crate::escape::sh_word;
 use crate::leftovers::TempDir;
 use crate::nemesis::Link;
 use crate::process::{OnParentDeath, Process, Supervisor};
@@ -151,7 +152,7 @@ impl Host {
 
     /// Copies a file into the run directory on the host, with this mode.
     pub(super) fn put(&self, file: &Path, name: &str, mode: &str) -> io::Result<()> {
-        let to = quoted(&self.path(name));
+        let to = sh_word(&self.path(name));
         let mut command =
             self.ssh.command(&format!("umask 077; cat > {to} && chmod {mode} {to}"), false);
         let output = command.stdin(File::open(file)?).stdout(Stdio::null()).output()?;
@@ -168,16 +169,16 @@ impl Host {
 
     /// Runs the program on the host, as a child of a shell that exits with the connection.
     pub(super) fn command(&self, arguments: &[String]) -> Command {
-        let arguments: Vec<String> = arguments.iter().map(|argument| quoted(argument)).collect();
-        let (pid, program) = (quoted(&self.path("pid")), quoted(&self.path("quorate")));
+        let arguments: Vec<String> = arguments.iter().map(|argument| sh_word(argument)).collect();
+        let (pid, program) = (sh_word(&self.path("pid")), sh_word(&self.path("quorate")));
         let script =
             format!("echo $$ > {pid}; exec {program} {} --parent $PPID", arguments.join(" "));
-        self.ssh.command(&format!("exec sh -c {}", quoted(&script)), false)
+        self.ssh.command(&format!("exec sh -c {}", sh_word(&script)), false)
     }
 
     /// Sends a signal, such as `KILL`, to the node. Ignored if it has exited.
     pub(super) fn signal(&self, name: &str) {
-        let pid = quoted(&self.path("pid"));
+        let pid = sh_word(&self.path("pid"));
         if let Err(error) = self.ask(&format!("kill -{name} $(cat {pid})")) {
             tracing::debug!(host = self.ssh.destination, name, %error, "signal not sent");
         }
@@ -185,7 +186,7 @@ impl Host {
 
     /// Removes a directory in the run directory on the host.
     pub(super) fn remove(&self, name: &str) -> io::Result<()> {
-        self.ask(&format!("rm -rf {}", quoted(&self.path(name)))).map(drop)
+        self.ask(&format!("rm -rf {}", sh_word(&self.path(name)))).map(drop)
     }
 
     /// Runs a shell script. Returns its output, or an error with its output if it fails.
@@ -268,9 +269,4 @@ impl Ssh {
         });
         found.ok_or_else(|| io::Error::other(format!("{name} has no IPv4 address")))
     }
-}
-
-/// Quotes a word for a shell.
-fn quoted(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }

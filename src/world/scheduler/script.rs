@@ -1,9 +1,11 @@
 //! Scripts: interleavings as text, one step per line.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use super::ScriptLine;
 use crate::client::Action;
+use crate::escape;
 use crate::protocol::NodeId;
 
 /// A script for a [`Scheduler`](super::Scheduler). `#` begins a comment.
@@ -181,10 +183,10 @@ impl Names<'_> {
 
     /// Formats a name, quoted if necessary.
     pub(super) fn show(self, node: NodeId) -> String {
-        let name = &self.0[usize::from(node)];
+        let name = spelled(&self.0[usize::from(node)]);
         let is_word =
             !name.is_empty() && !name.contains(|c: char| c.is_whitespace() || ",#".contains(c));
-        if is_word && !name.contains("->") { name.clone() } else { format!("\"{name}\"") }
+        if is_word && !name.contains("->") { name.into_owned() } else { format!("\"{name}\"") }
     }
 
     pub(super) fn list(self, nodes: &[NodeId]) -> String {
@@ -193,12 +195,19 @@ impl Names<'_> {
     }
 
     fn find(self, word: &str) -> Option<NodeId> {
-        self.0.iter().position(|name| name == word).map(|place| place as NodeId)
+        let place = self.0.iter().position(|name| spelled(name) == word);
+        place.or_else(|| self.0.iter().position(|name| name == word)).map(|place| place as NodeId)
     }
 
     fn expected(self) -> String {
         format!("the name of a node: {}", self.0.join(", "))
     }
+}
+
+/// A name with what would end its quotes or its line spelled out, as in `\u{22}`. No two names are spelled alike.
+fn spelled(name: &str) -> Cow<'_, str> {
+    let looks_spelled = name.contains("\\u{");
+    escape::spelled_out(name, |c| c == '"' || escape::is_hidden(c) || c == '\\' && looks_spelled)
 }
 
 impl fmt::Display for Script {

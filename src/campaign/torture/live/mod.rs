@@ -26,7 +26,7 @@ use crate::judge::{Judgement, summarize_with_grounds};
 use crate::record::Recorder;
 use crate::rng::Seed;
 use crate::run::{RunError, run_in, start_live};
-use crate::workload::{File, Workload, slug};
+use crate::workload::{File, Workload};
 use crate::world::live::{LiveError, RunPaths};
 use crate::world::{WorldError, WorldKind};
 
@@ -286,7 +286,7 @@ fn run_dir(store: &CampaignStore, seed: Seed) -> PathBuf {
 
 /// The name of the file with the workload of a run that had a finding. Its evidence is beside it, as `.txt`.
 pub(in crate::campaign) fn saved_as(workload: &str, seed: Seed, suffix: &str) -> String {
-    format!("{}-{seed}{suffix}.toml", slug(workload))
+    format!("{}-{seed}{suffix}.toml", crate::compat::campaign::prefix_of_run(workload))
 }
 
 fn read_variant(store: &CampaignStore, seed: Seed) -> Result<Workload> {
