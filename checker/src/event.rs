@@ -9,6 +9,7 @@ use std::fmt;
 
 use crate::datum::Datum;
 use crate::error::ReadError;
+use crate::field;
 use crate::value::EXACT_BELOW;
 
 /// The name of a function: `read`, `write`, `cas`, or one that another model defines.
@@ -115,6 +116,8 @@ impl Event {
         line: u64,
         fields: impl IntoIterator<Item = (Cow<'a, str>, Datum)>,
     ) -> Result<Self, ReadError> {
+        let mut fields = fields.into_iter().collect();
+        field::respell(&mut fields);
         Self::with_process(line, fields, |said, _| process_of(line, said))
     }
 
@@ -184,13 +187,23 @@ impl Event {
             }
             seen |= bit;
         }
-        event.kind = kind.ok_or_else(|| missing(line, "type", "invoke, ok, fail or info"))?;
-        event.process = process(said.as_ref(), event.kind)?;
+        let among = |error, extra: &[(Box<str>, Datum)]| {
+            let known = (0..).zip(Self::FIELDS).filter(|(bit, _)| seen >> bit & 1 == 1);
+            let names = known.map(|(_, name)| name).chain(extra.iter().map(|(name, _)| &**name));
+            field::among(error, &names.collect::<Vec<_>>())
+        };
+        let kinds = "invoke, ok, fail or info, or `start` and `end` of a whole operation";
+        event.kind = kind.ok_or_else(|| among(missing(line, "type", kinds), &event.extra))?;
+        event.process = process(said.as_ref(), event.kind)
+            .map_err(|error| if said.is_none() { among(error, &event.extra) } else { error })?;
         event.f = match f {
             Some(f) => f,
             // Transactions in Elle's format need no function.
             None if is_transaction(&event.value) => Cow::Borrowed("txn"),
-            None => return Err(missing(line, "f", "the name of the function, such as read")),
+            None => {
+                let expected = "the name of the function, such as read";
+                return Err(among(missing(line, "f", expected), &event.extra));
+            }
         };
         Ok(event)
     }
@@ -228,9 +241,9 @@ pub(crate) fn process_of(line: u64, said: Option<&Datum>) -> Result<Process, Rea
         return Err(missing(line, "process", "a number or \"nemesis\""));
     };
     let number = whole(datum).filter(|number| (0..=i64::from(PROCESS_MAX)).contains(number));
-    match (number, datum.as_name()) {
+    match (number, datum.as_function()) {
         (Some(number), _) => Ok(Process::Client(number as u32)),
-        (_, Some("nemesis" | ":nemesis")) => Ok(Process::Nemesis),
+        (_, Some(name)) if name.eq_ignore_ascii_case("nemesis") => Ok(Process::Nemesis),
         _ => Err(ReadError::field(
             line,
             "process",

@@ -9,6 +9,7 @@ use crate::pair::Pairing;
 use crate::plain::{Entry, PlainEvent};
 use crate::shape::{Shapes, cas_pair, check_key, no_value};
 use crate::value::{Scalar, Value, ValueId, Values};
+use crate::vocabulary::as_register;
 
 /// The bits of the function of a final read, in the packed part of an [`Op`].
 const FINAL_READ: u32 = 3 << 2;
@@ -155,6 +156,7 @@ struct Handle {
 impl Builder {
     /// Adds the next event. Nemesis events only count as positions.
     pub fn push(&mut self, event: &Event) -> Result<(), ReadError> {
+        let event = &*as_register(event)?;
         let Self { values, keys, names, shapes, open, settled } = self;
         let begin = |call: Call| {
             let function = Function::of(event)?;

@@ -52,6 +52,7 @@ mod effort;
 mod error;
 mod event;
 mod explain;
+mod field;
 mod function;
 mod gap;
 mod hierarchy;
@@ -73,6 +74,7 @@ mod transactions;
 mod value;
 mod verdict;
 pub mod verify;
+mod vocabulary;
 mod write;
 
 pub use anomaly::{Anomaly, CycleKind, Scope};
@@ -96,7 +98,9 @@ pub use history::{Builder, History, KeyHistory, Op};
 pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};
 pub use model::{HistoryOptions, KeyOrder, Object};
 pub use plain::{Batches, Entry, PlainEvent};
-pub use read::{Batch, Blocks, Decoded, Format, IndexOrder, Reader};
+pub use read::{
+    Batch, Blocks, Decoded, FieldName, Format, IndexOrder, ReadOptions, Reader, Syntax,
+};
 pub use recorded::{
     CertificateError, Decision, Examined, Finding, KeyResult, LoadedHistory, Until, WeakerModels,
 };

@@ -57,6 +57,15 @@ impl Entry {
         }
     }
 
+    pub(crate) fn time(&self) -> Option<i64> {
+        let time = match self {
+            Self::Plain(event) => event.time,
+            Self::Transaction(event) => event.time,
+            Self::Whole(event) => return event.time,
+        };
+        (time != NO_TIME).then_some(time)
+    }
+
     pub(crate) fn set_process(&mut self, client: u32) {
         match self {
             Self::Plain(event) => event.process = client,

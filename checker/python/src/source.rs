@@ -62,6 +62,7 @@ fn read_file(path: &Path, file: File, reading: &HistoryOptions) -> Result<Loaded
     let mut reader = Reader::new(BufReader::with_capacity(1 << 18, file), None)?;
     let mut recorded = LoadedHistory::read(&mut reader, reading)?;
     recorded.add_gaps(reader.truncated().map(|_| Gap::Truncated));
+    recorded.notes.extend_from_slice(reader.notes());
     let stored = path.ends_with("history.jsonl").then(|| path.with_file_name(StoredGaps::FILE));
     let stored = stored.and_then(|path| fs::read(path).ok());
     let of_run = stored.map(|content| StoredGaps::parse(&content)).unwrap_or_default();

@@ -17,17 +17,63 @@ pub(super) fn unwritten(key: Option<&Value>, value: &Value, is_first: bool) -> O
         let hint = "If null means here that the client learned nothing, check with --nil-read any.";
         return Some(hint.to_owned());
     }
-    let value = serde_json::to_string(&value.to_datum()).unwrap_or_default();
-    let initial = key.map_or_else(
-        || value.clone(),
-        |key| format!("{{{:?}: {value}}}", key.to_string().trim_matches([':', '"'])),
-    );
+    let option = initial(key, value);
     is_first.then(|| {
         format!(
-            "Nothing had been written by then. If this is the initial value, check with --initial \
-             '{initial}'."
+            "Nothing had been written by then. If this is the initial value, check with {option}."
         )
     })
+}
+
+/// The same for a register that is checked by itself, where one initial value may stand for all keys.
+pub(super) fn unwritten_register(
+    key: Option<&Value>,
+    value: &Value,
+    is_first: bool,
+) -> Option<String> {
+    let hint = unwritten(None, value, is_first);
+    match (hint, key) {
+        (Some(hint), Some(_)) if *value != Value::Nil => {
+            Some(format!("{hint} If keys differ in it, name each: {}.", initial(key, value)))
+        }
+        (None, _) if *value == Value::text("") => Some(
+            "If the empty string means that the key is absent, record null instead.".to_owned(),
+        ),
+        (hint, _) => hint,
+    }
+}
+
+/// The option that sets an initial value, quoted for a shell.
+fn initial(key: Option<&Value>, value: &Value) -> String {
+    let value = serde_json::to_string(&value.to_datum()).unwrap_or_default();
+    let name = key.map(|key| serde_json::to_string(&bare(key)).unwrap_or_default());
+    let json = name.map_or_else(|| value.clone(), |name| format!("{{{name}: {value}}}"));
+    format!("--initial '{}'", json.replace('\'', r"'\''"))
+}
+
+/// A value without the marks of its type.
+fn bare(value: &Value) -> String {
+    match value {
+        Value::Text(text) | Value::Keyword(text) => text.to_string(),
+        other => serde_json::to_string(&other.to_datum()).unwrap_or_default(),
+    }
+}
+
+/// A read returned a value that was never written, but one of those that the register held looks the same.
+pub(super) fn other_type<'v>(
+    read: &Value,
+    mut held: impl Iterator<Item = &'v Value>,
+) -> Option<String> {
+    let spelling = bare(read);
+    let other = held.find(|other| *other != read && bare(other) == spelling)?;
+    let (read, other) = (read.to_datum(), other.to_datum());
+    Some(format!(
+        "It differs only in type from {}, which is {} and not {}. If the client converts values, \
+         record reads and writes with the same type.",
+        other.brief(),
+        other.kind(),
+        read.kind()
+    ))
 }
 
 /// A failed compare-and-set was interpreted as a mismatch.

@@ -62,7 +62,7 @@ pub fn explain(
             Some(Citation { name: name(i), op: key.ops[cited.op as usize], item })
         })
         .collect();
-    let explainer = Explainer { key, values, interned, cited };
+    let explainer = Explainer { key, values, initial: &rules.initial, interned, cited };
     let title = title(counterexample.anomaly, key.key.as_ref().map(Value::to_datum).as_ref());
     if explainer.cited.len() > TOLD_MAX {
         return explainer.in_short(title);
@@ -150,6 +150,7 @@ struct Citation {
 struct Explainer<'a> {
     key: &'a KeyHistory,
     values: &'a Values,
+    initial: &'a Value,
     interned: InternedRules,
     cited: Vec<Citation>,
 }
@@ -233,9 +234,26 @@ impl Explainer<'_> {
 
     fn sourceless(&self) -> Vec<String> {
         let Some((reader, value)) = self.observer() else { return Vec::new() };
-        let (name, shown, mut hint) = (&reader.name, self.value(value), None);
+        let (name, shown) = (&reader.name, self.value(value));
+        let hint;
         let writer = self.interned.items(&self.key.ops).find(|i| i.action.leaves() == Some(value));
+        let had_written = |op: &Op| {
+            op.function() != Function::Read
+                && op.outcome() == Outcome::Ok
+                && op.ret < reader.op.call
+        };
+        let is_first = !self.key.ops.iter().any(had_written);
+        let known =
+            |value: ValueId| (value.index() < self.values.len()).then(|| self.values.get(value));
+        let mistake = known(value).and_then(|read| {
+            let written =
+                self.interned.items(&self.key.ops).filter_map(|item| item.action.leaves());
+            let held = written.filter_map(known).chain([self.initial]);
+            hints::other_type(read, held)
+                .or_else(|| hints::unwritten_register(self.key.key.as_ref(), read, is_first))
+        });
         let however = if let Some(writer) = writer {
+            hint = mistake.filter(|_| is_first);
             let op = &self.key.ops[writer.op as usize];
             format!(
                 "However, {shown} was first written by process {}, {}, after {name} had returned.",
@@ -251,13 +269,7 @@ impl Explainer<'_> {
                 span(&op.span())
             )
         } else {
-            let call = reader.op.call;
-            let had_written = |op: &Op| {
-                op.function() != Function::Read && op.outcome() == Outcome::Ok && op.ret < call
-            };
-            let is_first = !self.key.ops.iter().any(had_written);
-            let value = (value.index() < self.values.len()).then(|| self.values.get(value));
-            hint = value.and_then(|value| hints::unwritten(None, value, is_first));
+            hint = mistake;
             format!("However, {shown} was never written, and it is not the initial value.")
         };
         let so = format!("So {name} cannot have read it. A contradiction.");

@@ -25,7 +25,7 @@ pub fn explain_violation(
             Some(Citation { name: name(i), op, item: interned.item(number as usize, &op)? })
         })
         .collect();
-    let explainer = Explainer { key, values, interned, cited };
+    let explainer = Explainer { key, values, initial: &rules.initial, interned, cited };
     let name = key.key.as_ref().map(Value::to_datum);
     let title = title_of_violation(consistency, name.as_ref());
     if explainer.cited.len() > TOLD_MAX {

@@ -205,8 +205,8 @@ impl fmt::Display for Gap {
             ),
             Self::IgnoredField { found, expected } => write!(
                 f,
-                "the field `{found}` was ignored, and `{expected}` is missing: rename it to `{expected}`, or \
-                 remove it if it means something else"
+                "the field `{found}` was ignored, and `{expected}` is missing: rename it to `{expected}`, as \
+                 --field {expected}=NAME does, or remove it if it means something else"
             ),
             Self::NoValues => {
                 f.write_str("no write has a value; expected one in the field `value`")

@@ -42,10 +42,23 @@ pub fn check_keys<'h>(
     budget: Budget,
 ) -> impl Iterator<Item = KeyReport> + 'h {
     let interned = InternedRules::new(rules, &history.values);
+    check_each(history, rules, keys.into_iter().map(move |number| (number, interned)), budget)
+}
+
+/// Like [`check_keys`], but each register has rules of its own, which differ from `rules` in the initial value.
+pub(crate) fn check_each<'h>(
+    history: &'h History,
+    rules: &RegisterOptions,
+    keys: impl Iterator<Item = (usize, InternedRules)> + 'h,
+    budget: Budget,
+) -> impl Iterator<Item = KeyReport> + 'h {
+    let interned = InternedRules::new(rules, &history.values);
     let mut decider = Decider::new(interned, InternedRules::value_count(&history.values), budget);
     let settled = history.settled;
-    keys.into_iter()
-        .map(move |number| check_key(&mut decider, &history.keys[number], settled, budget))
+    keys.map(move |(number, interned)| {
+        decider.interned = interned;
+        check_key(&mut decider, &history.keys[number], settled, budget)
+    })
 }
 
 /// Whether the operations of one register are linearizable, without a proof. `None` if the budget ran out.

@@ -19,7 +19,7 @@ use crate::hierarchy::Hierarchy;
 /// | `increment`, `decrement` | amount, or null for 1 | null, or the amount; after null, optionally the new count | adds or subtracts the amount |
 /// | `add-and-get` | amount | the new count | adds the amount |
 /// | `get-and-add` | amount | the previous count | adds the amount |
-/// | `read` | | the count | |
+/// | `read` | | the count; null for a counter that does not exist yet, which is 0 | |
 ///
 /// A counter has no elements: every earlier addition affects every count, so a counterexample can omit only
 /// operations without an effect.
@@ -103,6 +103,7 @@ impl Model for Counter {
             ("add-and-get" | "get-and-add", None) => {
                 CounterOp::Add(integer(operation.invocation)?.into())
             }
+            ("read", Some(Event { value: Datum::Nil, .. })) => CounterOp::Read(0),
             ("read", Some(completion)) => CounterOp::Read(integer(completion)?),
             ("read", None) => return Ok(None),
             _ => {

@@ -93,7 +93,7 @@ objects! {
         if |event| reads(event, |value| matches!(value, Datum::List(_)))
         => Kind::Model(set::read);
     Counter: "counter", "A counter", ["add", "increment", "decrement", "add-and-get", "get-and-add", "read"]
-        if |event| reads(event, |value| matches!(value, Datum::Int(_)))
+        if |event| reads(event, |value| matches!(value, Datum::Int(_) | Datum::Nil))
         => Kind::Model(|reading, batches| ModelHistory::read(Counter { initial: reading.count()? }, batches));
     Queue: "queue" | "fifo-queue", "A FIFO queue", ["enqueue", "dequeue"]
         => Kind::Model(|reading, batches| read_empty(Queue::default(), reading, batches));

@@ -7,6 +7,7 @@ use std::io::BufRead;
 use super::collection::Stop;
 use super::decoded::Decoded;
 use super::source::{EVENT_BYTES_MAX, Source, too_long, utf8};
+use super::times::EXACT_LENGTH;
 use crate::datum::{Datum, brief};
 use crate::error::ReadError;
 use crate::event::Event;
@@ -14,8 +15,8 @@ use crate::event::Event;
 /// Maximum nesting depth. The deepest real histories (transactions) reach 5.
 const DEPTH_MAX: usize = 64;
 
-/// Reads one event, starting at its opening bracket.
-pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Event, Stop> {
+/// Reads one record, starting at its opening bracket.
+pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Option<Event>, Stop> {
     let line = source.line;
     let Datum::Map(fields) = Parser::new(source).form(0)? else {
         return Err(ReadError::new(line, "not a map", "an event: a map").into());
@@ -24,7 +25,7 @@ pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Event, Stop> {
         Datum::Keyword(name) | Datum::Text(name) => (String::from(name).into(), value),
         other => (other.to_string().into(), value),
     });
-    Ok(Event::with_process(line, fields, |said, kind| source.processes.process(line, said, kind))?)
+    Ok(source.records.take(line, fields.collect())?)
 }
 
 /// Skips a comment up to its line break.
@@ -143,8 +144,23 @@ impl<'s, R: BufRead> Parser<'s, R> {
                 self.source.take(byte);
                 return Ok(items);
             }
-            items.extend(self.part(depth + 1)?);
+            match self.part(depth + 1)? {
+                Some(Datum::Float(_))
+                    if depth == 0 && open == b'{' && self.is_long_time(&items) =>
+                {
+                    let digits = utf8(self.line, &self.source.text)?;
+                    items.push(Datum::text(digits.trim_end_matches('M')));
+                }
+                item => items.extend(item),
+            }
         }
+    }
+
+    /// Whether the number just read, after these items of a record, is a time that a float may not keep.
+    fn is_long_time(&self, items: &[Datum]) -> bool {
+        let name = items.last().and_then(Datum::as_name).filter(|_| items.len() % 2 == 1);
+        self.source.text.len() > EXACT_LENGTH
+            && name.is_some_and(|name| self.source.records.is_time(name))
     }
 
     fn map(&mut self, depth: usize) -> Result<Datum, Stop> {

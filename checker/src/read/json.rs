@@ -11,8 +11,9 @@ use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::Step;
 use super::collection::Stop;
-use super::processes::Processes;
+use super::records::Records;
 use super::source::{Source, utf8};
+use super::times::EXACT_LENGTH;
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::Event;
@@ -22,14 +23,18 @@ pub(super) fn next<R: BufRead>(source: &mut Source<R>) -> Result<Step, ReadError
     loop {
         let Some(ended) = source.next_line()? else { return Ok(Step::End) };
         let line = source.line;
-        if let Some(event) = plain::plain(line, &source.text, &mut source.steps) {
+        if source.records.are_plain()
+            && let Some(event) = plain::plain(line, &source.text, &mut source.steps)
+        {
+            source.records.saw_plain(line, event.time());
             return Ok(Step::Entry(event));
         }
         if source.text.iter().all(u8::is_ascii_whitespace) {
             continue;
         }
-        return match parse(line, &source.text, &mut source.processes) {
-            Ok(event) => Ok(Step::Entry(event.into())),
+        return match parse(line, &source.text, &mut source.records) {
+            Ok(Some(event)) => Ok(Step::Entry(event.into())),
+            Ok(None) => continue,
             Err(Stop::Truncated) if !ended => Ok(Step::Truncated(line)),
             Err(Stop::Truncated) => Err(ReadError::new(
                 line,
@@ -47,7 +52,10 @@ pub(super) fn take_plain<R: BufRead>(
     entries: &mut Vec<Entry>,
     count_max: usize,
 ) -> Result<(), ReadError> {
-    let line = source.line;
+    if !source.records.are_plain() {
+        return Ok(());
+    }
+    let (line, before) = (source.line, entries.len());
     let buffer = source.input.fill_buf().map_err(|error| ReadError::io(line, error))?;
     let mut rest = buffer;
     while entries.len() < count_max
@@ -59,35 +67,46 @@ pub(super) fn take_plain<R: BufRead>(
     }
     let taken = buffer.len() - rest.len();
     source.input.consume(taken);
+    if let Some(first) = entries.get(before) {
+        source.records.saw_plain(first.line(), first.time());
+    }
     Ok(())
 }
 
 /// Parses a line that contains one event.
 pub(super) fn line(line: u64, text: &[u8]) -> Result<Event, ReadError> {
-    match parse(line, text, &mut Processes::default()) {
-        Ok(event) => Ok(event),
-        Err(Stop::Truncated) => {
+    let mut records = Records::default();
+    records.saw_plain(line, Some(0));
+    records.times.settle();
+    match parse(line, text, &mut records) {
+        Ok(Some(event)) => Ok(event),
+        Ok(None) | Err(Stop::Truncated) => {
             Err(ReadError::new(line, "an incomplete event", "one complete JSON object"))
         }
         Err(Stop::Wrong(error)) => Err(error),
     }
 }
 
-/// Reads one event, which may span several lines, starting at its opening bracket.
-pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Event, Stop> {
+/// Parses any JSON value; `None` if the text is none.
+pub(super) fn value(text: &str) -> Option<Datum> {
+    serde_json::from_str(&with_quotes(text, &|_| false)).ok()
+}
+
+/// Reads one record, which may span several lines, starting at its opening bracket.
+pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Option<Event>, Stop> {
     let line = source.line;
     take_object(source)?;
-    parse(line, &source.text, &mut source.processes)
+    parse(line, &source.text, &mut source.records)
 }
 
 /// Reads any object, starting at its opening bracket. Returns its line as well.
 pub(super) fn object<R: BufRead>(source: &mut Source<R>) -> Result<(u64, Datum), Stop> {
     let line = source.line;
     take_object(source)?;
-    with_fields(line, &source.text, |fields| {
-        let fields = fields.0.into_iter().map(|(name, value)| (Datum::text(&name), value));
-        Ok((line, Datum::Map(fields.collect())))
-    })
+    let mut quoted = String::new();
+    let fields = fields(line, &source.text, &|_| false, &mut quoted)?;
+    let fields = fields.0.into_iter().map(|(name, value)| (Datum::text(&name), value));
+    Ok((line, Datum::Map(fields.collect())))
 }
 
 /// Reads the text of an object into `source.text`.
@@ -120,19 +139,20 @@ fn take_object<R: BufRead>(source: &mut Source<R>) -> Result<(), Stop> {
     }
 }
 
-/// Parses one event. `line` is the line on which the text begins.
-fn parse(line: u64, text: &[u8], processes: &mut Processes) -> Result<Event, Stop> {
-    with_fields(line, text, |fields| {
-        Event::with_process(line, fields.0, |said, kind| processes.process(line, said, kind))
-    })
+/// Parses one record. `line` is the line on which the text begins.
+fn parse(line: u64, text: &[u8], records: &mut Records) -> Result<Option<Event>, Stop> {
+    let mut quoted = String::new();
+    let fields = fields(line, text, &|name| records.is_time(name), &mut quoted)?;
+    Ok(records.take(line, fields.0)?)
 }
 
-/// Parses an object, and converts its fields.
-fn with_fields<T>(
+/// Parses an object. `quoted` is a buffer.
+fn fields<'t>(
     line: u64,
-    text: &[u8],
-    convert: impl FnOnce(Fields<'_>) -> Result<T, ReadError>,
-) -> Result<T, Stop> {
+    text: &'t [u8],
+    is_time: &dyn Fn(&str) -> bool,
+    quoted: &'t mut String,
+) -> Result<Fields<'t>, Stop> {
     let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text).trim_ascii_end();
     // In an array, a comma follows.
     let text = text.strip_suffix(b",").unwrap_or(text);
@@ -144,17 +164,16 @@ fn with_fields<T>(
         }
         Err(error) => return Err(error.into()),
     };
-    let quoted;
     let mut fields = serde_json::from_str::<Fields<'_>>(text);
     let is_suspect = match &fields {
         Ok(fields) => fields.0.iter().any(|(_, value)| value.has_float()),
         Err(error) => !error.is_eof() && NO_NUMBERS.iter().any(|no| text.contains(no)),
     };
     if is_suspect {
-        quoted = with_quotes(text);
-        fields = serde_json::from_str(&quoted);
+        *quoted = with_quotes(text, is_time);
+        fields = serde_json::from_str(quoted);
     }
-    let fields = fields.map_err(|error| {
+    fields.map_err(|error| {
         if error.is_eof() {
             return Stop::Truncated;
         }
@@ -167,17 +186,18 @@ fn with_fields<T>(
             "one JSON object per line, such as \
              {\"process\":3,\"type\":\"invoke\",\"f\":\"write\",\"key\":\"x\",\"value\":7}",
         ))
-    })?;
-    Ok(convert(fields)?)
+    })
 }
 
 /// Python's notation for numbers that JSON does not support.
 const NO_NUMBERS: [&str; 3] = ["NaN", "-Infinity", "Infinity"];
 
-/// Puts quotes around [`NO_NUMBERS`] and around numbers that no type represents exactly.
-fn with_quotes(text: &str) -> String {
+/// Puts quotes around [`NO_NUMBERS`], around numbers that no type represents exactly, and around times that a float
+/// may not keep.
+fn with_quotes(text: &str, is_time: &dyn Fn(&str) -> bool) -> String {
     let mut out = String::with_capacity(text.len() + 8);
-    let mut rest = text;
+    // The last string, and the number of open brackets.
+    let (mut rest, mut name, mut depth) = (text, "", 0);
     while let Some(first) = rest.bytes().next() {
         let length = match first {
             b'"' => string_length(rest),
@@ -191,7 +211,16 @@ fn with_quotes(text: &str) -> String {
             }
         };
         let (part, after) = rest.split_at(length);
+        if first == b'"' {
+            name = part.trim_matches('"');
+        } else {
+            depth +=
+                part.matches(['{', '[']).count() as i64 - part.matches(['}', ']']).count() as i64;
+        }
+        let is_long_float =
+            first.is_ascii_digit() && part.len() > EXACT_LENGTH && part.contains('.');
         let is_quoted = NO_NUMBERS.contains(&part)
+            || is_long_float && depth == 1 && is_time(name)
             || first != b'"' && matches!(Datum::number(part), Some(Datum::Text(_)));
         if is_quoted {
             out.extend(["\"", part, "\""]);

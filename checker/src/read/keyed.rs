@@ -1,6 +1,7 @@
 //! Normalises the place of keys: Jepsen's `independent` tests store `[key value]` as the value. Also renames
 //! transactions that are recorded as reads and writes.
 
+use super::rows::is_one_of;
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process, is_transaction};
@@ -35,25 +36,26 @@ impl Keyed {
 }
 
 fn told_by(event: &Event) -> Keyed {
-    if event.f == "txn" && is_transaction(&event.value) {
+    let f = &*event.f.to_ascii_lowercase();
+    if f == "txn" && is_transaction(&event.value) {
         return Keyed::ByField;
     }
     if event.process == Process::Nemesis || event.kind != EventKind::Invoke {
         return Keyed::Unknown;
     }
-    if is_transaction(&event.value) && matches!(&*event.f, "read" | "write") {
+    if is_transaction(&event.value) && matches!(f, "read" | "write") {
         return Keyed::BySteps;
     }
     let (key, value) = match &event.value {
         Datum::List(items) if event.key.is_none() => match &items[..] {
             [key, value] => (key, value),
-            [_, _, _] if event.f == "cas" => return Keyed::Unknown,
+            [_, _, _] if f == "cas" => return Keyed::Unknown,
             _ => return Keyed::ByField,
         },
         _ => return Keyed::ByField,
     };
     let is_key = matches!(key, Datum::Int(_) | Datum::Text(_) | Datum::Keyword(_) | Datum::Bool(_));
-    match (&*event.f, value) {
+    match (f, value) {
         _ if !is_key => Keyed::ByField,
         (f, Datum::Nil) if WITHOUT_ARGUMENT.contains(&f) => Keyed::ByTuple,
         ("insert", Datum::List(_)) => Keyed::ByTuple,
@@ -67,7 +69,7 @@ fn told_by(event: &Event) -> Keyed {
 pub(super) fn settle(keyed: Keyed, event: &mut Event) -> Result<(), ReadError> {
     let is_client = event.process != Process::Nemesis;
     match keyed {
-        Keyed::BySteps if is_client && matches!(&*event.f, "read" | "write") => {
+        Keyed::BySteps if is_client && is_one_of(&event.f, &["read", "write"]) => {
             event.f = "txn".into();
             Ok(())
         }
@@ -85,7 +87,7 @@ fn split(event: &mut Event) -> Result<(), ReadError> {
             Ok(())
         }
         // `[key old new]`.
-        Datum::List(mut items) if items.len() == 3 && event.f == "cas" => {
+        Datum::List(mut items) if items.len() == 3 && event.f.eq_ignore_ascii_case("cas") => {
             event.value = Datum::List(items.split_off(1));
             event.key = items.pop();
             Ok(())

@@ -2,44 +2,59 @@
 //!
 //! The format is detected from the start of the file ([`sniff`]): `history.jsonl` and other JSON ([`json`]),
 //! Jepsen's EDN ([`edn`]) and text output ([`jepsen_log`]), or the binary format for large histories
-//! ([`mod@binary`]). Errors name the line and field ([`ReadError`]). A file that ends within an event is read up to
+//! ([`mod@binary`]), or CSV ([`table`]). Errors name the line and field ([`ReadError`]). A file that ends within an event is read up to
 //! that event, and [`Reader::truncated`] reports it.
 //!
 //! Events are normalised: the key is in its own field ([`keyed`]), and every event has a process number
-//! ([`processes`]).
+//! ([`processes`]). In JSON, EDN and CSV, fields may have other names ([`records`]), times may be seconds or dates
+//! ([`times`]), and a record may be a whole operation ([`rows`]).
 
 mod binary;
 mod blocks;
 mod collection;
 mod decoded;
 mod edn;
+mod exact;
 mod jepsen_log;
 mod json;
 mod keyed;
+mod options;
+mod order;
 mod plume;
 mod porcupine;
 mod processes;
+mod records;
+mod rows;
 mod sniff;
 mod source;
+mod table;
+mod times;
 
-use std::io::BufRead;
+use std::io::{BufRead, Cursor, Read};
 use std::vec;
 
 use crate::error::ReadError;
 use crate::event::Event;
 use crate::named::named;
 use crate::plain::Entry;
+use crate::text::Table;
 
 pub use blocks::{Batch, Blocks};
 use collection::Nesting;
 pub use decoded::Decoded;
 use keyed::Keyed;
-use source::Source;
+pub use options::{FieldName, ReadOptions, Syntax};
+use records::Records;
+use source::{Rejoined, Source};
+use table::Cells;
+use times::Moment;
 
 /// Number of events read at a time when the caller takes them one by one.
 const BATCH_EVENTS: usize = 64;
 /// Number of events to examine for the place of keys before assuming the more common one.
 const AHEAD_MAX: usize = 10_000;
+/// Number of events to examine for a time with a fraction before taking times as nanoseconds.
+const WHOLE_TIMES_MAX: usize = 512;
 
 named! {
     /// The file format of a history.
@@ -63,10 +78,11 @@ named! {
 }
 
 /// Reads the events of one file in order. Memory is bounded by the longest single event, except for
-/// [`Format::Porcupine`], whose events must be sorted.
+/// [`Format::Porcupine`] and files with one record per operation, whose events must be sorted.
 pub struct Reader<R: BufRead> {
-    source: Source<R>,
-    format: Format,
+    input: Input<R>,
+    /// The number of bytes that the input had at first, without waiting for more.
+    bytes_at_hand: usize,
     nesting: Nesting,
     lines: jepsen_log::Lines,
     sessions: plume::Sessions,
@@ -81,25 +97,76 @@ pub struct Reader<R: BufRead> {
     done: bool,
 }
 
+enum Input<R: BufRead> {
+    Text(Box<Source<R>>, Format),
+    Table(Box<Cells<Rejoined<R>>>),
+}
+
+impl<R: BufRead> Input<R> {
+    fn open(mut input: Decoded<R>, options: &ReadOptions) -> Result<Self, ReadError> {
+        let renamed = &options.fields[..];
+        let (mut head, sniffed) = sniff::sniff(&mut input, renamed)?;
+        match options.syntax.map_or(sniffed, Ok) {
+            Ok(Syntax::Format(format)) => {
+                if !renamed.is_empty()
+                    && !matches!(format, Format::Jsonl | Format::Json | Format::Edn)
+                {
+                    let problem = format!("--field does not apply to the format {format}");
+                    return Err(ReadError::new(0, problem, "JSON, EDN or CSV; see --format"));
+                }
+                let records = Records::new(renamed, false)?;
+                return Ok(Self::Text(
+                    Box::new(Source { records, ..Source::new(head, input) }),
+                    format,
+                ));
+            }
+            Ok(Syntax::Csv) => {}
+            // Without a line, the file is empty or of a known type.
+            Err(error) if error.line > 0 && sniff::has_header(&mut head, &mut input, renamed)? => {}
+            Err(error) => return Err(error),
+        }
+        match Table::open(Cursor::new(head).chain(input), |cells| table::is_header(cells, renamed))
+        {
+            Ok(table) => Ok(Self::Table(Box::new(Cells::new(table, renamed)?))),
+            Err(error) if error.expected.is_empty() && error.source.is_none() => {
+                let expected =
+                    "a header such as process,type,f,key,value, or --field for other names";
+                Err(ReadError::new(error.line, error.problem, expected))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn records(&mut self) -> &mut Records {
+        match self {
+            Self::Text(source, _) => &mut source.records,
+            Self::Table(cells) => &mut cells.records,
+        }
+    }
+}
+
 impl<R: BufRead> Reader<R> {
     /// Reads `input` as `format`, or as the format detected from its first event. Gzip, zstd and UTF-16 are decoded.
     pub fn new(input: R, format: Option<Format>) -> Result<Self, ReadError> {
-        let mut input = Decoded::new(input).map_err(|error| ReadError::io(1, error))?;
-        let (head, sniffed) = sniff::sniff(&mut input)?;
-        let format = match (format, sniffed) {
-            (Some(format), _) => format,
-            (None, sniffed) => sniffed?,
-        };
+        Self::with_options(input, &format.into())
+    }
+
+    /// Like [`new`](Self::new), also for fields of other names.
+    pub fn with_options(mut input: R, options: &ReadOptions) -> Result<Self, ReadError> {
+        let bytes_at_hand = input.fill_buf().map_err(|error| ReadError::io(1, error))?.len();
+        let input = Decoded::new(input).map_err(|error| ReadError::io(1, error))?;
+        let input = Input::open(input, options)?;
+        let is_binary = matches!(input, Input::Text(_, Format::Binary));
         Ok(Self {
-            source: Source::new(head, input),
-            format,
+            input,
+            bytes_at_hand,
             nesting: Nesting::default(),
             lines: jepsen_log::Lines::default(),
             sessions: plume::Sessions::default(),
             has_begun: false,
             order: IndexOrder::default(),
             // Events in the binary format are already normalised.
-            keyed: if format == Format::Binary { Keyed::ByField } else { Keyed::Unknown },
+            keyed: if is_binary { Keyed::ByField } else { Keyed::Unknown },
             ahead: Vec::new().into_iter(),
             error: None,
             truncated: None,
@@ -110,8 +177,13 @@ impl<R: BufRead> Reader<R> {
     /// Numbers lines from `line` on, for an input that is a part of a file for which [`Reader::has_parts`] is true.
     #[must_use]
     pub fn counting_from(mut self, line: u64) -> Self {
-        self.source.line = line - 1;
-        self.source.processes.settle();
+        if let Input::Text(source, _) = &mut self.input {
+            source.line = line - 1;
+        }
+        let records = self.input.records();
+        records.processes.settle();
+        records.saw_plain(1, Some(0));
+        records.times.settle();
         self.keyed = Keyed::ByField;
         self
     }
@@ -119,15 +191,36 @@ impl<R: BufRead> Reader<R> {
     /// Whether parts of the file can be read separately: each event names its process and key, and is on a single
     /// line.
     pub fn has_parts(&mut self) -> bool {
-        self.look_ahead();
-        matches!(self.format, Format::Jsonl | Format::Binary)
-            && self.keyed == Keyed::ByField
-            && !self.source.processes.is_used()
+        self.look_ahead(WHOLE_TIMES_MAX);
+        let Input::Text(source, Format::Jsonl | Format::Binary) = &self.input else { return false };
+        self.keyed == Keyed::ByField
+            && !source.records.processes.is_used()
+            && source.records.are_plain()
     }
 
-    /// The format, as given or detected.
+    /// The format, as given or detected. For CSV, which is no [`Format`], it is [`Format::Json`], whose fields the
+    /// table has; [`syntax`](Self::syntax) tells them apart.
     pub fn format(&self) -> Format {
-        self.format
+        match self.input {
+            Input::Text(_, format) => format,
+            Input::Table(_) => Format::Json,
+        }
+    }
+
+    /// The syntax, as given or detected.
+    pub fn syntax(&self) -> Syntax {
+        match self.input {
+            Input::Text(_, format) => Syntax::Format(format),
+            Input::Table(_) => Syntax::Csv,
+        }
+    }
+
+    /// Notes on how the file was read, one clause each. Complete once the end has been reached.
+    pub fn notes(&self) -> &[String] {
+        match &self.input {
+            Input::Text(source, _) => &source.records.notes,
+            Input::Table(cells) => &cells.records.notes,
+        }
     }
 
     /// The line of the event within which the file ended. Only set once the end has been reached.
@@ -148,7 +241,7 @@ impl<R: BufRead> Reader<R> {
         entries: &mut Vec<Entry>,
         count_max: usize,
     ) -> Result<(), ReadError> {
-        self.look_ahead();
+        self.look_ahead(count_max.min(WHOLE_TIMES_MAX));
         entries.extend(self.ahead.by_ref().take(count_max.saturating_sub(entries.len())));
         while entries.len() < count_max {
             if let Some(error) = self.error.take() {
@@ -163,7 +256,14 @@ impl<R: BufRead> Reader<R> {
     }
 
     fn next_entry(&mut self) -> Option<Result<Entry, ReadError>> {
-        self.look_ahead();
+        if self.keyed == Keyed::Unknown {
+            // The events may come from a running test, so none is held back for later ones.
+            let count = match &mut self.input {
+                Input::Text(source, _) => source.lines_at_hand(self.bytes_at_hand),
+                Input::Table(_) => WHOLE_TIMES_MAX,
+            };
+            self.look_ahead(count.min(WHOLE_TIMES_MAX));
+        }
         loop {
             if let Some(entry) = self.ahead.next() {
                 return Some(Ok(entry));
@@ -180,8 +280,9 @@ impl<R: BufRead> Reader<R> {
         }
     }
 
-    /// Determines the place of keys before the first event is returned.
-    fn look_ahead(&mut self) {
+    /// Before the first event is returned, determines the place of keys, and from up to `count` events the unit of
+    /// time: seconds may begin with whole numbers.
+    fn look_ahead(&mut self, count: usize) {
         if self.keyed != Keyed::Unknown {
             return;
         }
@@ -196,6 +297,10 @@ impl<R: BufRead> Reader<R> {
             self.keyed = if self.done { Keyed::ByField } else { Keyed::ByTuple };
         }
         self.settle_keys(&mut entries, 0);
+        while entries.len() < count && !self.done && self.input.records().times.are_whole() {
+            self.read_some(&mut entries, count);
+        }
+        self.input.records().times.settle();
         self.ahead = entries.into_iter();
     }
 
@@ -203,11 +308,11 @@ impl<R: BufRead> Reader<R> {
     /// until all earlier events have been returned.
     fn read_some(&mut self, entries: &mut Vec<Entry>, count_max: usize) {
         let before = entries.len();
-        if let Err(error) = self.read_unchecked(entries, count_max) {
+        if let Err(error) = self.read_records(entries, count_max) {
             self.fail(error);
         }
         if entries.len() > before {
-            self.source.processes.settle();
+            self.input.records().processes.settle();
         }
         // Check in order, to keep the events before an error.
         let mut rest = entries[before..].iter().zip(before..);
@@ -241,14 +346,41 @@ impl<R: BufRead> Reader<R> {
         }
     }
 
-    /// Reads at least one entry, if there is one, without checking indices.
+    /// Reads some records, and applies what they show about earlier ones.
+    fn read_records(
+        &mut self,
+        entries: &mut Vec<Entry>,
+        count_max: usize,
+    ) -> Result<(), ReadError> {
+        let (before, were_whole) = (entries.len(), self.input.records().times.are_whole());
+        self.read_unchecked(entries, count_max)?;
+        let records = self.input.records();
+        if were_whole && records.times.are_seconds() && !records.are_operations() {
+            for entry in &mut entries[..before] {
+                let mut event = entry.whole().into_owned();
+                let scaled = |time| records.times.nanoseconds(event.line, Moment::whole(time));
+                event.time = event.time.map(scaled).transpose()?;
+                *entry = event.into();
+            }
+        }
+        if self.done { records.finish(self.truncated, entries) } else { Ok(()) }
+    }
+
+    /// Reads at least one record, if there is one, without checking indices.
     fn read_unchecked(
         &mut self,
         entries: &mut Vec<Entry>,
         count_max: usize,
     ) -> Result<(), ReadError> {
-        let source = &mut self.source;
-        let step = match self.format {
+        let (source, format) = match &mut self.input {
+            Input::Text(source, format) => (&mut **source, *format),
+            Input::Table(cells) => {
+                let step = cells.next()?;
+                entries.extend(self.settle(step).flatten().map(Entry::from));
+                return Ok(());
+            }
+        };
+        let step = match format {
             Format::Binary => {
                 let step = binary::next(source, &mut self.has_begun, entries)?;
                 self.settle(step);
@@ -266,8 +398,12 @@ impl<R: BufRead> Reader<R> {
                 }
                 json::next(source)?
             }
-            Format::Json => collection::next(source, &mut self.nesting, json::event)?,
-            Format::Edn => collection::next(source, &mut self.nesting, edn::event)?,
+            Format::Json | Format::Edn => {
+                let read = if format == Format::Json { json::event } else { edn::event };
+                let step: Step<Option<Event>> = collection::next(source, &mut self.nesting, read)?;
+                entries.extend(self.settle(step).flatten().map(Entry::from));
+                return Ok(());
+            }
             Format::JepsenLog => jepsen_log::next(source, &mut self.lines)?,
             Format::Plume => plume::next(source, &mut self.sessions)?,
         };

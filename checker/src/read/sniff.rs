@@ -3,15 +3,17 @@
 use std::io::BufRead;
 
 use super::source::{EVENT_BYTES_MAX, read_line};
-use super::{Format, jepsen_log, plume, porcupine};
+use super::{FieldName, Format, Syntax, jepsen_log, plume, porcupine, table};
 use crate::binary::MAGIC;
 use crate::datum::brief;
 use crate::error::ReadError;
 
-const EXPECTED: &str =
-    "history.jsonl, JSON, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format";
+const EXPECTED: &str = "history.jsonl, JSON, CSV with a header, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format";
 /// Number of significant bytes that determine the format.
 const SNIFFED_MAX: usize = 3;
+/// Number of lines, and of their cells, in which the header of a table is sought.
+const TITLES_MAX: u64 = 100;
+const COLUMNS_MAX: usize = 200;
 
 /// The result of examining the start of a file.
 enum Sniffed {
@@ -24,11 +26,15 @@ enum Sniffed {
 /// Reads up to the first event and detects the format. Returns the bytes read as well.
 pub(super) fn sniff(
     input: &mut impl BufRead,
-) -> Result<(Vec<u8>, Result<Format, ReadError>), ReadError> {
+    renamed: &[FieldName],
+) -> Result<(Vec<u8>, Result<Syntax, ReadError>), ReadError> {
     let (mut head, mut places) = (Vec::new(), Vec::new());
     loop {
         let start = head.len();
         let read = read_line(input, &mut head).map_err(|error| ReadError::io(1, error))?;
+        if start == 0 && is_header(&head, renamed) {
+            return Ok((head, Ok(Syntax::Csv)));
+        }
         // Examine only the new line, and only as far as needed.
         places.extend(significant(&head, start).take(SNIFFED_MAX - places.len()));
         let found = match look(&head, start, &places) {
@@ -43,8 +49,43 @@ pub(super) fn sniff(
             }
             Sniffed::More => Ok(Format::Edn),
         };
-        return Ok((head, found));
+        return Ok((head, found.map(Syntax::Format)));
     }
+}
+
+/// Whether the first line is the header of a table, whatever its cells contain. With tabs, Jepsen's lines may follow:
+/// such a table, and one below a title, is found once the file is nothing else.
+fn is_header(line: &[u8], renamed: &[FieldName]) -> bool {
+    significant(line, 0).next().is_none_or(|at| !is_bracket(line[at]))
+        && names_fields(line, &[',', ';', '|'], renamed)
+}
+
+/// Whether one of the first lines is the header of a table. Adds the lines that it reads to `head`.
+pub(super) fn has_header(
+    head: &mut Vec<u8>,
+    input: &mut impl BufRead,
+    renamed: &[FieldName],
+) -> Result<bool, ReadError> {
+    let mut start = 0;
+    for line in 1..=TITLES_MAX {
+        if start == head.len() && head.len() < EVENT_BYTES_MAX {
+            read_line(input, head).map_err(|error| ReadError::io(line, error))?;
+        }
+        let Some(text) = head[start..].split_inclusive(|byte| *byte == b'\n').next() else { break };
+        if names_fields(text, &[',', ';', '|', '\t'], renamed) {
+            return Ok(true);
+        }
+        start += text.len();
+    }
+    Ok(false)
+}
+
+/// A quick look at a line, which does without the rules for quotes: names of fields need none.
+fn names_fields(line: &[u8], delimiters: &[char], renamed: &[FieldName]) -> bool {
+    let line = String::from_utf8_lossy(line);
+    let cells = line.split(delimiters).take(COLUMNS_MAX);
+    let cells = cells.map(|cell| cell.trim().trim_matches(['"', '#']).to_owned());
+    table::is_header(&cells.collect::<Vec<_>>(), renamed)
 }
 
 fn is_bracket(byte: u8) -> bool {

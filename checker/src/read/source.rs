@@ -3,7 +3,7 @@
 use std::io::{self, BufRead, Chain, Cursor, Read};
 
 use super::decoded::Decoded;
-use super::processes::Processes;
+use super::records::Records;
 use crate::error::ReadError;
 use crate::plain::PlainStep;
 
@@ -11,15 +11,18 @@ use crate::plain::PlainStep;
 /// bytes once parsed.
 pub(super) const EVENT_BYTES_MAX: usize = 4 << 20;
 
+/// The bytes that were read to detect the format, and the rest.
+pub(super) type Rejoined<R> = Chain<Cursor<Vec<u8>>, Decoded<R>>;
+
 pub(super) struct Source<R: BufRead> {
-    pub(super) input: Chain<Cursor<Vec<u8>>, Decoded<R>>,
+    pub(super) input: Rejoined<R>,
     /// The current line number.
     pub(super) line: u64,
     /// The text read last: a line, or a part of one.
     pub(super) text: Vec<u8>,
     /// Number of bytes consumed, not counting those read as whole lines.
     pub(super) taken: usize,
-    pub(super) processes: Processes,
+    pub(super) records: Records,
     /// Reused for the steps of each transaction.
     pub(super) steps: Vec<PlainStep>,
 }
@@ -32,7 +35,7 @@ impl<R: BufRead> Source<R> {
             line: 0,
             text: Vec::new(),
             taken: 0,
-            processes: Processes::default(),
+            records: Records::default(),
             steps: Vec::new(),
         }
     }
@@ -52,6 +55,14 @@ impl<R: BufRead> Source<R> {
             return Err(too_long(self.line));
         }
         Ok(Some(ended))
+    }
+
+    /// The number of lines that can be read without waiting, before any was read, if the input had so many bytes.
+    pub(super) fn lines_at_hand(&mut self, bytes: usize) -> usize {
+        let (head, rest) = self.input.get_mut();
+        let rest =
+            if head.get_ref().len() < bytes { rest.fill_buf().unwrap_or_default() } else { &[] };
+        rest.split(|byte| *byte == b'\n').count()
     }
 
     /// Peeks at the next byte.

@@ -1,6 +1,7 @@
 //! Reads, checks and verifies histories of any object, detecting the object from the functions.
 
 mod examine;
+mod initial;
 mod keys;
 mod log;
 mod objects;
@@ -27,6 +28,7 @@ use crate::verdict::{Budget, Engine, GaveUp, OutOf, Verdict};
 use crate::verify::Rejection;
 
 pub use examine::{Examined, Until, WeakerModels};
+pub(crate) use initial::InitialByKey;
 use keys::{Keys, NO_REGISTER};
 
 /// A history in memory, ready to be checked.

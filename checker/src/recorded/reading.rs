@@ -1,6 +1,9 @@
 //! Reads a history of a given or detected object.
 
+use rustc_hash::FxHashSet;
+
 use super::LoadedHistory;
+use super::initial::InitialByKey;
 use super::keys::Keys;
 use super::log::Logs;
 use super::prepare::invoked;
@@ -11,9 +14,10 @@ use super::transactions::Transactions;
 use crate::caveat::Caveat;
 use crate::datum::Datum;
 use crate::error::ReadError;
+use crate::event::Event;
 use crate::gap::{Gap, Inspector};
 use crate::history::{Builder, History};
-use crate::linear::{Action, InternedRules, RegisterOptions};
+use crate::linear::{Action, RegisterOptions};
 use crate::model::{
     CallHistory, HistoryOptions, Kind, Log, Model, MultiRegister, Object, UnorderedQueue, by_log,
     read_calls,
@@ -21,6 +25,8 @@ use crate::model::{
 use crate::plain::{Batches, Entry, for_each};
 use crate::tested::ReadAfterWrite;
 use crate::transactions::{self, TransactionBuilder, Workload};
+use crate::value::Value;
+use crate::vocabulary;
 
 /// Number of events per batch when they come one by one.
 const BATCH_EVENTS: usize = 1 << 12;
@@ -40,6 +46,29 @@ struct Read {
 fn is_eventual(entry: &Entry) -> bool {
     let Entry::Whole(event) = entry else { return false };
     event.f == "broadcast" || event.extra("final?") == Some(&Datum::Bool(true))
+}
+
+/// The events of a batch that are not compact, and may thus use other words.
+fn whole_events(batch: &mut [Entry]) -> impl Iterator<Item = &mut Event> {
+    batch.iter_mut().filter_map(|entry| match entry {
+        Entry::Whole(event) => Some(&mut **event),
+        Entry::Plain(_) | Entry::Transaction(_) => None,
+    })
+}
+
+/// A note if two keys differ only in type, as 7 and "7".
+fn keys_of_two_types(history: &History) -> Option<String> {
+    let keys = || history.keys.iter().filter_map(|key| key.key.as_ref());
+    let texts: FxHashSet<i64> = keys()
+        .filter_map(|key| match key {
+            Value::Text(text) => {
+                text.parse().ok().filter(|number: &i64| number.to_string() == **text)
+            }
+            _ => None,
+        })
+        .collect();
+    let both = keys().find(|key| matches!(key, Value::Int(number) if texts.contains(number)))?;
+    Some(format!("the keys {both} and \"{both}\" differ only in type, and are two registers"))
 }
 
 impl LoadedHistory {
@@ -64,6 +93,11 @@ impl LoadedHistory {
 
     /// Reads all events in batches, which is faster.
     pub fn read_batches(batches: Batches, reading: &HistoryOptions) -> Result<Self, ReadError> {
+        let batches: Batches = &mut |batch| {
+            batches(batch)?;
+            whole_events(batch).for_each(vocabulary::for_any_object);
+            Ok(())
+        };
         let (mut before, only_completions) = invoked(batches)?;
         let (mut object, mut sniffer) = (reading.object, Sniffer::new());
         while object.is_none()
@@ -106,6 +140,9 @@ impl LoadedHistory {
                 Some(seen) => *batch = seen,
                 None => batches(batch)?,
             }
+            if object == Object::Register {
+                whole_events(batch).try_for_each(vocabulary::for_register)?;
+            }
             for entry in batch.iter() {
                 inspector.see(entry);
                 if let Entry::Whole(event) = entry {
@@ -147,8 +184,12 @@ impl LoadedHistory {
                 let rules = reading.register_rules()?;
                 let mut builder = Builder::default();
                 for_each(batches, &mut |entry| builder.push_entry(entry))?;
-                let notes = builder.successors().into_iter().collect();
-                Ok(Self { notes, ..Self::of_registers(builder.finish(), rules) })
+                let (successors, history) = (builder.successors(), builder.finish());
+                let by_key = InitialByKey::new(&rules.initial).map(|it| it.in_history(&history));
+                let (initials, note) = by_key.unwrap_or_default();
+                let notes =
+                    [successors, note, keys_of_two_types(&history)].into_iter().flatten().collect();
+                Ok(Self { notes, ..Self::of_keys(Registers { history, rules, initials }) })
             }
             Kind::Lists => {
                 reading.no_initial()?;
@@ -205,6 +246,11 @@ impl LoadedHistory {
 
     /// Wraps a history of registers that is already in memory.
     pub fn of_registers(history: History, rules: RegisterOptions) -> Self {
+        Self::of_keys(Registers { history, rules, initials: None })
+    }
+
+    fn of_keys(registers: Registers) -> Self {
+        let Registers { history, rules, .. } = &registers;
         let reading = HistoryOptions {
             object: Some(Object::Register),
             initial: Some(rules.initial.to_datum()).filter(|initial| *initial != Datum::Nil),
@@ -212,8 +258,8 @@ impl LoadedHistory {
             nil_read: rules.nil_read,
             ..HistoryOptions::default()
         };
-        let interned = InternedRules::new(&rules, &history.values);
-        let is_tested = history.keys.iter().any(|key| {
+        let is_tested = history.keys.iter().enumerate().any(|(number, key)| {
+            let interned = registers.interned(number);
             let mut seen = ReadAfterWrite::default();
             interned.items(&key.ops).any(|item| {
                 let is_write = item.action.leaves().is_some();
@@ -232,8 +278,7 @@ impl LoadedHistory {
             is_tested,
             notes: Vec::new(),
         };
-        let keys = Box::new(Registers { history, rules });
-        Self { reading, ..Self::new(Object::Register, read, keys) }
+        Self { reading, ..Self::new(Object::Register, read, Box::new(registers)) }
     }
 
     fn new(object: Object, read: Read, keys: Box<dyn Keys>) -> Self {

@@ -1,5 +1,6 @@
 //! Checks registers.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 use super::keys::{Keys, called_at};
@@ -10,7 +11,7 @@ use crate::datum::Datum;
 use crate::explain::{describe_op, explain, explain_stop, explain_violation};
 use crate::hierarchy::{Consistency, ModelResult, could_violate, hierarchy_among};
 use crate::history::{History, KeyHistory, Op};
-use crate::linear::{Action, InternedRules, RegisterOptions, check_keys};
+use crate::linear::{Action, InternedRules, RegisterOptions, check_each};
 use crate::staleness::{Staleness, staleness};
 use crate::value::Value;
 use crate::verdict::{Budget, Cited, Counterexample, GaveUp, KeyReport, Proof, Verdict};
@@ -19,17 +20,31 @@ use crate::verify::{Rejection, verify};
 pub(super) struct Registers {
     pub(super) history: History,
     pub(super) rules: RegisterOptions,
+    /// The initial value of each register, if it is not that of the rules.
+    pub(super) initials: Option<Vec<Value>>,
 }
 
 impl Registers {
-    fn result(&self, key: &KeyHistory, report: KeyReport) -> KeyResult {
+    fn rules(&self, number: usize) -> Cow<'_, RegisterOptions> {
+        let Some(initials) = &self.initials else { return Cow::Borrowed(&self.rules) };
+        let RegisterOptions { failed_cas, nil_read, .. } = self.rules;
+        Cow::Owned(RegisterOptions { initial: initials[number].clone(), failed_cas, nil_read })
+    }
+
+    pub(super) fn interned(&self, number: usize) -> InternedRules {
+        InternedRules::new(&self.rules(number), &self.history.values)
+    }
+
+    fn result(&self, number: usize, report: KeyReport) -> KeyResult {
+        let key = &self.history.keys[number];
         let call = |op: u32| key.ops[op as usize].call;
         let finding = match report.proof {
             Proof::Linearization(order) => {
                 Finding::Valid { order: order.into_iter().map(call).collect() }
             }
             Proof::Counterexample(counterexample) => {
-                let explanation = explain(key, &self.history.values, &self.rules, &counterexample);
+                let explanation =
+                    explain(key, &self.history.values, &self.rules(number), &counterexample);
                 let cited = |c: &Cited| CitedCall { call: call(c.op), as_write: c.as_write };
                 Finding::Invalid {
                     anomaly: counterexample.anomaly,
@@ -83,14 +98,14 @@ impl Keys for Registers {
     }
 
     fn could_violate(&self, consistency: Consistency) -> bool {
-        let interned = InternedRules::new(&self.rules, &self.history.values);
-        self.history.keys.iter().any(|key| could_violate(consistency, &key.ops, interned))
+        let mut keys = self.history.keys.iter().enumerate();
+        keys.any(|(number, key)| could_violate(consistency, &key.ops, self.interned(number)))
     }
 
     fn check(&self, keys: Vec<usize>, budget: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_> {
-        let reports = check_keys(&self.history, &self.rules, keys.clone(), budget);
-        let keys = keys.into_iter().map(|number| &self.history.keys[number]);
-        Box::new(keys.zip(reports).map(|(key, report)| self.result(key, report)))
+        let by_key = keys.clone().into_iter().map(|number| (number, self.interned(number)));
+        let reports = check_each(&self.history, &self.rules, by_key, budget);
+        Box::new(keys.into_iter().zip(reports).map(|(number, report)| self.result(number, report)))
     }
 
     fn hierarchy(
@@ -101,18 +116,18 @@ impl Keys for Registers {
         budget: Budget,
     ) -> Vec<(Consistency, Decision)> {
         let (key, values) = (&self.history.keys[number], &self.history.values);
+        let rules = &*self.rules(number);
         let explained = |(consistency, result): (Consistency, ModelResult)| {
-            let explain = |v| explain_violation(key, values, &self.rules, consistency, &v);
+            let explain = |v| explain_violation(key, values, rules, consistency, &v);
             (consistency, result.map(explain))
         };
         let settled = self.history.settled;
-        let results =
-            hierarchy_among(wanted, key, (values, &self.rules), settled, linearizable, budget);
+        let results = hierarchy_among(wanted, key, (values, rules), settled, linearizable, budget);
         results.into_iter().map(explained).collect()
     }
 
     fn staleness(&self, number: usize, budget: Budget) -> Result<Staleness, &'static str> {
-        staleness(&self.history.keys[number], &self.history.values, &self.rules, budget)
+        staleness(&self.history.keys[number], &self.history.values, &self.rules(number), budget)
     }
 
     fn verify(&self, number: usize, certificate: &KeyCertificate) -> Result<(), Rejection> {
@@ -134,6 +149,6 @@ impl Keys for Registers {
             KeyProof::Invalid { elements: Some(_), .. } => return Err(Rejection::NoElements),
             KeyProof::Unknown => return Ok(()),
         };
-        verify(key, &self.history.values, &self.rules, &proof)
+        verify(key, &self.history.values, &self.rules(number), &proof)
     }
 }

@@ -1,10 +1,11 @@
 //! Detects the object of a history from its functions.
 
-use crate::datum::brief;
+use crate::datum::{Datum, brief};
 use crate::error::ReadError;
-use crate::event::{Event, Process};
+use crate::event::{Event, EventKind, Process};
 use crate::model::Object;
 use crate::plain::Entry;
+use crate::vocabulary::of_register;
 
 /// Maximum number of client events to examine.
 const EVENTS_MAX: usize = 10_000;
@@ -13,11 +14,13 @@ const EVENTS_MAX: usize = 10_000;
 pub(super) struct Sniffer {
     left: Vec<Object>,
     seen: usize,
+    /// Whether all values that were put or got are strings.
+    are_strings: bool,
 }
 
 impl Sniffer {
     pub(super) fn new() -> Self {
-        Self { left: Object::ALL.to_vec(), seen: 0 }
+        Self { left: Object::ALL.to_vec(), seen: 0, are_strings: true }
     }
 
     /// The object, if these events determine it.
@@ -37,7 +40,11 @@ impl Sniffer {
         }
         self.seen += 1;
         let before = self.left.clone();
-        self.left.retain(|object| object.fits(event));
+        let is_register = of_register(&event.f).is_some();
+        self.left.retain(|object| object.fits(event) || is_register && *object == Object::Register);
+        let has_value =
+            matches!((&*event.f, event.kind), ("put", EventKind::Invoke) | ("get", EventKind::Ok));
+        self.are_strings &= !has_value || matches!(event.value, Datum::Text(_));
         match self.left[..] {
             [] => Err(unknown(event, &before)),
             [object] => Ok(Some(object)),
@@ -48,6 +55,10 @@ impl Sniffer {
 
     /// The most common object that matches all events examined.
     pub(super) fn settle(&self, line: u64) -> Result<Object, ReadError> {
+        // Get and put of strings are those of Porcupine's store, whose keys begin as empty strings.
+        if self.seen > 0 && self.are_strings && self.left.contains(&Object::Kv) {
+            return Ok(Object::Kv);
+        }
         // Transactions that only read null are equivalent to unwritten registers.
         let commonest = [Object::Register, Object::Kv, Object::MultiRegister];
         if let Some(object) = commonest.into_iter().find(|object| self.left.contains(object)) {
@@ -69,6 +80,9 @@ fn unknown(event: &Event, before: &[Object]) -> ReadError {
         if !known.contains(function) {
             known.push(function);
         }
+    }
+    if before.contains(&Object::Register) {
+        known.splice(3..3, ["set", "delete"]);
     }
     if known.contains(&event.f.as_ref()) {
         let models: Vec<&str> = before.iter().map(|object| object.name()).collect();

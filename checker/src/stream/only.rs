@@ -4,9 +4,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process};
-use crate::function::Function;
 use crate::shape::Shapes;
 use crate::value::Value;
+use crate::vocabulary::of_register;
 
 /// Keeps the events of some registers. All others are replaced by nemesis events, which preserves positions.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl KeyFilter {
     /// If an invocation has a key and earlier ones have none, or vice versa.
     pub fn keep(&mut self, mut event: Event) -> Result<Event, ReadError> {
         let Process::Client(process) = event.process else { return Ok(event) };
-        let is_kept = match (event.kind, Function::from_name(&event.f)) {
+        let is_kept = match (event.kind, of_register(&event.f.to_ascii_lowercase())) {
             (EventKind::Invoke, Some(_)) => {
                 let is_kept = self.keys.contains(&self.shapes.key_of(&event)?);
                 self.open.insert(process, is_kept);

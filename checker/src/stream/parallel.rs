@@ -4,9 +4,11 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::{iter, mem, thread};
 
 use super::{RegisterEvent, StreamRegisters, StreamResult, StreamRouter};
+use crate::datum::brief;
 use crate::error::ReadError;
 use crate::linear::RegisterOptions;
 use crate::plain::Batches;
+use crate::recorded::InitialByKey;
 
 /// Shares of the registers per core, each small enough for its cache.
 const SHARES_A_CORE: usize = 32;
@@ -80,6 +82,18 @@ fn route(
                 send((share, mem::replace(acts, Vec::with_capacity(ACTS_MAX))));
             }
         }
+    }
+    // A register that was checked from the wrong value would be accused falsely.
+    if let Some(initials) = InitialByKey::new(&rules.initial)
+        && let Some((name, _)) =
+            (0..router.key_count()).find_map(|key| initials.of(router.name(key)?))
+    {
+        let problem = format!("the initial value names the key `{}`", brief(name));
+        return Err(ReadError::new(
+            0,
+            problem,
+            "one value for all keys, or a check without --stream",
+        ));
     }
     waiting.into_iter().enumerate().for_each(send);
     Ok(router)

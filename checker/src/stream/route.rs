@@ -1,5 +1,7 @@
 //! Maps events to registers: the part of online checking that must process events in order.
 
+use std::borrow::Cow;
+
 use super::act::{Effect, RegisterEvent};
 use crate::call::Outcome;
 use crate::caveat::Caveat;
@@ -13,6 +15,7 @@ use crate::plain::{Entry, PlainEvent};
 use crate::shape::{Shapes, cas_pair, check_key, no_value};
 use crate::tested::AnyReadAfterWrite;
 use crate::value::{Scalar, Value, ValueId, Values};
+use crate::vocabulary::as_register;
 
 /// Processes events in order and determines their effect on registers. The resulting events can be passed to
 /// [`StreamRegisters`](super::StreamRegisters) on any thread, as long as each register gets its events in order.
@@ -92,6 +95,13 @@ impl StreamRouter {
     /// As [`StreamRouter::push`].
     #[inline]
     pub fn push_entry(&mut self, entry: &Entry) -> Result<Option<RegisterEvent>, ReadError> {
+        if let Entry::Whole(event) = entry
+            && let Cow::Owned(event) = as_register(event)?
+        {
+            let entry = Entry::from(event);
+            self.inspector.see(&entry);
+            return self.push(&entry.whole());
+        }
         self.inspector.see(entry);
         if let Entry::Plain(plain) = entry
             && let Some(act) = self.take(plain)
@@ -107,6 +117,7 @@ impl StreamRouter {
     /// If the event contradicts earlier ones, as in [`Builder::push`](crate::Builder::push), except that a process
     /// that continues after an info is not detected.
     pub fn push(&mut self, event: &Event) -> Result<Option<RegisterEvent>, ReadError> {
+        let event = &*as_register(event)?;
         let mut act = None;
         let Self { open, shapes, names, .. } = self;
         let completed = open.push(event, |call| {

@@ -276,7 +276,7 @@ fn files_of_other_types_are_recognized() {
         (b"JEPSEN\0\0\0\x01", "this is test.jepsen, which only Jepsen can read; expected history"),
         (b"<!DOCTYPE html>", "this is an HTML, XML or SVG file"),
         (b"\xfd7zXZ\0", "this is compressed with xz; expected gzip, zstd or no compression"),
-        (b"time,process,f\n1,0,read\n", "not a history: begins with `time,process,f`"),
+        (b"from,to,rtt\na,b,1\n", "not a history: begins with `from,to,rtt`"),
         (b"\0\0\0", "not a history: begins with byte 0x00"),
         (b"just a note\nof two lines", "not a history: begins with `just a note`"),
     ] {

@@ -3,6 +3,8 @@
 
 mod formats;
 mod keys;
+mod logged;
+mod operations;
 mod random;
 mod text;
 
@@ -41,19 +43,19 @@ fn files_that_are_not_histories() {
     error(
         "\x7fELF\x02\x01",
         &expect![
-            "this is an executable; expected history.jsonl, JSON, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format"
+            "this is an executable; expected history.jsonl, JSON, CSV with a header, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format"
         ],
     );
     error(
-        "time,op,value\n1,read,2\n",
+        "from,to,rtt\na,b,2\n",
         &expect![[
-            r#"line 1: not a history: begins with `time,op,value`; expected history.jsonl, JSON, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format"#
+            r#"line 1: not a history: begins with `from,to,rtt`; expected history.jsonl, JSON, CSV with a header, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format"#
         ]],
     );
     error(
         "# A title\n",
         &expect![[
-            r#"line 1: not a history: begins with `# A title`; expected history.jsonl, JSON, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format"#
+            r#"line 1: not a history: begins with `# A title`; expected history.jsonl, JSON, CSV with a header, Jepsen's history.edn, history.txt or jepsen.log, or Plume's text format"#
         ]],
     );
     error(
@@ -86,7 +88,9 @@ fn lines_that_are_not_events() {
     );
     error(
         format!("{INVOKE}\n{}", r#"{"type":"invoke","f":"read","value":null}"#),
-        &expect![[r#"line 2: field `process`: missing; expected a number or "nemesis""#]],
+        &expect![[
+            r#"line 2: field `process`: missing; found `type`, `f`, `value`; expected a number or "nemesis", or --field process=NAME if it has another name"#
+        ]],
     );
     error(
         r#"{"process":-4,"type":"invoke","f":"read"}"#,
@@ -111,7 +115,7 @@ fn lines_that_are_not_events() {
     error(
         r#"{"process":0,"type":"invoke","f":"read","time":"noon"}"#,
         &expect![[
-            r#"line 1: field `time`: found "noon"; expected an integer number of nanoseconds"#
+            r#"line 1: field `time`: found "noon"; expected nanoseconds, seconds with a fraction, or a date such as 2026-12-25T18:00:00.001Z"#
         ]],
     );
 }
@@ -230,7 +234,7 @@ fn unknown_functions_and_invalid_values_of_registers() {
     error(
         INVOKE.replace("write", "incerment"),
         &expect![
-            "line 1: field `f`: unknown function `incerment`; expected a function of a known model: read, write, cas, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request"
+            "line 1: field `f`: unknown function `incerment`; expected a function of a known model: read, write, cas, set, delete, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request"
         ],
     );
     error(

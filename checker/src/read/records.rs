@@ -1,0 +1,202 @@
+//! Makes events of records: JSON objects, EDN maps and rows of tables. A record is an event, or a whole operation.
+
+use super::options::FieldName;
+use super::processes::Processes;
+use super::rows::{self, Rows};
+use super::times::{Moment, Times};
+use crate::datum::Datum;
+use crate::error::ReadError;
+use crate::event::{Event, EventKind, Process, process_of};
+use crate::field::{self, Fields};
+use crate::plain::Entry;
+
+/// What the records of a file are. The first one of a client decides.
+#[derive(Default)]
+enum Layout {
+    #[default]
+    Unknown,
+    Events,
+    Operations(Box<Rows>),
+}
+
+/// What is known of the records of a file so far.
+#[derive(Default)]
+pub(super) struct Records {
+    pub(super) processes: Processes,
+    pub(super) times: Times,
+    /// Fields with other names, and whether a record had them.
+    renamed: Vec<(FieldName, bool)>,
+    /// The names in the first record, if any field has another.
+    first_names: Vec<String>,
+    layout: Layout,
+    /// Whether the records are rows of a table, where a compare-and-set may have two columns.
+    is_table: bool,
+    pub(super) notes: Vec<String>,
+}
+
+impl Records {
+    pub(super) fn new(names: &[FieldName], is_table: bool) -> Result<Self, ReadError> {
+        for (place, name) in names.iter().enumerate() {
+            if let Some(other) = names[..place].iter().find(|other| other.field == name.field) {
+                let problem = format!("--field {other} and --field {name} name the same field");
+                return Err(ReadError::new(0, problem, "one of them"));
+            }
+        }
+        let renamed = names.iter().map(|name| (name.clone(), false)).collect();
+        Ok(Self { renamed, is_table, ..Self::default() })
+    }
+
+    /// Whether an event with the usual names and a whole time means what it says, so that the fast path may read it.
+    #[inline]
+    pub(super) fn are_plain(&self) -> bool {
+        self.renamed.is_empty() && !self.times.are_seconds() && !self.are_operations()
+    }
+
+    pub(super) fn are_operations(&self) -> bool {
+        matches!(self.layout, Layout::Operations(_))
+    }
+
+    /// Notes an event that the fast path has read.
+    pub(super) fn saw_plain(&mut self, line: u64, time: Option<i64>) {
+        self.layout = Layout::Events;
+        if let Some(time) = time {
+            self.times.begin(line, time);
+        }
+    }
+
+    /// Whether a field of this name may hold a time.
+    pub(super) fn is_time(&self, name: &str) -> bool {
+        let renamed = self.renamed.iter().map(|(renamed, _)| renamed);
+        let renamed = renamed.filter(|renamed| matches!(renamed.field, "time" | "start" | "end"));
+        let usual = ["time"].into_iter().chain(rows::STARTS).chain(rows::ENDS);
+        renamed.map(|renamed| &*renamed.name).chain(usual).any(|time| field::is_same(time, name))
+    }
+
+    /// The event of a record; `None` for an operation, whose events come at the [end](Self::finish).
+    pub(super) fn take(
+        &mut self,
+        line: u64,
+        fields: Fields<'_>,
+    ) -> Result<Option<Event>, ReadError> {
+        self.interpret(line, fields).map_err(|error| {
+            let is_missing = |name: &FieldName| {
+                error.field == Some(name.field) && error.problem.starts_with("missing")
+            };
+            self.unused(is_missing).unwrap_or(error)
+        })
+    }
+
+    /// The error for a name that no record had, if it `matters`.
+    fn unused(&self, matters: impl Fn(&FieldName) -> bool) -> Option<ReadError> {
+        let (unused, _) = self.renamed.iter().find(|(name, is_used)| !is_used && matters(name))?;
+        let names: Vec<&str> = self.first_names.iter().map(String::as_str).collect();
+        let problem = format!("--field {unused}: found no field `{}`", unused.name);
+        Some(ReadError::new(0, problem, format!("one such as {}", field::listed(&names))))
+    }
+
+    fn interpret(&mut self, line: u64, mut fields: Fields<'_>) -> Result<Option<Event>, ReadError> {
+        let argument = self.rename(&mut fields);
+        field::respell(&mut fields);
+        if matches!(self.layout, Layout::Unknown) {
+            self.layout = layout(&fields);
+        }
+        if let Layout::Operations(rows) = &mut self.layout {
+            rows.push(line, (fields, argument), &mut self.processes, &mut self.times)?;
+            return Ok(None);
+        }
+        if self.is_table {
+            rows::join_cas(&mut fields);
+        }
+        if let Some((_, time)) = fields.iter_mut().find(|(name, _)| name == "time") {
+            *time = match Moment::of(line, "time", time)? {
+                None => Datum::Nil,
+                Some(moment) => {
+                    self.times.see(line, "time", moment)?;
+                    Datum::Int(self.times.nanoseconds(line, moment)?)
+                }
+            };
+        }
+        let processes = &mut self.processes;
+        let mut event =
+            Event::with_process(line, fields, |said, kind| processes.process(line, said, kind))?;
+        if let (Some(argument), EventKind::Invoke) = (argument, event.kind) {
+            event.value = argument;
+        }
+        Ok(Some(event))
+    }
+
+    /// Gives fields their usual names. Returns the argument, if it has a field of its own: one that was named so, or
+    /// `value`, if another field has taken its place.
+    fn rename(&mut self, fields: &mut Fields<'_>) -> Option<Datum> {
+        if self.renamed.is_empty() {
+            return None;
+        }
+        if self.first_names.is_empty() {
+            self.first_names = fields.iter().map(|(name, _)| name.to_string()).collect();
+        }
+        // All are looked up first, since two fields may exchange their names.
+        let mut found = Vec::new();
+        for (renamed, is_used) in &mut self.renamed {
+            if let Some(place) = field::find(fields, &renamed.name) {
+                found.push((renamed.field, place, fields[place].1.clone()));
+                *is_used = true;
+            }
+        }
+        let mut places = 0..;
+        fields.retain(|_| {
+            let place = places.next();
+            found.iter().all(|(_, taken, _)| Some(*taken) != place)
+        });
+        let mut argument = None;
+        for (name, _, datum) in found {
+            match (name, field::take(fields, name)) {
+                ("argument", _) => argument = Some(datum),
+                (_, Some(usual)) if datum == Datum::Nil => fields.push((name.into(), usual)),
+                (_, usual) => {
+                    fields.push((name.into(), datum));
+                    argument = argument.or(usual.filter(|_| name == "value"));
+                }
+            }
+        }
+        argument
+    }
+
+    /// Ends the file, perhaps within the record on a line. Appends the events of all operations.
+    pub(super) fn finish(
+        &mut self,
+        truncated: Option<u64>,
+        entries: &mut Vec<Entry>,
+    ) -> Result<(), ReadError> {
+        self.unused(|_| true).map_or(Ok(()), Err)?;
+        let Layout::Operations(rows) = &mut self.layout else { return Ok(()) };
+        // Operations are in no particular order, so those that are left may depend on missing ones.
+        if let Some(line) = truncated {
+            return Err(ReadError::new(
+                line,
+                "the file is truncated",
+                "all operations of a history",
+            ));
+        }
+        self.notes = std::mem::take(rows).finish(&mut self.times, entries)?;
+        Ok(())
+    }
+}
+
+/// What a record says about the layout of its file.
+fn layout(fields: &Fields<'_>) -> Layout {
+    let get = |name: &str| field::find(fields, name).map(|place| &fields[place].1);
+    let has = |names: &[&str]| names.iter().any(|name| get(name).is_some());
+    let kind = get("type").and_then(Datum::as_name).and_then(EventKind::from_name);
+    let is_nemesis = matches!(process_of(0, get("process")), Ok(Process::Nemesis));
+    let has_end = has(&rows::ENDS) || has(&["return_index"]);
+    let has_start = has(&rows::STARTS) || has(&["call_index"]);
+    match kind {
+        Some(_) if is_nemesis && !has_start => Layout::Unknown,
+        Some(EventKind::Invoke) => Layout::Events,
+        // An event may have a field `start` of its own, as for a range of keys.
+        Some(_) if !has_start || is_nemesis && has(&["time"]) => Layout::Events,
+        Some(_) if !has_end && has(&["time"]) => Layout::Events,
+        _ if has_start || has_end => Layout::Operations(Box::default()),
+        _ => Layout::Events,
+    }
+}

@@ -1,0 +1,378 @@
+//! Histories with one record for each operation, which has its start and its end.
+
+use std::borrow::Cow;
+
+use super::exact::Exact;
+use super::order::{Operation, in_order};
+use super::processes::Processes;
+use super::times::{Moment, Times};
+use crate::datum::{Datum, brief};
+use crate::error::ReadError;
+use crate::event::{Event, EventKind, Process};
+use crate::field::{self, Fields};
+use crate::plain::Entry;
+
+pub(super) const STARTS: [&str; 3] = ["start", "start_time", "call_ns"];
+pub(super) const ENDS: [&str; 3] = ["end", "end_time", "return_ns"];
+pub(super) const STATUSES: [&str; 6] = ["type", "status", "outcome", "ok", "success", "succeeded"];
+/// Fields that are only set if an operation went wrong.
+const ERRORS: [&str; 3] = ["error", "err", "exception"];
+/// The same, if they are true.
+const FLAGS: [&str; 3] = ["failed", "timeout", "timed_out"];
+/// Words for an outcome that do not say whether the operation took effect.
+const UNCERTAIN: [&str; 6] = ["failed", "failure", "error", "err", "exception", "false"];
+
+/// Functions whose value is their result.
+const WITHOUT_ARGUMENT: [&str; 7] = ["read", "get", "dequeue", "pop", "poll", "drain", "generate"];
+/// Functions whose result only says whether they succeeded.
+const WITHOUT_RESULT: [&str; 8] =
+    ["write", "set", "put", "append", "cas", "enqueue", "push", "broadcast"];
+/// Functions for which a single value could be either.
+const WITH_BOTH: [&str; 8] =
+    ["echo", "add-and-get", "get-and-add", "contains", "increment", "decrement", "send", "request"];
+
+/// The operations so far.
+#[derive(Default)]
+pub(super) struct Rows {
+    operations: Vec<Operation>,
+    /// The names in the first record.
+    first_names: Vec<String>,
+    /// The first line with the status ok, and the first that counts as ok for lack of a status.
+    said_ok: Option<u64>,
+    assumed_ok: Option<u64>,
+    /// The lines of the operations that count as unknown although they do not say so.
+    uncertain: Vec<u64>,
+    /// Whether positions give the order, as in the tables of `quorate convert`.
+    has_positions: bool,
+}
+
+impl Rows {
+    /// Adds a record, with its argument if that has a field of its own.
+    pub(super) fn push(
+        &mut self,
+        line: u64,
+        (mut fields, argument): (Fields<'_>, Option<Datum>),
+        processes: &mut Processes,
+        times: &mut Times,
+    ) -> Result<(), ReadError> {
+        if self.operations.is_empty() {
+            self.first_names = fields.iter().map(|(name, _)| name.to_string()).collect();
+            self.has_positions = field::find(&fields, "call_index").is_some();
+        }
+        let exact = if self.has_positions { Exact::apply(line, &mut fields)? } else { None };
+        let argument = argument.or_else(|| field::take(&mut fields, "argument"));
+        join_cas(&mut fields);
+        let span = self.span(line, &mut fields, times)?;
+        let kind = self.outcome(line, &mut fields, span.end.is_some())?;
+        let end = match span.end {
+            Some(end) if end.units < span.start.units && kind != EventKind::Info => {
+                let expected = "an end from `start` on, by the same clock; none if it never ended";
+                return Err(ReadError::field(line, "end", "before the start", expected));
+            }
+            // Programs write 0 or -1 for an end that never came.
+            end => end.filter(|end| end.units >= span.start.units),
+        };
+        // The number of a row is not the position of an event.
+        fields.retain(|(name, _)| name != "index" && name != "time");
+        fields.push(("type".into(), Datum::text(kind.name())));
+        let mut has_process = true;
+        let process = |said: Option<&Datum>, kind| match said {
+            None | Some(Datum::Nil) => {
+                has_process = false;
+                Ok(Process::Client(0))
+            }
+            said => processes.process(line, said, kind),
+        };
+        let mut completion =
+            Event::with_process(line, fields, process).map_err(|error| self.with_names(error))?;
+        if has_process && completion.process != Process::Nemesis {
+            processes.settle();
+        }
+        let mut invocation = Event {
+            line,
+            index: None,
+            time: None,
+            process: completion.process,
+            kind: EventKind::Invoke,
+            f: completion.f.clone(),
+            key: completion.key.clone(),
+            value: Datum::Nil,
+            observed: None,
+            extra: Vec::new(),
+        };
+        let mut settled = None;
+        match exact {
+            Some(exact) => settled = exact.complete(&mut invocation, &mut completion),
+            None => split_value(&mut invocation, &mut completion, argument)?,
+        }
+        if self.has_positions {
+            (invocation.time, completion.time) = span.times;
+        }
+        let (invocation, completion) = (Box::new(invocation), Box::new(completion));
+        let operation = Operation { start: span.start, end, has_process, invocation, completion };
+        self.operations.extend(settled.map(|position| Operation::settled(line, position)));
+        self.operations.push(operation);
+        Ok(())
+    }
+
+    /// Lists the fields as they are in the file, if one is missing.
+    fn with_names(&self, error: ReadError) -> ReadError {
+        match error.field {
+            Some("f") if error.problem.starts_with("missing") => {
+                self.missing(error.line, "f", "the name of the function, such as read")
+            }
+            _ => error,
+        }
+    }
+
+    fn missing(&self, line: u64, name: &'static str, expected: &str) -> ReadError {
+        let error = ReadError::field(line, name, "missing", expected);
+        if self.operations.first().is_some_and(|first| first.invocation.line != line) {
+            return error;
+        }
+        field::among(error, &self.first_names.iter().map(String::as_str).collect::<Vec<_>>())
+    }
+
+    /// Takes the start and the end from a record.
+    fn span(
+        &self,
+        line: u64,
+        fields: &mut Fields<'_>,
+        times: &mut Times,
+    ) -> Result<Span, ReadError> {
+        let mut take = |field: &'static str, names: &[&str]| {
+            let datum = names.iter().find_map(|name| field::take(fields, name));
+            Moment::of(line, field, &datum.unwrap_or(Datum::Nil))
+        };
+        let (start, end) = (take("start", &STARTS)?, take("end", &ENDS)?);
+        // A number for an end that never came need not be written like the other times.
+        let end = end.filter(|end| {
+            ![0, -1].map(Moment::whole).contains(end) || !start.is_some_and(Moment::is_date)
+        });
+        for (field, moment) in [("start", start), ("end", end)] {
+            moment.map_or(Ok(()), |moment| times.see(line, field, moment))?;
+        }
+        if !self.has_positions {
+            let start = start.ok_or_else(|| self.missing(line, "start", "the time of the call"))?;
+            return Ok(Span { start, end, times: (None, None) });
+        }
+        let time =
+            |moment: Option<Moment>| moment.map(|it| times.nanoseconds(line, it)).transpose();
+        let times = (time(start)?, time(end)?);
+        let start = take("call_index", &["call_index"])?;
+        let missing =
+            || ReadError::field(line, "call_index", "missing", "the position of the call");
+        let end = take("return_index", &["return_index"])?;
+        Ok(Span { start: start.ok_or_else(missing)?, end, times })
+    }
+
+    /// Takes the status from a record.
+    fn outcome(
+        &mut self,
+        line: u64,
+        fields: &mut Fields<'_>,
+        has_end: bool,
+    ) -> Result<EventKind, ReadError> {
+        let status = STATUSES.iter().find_map(|name| field::take(fields, name));
+        let status = status.filter(|status| *status != Datum::Nil && status.as_name() != Some(""));
+        let kind = match &status {
+            Some(status) => kind_of(line, status)?,
+            None if has_failed(line, fields)? => None,
+            None => Some(EventKind::Ok),
+        };
+        let kind = kind.filter(|kind| has_end || *kind == EventKind::Info);
+        match (kind, status) {
+            (None, _) => self.uncertain.push(line),
+            (Some(EventKind::Ok), Some(_)) => _ = self.said_ok.get_or_insert(line),
+            (Some(EventKind::Ok), None) => _ = self.assumed_ok.get_or_insert(line),
+            _ => {}
+        }
+        Ok(kind.unwrap_or(EventKind::Info))
+    }
+
+    /// Appends the events of all operations, in the order of their times. Returns notes on how they were read.
+    pub(super) fn finish(
+        mut self,
+        times: &mut Times,
+        entries: &mut Vec<Entry>,
+    ) -> Result<Vec<String>, ReadError> {
+        self.check_meaning()?;
+        self.share_fields();
+        if !self.has_positions {
+            let starts = self.operations.iter().map(|operation| operation.start);
+            starts.min_by_key(|start| start.units).into_iter().for_each(|it| times.count_from(it));
+            for Operation { start, end, invocation, completion, .. } in &mut self.operations {
+                let time = |moment| times.nanoseconds(invocation.line, moment);
+                (invocation.time, completion.time) =
+                    (Some(time(*start)?), end.map(time).transpose()?);
+            }
+        }
+        let mut notes =
+            vec!["each row is an operation, so all were held in memory to sort them".into()];
+        if let Some(line) = self.uncertain.first() {
+            notes.push(format!(
+                "operations without an end, or with an error but not the status `fail`, may have taken \
+                 effect and count as `info`: {}, the first in line {line}",
+                self.uncertain.len()
+            ));
+        }
+        notes.extend(in_order(self.operations, entries));
+        Ok(notes)
+    }
+
+    /// Refuses operations that could be read in two ways.
+    fn check_meaning(&self) -> Result<(), ReadError> {
+        if let (Some(said), Some(assumed)) = (self.said_ok, self.assumed_ok) {
+            let expected = format!("ok, fail or info, since line {said} has the status ok");
+            return Err(ReadError::field(assumed, "type", "missing", expected));
+        }
+        let Some(first) = self.operations.first().map(|first| first.invocation.line) else {
+            return Ok(());
+        };
+        if self.has_positions {
+            return Ok(());
+        }
+        if self.operations.iter().all(|operation| operation.end.is_none()) {
+            return Err(self.missing(first, "end", "the time of the return in some operation"));
+        }
+        // Jepsen's tuples: a read without an argument does not show whether the pair is a key and a value.
+        let done = self.operations.iter().map(|operation| &*operation.completion);
+        let mut done = done.filter(|event| event.kind == EventKind::Ok);
+        let is_pair = |event: &Event| event.key.is_none() && event.value.as_pair().is_some();
+        if done.clone().any(|event| is_one_of(&event.f, &["write", "set", "put"]))
+            && done.all(is_pair)
+        {
+            let problem = "missing, and all values are pairs, which may be [key, value]";
+            return Err(ReadError::field(first, "key", problem, "the key in a field of its own"));
+        }
+        Ok(())
+    }
+
+    /// Unknown fields are on completions. Copies those to the invocations that belong there, or that may be keys: gaps
+    /// in the evidence tell keys from results by that.
+    fn share_fields(&mut self) {
+        let mut completions = self.operations.iter().map(|operation| &operation.completion);
+        let may_be_keys = completions.clone().all(|event| event.key.is_none())
+            && completions.any(|it| is_one_of(&it.f, &["read", "get"]) && it.value != Datum::Nil);
+        for Operation { invocation, completion, .. } in &mut self.operations {
+            let is_shared = |name: &str| may_be_keys && name != "error" || name.ends_with('?');
+            let shared = completion.extra.iter().filter(|(name, _)| is_shared(name));
+            if !self.has_positions {
+                invocation.extra.extend(shared.cloned());
+            }
+        }
+    }
+}
+
+/// When an operation ran.
+struct Span {
+    start: Moment,
+    end: Option<Moment>,
+    /// The times, if `start` and `end` are positions.
+    times: (Option<i64>, Option<i64>),
+}
+
+pub(super) fn is_one_of(word: &str, words: &[&str]) -> bool {
+    words.iter().any(|other| other.eq_ignore_ascii_case(word))
+}
+
+/// The outcome that a status names; `None` if it says that something went wrong, but not whether it had an effect.
+fn kind_of(line: u64, status: &Datum) -> Result<Option<EventKind>, ReadError> {
+    let word = status.as_function().map_or_else(|| Cow::Owned(status.to_string()), Cow::Borrowed);
+    match &*word.trim().to_ascii_lowercase() {
+        "ok" | "success" | "succeeded" | "true" => Ok(Some(EventKind::Ok)),
+        "fail" => Ok(Some(EventKind::Fail)),
+        "info" | "unknown" | "timeout" | "pending" => Ok(Some(EventKind::Info)),
+        word if UNCERTAIN.contains(&word) => Ok(None),
+        _ => Err(ReadError::field(
+            line,
+            "type",
+            format!("found {} as the status of an operation with a start", status.brief()),
+            "ok, fail or info; --field f=NAME if that field has the function",
+        )),
+    }
+}
+
+/// Whether a record without a status shows that its operation went wrong.
+fn has_failed(line: u64, fields: &Fields<'_>) -> Result<bool, ReadError> {
+    let is_among = |name: &str, names: &[&str]| names.iter().any(|it| field::is_same(it, name));
+    let is_set = |datum: &Datum| {
+        !matches!(datum, Datum::Nil | Datum::Bool(false) | Datum::Int(0))
+            && datum.as_name() != Some("")
+    };
+    let mut others = fields.iter().filter(|(name, _)| !Event::FIELDS.contains(&&**name));
+    if others.clone().any(|(name, datum)| {
+        is_among(name, &ERRORS) && is_set(datum)
+            || is_among(name, &FLAGS) && *datum == Datum::Bool(true)
+    }) {
+        return Ok(true);
+    }
+    let is_failure = |word| is_one_of(word, &["fail", "failed", "failure", "error", "timeout"]);
+    match others.find(|(_, datum)| datum.as_function().is_some_and(is_failure)) {
+        None => Ok(false),
+        Some((name, datum)) => Err(ReadError::field(
+            line,
+            "type",
+            format!("missing, and `{}` is {}", brief(name), datum.brief()),
+            format!("ok, fail or info, or --field type={} if that is the status", brief(name)),
+        )),
+    }
+}
+
+/// Makes the pair of a compare-and-set from the fields `expected` and `value`.
+pub(super) fn join_cas(fields: &mut Fields<'_>) {
+    let Some(place) = field::find(fields, "expected") else { return };
+    let is = |field: &str, word: &str| {
+        let mut named = fields.iter().filter(|(name, _)| name == field);
+        named.any(|(_, datum)| datum.as_function().is_some_and(|it| it.eq_ignore_ascii_case(word)))
+    };
+    let (is_cas, is_invocation) = (is("f", "cas"), is("type", "invoke"));
+    if !is_cas && fields[place].1 != Datum::Nil {
+        return;
+    }
+    let expected = fields.remove(place).1;
+    if is_cas {
+        let new = field::take(fields, "value").unwrap_or(Datum::Nil);
+        // The completion of an event need not repeat the pair.
+        let is_whole = is_invocation
+            || STARTS.iter().chain(&["call_index"]).any(|name| field::find(fields, name).is_some());
+        if is_whole || (&expected, &new) != (&Datum::Nil, &Datum::Nil) {
+            fields.push(("value".into(), Datum::List(vec![expected, new])));
+        }
+    }
+}
+
+/// Gives the invocation its argument. So far, the completion has the value of the record.
+fn split_value(
+    invocation: &mut Event,
+    completion: &mut Event,
+    argument: Option<Datum>,
+) -> Result<(), ReadError> {
+    let f = &*invocation.f;
+    let is_delete = is_one_of(f, &["delete", "del"]) && invocation.key.is_some();
+    invocation.value = match argument {
+        Some(argument) if is_one_of(f, &WITHOUT_RESULT) => {
+            let result = &completion.value;
+            if *result == Datum::Bool(false) && completion.kind == EventKind::Ok {
+                completion.kind =
+                    if is_one_of(f, &["cas"]) { EventKind::Fail } else { EventKind::Info };
+            }
+            if matches!(result, Datum::Bool(_))
+                || result.as_name().is_some_and(|it| is_one_of(it, &["ok"]))
+            {
+                completion.value = argument.clone();
+            }
+            argument
+        }
+        Some(argument) => argument,
+        None if is_delete || is_one_of(f, &WITHOUT_ARGUMENT) => Datum::Nil,
+        None if is_one_of(f, &WITH_BOTH) && completion.value != Datum::Nil => {
+            let problem = format!("missing, so `value` may be the argument or the result of `{f}`");
+            let expected =
+                "the argument there or in --field argument=NAME, and the result in `value`";
+            return Err(ReadError::field(invocation.line, "argument", problem, expected));
+        }
+        None => completion.value.clone(),
+    };
+    Ok(())
+}

@@ -1,0 +1,155 @@
+//! Histories as CSV: a header with the names of the fields, and a row for each event or operation.
+
+use std::borrow::Cow;
+use std::io::BufRead;
+
+use super::Step;
+use super::json;
+use super::options::FieldName;
+use super::records::Records;
+use super::rows::{ENDS, STARTS, STATUSES};
+use crate::datum::{Datum, brief};
+use crate::error::ReadError;
+use crate::event::Event;
+use crate::field::{is_other_name, is_same};
+use crate::text::Table;
+
+/// Columns whose empty cells are null. Those of the others are absent.
+const NULLABLE: [&str; 3] = ["value", "expected", "exact"];
+
+/// Whether a row names at least two fields of a history.
+pub(super) fn is_header(cells: &[String], renamed: &[FieldName]) -> bool {
+    let is_field = |cell: &&String| {
+        let usual = Event::FIELDS.into_iter().chain(STARTS).chain(ENDS);
+        let mut names = usual.chain(renamed.iter().map(|renamed| &*renamed.name));
+        names.any(|name| is_same(name, cell)) || is_other_name(cell)
+    };
+    cells.iter().filter(is_field).count() >= 2
+}
+
+/// The rows of a table, as records.
+pub(super) struct Cells<R> {
+    table: Table<R>,
+    columns: Vec<Column>,
+    /// The decimal mark of the times so far, and its first line.
+    mark: Option<(char, u64)>,
+    pub(super) records: Records,
+}
+
+struct Column {
+    name: String,
+    is_time: bool,
+    is_nullable: bool,
+}
+
+impl<R: BufRead> Cells<R> {
+    pub(super) fn new(table: Table<R>, renamed: &[FieldName]) -> Result<Self, ReadError> {
+        let records = Records::new(renamed, true)?;
+        let header = table.header();
+        let is_read = |name: &str| {
+            let usual = Event::FIELDS.into_iter().chain(STARTS).chain(ENDS).chain(STATUSES);
+            let mut names = usual.chain(NULLABLE).chain(renamed.iter().map(|it| &*it.name));
+            names.any(|other| is_same(other, name))
+        };
+        let mut read: Vec<&String> = Vec::new();
+        for name in header.iter().filter(|name| is_read(name)) {
+            if read.iter().any(|other| is_same(other, name)) {
+                let problem = format!("two columns are named `{}`", brief(name));
+                return Err(ReadError::new(table.header_line(), problem, "each field once"));
+            }
+            read.push(name);
+        }
+        let column = |name: &String| Column {
+            name: name.clone(),
+            is_time: records.is_time(name),
+            is_nullable: NULLABLE.iter().any(|other| is_same(other, name))
+                || renamed.iter().any(|it| is_same(&it.name, name) && NULLABLE.contains(&it.field)),
+        };
+        let columns = header.iter().map(column).collect();
+        Ok(Self { table, columns, mark: None, records })
+    }
+
+    pub(super) fn next(&mut self) -> Result<Step<Option<Event>>, ReadError> {
+        let Some(row) = self.table.next_row()? else { return Ok(Step::End) };
+        let (found, wanted) = (row.cells.len(), self.columns.len());
+        // Scripts omit empty cells at the end of a row, but a last row without a line end was cut off.
+        if found < wanted && self.table.is_cut() {
+            return Ok(Step::Truncated(row.line));
+        }
+        if row.cells.iter().skip(wanted).any(|cell| !cell.trim().is_empty()) {
+            let problem = format!("{found} cells, but the header has {wanted}");
+            return Err(ReadError::new(
+                row.line,
+                problem,
+                "quotes around a cell such as \"[1,2]\"",
+            ));
+        }
+
+        let mut fields = Vec::with_capacity(wanted);
+        for (place, Column { name, is_time, is_nullable }) in self.columns.iter().enumerate() {
+            let cell = row.cell(place);
+            // A column without a name has the numbers of the rows.
+            if name.is_empty() || cell.is_empty() && !is_nullable {
+                continue;
+            }
+            let datum = match Datum::from_cell(cell) {
+                Datum::Text(_) | Datum::Float(_) if *is_time => {
+                    time(row.line, cell, self.table.delimiter(), &mut self.mark)?
+                }
+                datum => datum,
+            };
+            fields.push((Cow::Borrowed(&**name), datum));
+        }
+        self.records.take(row.line, fields).map(Step::Entry)
+    }
+}
+
+/// The time in a cell, with a decimal point. A mark that may as well group thousands is refused.
+fn time(
+    line: u64,
+    cell: &str,
+    delimiter: u8,
+    known: &mut Option<(char, u64)>,
+) -> Result<Datum, ReadError> {
+    let is_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
+    let parts =
+        cell.split_once(['.', ',']).filter(|(whole, part)| is_digits(whole) && is_digits(part));
+    let Some((whole, part)) = parts else { return Ok(Datum::text(cell)) };
+    let mark = if cell.contains(',') { ',' } else { '.' };
+    let may_group = whole.len() <= 3 && !whole.starts_with('0') && part.len() == 3;
+    let expected = match *known {
+        Some((other, at)) if other != mark => {
+            format!("the decimal mark `{other}`, as in line {at}")
+        }
+        None if mark == ',' && may_group && delimiter != b';' => {
+            "a decimal point, and no separator of thousands".to_owned()
+        }
+        _ => {
+            known.get_or_insert((mark, line));
+            return Ok(Datum::text(&format!("{whole}.{part}")));
+        }
+    };
+    Err(ReadError::new(line, format!("found the time `{}`", brief(cell)), expected))
+}
+
+impl Datum {
+    /// The value of a cell of a table. Nothing, `null`, `nil` and `None` are null. Numbers and booleans are what they
+    /// look like, and JSON is parsed if it begins with a bracket or a quote. The rest is text, including numbers that
+    /// would be printed otherwise, such as `007` and `1e3`: they may be names.
+    pub fn from_cell(cell: &str) -> Self {
+        let cell = cell.trim();
+        let is = |word: &str| cell.eq_ignore_ascii_case(word);
+        let parsed = match cell.bytes().next() {
+            None => Some(Self::Nil),
+            Some(b'[' | b'{' | b'"') => json::value(cell),
+            // Pandas writes integers so if their column has an empty cell.
+            Some(b'-' | b'0'..=b'9') => {
+                let number = cell.strip_suffix(".0").unwrap_or(cell);
+                Self::number(number).filter(|parsed| parsed.to_string() == number)
+            }
+            _ if is("null") || is("nil") || is("none") => Some(Self::Nil),
+            _ => (is("true") || is("false")).then(|| Self::Bool(is("true"))),
+        };
+        parsed.unwrap_or_else(|| Self::text(cell))
+    }
+}
