@@ -4,9 +4,9 @@ pub mod bytes;
 
 use quorate_checker::verify::verify;
 use quorate_checker::{
-    Budget, Builder, Consistency, Event, FailedCas, Format, History, KeyHistory, LoadedHistory,
-    ModelResult, NilRead, Proof, Reader, RegisterOptions, Value, Verdict, check, explain,
-    hierarchy, staleness,
+    Budget, Builder, Consistency, Event, FailedCas, Format, History, HistoryOptions, KeyHistory,
+    LoadedHistory, ModelResult, NilRead, Proof, ReadOptions, Reader, RegisterOptions, Value,
+    Verdict, check, explain, hierarchy, staleness,
 };
 
 /// A small budget, so that every input is fast.
@@ -38,6 +38,18 @@ pub fn read_registers(bytes: &[u8], format: Format) -> Vec<Event> {
         judge(&history, &rules);
     }
     events
+}
+
+/// Parses bytes as the history of the object that its functions show, and checks it.
+///
+/// # Panics
+/// If the checker has a bug.
+pub fn read_any_object(bytes: &[u8], options: &ReadOptions) {
+    let reader = Reader::with_options(bytes, options);
+    match reader.and_then(|reader| LoadedHistory::read(reader, &HistoryOptions::default())) {
+        Ok(recorded) => judge_recorded(&recorded),
+        Err(error) => assert!(error.to_string().chars().count() < 1000, "a long message: {error}"),
+    }
 }
 
 /// All combinations of rules.
