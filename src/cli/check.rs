@@ -10,8 +10,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::{Args, FromArgMatches as _};
 use quorate_checker::{
-    Assessment, Budget, Caveat, Decision, Engine, Finding, Format, Isolation, KeyResult,
-    LoadedHistory, Object, Verdict,
+    Assessment, Budget, Caveat, Decision, Engine, Finding, Isolation, KeyResult, LoadedHistory,
+    Object, Syntax, Verdict,
 };
 use serde_json::{Value, json};
 
@@ -225,7 +225,7 @@ impl Rest {
 fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
     let reading = args.reading.for_history(path);
     let format = args.reading.format();
-    let read = || load(path, format, &reading, args.output.hides_progress());
+    let read = || load(path, &format, &reading, args.output.hides_progress());
     let loaded = while_reading(|over| rest.give_up(over), read);
     if let (Some(over), Err(_)) = (limits.over(), &loaded) {
         return Ok(not_read(path, over));
@@ -403,7 +403,7 @@ fn write_certificate(
 /// What was read of a history.
 pub(super) struct Facts<'p> {
     pub(super) path: &'p Path,
-    pub(super) format: Format,
+    pub(super) format: Syntax,
     pub(super) object: Object,
     pub(super) events: u32,
     pub(super) operations: u64,

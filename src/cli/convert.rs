@@ -8,11 +8,12 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::{BinaryWriter, Event, write_edn, write_jsonl};
 
+use super::reading::FileArgs;
 use super::source::Source;
 use super::{Exit, print};
 use crate::export::{OperationsTable, write_trace_events};
 use crate::feature::MissingFeature;
-use crate::report::{Trace, counted};
+use crate::report::{Trace, counted, wrap};
 
 const EXAMPLES: &str = "Examples:
   quorate convert history.jsonl history.bin
@@ -35,12 +36,23 @@ pub(super) struct ConvertArgs {
     /// The file to write, which must not exist yet. Its extension selects the format: .jsonl, .edn, .bin, .csv,
     /// .parquet or .trace.json.
     to: PathBuf,
+    #[command(flatten)]
+    file: FileArgs,
+    /// In CSV, leave text unchanged that a spreadsheet would run as a formula, instead of putting ' before it.
+    #[arg(long)]
+    raw: bool,
 }
 
 pub(super) fn convert(args: &ConvertArgs) -> Result<Exit> {
-    let ConvertArgs { from, to } = args;
-    let format = Target::of(to)?;
-    let mut source = Source::open(from, None, false)?;
+    let ConvertArgs { from, to, file, raw } = args;
+    let format = match (Target::of(to)?, raw) {
+        (Target::Csv, true) => Target::RawCsv,
+        (_, true) => {
+            bail!("{}: --raw applies to .csv; other formats never change text", to.display())
+        }
+        (format, false) => format,
+    };
+    let mut source = Source::open(from, &file.options(), false)?;
     let file = File::create_new(to).with_context(|| format!("cannot create {}", to.display()))?;
     let written = write(&mut source, from, format, BufWriter::with_capacity(1 << 18, file));
     if written.is_err() {
@@ -54,6 +66,9 @@ pub(super) fn convert(args: &ConvertArgs) -> Result<Exit> {
             from.display()
         ))?;
     }
+    for note in source.notes() {
+        print(&wrap(&format!("{}: {note}", from.display()), 0, 2))?;
+    }
     print(&format!("{}: {written}\n", to.display()))?;
     Ok(Exit::AsExpected)
 }
@@ -64,6 +79,7 @@ enum Target {
     Edn,
     Binary,
     Csv,
+    RawCsv,
     #[cfg(feature = "parquet")]
     Parquet,
     TraceEvents,
@@ -81,10 +97,11 @@ impl Target {
             (".trace.json", Target::TraceEvents),
         ];
         let name = path.to_string_lossy();
-        if !cfg!(feature = "parquet") && name.ends_with(".parquet") {
+        let lower = name.to_ascii_lowercase();
+        if !cfg!(feature = "parquet") && lower.ends_with(".parquet") {
             bail!("{name}: {}", MissingFeature("parquet"));
         }
-        let target = ALL.iter().find(|(end, _)| name.ends_with(end)).map(|(_, target)| *target);
+        let target = ALL.iter().find(|(end, _)| lower.ends_with(end)).map(|(_, target)| *target);
         target.with_context(|| {
             format!("{name}: expected a name that ends in .jsonl, .edn, .bin, .csv, .parquet or .trace.json")
         })
@@ -116,8 +133,9 @@ fn write(
             each(&mut |event| Ok(binary.push(event)?))?;
             binary.flush()?;
         }
-        Target::Csv => {
-            let mut table = OperationsTable::new(&mut out)?;
+        Target::Csv | Target::RawCsv => {
+            let table = OperationsTable::new(&mut out)?;
+            let mut table = if matches!(to, Target::RawCsv) { table.raw() } else { table };
             each(&mut |event| Ok(table.push(event)?))?;
             operations = Some(table.finish()?);
         }

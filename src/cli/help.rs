@@ -38,7 +38,7 @@ const SUBJECTS: [(&str, &str); 18] = [
     ("Questions about a database", "restart change details"),
     (
         "History",
-        "model format initial failed_cas nil_read allow_internal_anomalies version_order key_order \
+        "model format field initial failed_cas nil_read allow_internal_anomalies version_order key_order \
          stream",
     ),
     (

@@ -19,6 +19,7 @@ const BESIDES: [&str; 5] =
     ["run.json", "verdict.json", "evidence.json", "certificate.json", "traffic.json"];
 /// Extensions of other histories.
 const ENDINGS: [&str; 6] = [".jsonl", ".bin", ".edn", ".json", ".txt", ".log"];
+const TABLES: [&str; 2] = [".csv", ".tsv"];
 
 /// Opens a history: a file, the only one in a directory, those of a report of etcd's robustness tests, or
 /// standard input for `-`.
@@ -101,13 +102,21 @@ fn in_directory(directory: &Path) -> Result<PathBuf> {
     let shown = directory.display();
     let entries = fs::read_dir(directory).with_context(|| format!("cannot read {shown}"))?;
     let files = entries.filter_map(|entry| Some(entry.ok()?.path())).filter(|path| path.is_file());
+    let files: Vec<PathBuf> = files.collect();
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let unzipped =
         |path: &Path| name(path).trim_end_matches(".gz").trim_end_matches(".zst").to_owned();
     let mut found: Vec<PathBuf> = files
+        .iter()
         .filter(|path| ENDINGS.iter().any(|ending| unzipped(path).ends_with(ending)))
         .filter(|path| !BESIDES.contains(&&*name(path)))
+        .cloned()
         .collect();
+    // Tables are also exports and measurements, so they only count if there is nothing else.
+    if found.is_empty() {
+        let is_table = |path: &PathBuf| TABLES.iter().any(|end| unzipped(path).ends_with(end));
+        found.extend(files.into_iter().filter(is_table));
+    }
     found.sort();
     let named = NAMES.iter().find_map(|name| found.iter().find(|path| unzipped(path) == *name));
     match (named, &found[..]) {

@@ -4,7 +4,10 @@ use std::path::Path;
 
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
-use quorate_checker::{Datum, FailedCas, Format, HistoryOptions, KeyOrder, NilRead, Object};
+use quorate_checker::{
+    Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, ReadOptions,
+    Syntax,
+};
 
 use super::find_named;
 use super::input::run_of;
@@ -16,11 +19,10 @@ pub(super) struct ReadingArgs {
     /// Data model of the history (default: detected by its functions).
     #[arg(long, value_enum)]
     model: Option<Model>,
-    /// Format of the file (default: detected by its first event).
-    #[arg(long, value_enum)]
-    format: Option<FileFormat>,
-    /// Initial value of registers as JSON; for multi-register an object such as '{"x": 0, "y": 0}', for registers
-    /// with versions [version, value]. Also the initial value of a counter, or the total balance of a bank.
+    #[command(flatten)]
+    file: FileArgs,
+    /// Initial value of registers as JSON, or by key as in '{"x": 0, "y": 0}'; for registers with versions
+    /// [version, value]. Also the initial value of a counter, or the total balance of a bank.
     #[arg(long, value_name = "JSON", value_parser = parse_initial, default_value = "null",
           allow_negative_numbers = true)]
     initial: Datum,
@@ -42,6 +44,17 @@ pub(super) struct ReadingArgs {
     /// older version than an earlier one did, of its process or in real time.
     #[arg(long, value_name = "ORDER", value_parser = |name: &str| find_named(&KeyOrder::ALL, KeyOrder::name, name))]
     key_order: Option<KeyOrder>,
+}
+
+/// How a history is written.
+#[derive(Debug, Clone, Args)]
+pub(super) struct FileArgs {
+    /// Format of the file (default: detected by its first event).
+    #[arg(long, value_enum)]
+    format: Option<FileFormat>,
+    /// Take a field from one of another name, such as process=client or f=op. May be repeated.
+    #[arg(long, value_name = "FIELD=NAME", value_delimiter = ',')]
+    field: Vec<FieldName>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -74,6 +87,9 @@ enum FileFormat {
     Jsonl,
     /// A JSON array, or objects that span several lines.
     Json,
+    /// A table with a header, separated by commas, semicolons or tabs.
+    #[value(alias = "tsv")]
+    Csv,
     /// Jepsen's EDN.
     Edn,
     /// Jepsen's history.txt, or a log with such lines.
@@ -124,7 +140,8 @@ impl ReadingArgs {
     /// Whether any option differs from its default.
     pub(super) fn is_any(&self) -> bool {
         self.model.is_some()
-            || self.format.is_some()
+            || self.file.format.is_some()
+            || !self.file.field.is_empty()
             || self.initial != Datum::Nil
             || !matches!(self.failed_cas, FailedCasArg::Ignore)
             || !matches!(self.nil_read, NilReadArg::Value)
@@ -152,16 +169,31 @@ impl ReadingArgs {
         }
     }
 
-    /// The format of the file, if given.
-    pub(super) fn format(&self) -> Option<Format> {
-        self.format.map(|format| match format {
-            FileFormat::Jsonl => Format::Jsonl,
-            FileFormat::Edn => Format::Edn,
-            FileFormat::Json => Format::Json,
-            FileFormat::JepsenLog => Format::JepsenLog,
-            FileFormat::Plume => Format::Plume,
-            FileFormat::Porcupine => Format::Porcupine,
-            FileFormat::Binary => Format::Binary,
-        })
+    /// The format of the file and the names of its fields, as far as they are given.
+    pub(super) fn format(&self) -> ReadOptions {
+        self.file.options()
+    }
+}
+
+impl FileArgs {
+    pub(super) fn options(&self) -> ReadOptions {
+        let mut options = ReadOptions::default();
+        options.fields.clone_from(&self.field);
+        options.syntax = self.format.map(|format| match format {
+            FileFormat::Csv => Syntax::Csv,
+            FileFormat::Jsonl => Syntax::Format(Format::Jsonl),
+            FileFormat::Edn => Syntax::Format(Format::Edn),
+            FileFormat::Json => Syntax::Format(Format::Json),
+            FileFormat::JepsenLog => Syntax::Format(Format::JepsenLog),
+            FileFormat::Plume => Syntax::Format(Format::Plume),
+            FileFormat::Porcupine => Syntax::Format(Format::Porcupine),
+            FileFormat::Binary => Syntax::Format(Format::Binary),
+        });
+        options
+    }
+
+    /// The options that rename fields, as they were given.
+    pub(super) fn fields(&self) -> impl Iterator<Item = String> {
+        self.field.iter().map(|field| format!("--field {field}"))
     }
 }

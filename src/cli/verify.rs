@@ -14,6 +14,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::output::OutputArgs;
+use super::reading::FileArgs;
 use super::source::load;
 use crate::judge::{Headline, Mark};
 use crate::report::wrap;
@@ -35,6 +36,8 @@ pub(super) struct VerifyArgs {
     history: PathBuf,
     /// The certificate to verify (default: that of the run).
     certificate: Option<PathBuf>,
+    #[command(flatten)]
+    file: FileArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -120,7 +123,7 @@ fn headline(
 }
 
 /// The options that the proof relies on. Its author chose them, and they may decide the verdict.
-fn options(reading: &CertifiedReading) -> String {
+fn options(reading: &CertifiedReading, file: &FileArgs) -> String {
     let CertifiedReading {
         model,
         initial,
@@ -132,14 +135,15 @@ fn options(reading: &CertifiedReading) -> String {
     } = reading;
     let options = [
         (*model != Object::Register).then(|| format!("--model {model}")),
-        (*initial != Datum::Nil).then(|| format!("--initial '{}'", json!(initial))),
+        (*initial != Datum::Nil)
+            .then(|| format!("--initial '{}'", json!(initial).to_string().replace('\'', r"'\''"))),
         (*failed_cas == FailedCas::Mismatch).then(|| "--failed-cas mismatch".to_owned()),
         (*nil_read == NilRead::Any).then(|| "--nil-read any".to_owned()),
         allow_internal_anomalies.then(|| "--allow-internal-anomalies".to_owned()),
         version_order.as_ref().map(|field| format!("--version-order {field}")),
         key_order.map(|order| format!("--key-order {order}")),
     ];
-    let options = options.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    let options = options.into_iter().flatten().chain(file.fields()).collect::<Vec<_>>().join(" ");
     if options.is_empty() { options } else { wrap(&format!("read with {options}"), 2, 4) }
 }
 
@@ -149,7 +153,8 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let certificate =
         Certificate::read(BufReader::new(file)).with_context(|| path.display().to_string())?;
     let reading = certificate.reading.to_reading();
-    let loaded = load(&args.history(), None, &reading, args.output.hides_progress())?;
+    let loaded =
+        load(&args.history(), &args.file.options(), &reading, args.output.hides_progress())?;
     let verified = loaded.recorded.verify(&certificate);
     let counts = Counts::of(&certificate);
     let headline = headline(&verified, certificate.isolation, &counts);
@@ -172,7 +177,8 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
             "unknown": counts.unknown,
         })
     };
-    args.output
-        .print(json, || wrap(&headline.to_string(), 0, 2) + &options(&certificate.reading))?;
+    args.output.print(json, || {
+        wrap(&headline.to_string(), 0, 2) + &options(&certificate.reading, &args.file)
+    })?;
     Ok(Exit::of_headline(&headline))
 }

@@ -1,5 +1,6 @@
 //! Export of histories for external tools: as CSV, as Parquet, and as trace events.
 
+mod exact;
 mod operations;
 #[cfg(feature = "parquet")]
 mod parquet;

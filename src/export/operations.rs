@@ -1,13 +1,15 @@
 //! Operations as CSV, one per row, for DuckDB, Polars and spreadsheets.
 
+use std::collections::VecDeque;
 use std::io::Write;
-use std::mem;
+use std::{array, mem};
 
-use quorate_checker::Event;
+use quorate_checker::{Datum, Event, Process};
 
-use super::rows::{Row, Rows};
+use super::exact::Exact;
+use super::rows::{Row, Rows, VALUES, text};
 
-const COLUMNS: [&str; 12] = [
+const COLUMNS: [&str; 13] = [
     "process",
     "f",
     "key",
@@ -20,6 +22,7 @@ const COLUMNS: [&str; 12] = [
     "return_index",
     "call_ns",
     "return_ns",
+    "exact",
 ];
 
 /// Why a history cannot be exported.
@@ -45,6 +48,9 @@ pub struct OperationsTable<W: Write> {
     file: csv::Writer<W>,
     rows: Rows,
     written: u64,
+    is_raw: bool,
+    /// The positions of `settled` events that no row has yet.
+    settled: VecDeque<u64>,
 }
 
 impl<W: Write> OperationsTable<W> {
@@ -52,37 +58,70 @@ impl<W: Write> OperationsTable<W> {
     pub fn new(file: W) -> Result<Self, TableError> {
         let mut file = csv::Writer::from_writer(file);
         file.write_record(COLUMNS)?;
-        Ok(Self { file, rows: Rows::default(), written: 0 })
+        Ok(Self {
+            file,
+            rows: Rows::default(),
+            written: 0,
+            is_raw: false,
+            settled: VecDeque::new(),
+        })
+    }
+
+    /// Leaves text unchanged. Otherwise, an apostrophe precedes text that a spreadsheet would run as a formula.
+    #[must_use]
+    pub fn raw(self) -> Self {
+        Self { is_raw: true, ..self }
     }
 
     /// Processes the next event. Nemesis events are skipped.
     pub fn push(&mut self, event: &Event) -> Result<(), TableError> {
-        self.rows.push(event)?.map_or(Ok(()), |row| self.add(row))
+        if event.process == Process::Nemesis && event.f == "settled" {
+            self.settled.push_back(self.rows.position);
+        }
+        self.rows.push(event)?.map_or(Ok(()), |row| self.add(&row))
     }
 
     /// Writes the pending operations and returns the number of rows.
     pub fn finish(mut self) -> Result<u64, TableError> {
         for row in mem::take(&mut self.rows).pending() {
-            self.add(row)?;
+            self.add(&row)?;
         }
         self.file.flush().map_err(csv::Error::from)?;
         Ok(self.written)
     }
 
-    fn add(&mut self, row: Row) -> Result<(), TableError> {
+    fn add(&mut self, row: &Row) -> Result<(), TableError> {
+        let mut exact = Exact::default();
+        let mut cell = |name, datum: Option<&Datum>| {
+            let mut cell = datum.and_then(text).unwrap_or_default();
+            if !self.is_raw && is_formula(&cell) {
+                cell.insert(0, '\'');
+            }
+            exact.of_cell(name, &cell, datum);
+            cell
+        };
+        let f = cell("f", Some(&Datum::text(&row.call.f)));
+        let values = row.values();
+        let [key, value, expected, observed, error] =
+            array::from_fn(|at| cell(VALUES[at], values[at]));
+        exact.of_events(&row.call, row.end.as_ref(), row.value());
+        if let Some(position) = self.settled.pop_front() {
+            exact.add("settled", Datum::Int(position as i64));
+        }
         self.file.write_record([
             row.process.to_string(),
-            row.f,
-            row.key.unwrap_or_default(),
-            row.value.unwrap_or_default(),
-            row.expected.unwrap_or_default(),
-            row.observed.unwrap_or_default(),
-            row.outcome.to_owned(),
-            row.error.unwrap_or_default(),
+            f,
+            key,
+            value,
+            expected,
+            observed,
+            row.outcome().name().to_owned(),
+            error,
             row.call_index.to_string(),
             shown(row.return_index),
-            shown(row.call_ns),
-            shown(row.return_ns),
+            shown(row.call.time),
+            shown(row.return_ns()),
+            exact.cell(),
         ])?;
         self.written += 1;
         Ok(())
@@ -91,4 +130,12 @@ impl<W: Write> OperationsTable<W> {
 
 fn shown(number: Option<impl ToString>) -> String {
     number.map_or_else(String::new, |number| number.to_string())
+}
+
+/// Whether a spreadsheet would take a cell as a formula, which may run a command. A number is none.
+fn is_formula(cell: &str) -> bool {
+    let is_number =
+        cell.ends_with(|last: char| last.is_ascii_digit()) && cell.parse::<f64>().is_ok();
+    (cell.starts_with(['\t', '\r']) || cell.trim_start().starts_with(['=', '+', '-', '@']))
+        && !is_number
 }

@@ -14,7 +14,7 @@ use parquet::schema::types::ColumnPath;
 use quorate_checker::Event;
 
 use super::TableError;
-use super::rows::{Row, Rows};
+use super::rows::{Row, Rows, text};
 
 /// The columns, in the order in which [`ParquetTable::flush`] writes them.
 const SCHEMA: &str = "
@@ -49,11 +49,35 @@ pub enum ParquetTableError {
     History(#[from] TableError),
 }
 
+const TEXTS: usize = 7;
+const NUMBERS: usize = 4;
+
+/// The cells of a row, in the order of the schema.
+struct Cells {
+    process: u32,
+    texts: [Option<String>; TEXTS],
+    numbers: [Option<i64>; NUMBERS],
+}
+
+impl Cells {
+    fn of(row: &Row) -> Self {
+        let [key, value, expected, observed, error] =
+            row.values().map(|datum| datum.and_then(text));
+        let (f, outcome) = (row.call.f.to_string(), row.outcome().name().to_owned());
+        let return_index = row.return_index.map(|index| index as i64);
+        Self {
+            process: row.process,
+            texts: [Some(f), key, value, expected, observed, Some(outcome), error],
+            numbers: [Some(row.call_index as i64), return_index, row.call.time, row.return_ns()],
+        }
+    }
+}
+
 /// Writes operations as Parquet rows when they complete, and pending operations at the end.
 pub struct ParquetTable<W: Write + Send> {
     file: SerializedFileWriter<W>,
     rows: Rows,
-    group: Vec<Row>,
+    group: Vec<Cells>,
     written: u64,
 }
 
@@ -77,13 +101,13 @@ impl<W: Write + Send> ParquetTable<W> {
     /// Processes the next event. Nemesis events are skipped.
     pub fn push(&mut self, event: &Event) -> Result<(), ParquetTableError> {
         let Some(row) = self.rows.push(event)? else { return Ok(()) };
-        Ok(self.add(row)?)
+        Ok(self.add(&row)?)
     }
 
     /// Writes the pending operations and the footer, and returns the number of rows.
     pub fn finish(mut self) -> Result<u64, ParquetTableError> {
         for row in mem::take(&mut self.rows).pending() {
-            self.add(row)?;
+            self.add(&row)?;
         }
         if !self.group.is_empty() {
             self.flush()?;
@@ -92,38 +116,23 @@ impl<W: Write + Send> ParquetTable<W> {
         Ok(self.written)
     }
 
-    fn add(&mut self, row: Row) -> Result<(), ParquetError> {
-        self.group.push(row);
+    fn add(&mut self, row: &Row) -> Result<(), ParquetError> {
+        self.group.push(Cells::of(row));
         self.written += 1;
         if self.group.len() < ROWS_MAX { Ok(()) } else { self.flush() }
     }
 
     /// Writes a row group.
     fn flush(&mut self) -> Result<(), ParquetError> {
-        let texts: [fn(&Row) -> Option<&str>; 7] = [
-            |row| Some(&row.f),
-            |row| row.key.as_deref(),
-            |row| row.value.as_deref(),
-            |row| row.expected.as_deref(),
-            |row| row.observed.as_deref(),
-            |row| Some(row.outcome),
-            |row| row.error.as_deref(),
-        ];
-        let numbers: [fn(&Row) -> Option<i64>; 4] = [
-            |row| Some(row.call_index as i64),
-            |row| row.return_index.map(|index| index as i64),
-            |row| row.call_ns,
-            |row| row.return_ns,
-        ];
         let rows = mem::take(&mut self.group);
         let mut group = self.file.next_row_group()?;
         column::<Int32Type, W>(&mut group, rows.iter().map(|row| Some(row.process as i32)))?;
-        for text in texts {
-            let cells = rows.iter().map(|row| text(row).map(ByteArray::from));
+        for place in 0..TEXTS {
+            let cells = rows.iter().map(|row| row.texts[place].as_deref().map(ByteArray::from));
             column::<ByteArrayType, W>(&mut group, cells)?;
         }
-        for number in numbers {
-            column::<Int64Type, W>(&mut group, rows.iter().map(number))?;
+        for place in 0..NUMBERS {
+            column::<Int64Type, W>(&mut group, rows.iter().map(|row| row.numbers[place]))?;
         }
         group.close().map(drop)
     }

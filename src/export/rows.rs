@@ -6,20 +6,13 @@ use quorate_checker::{Datum, Event, EventKind, Process};
 
 use super::TableError;
 
-/// An operation, with a field for each column.
+/// An operation: its invocation and its completion, with their positions.
 pub(super) struct Row {
     pub(super) process: u32,
-    pub(super) f: String,
-    pub(super) key: Option<String>,
-    pub(super) value: Option<String>,
-    pub(super) expected: Option<String>,
-    pub(super) observed: Option<String>,
-    pub(super) outcome: &'static str,
-    pub(super) error: Option<String>,
+    pub(super) call: Event,
     pub(super) call_index: u64,
+    pub(super) end: Option<Event>,
     pub(super) return_index: Option<u64>,
-    pub(super) call_ns: Option<i64>,
-    pub(super) return_ns: Option<i64>,
 }
 
 /// Turns events into rows.
@@ -27,7 +20,8 @@ pub(super) struct Row {
 pub(super) struct Rows {
     /// Pending invocations with their positions, by process.
     open: BTreeMap<u32, (Event, u64)>,
-    position: u64,
+    /// The position of the next event.
+    pub(super) position: u64,
 }
 
 impl Rows {
@@ -39,8 +33,9 @@ impl Rows {
         let wrong = |what| TableError::Order { line: event.line, process, what };
         if event.kind != EventKind::Invoke {
             let ends_nothing = || wrong("completes an operation, but has none pending");
-            let (call, at) = self.open.remove(&process).ok_or_else(ends_nothing)?;
-            return Ok(Some(Row::new(process, &call, at, Some((event, position)))));
+            let (call, call_index) = self.open.remove(&process).ok_or_else(ends_nothing)?;
+            let (end, return_index) = (Some(event.clone()), Some(position));
+            return Ok(Some(Row { process, call, call_index, end, return_index }));
         }
         match self.open.insert(process, (event.clone(), position)) {
             None => Ok(None),
@@ -50,43 +45,55 @@ impl Rows {
 
     /// The rows of the operations without a completion.
     pub(super) fn pending(self) -> impl Iterator<Item = Row> {
-        self.open.into_iter().map(|(process, (call, at))| Row::new(process, &call, at, None))
+        let row = |(process, (call, call_index))| Row {
+            process,
+            call,
+            call_index,
+            end: None,
+            return_index: None,
+        };
+        self.open.into_iter().map(row)
     }
 }
 
+/// The columns that hold values of any type.
+pub(super) const VALUES: [&str; 5] = ["key", "value", "expected", "observed", "error"];
+
 impl Row {
-    fn new(process: u32, call: &Event, position: u64, end: Option<(&Event, u64)>) -> Self {
-        let end_event = end.map(|(event, _)| event);
-        let outcome = end_event.map_or(EventKind::Info, |event| event.kind);
+    pub(super) fn outcome(&self) -> EventKind {
+        self.end.as_ref().map_or(EventKind::Info, |end| end.kind)
+    }
+
+    pub(super) fn return_ns(&self) -> Option<i64> {
+        self.end.as_ref()?.time
+    }
+
+    /// The result, or else the argument.
+    pub(super) fn value(&self) -> &Datum {
+        // The argument of a read means nothing, so it must not stand in for a result of null.
+        let is_read = ["read", "get"].iter().any(|read| read.eq_ignore_ascii_case(&self.call.f));
         let result =
-            end_event.filter(|event| event.kind == EventKind::Ok).map(|event| &event.value);
-        let value = result.filter(|value| **value != Datum::Nil).unwrap_or(&call.value);
-        let (expected, value) = match (&*call.f, value.as_pair()) {
-            ("cas", Some((expected, new))) => (Some(expected), new),
-            _ => (None, value),
+            self.end.as_ref().filter(|end| end.kind == EventKind::Ok).map(|end| &end.value);
+        result.filter(|value| is_read || **value != Datum::Nil).unwrap_or(&self.call.value)
+    }
+
+    /// The contents of the columns [`VALUES`].
+    pub(super) fn values(&self) -> [Option<&Datum>; VALUES.len()] {
+        let (expected, value) = match self.value().as_pair() {
+            Some((expected, new)) if self.call.f.eq_ignore_ascii_case("cas") => {
+                (Some(expected), new)
+            }
+            _ => (None, self.value()),
         };
-        let error = end_event.and_then(|event| {
-            event.extra.iter().find(|(name, _)| **name == *"error").map(|(_, error)| error)
-        });
-        Self {
-            process,
-            f: call.f.to_string(),
-            key: call.key.as_ref().and_then(text),
-            value: text(value),
-            expected: expected.and_then(text),
-            observed: end_event.and_then(|event| event.observed.as_ref()).and_then(text),
-            outcome: outcome.name(),
-            error: error.and_then(text),
-            call_index: position,
-            return_index: end.map(|(_, position)| position),
-            call_ns: call.time,
-            return_ns: end_event.and_then(|event| event.time),
-        }
+        let end = self.end.as_ref();
+        let (observed, error) =
+            (end.and_then(|end| end.observed.as_ref()), end.and_then(|end| end.extra("error")));
+        [self.call.key.as_ref(), Some(value), expected, observed, error]
     }
 }
 
 /// Names as they are, other values as JSON, and `None` for null.
-fn text(datum: &Datum) -> Option<String> {
+pub(super) fn text(datum: &Datum) -> Option<String> {
     match datum {
         Datum::Nil => None,
         Datum::Text(name) | Datum::Keyword(name) => Some(name.to_string()),

@@ -90,7 +90,8 @@ fn on_histories_of_registers() {
         (stale.replace("\"value\"", "\"payload\""), 2, "no write has a value"),
         (valid.replace("\"read\",\"value\"", "\"read\",\"result\""), 2, "`result` was ignored"),
         (two_keys.replace("Key", "account"), 2, "`account` was ignored"),
-        (two_keys, 2, "`Key` was ignored"),
+        (two_keys.replace("Key", "k"), 2, "`k` was ignored"),
+        (two_keys, 0, "Linearizable"),
         (valid.replace("\"read\",\"value\"", "\"read\",\"got\""), 2, "`got` was ignored"),
         (stale.replace("\"value\"", "\"node\":\"n1\",\"value\""), 1, "stale-read"),
     ];

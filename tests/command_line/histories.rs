@@ -97,8 +97,9 @@ fn large_histories_are_read_in_blocks_with_correct_line_numbers() {
     };
     assert_eq!(
         damaged(150_000, "{\"index\":7}"),
-        "quorate: damaged.jsonl: line 150000: field `type`: missing; expected invoke, ok, fail or \
-         info\n"
+        "quorate: damaged.jsonl: line 150000: field `type`: missing; found `index`; expected invoke, ok, \
+         fail or info, or `start` and `end` of a whole operation, or --field type=NAME if it has \
+         another name\n"
     );
     // The index is only wrong relative to events in other blocks.
     let last = lines[199_999].replace("\"index\":199999", "\"index\":3");
@@ -227,7 +228,7 @@ fn invalid_histories_are_rejected_with_a_reason() {
     refused(
         &VALID.replacen("\"write\"", "\"wriet\"", 1),
         &expect![[r#"
-            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request
+            quorate: history: line 1: field `f`: unknown function `wriet`; expected a function of a known model: read, write, cas, set, delete, txn, init, acquire, release, get, put, append, add, broadcast, remove, contains, increment, decrement, add-and-get, get-and-add, enqueue, dequeue, push, pop, insert, poll, drain, transfer, inc, send, assign, subscribe, crash, generate, echo, request
         "#]],
     );
     refused(
@@ -391,12 +392,12 @@ fn convert_writes_operations_as_csv() {
     assert_eq!(out, "mixed.csv: 5 operations\n");
     let table = std::fs::read_to_string(shell.path("mixed.csv")).expect("it was written");
     expect![[r#"
-        process,f,key,value,expected,observed,outcome,error,call_index,return_index,call_ns,return_ns
-        0,write,x,7,,,ok,,0,2,10,30
-        1,cas,x,8,7,seven,fail,,1,4,20,40
-        1,read,x,7,,,ok,,5,7,50,70
-        0,write,x,10,,,info,timeout,9,10,80,90
-        2,write,y,9,,,info,,6,,60,
+        process,f,key,value,expected,observed,outcome,error,call_index,return_index,call_ns,return_ns,exact
+        0,write,x,7,,,ok,,0,2,10,30,
+        1,cas,x,8,7,seven,fail,,1,4,20,40,
+        1,read,x,7,,,ok,,5,7,50,70,
+        0,write,x,10,,,info,timeout,9,10,80,90,
+        2,write,y,9,,,info,,6,,60,,
     "#]].assert_eq(&table);
     let refused = |arguments: &str| shell.quorate(&format!("convert {arguments}")).ends(254).err;
     let begins = MIXED.replacen(r#""process":1"#, r#""process":0"#, 1);

@@ -49,6 +49,7 @@ mod shell;
 mod skip;
 #[cfg(target_os = "linux")]
 mod stated_limits;
+mod tables;
 mod time_limit;
 mod transactions;
 mod untested;
