@@ -2,6 +2,8 @@
 //!
 //! The parser streams its input and limits the nesting depth. Metadata and tags of collections are ignored.
 
+mod flat;
+
 use std::io::BufRead;
 
 use super::collection::Stop;
@@ -11,12 +13,23 @@ use super::times::EXACT_LENGTH;
 use crate::datum::{Datum, brief};
 use crate::error::ReadError;
 use crate::event::Event;
+use crate::field::Fields;
 
 /// Maximum nesting depth. The deepest real histories (transactions) reach 5.
 const DEPTH_MAX: usize = 64;
 
 /// Reads one record, starting at its opening bracket.
 pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Option<Event>, Stop> {
+    let line = source.line;
+    let fields = match flat::take(source)? {
+        Some(fields) => fields,
+        None => fields(source)?,
+    };
+    Ok(source.records.take(line, fields)?)
+}
+
+/// Reads the fields of any map.
+fn fields<R: BufRead>(source: &mut Source<R>) -> Result<Fields<'static>, Stop> {
     let line = source.line;
     let Datum::Map(fields) = Parser::new(source).form(0)? else {
         return Err(ReadError::new(line, "not a map", "an event: a map").into());
@@ -25,7 +38,7 @@ pub(super) fn event<R: BufRead>(source: &mut Source<R>) -> Result<Option<Event>,
         Datum::Keyword(name) | Datum::Text(name) => (String::from(name).into(), value),
         other => (other.to_string().into(), value),
     });
-    Ok(source.records.take(line, fields.collect())?)
+    Ok(fields.collect())
 }
 
 /// Skips a comment up to its line break.
