@@ -126,6 +126,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
     if args.certificate.is_some() && !proved {
         anyhow::bail!("--certificate is available only for linearizability and isolation levels");
     }
+    args.budget.limit_reading();
     let interrupt = Interrupt::listen()?;
     let limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
     let limits = Limits { budget: args.budget.within(limit.cancel()), interrupt };
@@ -146,7 +147,7 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
             }
             Err(error) => {
                 if !args.output.json {
-                    eprintln!("quorate: {error:#}");
+                    super::print_aside(&format!("quorate: {error:#}"));
                 }
                 let error = format!("{error:#}");
                 results.documents.push(json!({ "file": path, "error": error }));

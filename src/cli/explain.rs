@@ -605,7 +605,7 @@ fn of_model(
     let is_alike = deployment.topology.nodes.iter().map(|node| &node.name).eq(&workload.node_names);
     let names_nodes = |text: &String| {
         let names = text.split_once('=').map_or("", |(_, names)| names);
-        names.split(',').all(|name| workload.node_names.iter().any(|node| node == name))
+        names.split(',').all(|name| workload.node_names.iter().any(|node| node == name.trim()))
     };
     if is_alike && quorums_of(&workload.config)?.is_some() {
         plain.database.zone = zones.into_iter().filter(names_nodes).collect();

@@ -66,11 +66,11 @@ async fn watch_memory() {
         let Some(limit) = Memory::now().tightest() else { return };
         pause = (limit.room() / GROWTH_MAX).clamp(5, 1000);
         let tell = |what: &str| {
-            eprintln!(
+            super::print_aside(&format!(
                 "quorate: {what}: {} are in use, and {limit} is near; expected fewer --ops or --jobs, a smaller \
                  --budget, `run --record-only` or `check --stream`",
                 show_bytes(limit.held)
-            );
+            ));
         };
         if limit.room() == 0 && !SIGNALLED.swap(true, SeqCst) {
             tell("stopping for lack of memory");

@@ -143,11 +143,21 @@ impl MeasureArgs {
 fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -> Result<()> {
     const HEADER: &str = "from,to,rtt_ms";
     let in_file = || path.display().to_string();
-    let old = std::fs::read_to_string(path).unwrap_or_default();
-    if !old.is_empty() && !old.starts_with(HEADER) {
+    let old =
+        if path.exists() { crate::text::read(path).with_context(in_file)? } else { String::new() };
+    let header = old.lines().next().unwrap_or(HEADER);
+    if !header.replace(' ', "").eq_ignore_ascii_case(HEADER) {
         bail!("{}: expected a file that starts with {HEADER}", path.display());
     }
-    let mut text = if old.is_empty() { format!("{HEADER}\n") } else { String::new() };
+    // Rows cannot be appended to another encoding.
+    if std::fs::read(path).is_ok_and(|bytes| bytes != old.as_bytes()) {
+        super::output::write_file(path, &old)?;
+    }
+    let mut text = match old.chars().last() {
+        None => format!("{HEADER}\n"),
+        Some('\n') => String::new(),
+        Some(_) => "\n".to_owned(),
+    };
     for (zone, node) in zones.iter().zip(measured) {
         let [from, zone] = [from, zone.as_str()].map(escape::raw_csv_cell);
         for time in &node.connects {
@@ -247,4 +257,19 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     // Nothing was measured if no operation succeeded.
     let is_ok = measured.iter().any(|seen| !seen.reads.is_empty() || !seen.writes.is_empty());
     Ok(if is_ok { Exit::AsExpected } else { Exit::Unknown })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_are_added_to_a_table_that_an_editor_has_saved() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("rtt.csv");
+        let old = "\u{feff}From,To,RTT_ms\r\na,b,1".encode_utf16().flat_map(u16::to_le_bytes);
+        std::fs::write(&path, old.collect::<Vec<_>>()).unwrap();
+        save(&path, "a", &[], &[]).unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "From,To,RTT_ms\na,b,1\n");
+    }
 }

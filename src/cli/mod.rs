@@ -265,7 +265,10 @@ fn log_to_stderr(verbose: u8) {
         1 => Targets::new().with_target("quorate", Level::INFO),
         _ => Targets::new().with_target("quorate", Level::DEBUG),
     };
-    let log = tracing_subscriber::fmt::layer().with_writer(|| terminal::Log).without_time();
+    let log = tracing_subscriber::fmt::layer()
+        .with_writer(|| terminal::Log)
+        .without_time()
+        .with_target(verbose > 0);
     tracing_subscriber::registry().with(log.with_filter(shown)).init();
 }
 

@@ -113,6 +113,7 @@ impl ProveArgs {
                 ExplorationPlan::OPS_MAX
             );
         }
+        let room = crate::memory::Memory::now().room_at_once().unwrap_or(u64::MAX);
         let bounds = Bounds {
             crashes: self.crashes,
             duplicates: self.duplicates,
@@ -120,7 +121,7 @@ impl ProveArgs {
             timers: self.timers,
             depth: self.depth,
             states: self.states,
-            memory: self.memory.saturating_mul(1 << 20),
+            memory: self.memory.saturating_mul(1 << 20).min(room),
         };
         let workload = Workload { script: None, ..file.resolve()? };
         workload.need_registers("quorate prove")?;

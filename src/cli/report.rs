@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_checker::{Assessment, Certificate, Event, Format, KeyResult, Verdict};
+use quorate_checker::{Assessment, Certificate, Event, Format, KeyResult, ReadOptions, Verdict};
 
 use super::budget::BudgetArgs;
 use super::input::ensure_readable_twice;
@@ -35,8 +35,7 @@ const EXAMPLES: &str = "Examples:
       a report of a Jepsen history
   quorate report store/20261123T201500-majority-abd-42 --junit run.xml \\
     --markdown summary.md
-      for continuous integration: one test for the expected outcome, one for the
-      guarantee
+      for continuous integration: one test, with the outcome of the headline
   quorate report store/* --junit all.xml
       several runs: one page that links to their reports, and one test for each
   quorate report shard-1 -o trend.html
@@ -218,7 +217,7 @@ fn of_run(dir: &RunDir) -> Result<Subject> {
     let in_certificate = || certificate.display().to_string();
     let file = File::open(&certificate).with_context(in_certificate)?;
     let certificate = Certificate::read(BufReader::new(file)).with_context(in_certificate)?;
-    let trace = trace(&dir.file("history.jsonl"), Some(Format::Jsonl))?;
+    let trace = trace(&dir.file("history.jsonl"), &Some(Format::Jsonl).into())?;
     subject(dir, result, certificate, trace)
 }
 
@@ -269,11 +268,13 @@ fn spacetimes(
 fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
     ensure_readable_twice(path)?;
     let reading = args.reading.for_history(path);
-    let loaded = load(path, args.reading.format(), &reading, false)?;
+    args.budget.limit_reading();
+    let loaded = load(path, &args.reading.format(), &reading, false)?;
+    let budget = args.budget.within(quorate_checker::Cancel::NEVER);
     let recorded = &loaded.recorded;
     let mut progress = Progress::begin("checking", recorded.key_count as u64, false);
     let mut done = 0;
-    let examined = examine(recorded, args.budget.budget, Until::AllDecided, true, || {
+    let examined = examine(recorded, budget, Until::AllDecided, true, || {
         done += 1;
         progress.set(done);
     });
@@ -281,10 +282,10 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
     let (results, hierarchy, staleness) = combined(examined);
     let mut certificate = recorded.certificate();
     certificate.keys.extend(results.iter().map(KeyResult::certificate));
-    let levels = recorded.isolation(args.budget.budget);
+    let levels = recorded.isolation(budget);
     let conditions =
         if levels.is_empty() { conditions(&hierarchy) } else { isolation_levels(&levels) };
-    let trace = trace(path, Some(loaded.format))?;
+    let trace = trace(path, &args.reading.format())?;
     let asked = CheckedProperty::of(recorded.object);
     let assessment = loaded.assess(Assessment::of_results(&results), asked.property());
     let (headline, verdict) =
@@ -310,8 +311,8 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
 }
 
 /// Reads a history again for the timeline and plots.
-fn trace(path: &Path, format: Option<Format>) -> Result<Trace> {
-    let source = Source::open(path, format, true)?;
+fn trace(path: &Path, options: &ReadOptions) -> Result<Trace> {
+    let source = Source::open(path, options, true)?;
     let events = source.map(|entry| entry.map(Event::from));
     Trace::read(events).with_context(|| path.display().to_string())
 }

@@ -17,6 +17,7 @@ use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
+use crate::escape::{shell_path, shell_word};
 use crate::judge::{Headline, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed};
 use crate::memory::{Limit, Memory};
 use crate::nemesis::FaultKind;
@@ -312,8 +313,8 @@ fn recorded_only(
         Object::Register => "--stream".to_owned(),
         other => format!("--model {}", checked_as(other).name()),
     };
-    text +=
-        &format!("\nrun          {path}\ncheck        quorate check {path}/history.jsonl {how}\n");
+    let history = shell_path(dir.file("history.jsonl"));
+    text += &format!("\nrun          {path}\ncheck        quorate check {history} {how}\n");
     if !quiet {
         print(&text)?;
     }
@@ -323,14 +324,14 @@ fn recorded_only(
 /// The command that repeats a run: with the same history if it was simulated, else with the same operations and
 /// faults.
 pub(super) fn again(dir: &RunDir, info: &RunInfo) -> String {
-    let path = dir.path().display();
     match info.world {
-        WorldKind::Sim => format!("quorate replay {path}"),
+        WorldKind::Sim => format!("quorate replay {}", shell_path(dir.path())),
         WorldKind::Processes | WorldKind::Netns | WorldKind::Remote => {
             let (world, seed) = (info.world.name(), info.seed);
-            let mut command = format!("quorate run {path}/workload.toml --world {world}");
+            let workload = shell_path(dir.file("workload.toml"));
+            let mut command = format!("quorate run {workload} --world {world}");
             if !info.hosts.is_empty() {
-                command += &format!(" --hosts {}", info.hosts.join(","));
+                command += &format!(" --hosts {}", shell_word(info.hosts.join(",")));
             }
             command + &format!(" --seed {seed}")
         }

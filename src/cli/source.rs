@@ -9,13 +9,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result};
 use quorate_checker::{
-    Assessment, Batch, Blocks, Decoded, Entry, Format, Gap, HistoryOptions, LoadedHistory,
-    Property, ReadError, Reader,
+    Assessment, Batch, Blocks, Decoded, Entry, Gap, HistoryOptions, LoadedHistory, Property,
+    ReadError, ReadOptions, Reader, Syntax,
 };
 
 use super::input::{File, open, run_of};
 use super::interrupt::is_over;
 use super::progress::Progress;
+use super::room::{Guard, Guarded};
 use crate::compat::run::InOrder;
 use crate::report::gaps_of_run;
 
@@ -26,7 +27,7 @@ const BATCH_EVENTS: usize = 1 << 9;
 
 /// The events of one file.
 pub(super) struct Source {
-    pub(super) format: Format,
+    pub(super) format: Syntax,
     events: Events,
     /// The rest of the current batch.
     now: std::vec::IntoIter<Entry>,
@@ -36,16 +37,17 @@ pub(super) struct Source {
     progress: Progress,
     read: Arc<AtomicU64>,
     in_order: Option<InOrder>,
+    guard: Guard,
 }
 
 enum Events {
     InBlocks(Blocks),
-    OneByOne(Box<Reader<BufReader<Counted>>>),
+    OneByOne(Box<Reader<Guarded<Decoded<BufReader<Counted>>>>>),
 }
 
 impl Source {
     /// Opens a history (see [`open`]). Errors name the file.
-    pub(super) fn open(path: &Path, format: Option<Format>, quiet: bool) -> Result<Self> {
+    pub(super) fn open(path: &Path, options: &ReadOptions, quiet: bool) -> Result<Self> {
         let in_file = || path.display().to_string();
         let file = open(path)?;
         let metadata = file.metadata();
@@ -53,19 +55,34 @@ impl Source {
         let read = Arc::new(AtomicU64::new(0));
         let counting =
             |file| BufReader::with_capacity(1 << 16, Counted { file, read: Arc::clone(&read) });
-        let mut reader = Reader::new(counting(file), format).with_context(in_file)?;
-        let format = reader.format();
+        let guard = Guard::default();
+        // The guard counts decompressed bytes. Windows-1252 is left to the reader, or to the blocks.
+        let guarded =
+            |file| Decoded::new(counting(file)).map(|input| guard.watch(input.for_blocks()));
+        let input = guarded(file).with_context(in_file)?;
+        let mut reader = Reader::with_options(input, options).with_context(in_file)?;
+        let format = reader.syntax();
         let is_large = size >= LARGE_BYTES && metadata.is_ok_and(|metadata| metadata.is_file());
         let events = if is_large && reader.has_parts() {
-            let input = Decoded::new(counting(open(path)?)).with_context(in_file)?;
-            Events::InBlocks(Blocks::new(input.for_blocks(), format))
+            let input = guarded(open(path)?).with_context(in_file)?;
+            Events::InBlocks(Blocks::new(input, reader.format()))
         } else {
             Events::OneByOne(Box::new(reader))
         };
         let progress = Progress::begin("reading", size, quiet);
         let now = Vec::new().into_iter();
         let in_order = run_of(path).and_then(|run| InOrder::of(&run));
-        Ok(Self { format, events, now, error: None, is_stopped: false, progress, read, in_order })
+        Ok(Self {
+            format,
+            events,
+            now,
+            error: None,
+            is_stopped: false,
+            progress,
+            read,
+            in_order,
+            guard,
+        })
     }
 
     /// The line of a truncated event at the end of the file, once that has been reached.
@@ -73,6 +90,14 @@ impl Source {
         match &self.events {
             Events::InBlocks(blocks) => blocks.truncated(),
             Events::OneByOne(reader) => reader.truncated(),
+        }
+    }
+
+    /// Notes on how the file was read, once all events have been.
+    pub(super) fn notes(&self) -> &[String] {
+        match &self.events {
+            Events::InBlocks(_) => &[],
+            Events::OneByOne(reader) => reader.notes(),
         }
     }
 
@@ -107,6 +132,7 @@ impl Source {
             let Some(batch) = batch else { break };
             (*events, self.error) = (batch.events, batch.error);
         }
+        self.guard.passed_on(events.len());
         if let Some(in_order) = &mut self.in_order {
             *events = events.drain(..).map(|entry| in_order.apply(entry)).collect();
         }
@@ -133,7 +159,7 @@ impl Iterator for Source {
 /// A history, and how it was read.
 pub(super) struct Loaded {
     pub(super) recorded: LoadedHistory,
-    pub(super) format: Format,
+    pub(super) format: Syntax,
     /// The line of a truncated event at the end of the file.
     pub(super) truncated: Option<u64>,
     /// The gaps in the evidence of the run that recorded it.
@@ -150,15 +176,16 @@ impl Loaded {
 /// Reads a history. Errors name the file.
 pub(super) fn load(
     path: &Path,
-    format: Option<Format>,
+    options: &ReadOptions,
     reading: &HistoryOptions,
     quiet: bool,
 ) -> Result<Loaded> {
-    let mut source = Source::open(path, format, quiet)?;
+    let mut source = Source::open(path, options, quiet)?;
     let recorded = LoadedHistory::read_batches(&mut |batch| source.next_batch(batch), reading);
     let mut recorded = recorded.with_context(|| path.display().to_string())?;
     let truncated = source.truncated();
     recorded.add_gaps(source.gaps());
+    recorded.notes.extend_from_slice(source.notes());
     let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
     Ok(Loaded { recorded, format: source.format, truncated, of_run })
 }

@@ -30,7 +30,7 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
     ensure_readable_twice(path)?;
     let in_file = || path.display().to_string();
     let rules = reading.register_rules().with_context(in_file)?;
-    let mut source = Source::open(path, args.reading.format(), args.output.hides_progress())?;
+    let mut source = Source::open(path, &args.reading.format(), args.output.hides_progress())?;
     let read = || check_in_parallel(&mut |batch| source.next_batch(batch), &rules);
     let (router, streamed) = while_reading(|over| rest.give_up(over), read)
         .map_err(registers_only)
@@ -63,7 +63,12 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         operations: router.op_count(),
         keys: keys.count,
         truncated: source.truncated(),
-        notes: gaps.iter().take(1).map(ToString::to_string).collect(),
+        notes: gaps
+            .iter()
+            .take(1)
+            .map(ToString::to_string)
+            .chain(source.notes().to_vec())
+            .collect(),
     };
     let mut text = facts.heading(verdict.name());
     if keys.valid > 0 {
@@ -150,7 +155,7 @@ fn read_again(
     }
     let mut only = KeyFilter::new(keys.iter().cloned());
     let reading = HistoryOptions { object: Some(Object::Register), ..args.reading.to_reading() };
-    let source = Source::open(path, args.reading.format(), args.output.hides_progress())?;
+    let source = Source::open(path, &args.reading.format(), args.output.hides_progress())?;
     let events = source.map(|event| event.and_then(|event| only.keep(event.into())));
     let recorded = LoadedHistory::read(events, &reading);
     let recorded = recorded.with_context(|| path.display().to_string())?;

@@ -77,7 +77,7 @@ pub(super) struct TargetArgs {
     /// delayed.
     #[arg(long, value_name = "FILE")]
     latencies: Option<PathBuf>,
-    /// Time that a node process may take to become ready (default: 60s).
+    /// Time that a node process may take to become ready (default: 2m).
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     start_timeout: Option<Nanos>,
     /// The expected outcome: linearizable, promise (whatever theory guarantees), violation, or an anomaly such as

@@ -199,6 +199,9 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
         });
     }
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
+    if real.is_none() {
+        super::room::ensure_for_jobs(args.jobs())?;
+    }
     let calibration =
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;
     let mut suite = Suite::of_folder(args.regressions.as_deref(), &plan.workloads, args.jobs)?;

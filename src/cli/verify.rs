@@ -57,8 +57,9 @@ impl VerifyArgs {
             Some(path) => Ok(path.clone()),
             None if self.history.is_dir() => Ok(self.history.join("certificate.json")),
             None => bail!(
-                "{0}: no certificate; expected `quorate verify {0} CERTIFICATE`, or a run directory",
-                self.history.display()
+                "{0}: no certificate; expected `quorate verify {1} CERTIFICATE`, or a run directory",
+                self.history.display(),
+                crate::escape::shell_path(&self.history)
             ),
         }
     }

@@ -127,7 +127,7 @@ pub(super) fn load(path: &Path) -> Result<File> {
         }
         return Ok(one.parse()?);
     }
-    let text = fs::read_to_string(path).map_err(|error| {
+    let text = crate::text::read(path).map_err(|error| {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let hint = match BuiltIn::named(&stem).first() {
             _ if path.exists() => String::new(),

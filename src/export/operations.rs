@@ -94,7 +94,7 @@ impl<W: Write> OperationsTable<W> {
         let mut exact = Exact::default();
         let mut cell = |name, datum: Option<&Datum>| {
             let mut cell = datum.and_then(text).unwrap_or_default();
-            if !self.is_raw && is_formula(&cell) {
+            if !self.is_raw && crate::escape::is_formula(&cell) {
                 cell.insert(0, '\'');
             }
             exact.of_cell(name, &cell, datum);
@@ -130,12 +130,4 @@ impl<W: Write> OperationsTable<W> {
 
 fn shown(number: Option<impl ToString>) -> String {
     number.map_or_else(String::new, |number| number.to_string())
-}
-
-/// Whether a spreadsheet would take a cell as a formula, which may run a command. A number is none.
-fn is_formula(cell: &str) -> bool {
-    let is_number =
-        cell.ends_with(|last: char| last.is_ascii_digit()) && cell.parse::<f64>().is_ok();
-    (cell.starts_with(['\t', '\r']) || cell.trim_start().starts_with(['=', '+', '-', '@']))
-        && !is_number
 }

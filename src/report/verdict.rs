@@ -1,4 +1,4 @@
-//! The result of a run: `verdict.json`, from which all reports are made. `docs/verdict.md` describes it.
+//! The result of a run: `verdict.json`, from which all reports are made. `docs/run-files.md` describes it.
 
 use std::collections::BTreeMap;
 use std::path::Path;

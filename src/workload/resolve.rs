@@ -290,7 +290,8 @@ fn cluster(
     }
     data_centres::choose(file, &names, &mut config)?;
     let expects_violation = file.get::<String>("expect")?.is_some_and(|Field { value, place }| {
-        let is_named = |expect: Expectation| expect.is_found() && expect.name() == value;
+        let is_named =
+            |expect: Expectation| expect.is_found() && expect.name().eq_ignore_ascii_case(&value);
         matches!(place, Place::File(_)) && Expectation::all().any(is_named)
     });
     let has = |name: &str| file.place(name).is_some();
@@ -404,7 +405,11 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
     let values = match file.get("clients.values")? {
         None if is_only_counter => sizes(default::AMOUNT),
         None => Values::Unique,
-        Some(Field { value: toml::Value::String(word), .. }) if word == "unique" => Values::Unique,
+        Some(Field { value: toml::Value::String(word), .. })
+            if word.eq_ignore_ascii_case("unique") =>
+        {
+            Values::Unique
+        }
         Some(Field { value: toml::Value::Integer(size), place }) => {
             // An old value must differ from a new one. Counters change by up to this number.
             let least = if object == Object::Counter { 1 } else { 2 };

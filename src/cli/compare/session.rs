@@ -19,7 +19,7 @@ use crate::report::{Baseline, Compared, HDR_HEADER, command_entry, hdr_lines};
 pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     let planned = Compared { plan, results: &Results::default(), regressions: None };
     let baseline = args.baseline.as_ref().map(|path| {
-        let text = fs::read_to_string(path).map_err(Error::from);
+        let text = crate::text::read(path).map_err(Error::from);
         let baseline = text
             .and_then(|text| Baseline::parse(&text, args.tolerance, planned).map_err(Error::msg));
         baseline.with_context(|| format!("--baseline {}", path.display()))
