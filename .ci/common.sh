@@ -213,7 +213,7 @@ step_module() {
     MATURIN_PEP517_ARGS="--profile dev" in_shared_target retry "$venv/bin/pip" install './checker/python[test]'
 }
 
-# Tests the bindings and the queries of docs/analysts.md; arguments go to pytest.
+# Tests the bindings and the queries of docs/exporting-histories.md; arguments go to pytest.
 run_pytest() {
     local tests
     for tests in checker/python tests/analysts; do

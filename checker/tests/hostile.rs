@@ -60,11 +60,13 @@ fn nesting_without_brackets_counts_as_nesting() {
         many("{1 "),
         // A backslash begins a character only where a token begins.
         "a\\[".repeat(LENGTH / 6) + "1" + &"]".repeat(LENGTH / 6),
-        // A carriage return ends a comment.
-        ";\r[".repeat(LENGTH / 6) + "1" + &"]".repeat(LENGTH / 6),
     ] {
         is_deep(edn(&value));
     }
+    // A carriage return ends a comment, also in a file whose lines end otherwise.
+    let comments = edn(&(";\r[".repeat(LENGTH / 6) + "1" + &"]".repeat(LENGTH / 6)));
+    let error = read(format!("\n{comments}")).expect_err("read without an error");
+    assert_eq!(error, "line 2: nested deeper than 64; expected flatter values");
     is_deep(many("#_") + &edn("1"));
     is_deep(log(&many("[")));
     is_deep(log(&many("#_")));

@@ -1,4 +1,4 @@
-"""The queries in docs/analysts.md print the documented output."""
+"""The queries in docs/exporting-histories.md print the documented output."""
 
 import contextlib
 import io
@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-TEXT = (ROOT / "docs" / "analysts.md").read_text(encoding="utf-8")
+TEXT = (ROOT / "docs" / "exporting-histories.md").read_text(encoding="utf-8")
 QUERIES = re.findall(r"```python\n(.*?)```\n\n```text\n(.*?)```", TEXT, re.DOTALL)
 
 
@@ -47,7 +47,7 @@ def tables(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 def answer(query: str) -> str:
     out = io.StringIO()
     with contextlib.redirect_stdout(out):
-        exec(compile(query, "docs/analysts.md", "exec"), {})  # noqa: S102
+        exec(compile(query, "docs/exporting-histories.md", "exec"), {})  # noqa: S102
     return out.getvalue()
 
 

@@ -9,10 +9,9 @@ use quorate_checker::text::{DecimalMark, NumberError, Table, column_name, decode
 /// Reads through a buffer of this size, so that characters and line ends are split.
 fn streamed(bytes: &[u8], capacity: usize) -> Vec<u8> {
     let mut text = Vec::new();
-    Decoded::new(BufReader::with_capacity(capacity, bytes))
-        .unwrap()
-        .read_to_end(&mut text)
-        .unwrap();
+    let mut input =
+        Decoded::new(BufReader::with_capacity(capacity, bytes)).expect("it is in memory");
+    input.read_to_end(&mut text).expect("it is text");
     text
 }
 
