@@ -5,7 +5,7 @@ mod lists;
 pub(super) use lists::{Factors, Vocabulary};
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use anyhow::{Context, Error, Result, bail};
@@ -83,7 +83,7 @@ impl Modelled {
 }
 
 /// The path and the text of a file, or of standard input.
-fn read(path: &PathBuf) -> Result<(String, String)> {
+fn read(path: &Path) -> Result<(String, String)> {
     let name = path.display().to_string();
     let text = if name == "-" {
         // A list of settings makes a deployment of the same files several times.
@@ -163,7 +163,7 @@ impl DatabaseArgs {
         Ok(Options {
             discovered: None,
             system: system.map(str::to_owned),
-            files: self.from.iter().map(read).collect::<Result<_>>()?,
+            files: self.from.iter().map(|path| read(path)).collect::<Result<_>>()?,
             only: self.only.clone(),
             replicas: self.rf.clone(),
             settings: self.of("").settings,
