@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use rustc_hash::FxHashMap;
+
 use super::check::split;
 use super::{Model, Operation};
 use crate::call::{Call, Outcome};
@@ -73,8 +75,13 @@ impl<'m, M: Model> CallBuilder<'m, M> {
         }
         let mut keys: Vec<KeyCalls<M::Op>> = Vec::new();
         let mut places: HashMap<Option<String>, usize> = HashMap::new();
+        // Keys are equal if they are printed alike, which is too slow to ask for every operation.
+        let mut seen: FxHashMap<Option<Datum>, usize> = FxHashMap::default();
         for (key, call) in self.done.into_iter().flatten() {
-            let place = *places.entry(key.as_ref().map(Datum::to_string)).or_insert(keys.len());
+            let place = seen.get(&key).copied().unwrap_or_else(|| {
+                let place = *places.entry(key.as_ref().map(Datum::to_string)).or_insert(keys.len());
+                *seen.entry(key.clone()).or_insert(place)
+            });
             if place == keys.len() {
                 keys.push((key, Vec::new()));
             }

@@ -358,9 +358,12 @@ impl<'s, R: BufRead> Parser<'s, R> {
 }
 
 /// Whether an atom ends before this byte.
+#[inline]
 fn is_boundary(byte: u8) -> bool {
-    matches!(byte, b',' | b';' | b'"' | b'(' | b')' | b'[' | b']' | b'{' | b'}')
-        || byte.is_ascii_whitespace()
+    // Most bytes of an atom are letters.
+    !byte.is_ascii_lowercase()
+        && (matches!(byte, b',' | b';' | b'"' | b'(' | b')' | b'[' | b']' | b'{' | b'}')
+            || byte.is_ascii_whitespace())
 }
 
 /// Parses a number of any size and kind: `-7`, `8N`, `1.5e3`, `2.50M`, `1/3`, `0x1f`.

@@ -40,9 +40,15 @@ impl<'b> Rest<'b> {
         let mut fields = Vec::with_capacity(Event::FIELDS.len());
         while !self.closes(b'}')? {
             let name = self.until(is_boundary)?.strip_prefix(b":")?;
-            let name = match Event::FIELDS.iter().find(|usual| usual.as_bytes() == name) {
-                Some(usual) => Cow::Borrowed(*usual),
-                None => Cow::Owned(str::from_utf8(name).ok()?.to_owned()),
+            let name = match name {
+                b"process" => Cow::Borrowed("process"),
+                b"type" => Cow::Borrowed("type"),
+                b"f" => Cow::Borrowed("f"),
+                b"key" => Cow::Borrowed("key"),
+                b"value" => Cow::Borrowed("value"),
+                b"index" => Cow::Borrowed("index"),
+                b"time" => Cow::Borrowed("time"),
+                other => Cow::Owned(str::from_utf8(other).ok()?.to_owned()),
             };
             fields.push((name, self.value(0)?));
         }
@@ -53,8 +59,8 @@ impl<'b> Rest<'b> {
         match self.peek()? {
             b'"' => {
                 self.0 = &self.0[1..];
-                let text = self.until(|byte| matches!(byte, b'"' | b'\\' | b'\n'))?;
-                self.0 = self.0.strip_prefix(b"\"")?;
+                let (text, rest) = self.0.split_at(memchr::memchr3(b'"', b'\\', b'\n', self.0)?);
+                self.0 = rest.strip_prefix(b"\"")?;
                 Some(Datum::text(str::from_utf8(text).ok()?))
             }
             b'[' if depth < DEPTH_MAX => {
