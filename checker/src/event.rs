@@ -259,7 +259,12 @@ fn kind_of(line: u64, datum: &Datum) -> Result<EventKind, ReadError> {
             line,
             "type",
             format!("found {}", datum.brief()),
-            "invoke, ok, fail or info",
+            match datum.as_name().map(str::to_ascii_lowercase).as_deref() {
+                Some("timeout" | "error" | "unknown") => {
+                    "info if the operation may have taken effect, as after a timeout, or else fail"
+                }
+                _ => "invoke, ok, fail or info",
+            },
         )
     })
 }

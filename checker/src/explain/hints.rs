@@ -31,6 +31,16 @@ pub(super) fn unwritten_register(
     value: &Value,
     is_first: bool,
 ) -> Option<String> {
+    if let Value::Text(text) = value {
+        if ["nan", "none", "null", "nil", "(nil)"].contains(&&*text.to_ascii_lowercase()) {
+            return Some(format!("If {value} means that the key is absent, record null instead."));
+        }
+        if text.starts_with("b'") && text.ends_with('\'') {
+            return Some(
+                "This looks like Python's bytes: decode them before they are recorded.".to_owned(),
+            );
+        }
+    }
     let hint = unwritten(None, value, is_first);
     match (hint, key) {
         (Some(hint), Some(_)) if *value != Value::Nil => {

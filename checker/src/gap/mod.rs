@@ -20,6 +20,9 @@ pub use stored::StoredGaps;
 use times::OtherTimes;
 use unlisted::Unlisted;
 
+/// The field by which a reader marks a history whose times do not order its operations.
+pub(crate) const COARSE_CLOCK: &str = "coarse-clock";
+
 /// A gap in the evidence, displayed as a clause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", content = "details", rename_all = "kebab-case")]
@@ -272,6 +275,7 @@ pub(crate) struct Inspector {
     other_times: OtherTimes,
     fields: Fields,
     unlisted: Unlisted,
+    is_coarse: bool,
     /// The numbers of operations that succeeded, and of those that completed.
     ok: u64,
     completed: u64,
@@ -293,6 +297,9 @@ impl Inspector {
         self.other_times.see(entry);
         self.fields.see(entry);
         self.unlisted.see(entry);
+        if let Entry::Whole(event) = entry {
+            self.is_coarse |= event.extra(COARSE_CLOCK).is_some();
+        }
         if self.ok < OK_FEW && entry.process() != Process::Nemesis {
             self.ok += u64::from(entry.kind() == EventKind::Ok);
             self.completed += u64::from(entry.kind() != EventKind::Invoke);
@@ -304,6 +311,9 @@ impl Inspector {
         let failed = (1..OK_FEW).contains(&ok) && ok * OK_FEW < all;
         let fields = self.fields.gap().or_else(|| self.unlisted.gap());
         let times = self.clock.gap().or_else(|| self.other_times.gap());
+        let coarse = "the clock is too coarse: most operations begin and end at the same time as others; \
+                      record finer times";
+        let times = times.or_else(|| self.is_coarse.then(|| Gap::Untested(coarse.to_owned())));
         [fields, times, failed.then_some(Gap::MostlyFailed { ok, all })].into_iter().flatten()
     }
 }

@@ -20,6 +20,7 @@ mod json;
 mod keyed;
 mod options;
 mod order;
+mod outcomes;
 mod plume;
 mod porcupine;
 mod processes;

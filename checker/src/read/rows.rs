@@ -1,27 +1,25 @@
 //! Histories with one record for each operation, which has its start and its end.
 
-use std::borrow::Cow;
+use rustc_hash::FxHashSet;
 
 use super::exact::Exact;
 use super::order::{Operation, in_order};
+use super::outcomes::Outcomes;
 use super::processes::Processes;
 use super::times::{Moment, Times};
-use crate::datum::{Datum, brief};
+use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process};
 use crate::field::{self, Fields};
+use crate::gap::COARSE_CLOCK;
 use crate::plain::Entry;
 
 pub(super) const STARTS: [&str; 3] = ["start", "start_time", "call_ns"];
 pub(super) const ENDS: [&str; 3] = ["end", "end_time", "return_ns"];
-pub(super) const STATUSES: [&str; 6] = ["type", "status", "outcome", "ok", "success", "succeeded"];
-/// Fields that are only set if an operation went wrong.
-const ERRORS: [&str; 3] = ["error", "err", "exception"];
-/// The same, if they are true.
-const FLAGS: [&str; 3] = ["failed", "timeout", "timed_out"];
-/// Words for an outcome that do not say whether the operation took effect.
-const UNCERTAIN: [&str; 6] = ["failed", "failure", "error", "err", "exception", "false"];
 
+/// What people call the result of a read.
+const RESULTS: [&str; 7] =
+    ["result", "actual", "got", "returned", "output", "response", "read_value"];
 /// Functions whose value is their result.
 const WITHOUT_ARGUMENT: [&str; 7] = ["read", "get", "dequeue", "pop", "poll", "drain", "generate"];
 /// Functions whose result only says whether they succeeded.
@@ -37,11 +35,7 @@ pub(super) struct Rows {
     operations: Vec<Operation>,
     /// The names in the first record.
     first_names: Vec<String>,
-    /// The first line with the status ok, and the first that counts as ok for lack of a status.
-    said_ok: Option<u64>,
-    assumed_ok: Option<u64>,
-    /// The lines of the operations that count as unknown although they do not say so.
-    uncertain: Vec<u64>,
+    outcomes: Outcomes,
     /// Whether positions give the order, as in the tables of `quorate convert`.
     has_positions: bool,
 }
@@ -63,7 +57,7 @@ impl Rows {
         let argument = argument.or_else(|| field::take(&mut fields, "argument"));
         join_cas(&mut fields);
         let span = self.span(line, &mut fields, times)?;
-        let kind = self.outcome(line, &mut fields, span.end.is_some())?;
+        let kind = self.outcomes.take(line, &mut fields, span.end.is_some())?;
         let end = match span.end {
             Some(end) if end.units < span.start.units && kind != EventKind::Info => {
                 let expected = "an end from `start` on, by the same clock; none if it never ended";
@@ -166,30 +160,6 @@ impl Rows {
         Ok(Span { start: start.ok_or_else(missing)?, end, times })
     }
 
-    /// Takes the status from a record.
-    fn outcome(
-        &mut self,
-        line: u64,
-        fields: &mut Fields<'_>,
-        has_end: bool,
-    ) -> Result<EventKind, ReadError> {
-        let status = STATUSES.iter().find_map(|name| field::take(fields, name));
-        let status = status.filter(|status| *status != Datum::Nil && status.as_name() != Some(""));
-        let kind = match &status {
-            Some(status) => kind_of(line, status)?,
-            None if has_failed(line, fields)? => None,
-            None => Some(EventKind::Ok),
-        };
-        let kind = kind.filter(|kind| has_end || *kind == EventKind::Info);
-        match (kind, status) {
-            (None, _) => self.uncertain.push(line),
-            (Some(EventKind::Ok), Some(_)) => _ = self.said_ok.get_or_insert(line),
-            (Some(EventKind::Ok), None) => _ = self.assumed_ok.get_or_insert(line),
-            _ => {}
-        }
-        Ok(kind.unwrap_or(EventKind::Info))
-    }
-
     /// Appends the events of all operations, in the order of their times. Returns notes on how they were read.
     pub(super) fn finish(
         mut self,
@@ -209,23 +179,15 @@ impl Rows {
         }
         let mut notes =
             vec!["each row is an operation, so all were held in memory to sort them".into()];
-        if let Some(line) = self.uncertain.first() {
-            notes.push(format!(
-                "operations without an end, or with an error but not the status `fail`, may have taken \
-                 effect and count as `info`: {}, the first in line {line}",
-                self.uncertain.len()
-            ));
-        }
+        notes.extend(self.outcomes.note());
+        self.mark_coarse_clock();
         notes.extend(in_order(self.operations, entries));
         Ok(notes)
     }
 
     /// Refuses operations that could be read in two ways.
     fn check_meaning(&self) -> Result<(), ReadError> {
-        if let (Some(said), Some(assumed)) = (self.said_ok, self.assumed_ok) {
-            let expected = format!("ok, fail or info, since line {said} has the status ok");
-            return Err(ReadError::field(assumed, "type", "missing", expected));
-        }
+        self.outcomes.check()?;
         let Some(first) = self.operations.first().map(|first| first.invocation.line) else {
             return Ok(());
         };
@@ -233,8 +195,13 @@ impl Rows {
             return Ok(());
         }
         if self.operations.iter().all(|operation| operation.end.is_none()) {
-            return Err(self.missing(first, "end", "the time of the return in some operation"));
+            return Err(self.missing(
+                first,
+                "end",
+                "the time of the return in some operation (start plus duration)",
+            ));
         }
+        self.check_results()?;
         // Jepsen's tuples: a read without an argument does not show whether the pair is a key and a value.
         let done = self.operations.iter().map(|operation| &*operation.completion);
         let mut done = done.filter(|event| event.kind == EventKind::Ok);
@@ -246,6 +213,48 @@ impl Rows {
             return Err(ReadError::field(first, "key", problem, "the key in a field of its own"));
         }
         Ok(())
+    }
+
+    /// Refuses reads that have another written value in a field such as `result`: `value` may be what was expected.
+    fn check_results(&self) -> Result<(), ReadError> {
+        let done = self.operations.iter().map(|operation| &*operation.completion);
+        let (reads, others): (Vec<_>, Vec<_>) =
+            done.partition(|it| is_one_of(&it.f, &["read", "get"]));
+        let written: FxHashSet<&Datum> = others.iter().map(|event| &event.value).collect();
+        for read in
+            reads.iter().filter(|read| read.kind == EventKind::Ok && read.value != Datum::Nil)
+        {
+            let mut results = read.extra.iter().filter(|(name, _)| is_one_of(name, &RESULTS));
+            let differs = |result: &Datum| {
+                ![&read.value, &Datum::Nil].contains(&result) && written.contains(result)
+            };
+            if let Some((name, result)) = results.find(|(_, result)| differs(result)) {
+                let problem =
+                    format!("found {}, but `{name}` is {}", read.value.brief(), result.brief());
+                let expected =
+                    format!("--field value={name} if that is what was read; else no such field");
+                return Err(ReadError::field(read.line, "value", problem, expected));
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes in the first event if most operations begin and end in a moment in which another one does so, too. Their
+    /// order is unknown, so nearly any results would pass.
+    fn mark_coarse_clock(&mut self) {
+        let instant = self
+            .operations
+            .iter()
+            .filter(|it| it.end.is_some_and(|end| end.units == it.start.units));
+        let mut moments: Vec<i128> = instant.map(|operation| operation.start.units).collect();
+        moments.sort_unstable();
+        let tied: usize =
+            moments.chunk_by(PartialEq::eq).map(<[_]>::len).filter(|count| *count > 1).sum();
+        let all = self.operations.len();
+        let first = self.operations.iter_mut().find(|it| it.invocation.process != Process::Nemesis);
+        if let Some(first) = first.filter(|_| 2 * tied > all) {
+            first.invocation.extra.push((COARSE_CLOCK.into(), Datum::Bool(true)));
+        }
     }
 
     /// Unknown fields are on completions. Copies those to the invocations that belong there, or that may be keys: gaps
@@ -274,49 +283,6 @@ struct Span {
 
 pub(super) fn is_one_of(word: &str, words: &[&str]) -> bool {
     words.iter().any(|other| other.eq_ignore_ascii_case(word))
-}
-
-/// The outcome that a status names; `None` if it says that something went wrong, but not whether it had an effect.
-fn kind_of(line: u64, status: &Datum) -> Result<Option<EventKind>, ReadError> {
-    let word = status.as_function().map_or_else(|| Cow::Owned(status.to_string()), Cow::Borrowed);
-    match &*word.trim().to_ascii_lowercase() {
-        "ok" | "success" | "succeeded" | "true" => Ok(Some(EventKind::Ok)),
-        "fail" => Ok(Some(EventKind::Fail)),
-        "info" | "unknown" | "timeout" | "pending" => Ok(Some(EventKind::Info)),
-        word if UNCERTAIN.contains(&word) => Ok(None),
-        _ => Err(ReadError::field(
-            line,
-            "type",
-            format!("found {} as the status of an operation with a start", status.brief()),
-            "ok, fail or info; --field f=NAME if that field has the function",
-        )),
-    }
-}
-
-/// Whether a record without a status shows that its operation went wrong.
-fn has_failed(line: u64, fields: &Fields<'_>) -> Result<bool, ReadError> {
-    let is_among = |name: &str, names: &[&str]| names.iter().any(|it| field::is_same(it, name));
-    let is_set = |datum: &Datum| {
-        !matches!(datum, Datum::Nil | Datum::Bool(false) | Datum::Int(0))
-            && datum.as_name() != Some("")
-    };
-    let mut others = fields.iter().filter(|(name, _)| !Event::FIELDS.contains(&&**name));
-    if others.clone().any(|(name, datum)| {
-        is_among(name, &ERRORS) && is_set(datum)
-            || is_among(name, &FLAGS) && *datum == Datum::Bool(true)
-    }) {
-        return Ok(true);
-    }
-    let is_failure = |word| is_one_of(word, &["fail", "failed", "failure", "error", "timeout"]);
-    match others.find(|(_, datum)| datum.as_function().is_some_and(is_failure)) {
-        None => Ok(false),
-        Some((name, datum)) => Err(ReadError::field(
-            line,
-            "type",
-            format!("missing, and `{}` is {}", brief(name), datum.brief()),
-            format!("ok, fail or info, or --field type={} if that is the status", brief(name)),
-        )),
-    }
 }
 
 /// Makes the pair of a compare-and-set from the fields `expected` and `value`.

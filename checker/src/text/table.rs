@@ -80,7 +80,7 @@ impl<R: BufRead> Table<R> {
             return Ok(Self { input, parser, delimiter, header, line, is_cut: false });
         }
         let (line, text) = above.first().map_or((1, ""), |(line, text)| (*line, text.trim()));
-        Err(ReadError::new(line, format!("found `{}`", brief(text)), ""))
+        Err(ReadError::new(line, format!("found `{}`", brief(&text.replace('\t', " "))), ""))
     }
 
     /// The names of the columns, as they are written.

@@ -230,6 +230,58 @@ fn rows_have_outcomes_arguments_and_the_order_of_their_process() {
 }
 
 #[test]
+fn a_read_that_went_wrong_is_never_taken_as_a_read_of_null() {
+    let log = |name: &str, good: &str, bad: &str| {
+        format!("f,value,start,end,{name}\nset,1,1,2,{good}\nget,1,3,4,{good}\nget,,5,6,{bad}\n")
+    };
+    for (name, good, bad) in [
+        ("error_message", "", "reset by peer"),
+        ("errMsg", "-", "reset"),
+        ("is_error", "False", "True"),
+        ("exc", "NaN", "TimeoutError"),
+        ("timed_out", "0", "1"),
+        ("ok", "1", "0"),
+        ("status", "200", "503"),
+    ] {
+        assert_eq!(checked(&log(name, good, bad)).1, Verdict::Valid, "{name}");
+        assert_eq!(checked(&log(name, good, good)).1, Verdict::Invalid, "{name}");
+    }
+    for (name, good, bad, expected) in [
+        ("status_code", "200", "503", "--field type=status_code"),
+        ("rc", "0", "1", "--field error=rc"),
+        ("error", "", "key not found", "a read that found nothing"),
+        ("status", "200", "404", "a read that found nothing"),
+    ] {
+        let error = load(&log(name, good, bad), &[], "").err().expect(name);
+        assert!(error.starts_with("line 4:") && error.contains(expected), "{error}");
+    }
+    assert_eq!(verdict(&load(&log("rc", "0", "1"), &["error=rc"], "").unwrap()), Verdict::Valid);
+    assert_eq!(checked(&log("server", "a", "b")).1, Verdict::Invalid);
+}
+
+#[test]
+fn rows_that_could_hide_a_stale_read_do_not_pass() {
+    let rows = |times: [&str; 3]| {
+        let [a, b, c] = times;
+        load(
+            &format!("process,f,value,start,end\n0,set,1,{a}\n0,set,2,{b}\n0,get,2,{c}\n"),
+            &[],
+            "",
+        )
+    };
+    let caveat = rows(["7,7", "7,7", "7,7"]).unwrap().caveat.expect("a gap").to_string();
+    assert!(caveat.starts_with("the clock is too coarse"), "{caveat}");
+    assert!(rows(["7,7", "8,8", "9,9"]).unwrap().caveat.is_none());
+    let both = "f,value,result,start,end\nset,1,OK,1,2\nset,2,OK,3,4\nget,2,1,5,6\n";
+    assert!(load(both, &[], "").err().expect("two results").contains("--field value=result"));
+    for (read, expected) in [("NaN", "record null"), ("b'1'", "Python's bytes")] {
+        assert!(
+            hint(&format!("f,value,start,end\nset,1,1,2\nget,{read},3,4\n"), "").contains(expected)
+        );
+    }
+}
+
+#[test]
 fn what_is_ambiguous_is_refused_with_its_cause() {
     let client = "{\"client\":0,\"type\":\"invoke\",\"f\":\"read\"}\n{\"client\":1,\"type\":\"invoke\",\"f\":\"read\"}";
     let cases: [(&str, &[&str]); 21] = [
@@ -264,7 +316,7 @@ fn what_is_ambiguous_is_refused_with_its_cause() {
         --field process=client and --field process=f name the same field; expected one of them
         --field does not apply to the format jepsen-log; expected JSON, EDN or CSV; see --format
         line 2: field `f`: missing; found `process`, `op`, `start`, `end`; expected the name of the function, such as read, or --field f=op if it has another name
-        line 2: field `end`: missing; found `process`, `f`, `start`, `finish`; expected the time of the return in some operation, or --field end=finish if it has another name
+        line 2: field `end`: missing; found `process`, `f`, `start`, `finish`; expected the time of the return in some operation (start plus duration), or --field end=finish if it has another name
         line 2: field `end`: before the start; expected an end from `start` on, by the same clock; none if it never ended
         line 2: field `end`: found a date without an offset from UTC; expected a date with an offset from UTC, as in line 2: otherwise their order is unknown
         line 3: the file is truncated; expected all operations of a history
