@@ -31,8 +31,11 @@ fn five_nights_of_simulated_mutants() {
     let shell = Shell::new();
     let set_bugs = |[first, second]: [bool; 2]| {
         // A cluster has one mutant at most.
-        shell.write("a.toml", if first { BUG } else { "" });
-        shell.write("b.toml", if second { "[cluster]\nmutant = \"first-write-only\"" } else { "" });
+        shell.write("a.toml", if first { BUG } else { "[cluster]" });
+        shell.write(
+            "b.toml",
+            if second { "[cluster]\nmutant = \"first-write-only\"" } else { "[cluster]" },
+        );
     };
     set_bugs([false; 2]);
     play(&shell, ("a.toml b.toml --ops 200", 12), "--against a.toml", |bugs| {
@@ -127,7 +130,7 @@ fn only_what_is_listed_is_accepted_and_only_within_its_limits() {
             "{NIGHT} --runs 1000000 --seed-from 1 --time-limit 300ms --known known.toml"
         ))
         .ends(2);
-    shell.write("w.toml", "");
+    shell.write("w.toml", "[cluster]");
     shell.quorate(&format!("{NIGHT} --runs 4 --seed-from 1")).ends(0);
     shell.write("w.toml", BUG);
     let result = shell.quorate(&format!("{NIGHT} --runs 4 --seed-from 1 --json")).ends(1).json();
@@ -140,7 +143,7 @@ fn the_next_night_reports_what_a_killed_one_found() {
     let (_, rows) = killed(&shell, &format!("{NIGHT} --label old --seed-from 1 --jobs 1"));
     assert!(rows.contains("new-old-inversion"), "{rows}");
     assert!(shell.quorate("report nights").ends(0).out.contains(ID));
-    shell.write("w.toml", "");
+    shell.write("w.toml", "[cluster]");
     let night = format!("{NIGHT} --runs 4 --seed-from 1 --label new --json");
     assert_eq!(ids(&shell.quorate(&night).ends(1).json()), [ID]);
     let summary: Value =
@@ -196,7 +199,7 @@ fn shards_become_one_night_however_often_they_are_merged() {
     }
     assert_eq!(read(&shell, stores(&shell)[0].join("rows.jsonl")).lines().count(), 6);
     // The first shard runs the regression tests, and the merge has their results.
-    shell.write("w.toml", "");
+    shell.write("w.toml", "[cluster]");
     for shard in 1..=2 {
         shell
             .quorate(&format!(
@@ -211,7 +214,7 @@ fn shards_become_one_night_however_often_they_are_merged() {
 #[test]
 fn pruning_takes_passed_runs_first_and_never_a_finding() {
     let shell = with_bug();
-    shell.write("good.toml", "");
+    shell.write("good.toml", "[cluster]");
     let night = |limit: &str| {
         shell
             .quorate(&format!(

@@ -1,7 +1,8 @@
 //! Histories of a string store in which each key may have lost an append. They differ in how hard the loss is to prove.
 //!
 //! Several clients append to one string concurrently, and a later read misses one part. To refute such a history, a
-//! search has to try every order of the appends: six for three appends, nearly five hundred million for twelve.
+//! search has to try every order of the appends: six for three appends, nearly five hundred million for twelve. Only
+//! a search can refute it, since the string begins with `aaa`, which earlier appends can make in several ways.
 
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -23,6 +24,9 @@ pub(crate) fn history(seed: u64, keys: &[(usize, bool)]) -> String {
         );
     };
     for (key, (clients, is_lost)) in keys.iter().enumerate() {
+        for (kind, value) in [("invoke", "a"), ("ok", "a"), ("invoke", "aa"), ("ok", "aa")] {
+            line(0, kind, "append", key, &format!("\"{value}\""));
+        }
         let mut order: Vec<usize> = (0..*clients).collect();
         let part = |client: &usize| format!("({client})");
         order.shuffle(&mut rng);
@@ -38,7 +42,7 @@ pub(crate) fn history(seed: u64, keys: &[(usize, bool)]) -> String {
         }
         let found: String = order.iter().map(part).collect();
         line(0, "invoke", "get", key, "null");
-        line(0, "ok", "get", key, &format!("\"{found}\""));
+        line(0, "ok", "get", key, &format!("\"aaa{found}\""));
     }
     out
 }

@@ -79,7 +79,7 @@ fn calibration_counts_only_the_bugs_that_show() {
 #[test]
 fn what_does_not_apply_is_refused_before_any_run() {
     let shell = prepared("\"");
-    shell.write("sim.toml", "");
+    shell.write("sim.toml", "[cluster]");
     shell.write("http.toml", "[http]\nstart = \"x\"");
     shell.write("url.toml", "[system]\nurl = \"etcd://127.0.0.1\"");
     for (command, problem) in [
@@ -153,7 +153,7 @@ fn runs_that_an_accepted_crash_has_ended_are_no_passes() {
     let result = shell.quorate(&format!("{night} --known known.toml")).ends(2).json();
     assert_eq!(result["findings"][0]["status"], "known", "{result:#}");
     // A simulated cluster of the same name cannot show that the program is fixed.
-    shell.write("w.toml", "");
+    shell.write("w.toml", "[cluster]");
     assert!(
         shell
             .quorate("regress nights --against w.toml")

@@ -233,8 +233,8 @@ fn invalid_data_centres_are_rejected() {
         ("protocol = \"lww\"\nread_level = \"QUORUM\"", "expected a field `data_centres` as well"),
         ("data_centres = { a = 3 }\nread_level = \"QUORUM\"", "has no effect with protocol abd"),
         (
-            "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"quorum\"",
-            "found \"quorum\"; expected ONE, TWO",
+            "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"quorom\"",
+            "found \"quorom\"; expected ONE, TWO",
         ),
         (
             "protocol = \"lww\"\ndata_centres = { a = 3 }\nread_level = \"QUORUM\"\nw = 2",
