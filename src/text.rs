@@ -66,6 +66,31 @@ pub(crate) fn warn_of_near_duplicates<'a>(kind: &str, names: impl IntoIterator<I
     }
 }
 
+/// The likely cause of an error in TOML, to follow its message; empty if there is none.
+pub(crate) fn toml_hint(toml: &str, error: &toml::de::Error) -> &'static str {
+    let Some(before) = error.span().and_then(|span| toml.get(..span.start)) else { return "" };
+    let rest = &toml[before.rfind('\n').map_or(0, |end| end + 1)..];
+    let line = rest.lines().next().unwrap_or_default().trim();
+    let value = line.split_once('=').map_or("", |(_, value)| value.trim());
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    if value.starts_with(['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}']) {
+        "; write straight quotes"
+    } else if value
+        .split_once(',')
+        .is_some_and(|(whole, fraction)| is_digits(whole) && is_digits(fraction))
+    {
+        "; write a decimal point"
+    } else if value.starts_with('"') && value.get(2..4) == Some(":\\") {
+        "; put a path with backslashes into single quotes"
+    } else if line.starts_with('[') && error.message().contains("expected a sequence") {
+        "; a table that may be repeated has two brackets, as in [[name]]"
+    } else if line.contains('\u{a0}') {
+        "; the line has a no-break space"
+    } else {
+        ""
+    }
+}
+
 /// TOML with the names of its tables and fields in lower case, and every position unchanged. The keys that users
 /// choose, such as the names of data centres, stay as they are.
 pub(crate) fn with_lower_case_keys(toml: &str) -> String {
@@ -126,6 +151,21 @@ mod tests {
         let text =
             "NAME = 'A'\n[Settings]\nX = 1\n[[Nodes]]\nRF = { DC1 = 3 }\n[[Nodes]]\nRack = 'R'\n";
         assert_eq!(with_lower_case_keys(text), lowered);
+    }
+
+    #[test]
+    fn common_mistakes_in_toml_are_named() {
+        for (line, expected) in [
+            ("a = \u{201c}b\u{201d}", "straight quotes"),
+            ("a = 0,1", "decimal point"),
+            (r#"a = "C:\Users""#, "single quotes"),
+            ("[a]", "two brackets"),
+            ("a\u{a0}= []", "no-break space"),
+        ] {
+            let text = format!("# first\n{line}\n");
+            let error = toml::from_str::<BTreeMap<String, Vec<u8>>>(&text).unwrap_err();
+            assert!(toml_hint(&text, &error).contains(expected), "{line}: {error}");
+        }
     }
 
     #[test]

@@ -33,7 +33,12 @@ pub(super) fn apply(
     };
     let unknown = data_centres.iter().find(|zone| !is_of_nodes && !measured.knows(&zone.name));
     if let Some(zone) = unknown.filter(|_| measured.has_names()) {
-        bail!("{}: has no times for the data centre {}", path.display(), zone.name);
+        let known = some_of(&measured.names());
+        bail!(
+            "{}: has no times for the data centre {}, only for {known}",
+            path.display(),
+            zone.name
+        );
     }
     // The table may be about data centres instead of nodes.
     let names: Vec<String> = (0..workload.node_names.len()).map(data_centre).collect();

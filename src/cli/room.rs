@@ -37,6 +37,21 @@ pub(super) fn ensure_for_run(workload: &Workload, seed: Seed, world: WorldKind) 
     if workload.script.is_some() || !is_too_large(&Extent::at_most(workload)) {
         return Ok(());
     }
+    // The first operations of all clients are in flight together, so not even a sample would fit.
+    let first = Extent { ops: workload.clients.ops.min(workload.clients.count.into()), time: 0 };
+    if world == WorldKind::Sim
+        && workload.clients.pace.is_none()
+        && first.ops > 1000
+        && is_too_large(&first)
+    {
+        bail!(
+            "{} of {} need {} of memory, but {limit} leaves room for {}; expected fewer --clients",
+            counted(first.ops, "client"),
+            counted(workload.config.n.into(), "node"),
+            show_bytes(first.bytes(workload)),
+            show_bytes(limit.room()),
+        );
+    }
     let expected = match world {
         WorldKind::Sim => Extent::by_sample(workload, seed),
         _ => Extent::by_rate(workload),
@@ -117,7 +132,7 @@ impl<R> Guarded<R> {
 
     #[cold]
     fn measure(&mut self) -> io::Result<()> {
-        const STREAM: &str = "`quorate check --stream`, which checks registers in little memory";
+        const STREAM: &str = "`quorate check --stream`, which checks registers in little memory unless each row is a whole operation";
         let refuse = |problem| Err(io::Error::new(io::ErrorKind::OutOfMemory, problem));
         let (memory, budget) = (Memory::now(), READING_BYTES_MAX.load(Relaxed));
         let copies = |held: u64| COPIES * self.pending.load(Relaxed).min(held);

@@ -50,8 +50,10 @@ pub(super) fn read(path: &str, text: &str) -> Result<Deployment, String> {
         let line = text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1;
         format!("{path}:{line}: {problem}")
     };
-    let file: File = toml::from_str(text)
-        .map_err(|error| at(error.span().map_or(0, |span| span.start), error.message()))?;
+    let file: File = toml::from_str(text).map_err(|error| {
+        let problem = format!("{}{}", error.message(), crate::text::toml_hint(text, &error));
+        at(error.span().map_or(0, |span| span.start), &problem)
+    })?;
     if let Some(version) = file.version.filter(|version| *version.get_ref() != VERSION) {
         let problem = format!(
             "found version {}; expected {VERSION}, or a later release of Quorate",
@@ -140,8 +142,10 @@ fn add(topology: &mut Topology, table: &Table) -> Result<(), String> {
 
 fn dataset(data: &Data, common: &Dataset, topology: &Topology) -> Result<Dataset, String> {
     let own = settings("", &data.settings);
-    let inherited =
-        common.settings.iter().filter(|(name, _)| own.iter().all(|(other, _)| other != name));
+    let inherited = common
+        .settings
+        .iter()
+        .filter(|(name, _)| own.iter().all(|(other, _)| !other.eq_ignore_ascii_case(name)));
     let mut replicas = data.rf.as_ref().map(replication).transpose()?;
     let index = |name: &String| {
         let found = topology.nodes.iter().position(|node| node.name == *name);

@@ -67,7 +67,7 @@ impl LatencyMatrix {
     }
 
     /// The names of all nodes or zones, sorted.
-    fn names(&self) -> Vec<&str> {
+    pub(crate) fn names(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.spellings.values().map(String::as_str).collect();
         names.sort_unstable();
         names

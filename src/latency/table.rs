@@ -13,7 +13,7 @@ const WAYS: f64 = 2.0;
 /// The longest round-trip time accepted, in nanoseconds.
 const LONGEST: f64 = 3.6e12;
 const FORMS: &str = "a header `rtt_ms` (times of any link), `from,to,rtt_ms` (times per link), or \
-                     `rtt_ms,ZONE,ZONE,…` (a row of times per zone); the units _us, _ns and _s work as well";
+                     `rtt_ms,ZONE,ZONE,…` (a matrix, with rtt_ms in its corner); the units _us, _ns and _s work as well";
 const FROM: [&str; 4] = ["from", "source", "src", "origin"];
 const TO: [&str; 5] = ["to", "destination", "dest", "dst", "target"];
 /// What spreadsheets call a row or column that is computed from the others.

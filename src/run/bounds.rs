@@ -21,6 +21,9 @@ mod bytes {
     pub(super) const OTHER_OPERATION: u64 = 1500;
     pub(super) const KEY: u64 = 4000;
     pub(super) const FAULT: u64 = 8000;
+    /// All clients may have messages to all nodes in flight.
+    pub(super) const CLIENT_AND_NODE: u64 = 150;
+    pub(super) const CLIENT: u64 = 1000;
 }
 
 /// How far a run gets.
@@ -90,7 +93,10 @@ impl Extent {
         };
         let keys = self.ops.min(u64::from(settings.keys) + retired);
         let faults = self.faults(workload).saturating_mul(bytes::FAULT);
-        faults.saturating_add(bytes::ALWAYS + self.ops * each + keys * bytes::KEY)
+        let clients = self.ops.min(workload.clients.count.into());
+        let clients =
+            clients * (bytes::CLIENT + u64::from(workload.config.n) * bytes::CLIENT_AND_NODE);
+        faults.saturating_add(bytes::ALWAYS + self.ops * each + keys * bytes::KEY + clients)
     }
 }
 

@@ -51,7 +51,9 @@ impl File {
     /// Parses the text of a workload file. `path` is used only in errors.
     pub fn parse(path: &Path, text: &str) -> Result<Self, WorkloadError> {
         let file = Self::parse_exactly(path, &crate::text::with_lower_case_keys(text))?;
-        if file.fields.is_empty() && file.nemesis.is_empty() && !path.as_os_str().is_empty() {
+        let is_empty =
+            text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with('#'));
+        if is_empty && !path.as_os_str().is_empty() {
             let path = path.display();
             crate::text::warn_once(&format!(
                 "{path} has no settings: whatever no option gives is the default"
@@ -64,7 +66,7 @@ impl File {
         let source = Source { path: path.to_owned(), text: text.to_owned() };
         let wrong = |error: toml::de::Error| WorkloadError {
             place: source.place(error.span()),
-            problem: in_plain_words(error.message()),
+            problem: in_plain_words(error.message()) + crate::text::toml_hint(text, &error),
         };
         let raw: RawWorkload = toml::from_str(text).map_err(wrong)?;
         let links = if raw.network.contains_key("links") {
