@@ -58,10 +58,11 @@ fn near_duplicates<'a>(names: impl IntoIterator<Item = &'a str>) -> Option<(&'a 
 }
 
 /// Warns of zones whose names differ only in letter case. They stay apart, as they do in the databases.
-pub(crate) fn warn_of_near_duplicates<'a>(kind: &str, names: impl IntoIterator<Item = &'a str>) {
+pub(crate) fn warn_of_near_duplicates<'a>(names: impl IntoIterator<Item = &'a str>) {
     if let Some((one, other)) = near_duplicates(names) {
+        let (one, other) = (one.min(other), one.max(other));
         warn_once(&format!(
-            "`{one}` and `{other}` look alike, but count as two {kind}; give them the same spelling and letter case if they are one"
+            "`{one}` and `{other}` look alike, but count as two zones; give them the same spelling and letter case if they are one"
         ));
     }
 }

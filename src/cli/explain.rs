@@ -415,7 +415,7 @@ fn zones(given: &[String], names: &Names) -> Result<Vec<Zone>> {
         Ok(Zone { name: name.to_owned(), nodes })
     };
     let zones: Vec<Zone> = given.iter().map(zone).collect::<Result<_>>()?;
-    crate::text::warn_of_near_duplicates("zones", zones.iter().map(|zone| zone.name.as_str()));
+    crate::text::warn_of_near_duplicates(zones.iter().map(|zone| zone.name.as_str()));
     Ok(zones)
 }
 

@@ -167,9 +167,8 @@ impl Topology {
         if names.iter().any(|name| name.is_empty()) {
             return Err("a node has no name; expected one".to_owned());
         }
-        for (domain, kind) in [(Domain::Region, "regions"), (Domain::Rack, "racks")] {
+        for domain in [Domain::Region, Domain::Rack] {
             crate::text::warn_of_near_duplicates(
-                kind,
                 self.zones(domain).names.iter().map(String::as_str),
             );
         }

@@ -87,7 +87,7 @@ pub(super) fn choose(
 fn zones(raw: &Raw, names: &[String]) -> Result<Vec<Zone>, String> {
     let mut zones: Vec<Zone> = Vec::new();
     let mut seen = NodeSet::EMPTY;
-    crate::text::warn_of_near_duplicates("data centres", raw.keys().map(String::as_str));
+    crate::text::warn_of_near_duplicates(raw.keys().map(String::as_str));
     for (name, nodes) in raw {
         let nodes: NodeSet = match nodes {
             Nodes::Count(count) => {

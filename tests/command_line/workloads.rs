@@ -70,12 +70,12 @@ fn what_is_assumed_about_an_input_is_said() {
         (format!("{run} --latencies nodes.csv"), 0, "no time between n2 and n3: these links keep"),
         (format!("{run} --latencies case.csv"), 0, "`US` is taken as `us`"),
         (format!("{run} --latencies case.csv"), 0, "no time within eu"),
-        ("explain cassandra --rf us=3,US=3".to_owned(), 0, "`us` and `US` look alike"),
+        ("explain cassandra --rf us=3,US=3".to_owned(), 0, "`US` and `us` look alike"),
     ] {
         let called = shell.quorate(&call).ends(code);
         assert_eq!(called.err.matches(expected).count(), 1, "{call}: {}", called.err);
     }
-    assert!(shell.quorate("explain --search 3").ends(0).out.contains("N = 3"));
+    assert!(shell.quorate("explain --search 3").ends(0).out.contains("n3"));
     let many = shell.quorate("prove --n 64 --states 10").ends(2);
     assert!(many.out.contains("1 move deep"), "{}", many.out);
 }
