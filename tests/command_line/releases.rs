@@ -11,6 +11,7 @@ use super::shell::read_json;
 use super::{Shell, project};
 
 const ABD: &str = "workloads/first-steps/majority-abd.toml";
+const RELEASES: [&str; 3] = ["dff405d", "7e51d23", "6f2761d"];
 
 /// A directory with a copy of all files of a release.
 fn of_release(release: &str) -> Shell {
@@ -46,7 +47,7 @@ fn nothing_that_a_release_stored_or_offered_is_broken() {
 
 #[test]
 fn reading_changes_no_stored_file() {
-    for release in ["dff405d", "7e51d23"] {
+    for release in RELEASES {
         let shell = of_release(release);
         let before = files(&shell.path("stored"));
         for call in [
@@ -105,7 +106,7 @@ fn a_report_is_not_replaced_by_one_with_less() {
 
 #[test]
 fn an_old_campaign_is_continued_and_keeps_its_files() {
-    for release in ["dff405d", "7e51d23"] {
+    for release in RELEASES {
         let shell = of_release(release);
         let store = "stored/campaigns/shard-1";
         let before = files(&shell.path(store));
@@ -136,7 +137,7 @@ fn an_old_campaign_is_continued_and_keeps_its_files() {
 
 #[test]
 fn old_campaigns_have_a_page_and_can_be_added_to_an_archive() {
-    for release in ["dff405d", "7e51d23"] {
+    for release in RELEASES {
         let shell = of_release(release);
         let before = files(&shell.path("stored/campaigns"));
         let mut runs = 0;

@@ -82,7 +82,7 @@ fn for_each_release(example: &str, test: impl Fn(&str, &Path)) {
         test(&release, &program);
         tested.push(release);
     }
-    assert!(tested.len() >= 2, "only {tested:?} have {example}");
+    assert!(tested.len() >= 3, "only {tested:?} have {example}");
 }
 
 #[test]
