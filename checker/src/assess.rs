@@ -58,7 +58,7 @@ impl Property {
 
 /// The results for the keys of a history, and the gaps in its evidence. All transactions count as one key. In an
 /// assessment of several histories or runs, each of them counts as one.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assessment {
     keys: usize,
     violated: usize,

@@ -140,6 +140,15 @@ pub enum Gap {
     Untested(String),
     /// Whoever read the history doubts that it was understood.
     Misread(String),
+    /// Replicas lacked acknowledged writes at the end. They may only lag, or they may never catch up.
+    Behind {
+        /// The names of their nodes.
+        nodes: Vec<String>,
+        /// How long clients waited, with its unit.
+        after: String,
+    },
+    /// What was to be tested is not guaranteed, so a run without a violation shows nothing. With the reason as a clause.
+    NotGuaranteed(String),
 }
 
 impl Gap {
@@ -247,6 +256,11 @@ impl fmt::Display for Gap {
             }
             Self::In { part, gap } => write!(f, "in {part} {gap}"),
             Self::Untested(why) | Self::Misread(why) => f.write_str(why),
+            Self::Behind { nodes, after } => {
+                let nodes = nodes.join(", ");
+                write!(f, "{nodes} had not caught up after {after} without faults")
+            }
+            Self::NotGuaranteed(why) => f.write_str(why),
         }
     }
 }

@@ -7,7 +7,8 @@ use crate::history::Op;
 use crate::value::ValueId;
 
 /// The first operation on a register that shows a lost write, with that write. `settled` is the position after which
-/// the last final reads begin, if the history marks them.
+/// the last final reads begin, if the history marks them. Without that mark, the last reads may have gone to replicas
+/// that lag, or the history may have been cut short.
 pub(super) fn find(ops: &[Op], interned: InternedRules, settled: Option<u32>) -> Option<Stale> {
     let items: Vec<Item> = interned.items(ops).collect();
     let register = Register { ops, interned, index: Index::new(items.iter().copied()) };
@@ -25,8 +26,6 @@ pub(super) fn find(ops: &[Op], interned: InternedRules, settled: Option<u32>) ->
             let last = reads.iter().position(is_last);
             found.extend(last.into_iter().flat_map(|last| register.missed_by(&reads[last..])));
         }
-    } else {
-        found.extend(register.missed_at_the_end(&items));
     }
     found.into_iter().min_by_key(|stale| stale.read)
 }
@@ -51,31 +50,6 @@ impl Register<'_> {
             all.len() > 1 && all.iter().all(|stale| !self.is_seen_after(*stale, reads[0].call))
         };
         all.filter(is_gone).unwrap_or_default()
-    }
-
-    /// The last reads of a history without marked final reads, if they show a loss.
-    fn missed_at_the_end(&self, items: &[Item]) -> Vec<Stale> {
-        let is_stale_read =
-            |item: &&Item| item.action.leaves().is_none() && self.index.stale(item).is_some();
-        // Writes of unknown outcome that nobody saw do not explain an older value.
-        let certain = items.iter().rev().filter(|item| !item.is_optional());
-        let mut reads: Vec<Item> = certain.take_while(is_stale_read).copied().collect();
-        reads.reverse();
-        let Some(last) = reads.last() else { return Vec::new() };
-        let process = |item: &Item| self.ops[item.op as usize].process();
-        let missed = self.missed_by(&reads);
-        // A history that was stopped at its first violation ends with the reads that were in progress.
-        let is_repeated = reads.iter().any(|read| read.ret < last.call);
-        // The only client that misses what others have seen may be using a replica that lags.
-        let may_lag = missed.first().is_some_and(|stale| {
-            let value = self.value(*stale);
-            let has_seen = |item: &&Item| item.action.observes() == value;
-            let mut seen_by = items.iter().filter(has_seen).map(process).peekable();
-            reads.iter().all(|read| process(read) == process(last))
-                && seen_by.peek().is_some()
-                && seen_by.all(|other| other != process(last))
-        });
-        if is_repeated && !may_lag { missed } else { Vec::new() }
     }
 
     fn value(&self, stale: Stale) -> Option<ValueId> {
@@ -125,10 +99,7 @@ mod tests {
     #[test]
     fn a_write_is_lost_if_the_history_shows_that_it_is_gone() {
         for operations in [
-            "1r1 2r1",
-            "1r1 1r1",
-            "1r2 1r1 1r1",
-            "1r2 2r1 3r1",
+            "settled 1r1 2r1",
             "1c1,3 2r3",
             "1r2 settled 1r1 2r1",
             "settled 1r2 2r1 settled 1r1 2r1",
@@ -142,6 +113,9 @@ mod tests {
     fn otherwise_reads_of_old_values_are_stale() {
         for operations in [
             "1r1",
+            "1r1 2r1",
+            "1r1 1r1",
+            "1r2 2r1 3r1",
             "1r1 2r1 1r2",
             "1r1 2r1 0w3 1r3",
             "1r1 2r1 0w3",
