@@ -66,6 +66,8 @@ pub struct View {
     pub datasets: Vec<Stored>,
     /// What could not be found out, and what would help, as sentences.
     pub notes: Vec<String>,
+    /// Why this user cannot create test data on the node, and what would help, as a clause.
+    pub(crate) read_only_reason: Option<String>,
 }
 
 /// A member of a cluster, as a node knows it.

@@ -12,6 +12,7 @@ use super::compare::{Cell, ClientStats, Comparison, ComparisonPlan, FaultScenari
 use crate::deployment::{self, Answer, Dataset, Deployment, Options, Question, Requirement};
 use crate::judge::Judgement;
 use crate::promise::{Condition, Hazards, Promise, Survived};
+use crate::protocol::{Configuration, Durability};
 use crate::time::Nanos;
 use crate::topology::Domain;
 use crate::workload::{DatabaseConfig, DatabaseSettings};
@@ -155,25 +156,23 @@ pub fn candidates_of(
     variations.sort_by_key(|choice: &DatabaseSettings<'_>| {
         usual.values.iter().zip(&choice.values).filter(|(usual, other)| usual != other).count()
     });
-    let (mut tried, mut distinct, mut candidates) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    let (mut tried, mut distinct, mut candidates) = (Vec::new(), Vec::new(), Vec::new());
     for choice in variations {
-        let Ok(translation) = choice.translate() else { continue };
+        let (Ok(translation), Ok(config)) = (choice.translate(), choice.config()) else { continue };
         // Of several settings that are otherwise equal, the one with the fewest changes remains.
-        if !tried.insert(format!(
-            "{}{:?}{:?}",
-            translation.cluster,
-            translation.differences,
-            choice.survived()
-        )) {
+        let behaviour = (config.clone(), translation.differences, choice.survived());
+        if tried.contains(&behaviour) {
             continue;
         }
+        tried.push(behaviour);
         let Ok(answer) = deployment.answer(dataset, &choice, question) else { continue };
         let unmet = requirements.unmet(&answer).into_iter();
         let missed: BTreeSet<Missed> = unmet.map(|unmet| unmet.requirement.into()).collect();
         // When replicas sync is a detail, unless the guarantee depends on it.
-        let lines: String =
-            translation.cluster.lines().filter(|line| !line.starts_with("durability")).collect();
-        if distinct.insert((lines, answer.guarantee.promise.condition, missed.clone())) {
+        let config = Configuration { durability: Durability::SyncBeforeAck, ..config };
+        let result = (config, answer.guarantee.promise.condition, missed.clone());
+        if !distinct.contains(&result) {
+            distinct.push(result);
             candidates.extend(Candidate::of(&answer, missed.into_iter().collect()));
         }
     }

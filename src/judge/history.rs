@@ -55,9 +55,9 @@ impl CheckedProperty {
     pub fn headline(&self, assessment: &Assessment, over: Option<&str>) -> Headline {
         let (keys, undecided) = (assessment.key_count(), assessment.undecided_count());
         let of_keys = |count: usize| (keys > 1).then(|| format!("{count} of {keys} keys"));
-        match (assessment.conclusion(), over) {
-            (Conclusion::Pass(pass), _) => Headline::passed(pass, &self.holds),
-            (Conclusion::Violation, _) => {
+        match assessment.conclusion() {
+            Conclusion::Pass(pass) => Headline::passed(pass, &self.holds),
+            Conclusion::Violation => {
                 let names =
                     assessment.anomalies().iter().take(NAMED_MOST).map(|anomaly| anomaly.name());
                 let names =
@@ -73,18 +73,9 @@ impl CheckedProperty {
                 }
                 Headline::violated(text, false)
             }
-            (Conclusion::Undecided(_), Some(over)) => {
-                let left = of_keys(undecided).map(|keys| format!(" with {keys} undecided"));
-                Headline::inconclusive(format!("{over}{}", left.unwrap_or_default()))
+            Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
+                Headline::inconclusive(why_inconclusive(assessment, over))
             }
-            (Conclusion::Undecided(why), None) => {
-                let left = of_keys(undecided).map(|keys| format!(" on {keys}"));
-                Headline::inconclusive(format!("{why}{}", left.unwrap_or_default()))
-            }
-            (Conclusion::Inconclusive(gap), Some(over)) if keys == 0 && !gap.voids_violations() => {
-                Headline::inconclusive(over)
-            }
-            (Conclusion::Inconclusive(gap), _) => Headline::inconclusive(gap),
         }
     }
 
@@ -105,6 +96,24 @@ impl CheckedProperty {
             Object::UniqueIds => Self::new("All identifiers are unique", "Duplicate identifiers"),
             _ => Self::named("linearizable"),
         }
+    }
+}
+
+/// Why an assessment is neither a pass nor a violation, as a clause. `over` says what ended the check early.
+fn why_inconclusive(assessment: &Assessment, over: Option<&str>) -> String {
+    let (keys, undecided) = (assessment.key_count(), assessment.undecided_count());
+    let left = (keys > 1).then(|| format!("{undecided} of {keys} keys"));
+    match (assessment.conclusion(), over, left) {
+        (Conclusion::Undecided(_), Some(over), Some(left)) => {
+            format!("{over} with {left} undecided")
+        }
+        (Conclusion::Undecided(why), None, Some(left)) => format!("{why} on {left}"),
+        (Conclusion::Undecided(why), over, None) => over.unwrap_or(why).to_owned(),
+        (Conclusion::Inconclusive(gap), Some(over), _) if keys == 0 && !gap.voids_violations() => {
+            over.to_owned()
+        }
+        (Conclusion::Inconclusive(gap), ..) => gap.to_string(),
+        (Conclusion::Pass(_) | Conclusion::Violation, ..) => String::new(),
     }
 }
 
@@ -133,12 +142,8 @@ pub(crate) fn of_files(
             Headline::violated(format!("{violated} in {some} of {count} histories"), false)
         }
         Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
-            let first =
-                with(Verdict::Unknown).next().map(|(asked, file)| asked.headline(file, over));
-            let why = first
-                .as_ref()
-                .and_then(Headline::reason)
-                .map_or(not_read.to_string(), str::to_owned);
+            let first = with(Verdict::Unknown).next().map(|(_, file)| why_inconclusive(file, over));
+            let why = first.unwrap_or_else(|| not_read.to_string());
             let some = count - with(Verdict::Valid).count();
             Headline::inconclusive(format!("{some} of {count} histories: {why}"))
         }

@@ -15,9 +15,6 @@ use crate::setup::{Peer, View};
 use crate::systems::{Cluster, Member};
 use crate::topology::Role;
 
-/// How the note begins that says why the table cannot be created.
-pub(super) const CANNOT_CREATE: &str = "A run cannot create its table";
-
 const SERVER: &str = "SELECT pg_is_in_recovery(), pg_postmaster_start_time(), current_setting('cluster_name'), \
      host(inet_server_addr()), current_setting('synchronous_commit'), \
      current_setting('synchronous_standby_names'), current_setting('fsync'), quote_ident(current_user), \
@@ -226,7 +223,8 @@ impl Asking<'_> {
             [.., "t"] => "default_transaction_read_only is on; expected off".to_owned(),
             _ => return Ok(()),
         };
-        self.view.notes.push(format!("{CANNOT_CREATE}: {problem}."));
+        self.view.notes.push(format!("A run cannot create its table: {problem}."));
+        self.view.read_only_reason = Some(problem);
         Ok(())
     }
 }

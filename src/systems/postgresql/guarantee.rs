@@ -1,6 +1,5 @@
 //! What a cluster guarantees with the settings that it reports, and which modes can be tested on it.
 
-use super::describe::CANNOT_CREATE;
 use super::members::{is_of_primary, synchronous};
 use super::{ANY, FAILOVER, FSYNC, LOCAL, OFF, ON, PRODUCT, STANDBYS};
 use crate::promise::{Condition, Promise};
@@ -96,8 +95,8 @@ pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
                 .to_owned(),
         );
     };
-    if let Some(note) = primary.notes.iter().find(|note| note.starts_with(CANNOT_CREATE)) {
-        return Err(note.trim_end_matches('.').replacen('A', "a", 1));
+    if let Some(problem) = &primary.read_only_reason {
+        return Err(format!("a run cannot create its table: {problem}"));
     }
     let write = modes.write;
     // `on` is the default of every server, whether or not it has standbys.
