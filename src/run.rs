@@ -201,8 +201,27 @@ pub fn run_live(
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
-    let mut world = start_live(place, kind, workload, seed).map_err(WorldError::from)?;
-    run_in(&mut world, recorder, workload, seed, watch)
+    let mut world = start_world(place, kind, workload, seed).map_err(WorldError::from)?;
+    Runner::new(workload, seed, &mut *world, recorder).run(watch)
+}
+
+/// The stores that tests put in the place of live clusters.
+#[cfg(test)]
+pub(crate) static STAND_IN: std::sync::OnceLock<fn(&Workload) -> Box<dyn World>> =
+    std::sync::OnceLock::new();
+
+/// Like [`start_live`], for the commands that tests run on stores of their own.
+pub(crate) fn start_world(
+    place: &RunPaths,
+    kind: WorldKind,
+    workload: &Workload,
+    seed: Seed,
+) -> Result<Box<dyn World>, LiveError> {
+    #[cfg(test)]
+    if let Some(store) = STAND_IN.get() {
+        return Ok(store(workload));
+    }
+    Ok(Box::new(start_live(place, kind, workload, seed)?))
 }
 
 /// Starts the cluster for [`run_live`].

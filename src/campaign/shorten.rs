@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use quorate_checker::{Anomaly, Budget, Proof, RegisterOptions, check};
+use quorate_checker::{Anomaly, Cancel};
 
+use crate::judge::anomalies_of;
 use crate::rng::Seed;
 use crate::run::simulate;
 use crate::workload::Workload;
@@ -46,9 +47,10 @@ pub(super) fn shows(workload: &Workload, anomaly: Anomaly) -> bool {
         return false;
     }
     let Ok(run) = simulate(workload, Seed(0), None, &mut |_| true) else { return false };
-    let report = check(&run.history, &RegisterOptions::default(), Budget::GENEROUS);
-    report.keys.iter().any(|key| match &key.proof {
-        Proof::Counterexample(counterexample) => counterexample.anomaly == anomaly,
-        Proof::Linearization(_) | Proof::GaveUp(_) => false,
-    })
+    is_among(anomaly, &anomalies_of(workload, &run, Cancel::NEVER))
+}
+
+/// Whether a reproduction of an anomaly may show these. A lost write is a stale read, too, but not the other way round.
+pub(super) fn is_among(anomaly: Anomaly, found: &[Anomaly]) -> bool {
+    found.contains(&anomaly) || anomaly == Anomaly::StaleRead && found.contains(&Anomaly::LostWrite)
 }

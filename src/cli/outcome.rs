@@ -22,7 +22,7 @@ use crate::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
 };
 use crate::time::show_duration;
-use crate::workload::{Expectation, Workload};
+use crate::workload::Workload;
 use crate::{compat, escape};
 
 /// Time limit for shrinking a run in which a client stays unavailable.
@@ -146,7 +146,7 @@ impl Reported {
         let is_allowed = |group: &Group| {
             !group.is_failure
                 && group.finding != FLOOD
-                && workloads[group.workload_index].expect == Expectation::Promise
+                && workloads[group.workload_index].expect.is_of_guarantee()
         };
         if tally.groups.iter().any(is_allowed) {
             entry(

@@ -125,6 +125,11 @@ impl ProveArgs {
         };
         let workload = Workload { script: None, ..file.resolve()? };
         workload.need_registers("quorate prove")?;
+        if workload.expect == Expectation::DURABLE {
+            bail!(
+                "only the final reads of whole runs test durability; expected `quorate run` or `quorate torture`, or another --expect"
+            );
+        }
         if let Expectation::Symptom(symptom) = workload.expect {
             bail!(
                 "a {} is detected only in whole runs, not in single interleavings; expected linearizable, \

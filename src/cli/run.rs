@@ -205,7 +205,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     // Virtual time says nothing about how long the user wants to wait.
     let real_time = args.time_limit.filter(|_| world != WorldKind::Sim);
     let limit = interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
-    let (mut result, assessment) =
+    let (mut result, grounds) =
         judge_with_grounds(&workload, run, args.budget.within(limit.cancel()), || {
             checked += 1;
             progress.set(checked);
@@ -217,13 +217,20 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     }
 
     let verdict =
-        VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result);
-    save_gaps(&dir, &with_cut(assessment.gaps(), cut))?;
+        VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result)
+            .with_durability(grounds.durability);
+    save_gaps(&dir, &with_cut(grounds.guarantee.gaps(), cut))?;
     verdict.save(&dir)?;
     dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
     super::report::write_into(&dir, verdict.clone(), result.certificate.clone(), trace.finish())?;
     let text = || {
-        let mut text = judged_with_timing(&workload, seed, (duration, traffic, &timing), &result);
+        let mut text = judged_with_timing(
+            &workload,
+            seed,
+            (duration, traffic, &timing),
+            &result,
+            Some(grounds.durability),
+        );
         if let Some(assumed) =
             modelled.map(|one| one.assumed(workload.hazards())).filter(|text| !text.is_empty())
         {

@@ -80,7 +80,7 @@ pub(super) struct TargetArgs {
     /// Time that a node process may take to become ready (default: 2m).
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     start_timeout: Option<Nanos>,
-    /// The expected outcome: linearizable, promise (whatever theory guarantees), violation, or an anomaly such as
+    /// The expected outcome: linearizable, promise (whatever theory guarantees), durable (that, and no lost write), violation, or an anomaly such as
     /// stale-read.
     #[arg(long, value_name = "OUTCOME")]
     pub(super) expect: Option<String>,

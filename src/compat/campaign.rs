@@ -4,18 +4,43 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
+use quorate_checker::{Assessment, Gap};
 use serde_json::{Value as Json, json};
 
 use super::format::Migration;
 use super::names;
 use super::workload::{lacks_query, with_earlier_query};
-use crate::campaign::torture::{Shard, UNDECIDED, read_manifest, read_workloads};
+use crate::campaign::torture::{Row, Shard, UNDECIDED, read_manifest, read_workloads};
 use crate::escape;
-use crate::judge::NO_RESPONSE;
+use crate::judge::{Headline, Judgement, Mark, NO_RESPONSE};
 use crate::workload::{Workload, slug};
 
 /// The migrations of `campaign.json`.
-pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, add_parts)];
+pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, add_parts), (4, unchanged)];
+
+/// The migrations of `regressions.json` and `summary.json`.
+pub(crate) const EARLIER_REGRESSIONS: &[(u32, Migration)] =
+    &[(1, |file, _| assess_tests(&mut file["tests"]))];
+pub(crate) const EARLIER_SUMMARIES: &[(u32, Migration)] =
+    &[(1, |file, _| assess_tests(&mut file["regressions"]))];
+
+/// Version 1 has only the headline of each regression test.
+fn assess_tests(tests: &mut Json) -> Result<()> {
+    for test in tests.as_array_mut().into_iter().flatten() {
+        let headline: Headline = serde_json::from_value(test["headline"].clone())?;
+        let mut assessment = Assessment::default();
+        match headline.mark {
+            Mark::Holds => assessment.add_keys(1, 0),
+            Mark::Violated => assessment.add_keys(0, 1),
+            Mark::Inconclusive => {
+                let why = headline.reason().unwrap_or(&headline.text);
+                assessment = assessment.with([Gap::Untested(why.to_owned())]);
+            }
+        }
+        test["assessment"] = json!(assessment);
+    }
+    Ok(())
+}
 
 /// What version 1 calls the shard of a merged campaign.
 pub(super) const MERGED: &str = "all";
@@ -30,6 +55,12 @@ fn add_parts(manifest: &mut Json, dir: &Path) -> Result<()> {
     let part = json!({ "runs": null, "has_ended": dir.join("result.json").is_file() });
     manifest["shards"] = shard.count.into();
     manifest["parts"] = json!({ shard.number.to_string(): part });
+    Ok(())
+}
+
+/// Version 5 only differs in its rows, which have an assessment.
+#[expect(clippy::unnecessary_wraps, reason = "the signature is that of all migrations")]
+fn unchanged(_: &mut Json, _: &Path) -> Result<()> {
     Ok(())
 }
 
@@ -81,10 +112,22 @@ pub(crate) fn keep_variants(dir: &Path, workloads: &mut [Workload]) {
     }
 }
 
-/// Whether the reason of an inconclusive row means that its run may hide a violation. Releases before 0.2.0 say so in no
-/// other way.
-pub(crate) fn may_hide_violation(why: &str, is_real: bool) -> bool {
-    why == UNDECIDED || is_real && why.starts_with(NO_RESPONSE)
+/// The assessment of a row from before version 5, which only has words.
+pub(crate) fn assessment_of(row: &Row, is_real: bool) -> Assessment {
+    let mut assessment = Assessment::default();
+    // Releases before 0.2.0 only say in the reason that a run may hide a violation.
+    let may_hide_violation = |why: &str| {
+        row.judgement.as_deref() == Some(Judgement::Undecided.name())
+            || why == UNDECIDED
+            || is_real && why.starts_with(NO_RESPONSE)
+    };
+    match &row.inconclusive {
+        Some(why) if may_hide_violation(why) => assessment.add_undecided(why.clone()),
+        Some(why) => assessment = assessment.with([Gap::Untested(why.clone())]),
+        None if row.is_failure() => assessment.add_keys(0, 1),
+        None => assessment.add_keys(1, 0),
+    }
+    assessment
 }
 
 /// The names under which a finding may have been saved, today's first.

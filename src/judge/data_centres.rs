@@ -193,9 +193,9 @@ pub(super) fn worst(
         let what = anomaly.unwrap_or_else(|| "no valid order of the operations".to_owned());
         return (one.condition, Guarantee::Violated(format!("{what} within {}", one.name)));
     }
-    let is_undecided = *guarantee == Guarantee::Holds && first(Judgement::Undecided).is_some();
-    let own = if is_undecided { Guarantee::Undecided(OUT_OF_BUDGET) } else { guarantee.clone() };
-    (across, own)
+    let local = first(Judgement::Undecided)
+        .map_or(Guarantee::Holds, |_| Guarantee::Undecided(OUT_OF_BUDGET));
+    (across, guarantee.clone().and(local))
 }
 
 /// The headline if all guarantees hold, and those within data centres are stronger than those across them.

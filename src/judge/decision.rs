@@ -3,12 +3,12 @@
 
 use quorate_checker::{Anomaly, Assessment, Conclusion, Gap, Pass, Verdict};
 
-use super::Headline;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words, named};
 use super::headline::NO_FAULTS;
+use super::{DurabilityResult, Headline};
 use crate::promise::{Condition, QuorumCondition};
 use crate::protocol::Object;
-use crate::workload::{Expectation, Symptom, Symptoms};
+use crate::workload::{DurabilityPromise, Expectation, Symptom, Symptoms};
 
 /// Maximum length of a headline with a reason; the reason is left out of longer ones.
 const WIDTH_MAX: usize = 78;
@@ -33,6 +33,11 @@ pub(super) struct Case<'a> {
     pub(super) symptoms: &'a Symptoms,
     /// Why some or all violations could not have been observed.
     pub(super) gaps: &'a [Gap],
+    pub(super) durability: DurabilityResult,
+    /// Whether the nodes are those of a real system or an external program.
+    pub(super) is_real: bool,
+    /// Whether clients get more within their data centre than `condition`.
+    pub(super) has_local_guarantee: bool,
     /// Whether the workload injects no faults.
     pub(super) is_without_faults: bool,
     /// Why the cluster has not recovered as required; empty if it has.
@@ -49,70 +54,156 @@ impl Case<'_> {
         Headline::violated(format!("Did not recover: {}", self.unavailable), false)
     }
 
-    /// The result for the guarantee, with the gaps.
+    /// The result for the guarantee and for durability, with the gaps.
     pub(super) fn assessment(&self) -> Assessment {
         let mut assessment = Assessment::default().with(self.gaps.iter().cloned());
-        match self.guarantee {
-            Guarantee::Holds => assessment.add_keys(1, 0),
-            Guarantee::Violated(_) => assessment.add_keys(0, 1),
-            Guarantee::Undecided(why) => assessment.add_undecided(why),
+        match (&self.guarantee, self.hiding_gap()) {
+            (Guarantee::Violated(_), _) => assessment.add_keys(0, 1),
+            _ if self.has_forbidden_loss() => assessment.add_keys(0, 1),
+            (_, Some(gap)) => assessment.add_undecided(gap.to_string()),
+            (Guarantee::Undecided(why), _) => assessment.add_undecided(*why),
+            (Guarantee::Holds, _) => assessment.add_keys(1, 0),
+            (Guarantee::Untested(why), _) => {
+                assessment.add_keys(1, 0);
+                assessment = assessment.with([Gap::Untested((*why).to_owned())]);
+            }
         }
         assessment
     }
 
-    /// The headline of a pass. It says if there were no faults.
-    pub(super) fn passed(&self, pass: Pass, text: &str) -> Headline {
-        let end = if self.is_without_faults { NO_FAULTS } else { "" };
-        Headline::passed(pass, format!("{text}{end}"))
+    /// A gap that may be the trace of a violation. Other runs make up for one that tested nothing, but not for this.
+    fn hiding_gap(&self) -> Option<&Gap> {
+        let may_hide = |gap: &&Gap| {
+            matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. } | Gap::Behind { .. })
+        };
+        self.gaps.iter().find(may_hide).filter(|_| self.is_real)
     }
 
-    fn of_consistency(&self) -> Headline {
-        if let Guarantee::Violated(what) = &self.guarantee {
-            let guaranteed = match self.condition {
-                Condition::WrittenValues => "validity of reads",
-                condition => condition.name(),
-            };
-            let text = format!("BUG: {guaranteed} is guaranteed but was violated: {what}");
-            return Headline::violated(text, self.is_bug_expected());
+    /// Whether an acknowledged write was lost, although durability is guaranteed or expected.
+    pub(super) fn has_forbidden_loss(&self) -> bool {
+        self.durability.is_required && self.durability.lost_writes > 0
+    }
+
+    pub(super) fn is_over_budget(&self) -> bool {
+        self.guarantee == Guarantee::Undecided(OUT_OF_BUDGET)
+            || self.expect == Expectation::Linearizable && self.verdict == Verdict::Unknown
+    }
+
+    /// The result for the expectation. A run that is to show an anomaly passes if it did, or could have.
+    pub(super) fn of_expectation(&self) -> Assessment {
+        if self.unavailable.is_empty() { self.of_checks() } else { decided(false) }
+    }
+
+    /// The same, whether or not the cluster has recovered.
+    fn of_checks(&self) -> Assessment {
+        let mut assessment = self.assessment();
+        if assessment.conclusion() == Conclusion::Violation {
+            return if self.is_bug_expected() { decided(true) } else { assessment };
         }
         match (self.expect, self.verdict) {
-            (Expectation::Promise, _) => self.of_guarantee(),
-            (Expectation::Linearizable, Verdict::Invalid) => self.weaker_by_design(false),
-            (Expectation::Linearizable, Verdict::Unknown) => self.undecided(),
-            (Expectation::Linearizable, Verdict::Valid)
-                if self.condition.implies(self.strongest()) =>
-            {
-                self.of_guarantee()
+            (Expectation::Linearizable, Verdict::Invalid) => return decided(false),
+            (Expectation::Linearizable, Verdict::Unknown) => {
+                assessment.add_undecided(OUT_OF_BUDGET)
             }
-            (Expectation::Linearizable, Verdict::Valid) if !self.gaps.is_empty() => {
-                self.undecided()
+            (expect, _) if expect.is_shown(self.anomalies, self.symptoms) => return decided(true),
+            (expect, _) if expect.is_found() && self.hiding_gap().is_none() => {
+                return decided(true).with(self.gaps.iter().cloned());
             }
-            (Expectation::Linearizable, Verdict::Valid) => {
+            _ => {}
+        }
+        assessment.with(self.not_guaranteed().map(Gap::NotGuaranteed))
+    }
+
+    /// Why a run without a violation shows nothing, if what it expects is not guaranteed.
+    fn not_guaranteed(&self) -> Option<String> {
+        match self.expect {
+            Expectation::Linearizable if !self.condition.implies(self.strongest()) => {
                 let so_far = format!("{} so far", self.strongest().adjective());
-                Headline::inconclusive(match &self.rule {
+                Some(match &self.rule {
                     Some(QuorumCondition { symbols, .. }) => {
                         format!("{so_far}, but {symbols} does not guarantee it")
                     }
                     None => self.with_reason(format!("{so_far}, but that is not guaranteed")),
                 })
             }
-            (Expectation::Violation | Expectation::Anomaly(_) | Expectation::Symptom(_), _) => {
-                self.of_search()
+            Expectation::Promise
+                if self.condition <= Condition::WrittenValues && !self.has_local_guarantee =>
+            {
+                Some(self.with_reason("nothing is guaranteed".to_owned()))
             }
+            Expectation::DURABLE if self.durability.promise == DurabilityPromise::NotGuaranteed => {
+                Some("no write was lost so far, but this configuration can lose some".to_owned())
+            }
+            _ => None,
         }
     }
 
-    /// The headline if the guarantee was not violated.
-    fn of_guarantee(&self) -> Headline {
-        if self.condition <= Condition::WrittenValues && self.guarantee == Guarantee::Holds {
-            return Headline::inconclusive(self.with_reason("nothing is guaranteed".to_owned()));
+    /// The headline of a pass. It says if writes were lost, and if there were no faults.
+    pub(super) fn passed(&self, pass: Pass, text: &str) -> Headline {
+        let mut text = text.to_owned();
+        if self.durability.lost_writes > 0 {
+            text += &format!("; {}, which this guarantee allows", self.durability.loss());
         }
-        let Conclusion::Pass(pass) = self.assessment().conclusion() else {
-            return self.undecided();
+        Headline::passed(pass, text + if self.is_without_faults { NO_FAULTS } else { "" })
+    }
+
+    fn of_consistency(&self) -> Headline {
+        let bug = |guaranteed: &str, what: &str| {
+            let is_expected = self.is_bug_expected();
+            let expected = as_expected(is_expected);
+            let text =
+                format!("BUG{expected}: {guaranteed} is guaranteed but was violated: {what}");
+            Headline::violated(text, is_expected)
         };
+        if let Guarantee::Violated(what) = &self.guarantee {
+            return match self.condition {
+                Condition::WrittenValues => bug("validity of reads", what),
+                condition => bug(condition.name(), what),
+            };
+        }
+        if self.has_forbidden_loss() {
+            let loss = self.durability.loss();
+            let text = match self.durability.promise {
+                DurabilityPromise::Guaranteed => return bug("durability", &loss),
+                DurabilityPromise::NotGuaranteed => {
+                    format!("Not durable: {loss}. This configuration does not guarantee durability")
+                }
+                DurabilityPromise::Unstated => format!("Not durable: {loss}"),
+            };
+            return Headline::violated(text, false);
+        }
+        if self.expect.is_found() {
+            return self.of_search();
+        }
+        match self.of_checks().conclusion() {
+            Conclusion::Violation => self.weaker_by_design(false),
+            Conclusion::Pass(pass) => self.of_guarantee(pass),
+            Conclusion::Inconclusive(gap) => match self.not_guaranteed() {
+                // More evidence would not help.
+                Some(why) if self.expect == Expectation::Promise => Headline::inconclusive(why),
+                _ => Headline::inconclusive(gap),
+            },
+            Conclusion::Undecided(_) => self.undecided(),
+        }
+    }
+
+    /// The headline if the guarantee was tested, and held.
+    fn of_guarantee(&self, pass: Pass) -> Headline {
         let condition =
             if self.object == Object::Queue { self.strongest() } else { self.condition };
-        let holds = capitalised(condition.adjective());
+        let mut holds = capitalised(condition.adjective());
+        if condition == Condition::Sequential {
+            holds += " on each key";
+        }
+        if self.expect == Expectation::DURABLE {
+            let durable = format!("Durable: {}", self.durability.loss());
+            return self.passed(pass, &durable);
+        }
+        if self.durability.is_required
+            && matches!(condition, Condition::Eventual | Condition::Sequential)
+        {
+            holds += " and durable";
+        }
         self.passed(
             pass,
             &match &self.rule {
@@ -122,7 +213,9 @@ impl Case<'_> {
                 Some(QuorumCondition { symbols, suffices: true }) => {
                     format!("{holds}, as {symbols} guarantees")
                 }
-                _ if self.is_without_faults => format!("{holds}, as guaranteed"),
+                _ if self.is_without_faults || self.durability.lost_writes > 0 => {
+                    format!("{holds}, as guaranteed")
+                }
                 _ => self.with_reason(format!("{holds}, as guaranteed")),
             },
         )
@@ -151,14 +244,15 @@ impl Case<'_> {
     }
 
     /// The headline if linearizability was violated but not guaranteed.
-    fn weaker_by_design(&self, as_expected: bool) -> Headline {
+    fn weaker_by_design(&self, is_expected: bool) -> Headline {
         let what = match (self.expect, self.anomalies) {
-            (Expectation::Symptom(_), _) if as_expected => self.sought(),
+            (Expectation::Symptom(_), _) if is_expected => self.sought(),
             (_, [first, ..]) => named(*first, self.anomalies),
             (_, []) => "no valid order of the operations".to_owned(),
         };
         let guarantee = self.strongest().name();
-        let text = format!("Not {}: {what}.", self.strongest().adjective());
+        let text =
+            format!("Not {}{}: {what}.", self.strongest().adjective(), as_expected(is_expected));
         let text = match &self.rule {
             Some(QuorumCondition { symbols, .. }) if symbols.contains(" and ") => {
                 format!("{text} {symbols} do not guarantee {guarantee}")
@@ -169,13 +263,15 @@ impl Case<'_> {
             None => self
                 .with_reason(format!("{text} This configuration does not guarantee {guarantee}")),
         };
-        Headline::violated(text, as_expected)
+        Headline::violated(text, is_expected)
     }
 
     fn undecided(&self) -> Headline {
         match (self.gaps.first(), &self.guarantee) {
             (Some(gap), _) => Headline::inconclusive(gap),
-            (None, Guarantee::Undecided(why)) => Headline::inconclusive(why),
+            (None, Guarantee::Undecided(why) | Guarantee::Untested(why)) => {
+                Headline::inconclusive(why)
+            }
             (None, _) => Headline::inconclusive(OUT_OF_BUDGET),
         }
     }
@@ -186,8 +282,10 @@ impl Case<'_> {
 
     /// Whether the workload expects the guarantee to be violated, and no anomaly is worse than expected.
     fn is_bug_expected(&self) -> bool {
+        let is_only_durability = !matches!(self.guarantee, Guarantee::Violated(_));
         let is_forbidden = match self.expect {
-            Expectation::Linearizable | Expectation::Promise => false,
+            Expectation::Linearizable | Expectation::Promise | Expectation::DURABLE => false,
+            expect if is_only_durability => expect == Expectation::Anomaly(Anomaly::LostWrite),
             Expectation::Violation => self.condition.implies(self.strongest()),
             // What a weaker level forbids is worse than what its workloads expect.
             Expectation::Anomaly(_) if matches!(self.condition, Condition::Isolated(_)) => {
@@ -213,6 +311,18 @@ impl Case<'_> {
         let whole = format!("{text} ({})", self.because);
         if whole.chars().count() <= WIDTH_MAX { whole } else { text }
     }
+}
+
+/// The assessment of one test that has met its expectation, or has not.
+fn decided(is_met: bool) -> Assessment {
+    let mut assessment = Assessment::default();
+    assessment.add_keys(is_met.into(), (!is_met).into());
+    assessment
+}
+
+/// The words that tell a violation which exits with 0 from one which exits with 1.
+fn as_expected(is_expected: bool) -> &'static str {
+    if is_expected { ", as expected" } else { "" }
 }
 
 /// The severity of an anomaly: 0 for wrong order, 1 for missed or lost writes, 2 for values that were never written.
@@ -266,6 +376,14 @@ mod tests {
             anomalies: &[],
             symptoms: Box::leak(Box::default()),
             gaps: &[],
+            durability: DurabilityResult {
+                promise: DurabilityPromise::Unstated,
+                is_required: false,
+                lost_writes: 0,
+                registers_tested: 1,
+            },
+            is_real: false,
+            has_local_guarantee: false,
             is_without_faults: false,
             unavailable: "",
         }
@@ -288,7 +406,11 @@ mod tests {
     #[track_caller]
     fn assert_says(case: &Case<'_>, text: &str, code: u8) {
         let headline = case.headline();
-        assert_eq!((headline.to_string().as_str(), headline.exit_code()), (text, code));
+        let text = match (headline.mark, code) {
+            (super::super::Mark::Violated, 0) => text.replacen(':', ", as expected:", 1),
+            _ => text.to_owned(),
+        };
+        assert_eq!((headline.to_string(), headline.exit_code()), (text, code));
     }
 
     #[test]

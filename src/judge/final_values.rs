@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::{Consistency, Decision, Explanation, Function, Outcome, Process};
+use quorate_checker::{Consistency, Datum, Decision, Explanation, Function, Outcome};
 
 use crate::client::Action;
 use crate::protocol::{NodeId, Object};
@@ -17,14 +17,19 @@ pub(super) struct FinalValues(BTreeMap<String, String>);
 impl FinalValues {
     /// The disagreements of a run, if convergence is guaranteed.
     pub(super) fn of(workload: &Workload, run: &Run, done: &[ObjectOp<'_>]) -> Self {
-        let converges =
-            workload.promise().condition.consistencies().contains(&Consistency::Convergence);
+        let converges = super::guarantee::needs_convergence(workload, workload.promise().condition);
         let Some(reads) = run.final_reads.as_ref().filter(|_| converges) else {
             return Self::default();
         };
         let last = match workload.clients.registers.object {
             Object::Register => of_registers(run),
-            object => last_of_others(object, run, done),
+            _ => {
+                let shown = |(key, values): (i64, BTreeMap<NodeId, &Datum>)| {
+                    let values = values.into_iter().map(|(node, value)| (node, value.to_string()));
+                    (key.to_string(), values.collect())
+                };
+                last_of_others(run, done).into_iter().map(shown).collect()
+            }
         };
         let quiet = show_duration(reads.quiet);
         let sentence = |values: BTreeMap<NodeId, String>| {
@@ -50,23 +55,6 @@ impl FinalValues {
     }
 }
 
-/// Why the replicas of a run may disagree at its end although they converge; `None` if they had their chance.
-pub(super) fn unsettled(workload: &Workload, was_quiet: bool) -> Option<&'static str> {
-    if !was_quiet {
-        return Some("the run did not end with a quiet period");
-    }
-    workload.system.and_then(|real| real.system.needs_repair(real.modes))
-}
-
-/// Makes violations of convergence undecided, because the replicas are [`unsettled`].
-pub(super) fn mark_undecided(consistencies: &mut [(Consistency, Decision)], why: &'static str) {
-    let convergence =
-        consistencies.iter_mut().find(|(consistency, _)| *consistency == Consistency::Convergence);
-    if let Some((_, decision @ Decision::Violated(_))) = convergence {
-        *decision = Decision::Undecided(why);
-    }
-}
-
 /// By object and node, the last value read after the cluster had settled.
 type Last = BTreeMap<String, BTreeMap<NodeId, String>>;
 
@@ -88,21 +76,20 @@ fn of_registers(run: &Run) -> Last {
     last
 }
 
-/// The last values of objects other than registers.
-fn last_of_others(object: Object, run: &Run, done: &[ObjectOp<'_>]) -> Last {
-    let is_settled =
-        |event: &&quorate_checker::Event| event.process == Process::Nemesis && event.f == "settled";
-    let settled = run.events.iter().rev().find(is_settled).and_then(|event| event.time);
-    let mut last = Last::new();
-    let look = Action::read_of(object).name();
+/// By object and node, the last value read of a counter or a set after the cluster had settled.
+pub(super) fn last_of_others<'r>(
+    run: &Run,
+    done: &[ObjectOp<'r>],
+) -> BTreeMap<i64, BTreeMap<NodeId, &'r Datum>> {
+    let settled = run.timing.service.settled_at;
+    let mut last: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
     for done in done {
-        if done.function == look
+        if done.function == Action::Read.name()
             && done.outcome == Outcome::Ok
-            && settled.is_some_and(|settled| done.from >= settled)
+            && settled.is_some_and(|settled| done.from >= settled as i64)
             && let Some(node) = run.asked.node_of(done.process)
         {
-            let nodes = last.entry(done.key.to_string()).or_default();
-            nodes.insert(node, done.answer.to_string());
+            last.entry(done.key).or_default().insert(node, done.answer);
         }
     }
     last

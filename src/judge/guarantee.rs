@@ -5,7 +5,7 @@ use quorate_checker::{Anomaly, Consistency, Explanation, Verdict};
 use super::Hierarchy;
 use crate::promise::Condition;
 use crate::protocol::Object;
-use crate::workload::{Symptom, Symptoms};
+use crate::workload::{Expectation, Symptom, Symptoms, Workload};
 
 /// The result for the guarantee.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,6 +16,16 @@ pub(super) enum Guarantee {
     Violated(String),
     /// It is undecided for this reason.
     Undecided(&'static str),
+    /// The run could not have shown a violation, for this reason.
+    Untested(&'static str),
+}
+
+/// Whether replicas must converge. A guarantee that implies eventual consistency is checked for all that this is, though
+/// a linearizable history shows that by itself.
+pub(super) fn needs_convergence(workload: &Workload, condition: Condition) -> bool {
+    let is_regular = matches!(condition, Condition::WeaklyRegular | Condition::Regular);
+    condition.consistencies().contains(&Consistency::Convergence)
+        || is_regular && workload.clients.registers.object == Object::Register
 }
 
 impl Guarantee {
@@ -43,6 +53,7 @@ impl Guarantee {
             (None, [] | [Consistency::Linearizable]) => is_unknown.then_some(OUT_OF_BUDGET),
             (None, _) => None,
         };
+        let mut untested = None;
         for consistency in condition
             .consistencies()
             .iter()
@@ -51,25 +62,58 @@ impl Guarantee {
             match hierarchy.verdict(*consistency) {
                 Some(Verdict::Invalid) => return Self::Violated(broken(*consistency).to_owned()),
                 Some(Verdict::Valid) => {}
+                // That needs no search, so it is the final reads that leave it open.
+                Some(Verdict::Unknown) if *consistency == Consistency::Convergence => {
+                    let row = hierarchy.rows.iter().find(|row| row.consistency == *consistency);
+                    untested = Some(row.and_then(|row| row.why).unwrap_or(OUT_OF_BUDGET));
+                }
                 Some(Verdict::Unknown) | None => {
                     let row = hierarchy.rows.iter().find(|row| row.consistency == *consistency);
                     open = Some(row.and_then(|row| row.why).unwrap_or(OUT_OF_BUDGET));
                 }
             }
         }
-        open.map_or(Self::Holds, Self::Undecided)
+        open.map(Self::Undecided).or(untested.map(Self::Untested)).unwrap_or(Self::Holds)
+    }
+
+    /// The result for two guarantees together: the worse one, or else the first.
+    pub(super) fn and(self, other: Self) -> Self {
+        let rank = |result: &Self| match result {
+            Self::Holds => 0,
+            Self::Untested(_) => 1,
+            Self::Undecided(_) => 2,
+            Self::Violated(_) => 3,
+        };
+        if rank(&other) > rank(&self) { other } else { self }
+    }
+
+    /// The result for convergence, where it is only implied. Reads may differ for ever by a write of unknown outcome.
+    pub(super) fn of_convergence(hierarchy: &Hierarchy) -> Self {
+        match hierarchy.verdict(Consistency::Convergence) {
+            Some(Verdict::Invalid) => Self::Violated(broken(Consistency::Convergence).to_owned()),
+            _ => Self::Holds,
+        }
     }
 }
 
 /// Reason of an undecided verdict.
 pub const OUT_OF_BUDGET: &str = "the check ran out of its budget (see --budget)";
 
+/// The consistency models that a run is checked for.
+pub(super) fn checked(workload: &Workload, condition: Condition) -> Vec<Consistency> {
+    let mut models = condition.consistencies().to_vec();
+    let is_needed =
+        needs_convergence(workload, condition) || workload.expect == Expectation::DURABLE;
+    if is_needed && !models.contains(&Consistency::Convergence) {
+        models.push(Consistency::Convergence);
+    }
+    models
+}
+
 /// The explanation of the violated condition, if it is weaker than linearizability.
-pub(super) fn breach(condition: Condition, hierarchy: &Hierarchy) -> Option<Explanation> {
-    let mut consistencies = condition
-        .consistencies()
-        .iter()
-        .filter(|consistency| **consistency != Consistency::Linearizable);
+pub(super) fn breach(checked: &[Consistency], hierarchy: &Hierarchy) -> Option<Explanation> {
+    let mut consistencies =
+        checked.iter().filter(|consistency| **consistency != Consistency::Linearizable);
     consistencies.find_map(|consistency| {
         hierarchy.rows.iter().find(|row| row.consistency == *consistency)?.example.clone()
     })

@@ -2,14 +2,18 @@
 
 mod data_centres;
 mod decision;
+mod durability;
+mod ending;
 mod evidence;
 mod examine;
 mod final_values;
+mod findings;
 mod gaps;
 mod guarantee;
 mod headline;
 mod hierarchy;
 mod history;
+mod last_reads;
 mod objects;
 mod staleness;
 mod summary;
@@ -18,8 +22,8 @@ mod symptoms;
 use std::collections::BTreeMap;
 
 use quorate_checker::{
-    Anomaly, Assessment, Budget, Certificate, Explanation, Finding, Gap, LoadedHistory,
-    RegisterOptions, Verdict,
+    Anomaly, Budget, Cancel, Certificate, Consistency, Explanation, Finding, Gap, History,
+    LoadedHistory, RegisterOptions, Verdict,
 };
 use serde::{Deserialize, Serialize};
 
@@ -28,17 +32,21 @@ pub use crate::compat::api::paths::judge::*;
 use crate::promise::{Condition, Promise};
 use crate::protocol::Object;
 use crate::run::{FinalReads, Recovery, Run};
-use crate::time::show_duration;
 use crate::workload::{Expectation, Symptoms, Workload};
-use decision::Case;
+use crate::world::scheduler::Scheduler;
+use durability::Unreturned;
+use ending::Ending;
 use final_values::FinalValues;
+use findings::Findings;
 use gaps::Witnesses;
 use guarantee::Guarantee;
 
 pub use data_centres::InDataCentre;
 pub(crate) use decision::capitalised;
+pub(crate) use durability::DurabilityResult;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
 pub use examine::{Examined, Until, WeakerModels, combined, examine};
+pub(crate) use findings::Grounds;
 pub use guarantee::{OUT_OF_BUDGET, in_words};
 pub(crate) use headline::NO_FAULTS;
 pub use headline::{Headline, Mark};
@@ -90,7 +98,7 @@ impl Judgement {
             (_, Verdict::Valid) if condition.implies(Condition::strongest(object)) => Self::Kept,
             // Weaker guarantees are decided without a search.
             (_, Verdict::Valid) | (Guarantee::Holds, Verdict::Unknown) => Self::NotShown,
-            (Guarantee::Undecided(_), Verdict::Unknown) => Self::Undecided,
+            (Guarantee::Undecided(_) | Guarantee::Untested(_), Verdict::Unknown) => Self::Undecided,
         }
     }
 }
@@ -148,15 +156,14 @@ pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()
     judge_with_grounds(workload, run, budget, on_key).0
 }
 
-/// Like [`judge`], but also returns the assessment of the guarantee that the headline follows from.
+/// Like [`judge`], but also returns what the headline follows from.
 pub(crate) fn judge_with_grounds(
     workload: &Workload,
     run: Run,
     budget: Budget,
     on_key: impl FnMut(),
-) -> (Judged, Assessment) {
+) -> (Judged, Grounds) {
     let object = workload.clients.registers.object;
-    let was_quiet = run.final_reads.is_some();
     let Prechecked {
         mut evidence,
         gaps,
@@ -167,6 +174,7 @@ pub(crate) fn judge_with_grounds(
         final_reads,
         recovery,
         recorded,
+        end,
     } = Prechecked::at(workload, run, budget, true);
     let promise = workload.promise();
     let mut certificate = recorded.certificate();
@@ -178,9 +186,7 @@ pub(crate) fn judge_with_grounds(
         let key = result.key.as_ref().map(ToString::to_string).unwrap_or_default();
         if let Some(mut more) = more {
             final_values.complete(&key, &mut more.consistencies);
-            if let Some(why) = final_values::unsettled(workload, was_quiet) {
-                final_values::mark_undecided(&mut more.consistencies, why);
-            }
+            end.ending.decide_convergence(&key, &mut more.consistencies);
             hierarchy.add(more.consistencies);
             if object == Object::Register {
                 staleness.add(more.staleness);
@@ -190,25 +196,28 @@ pub(crate) fn judge_with_grounds(
         *engines.entry(result.engine.name()).or_default() += 1;
         certificate.keys.push(result.certificate());
         if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
-            violations.push(Violation { key, anomaly, explanation });
+            violations.push(end.ending.named(object, Violation { key, anomaly, explanation }));
         }
     }
     violations.sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
     let promised = at_promised_level(&recorded, promise.condition, budget);
-    let anomalies: Vec<Anomaly> = violations.iter().map(|violation| violation.anomaly).collect();
     let hierarchy = hierarchy.of(object);
-    let (headline, judgement, assessment) = Findings {
+    let (headline, judgement, grounds) = Findings {
         expect,
         gaps: &gaps,
         verdict,
         promised: promised.as_ref(),
-        anomalies: &anomalies,
+        violations: &violations,
+        end: &end,
         symptoms: &symptoms,
         hierarchy: &hierarchy,
         in_data_centres: &in_data_centres,
         recovery: recovery.as_ref(),
     }
     .judge(workload, &promise, &mut evidence);
+    let mut checked = guarantee::checked(workload, promise.condition);
+    checked.retain(|model| *model != Consistency::Convergence || judgement == Judgement::Broken);
+    let loss = grounds.loss.clone();
     data_centres::tell_first(&mut violations, &in_data_centres);
     let judged = Judged {
         headline,
@@ -217,7 +226,8 @@ pub(crate) fn judge_with_grounds(
         judgement,
         breach: promised
             .and_then(|(_, violation)| Some(violation?.explanation))
-            .or_else(|| guarantee::breach(promise.condition, &hierarchy)),
+            .or_else(|| guarantee::breach(&checked, &hierarchy))
+            .or(loss),
         in_data_centres,
         promise,
         evidence,
@@ -230,80 +240,7 @@ pub(crate) fn judge_with_grounds(
         engines,
         certificate,
     };
-    (judged, assessment)
-}
-
-/// What checking a run found.
-struct Findings<'a> {
-    expect: Expectation,
-    gaps: &'a [Gap],
-    verdict: Verdict,
-    /// The verdict on the promised isolation level, with its violation; `None` for other objects than transactions.
-    promised: Option<&'a (Verdict, Option<Violation>)>,
-    anomalies: &'a [Anomaly],
-    symptoms: &'a Symptoms,
-    hierarchy: &'a Hierarchy,
-    in_data_centres: &'a [InDataCentre],
-    recovery: Option<&'a Recovery>,
-}
-
-impl Findings<'_> {
-    /// Compares the findings with the guarantee. Sets `evidence.vacuous`.
-    fn judge(
-        &self,
-        workload: &Workload,
-        promise: &Promise,
-        evidence: &mut Evidence,
-    ) -> (Headline, Judgement, Assessment) {
-        let Self { verdict, anomalies, symptoms, in_data_centres, .. } = *self;
-        let kind = (workload.clients.registers.object, promise.condition);
-        let guarantee = match self.promised {
-            Some((verdict, violation)) => {
-                let anomalies: Vec<_> = violation.iter().map(|found| found.anomaly).collect();
-                Guarantee::of(kind, *verdict, (&anomalies, symptoms), self.hierarchy)
-            }
-            None => Guarantee::of(kind, verdict, (anomalies, symptoms), self.hierarchy),
-        };
-        let (headline, assessment) = self.headline(workload, promise, &guarantee);
-        let gap = self.gaps.first().filter(|_| headline.mark == Mark::Inconclusive);
-        evidence.vacuous = gap.map(ToString::to_string).unwrap_or_default();
-        let across = Judgement::of(kind, verdict, &guarantee);
-        (headline, data_centres::overall(across, in_data_centres), assessment)
-    }
-
-    fn headline(
-        &self,
-        workload: &Workload,
-        promise: &Promise,
-        guarantee: &Guarantee,
-    ) -> (Headline, Assessment) {
-        let stuck = self.recovery.filter(|recovery| is_stuck(workload, recovery));
-        let unavailable = stuck.map(|recovery| {
-            let (within, nodes) = (show_duration(recovery.within), recovery.stuck.join(", "));
-            format!(
-                "{within} after the last fault some clients cannot read or write through {nodes}"
-            ) + &recovery.caveat()
-        });
-        let within = self.in_data_centres;
-        let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
-        let case = Case {
-            object: workload.clients.registers.object,
-            expect: self.expect,
-            condition,
-            rule: promise.rule.clone(),
-            because: &promise.because,
-            guarantee,
-            verdict: self.verdict,
-            anomalies: self.anomalies,
-            symptoms: self.symptoms,
-            gaps: self.gaps,
-            is_without_faults: is_without_faults(workload),
-            unavailable: unavailable.as_deref().unwrap_or_default(),
-        };
-        let data_centres = workload.config.data_centres.len();
-        let headline = data_centres::headline(&case, promise.condition, within, data_centres);
-        (headline.unwrap_or_else(|| case.headline()), case.assessment())
-    }
+    (judged, grounds)
 }
 
 /// Checks transactions against the promised isolation level; `None` for other objects.
@@ -334,6 +271,16 @@ struct Prechecked {
     final_reads: Option<FinalReads>,
     recovery: Option<Recovery>,
     recorded: LoadedHistory,
+    end: End,
+}
+
+/// What is known about the end of a run.
+#[derive(Debug, Default)]
+struct End {
+    ending: Ending,
+    unreturned: Unreturned,
+    /// The nodes of a real store that had not caught up.
+    behind: Option<Gap>,
 }
 
 impl Prechecked {
@@ -355,7 +302,10 @@ impl Prechecked {
         let mut gaps =
             Witnesses { workload, run: &run, evidence: &evidence, read_at, operations }.gaps();
         let (in_data_centres, within) = data_centres::in_data_centres(workload, &run, budget);
-        gaps.extend(within.into_iter().filter(|_| workload.expect == Expectation::Promise));
+        gaps.extend(within.into_iter().filter(|_| workload.expect.is_of_guarantee()));
+        let ending = Ending::of(workload, &run, operations);
+        let (behind, unreturned) =
+            (ending.gap(workload, &run), Unreturned::of(object, &run, operations));
         let final_values = if is_explained {
             FinalValues::of(workload, &run, operations)
         } else {
@@ -365,6 +315,7 @@ impl Prechecked {
         let (final_reads, recovery) = (run.final_reads.take(), run.recovery.take());
         let recorded = match object {
             Object::Register => {
+                ending.unmark_unproven(&mut run.history);
                 LoadedHistory::of_registers(run.history, RegisterOptions::default())
             }
             _ => objects::recorded(object, &mut run),
@@ -380,17 +331,26 @@ impl Prechecked {
             final_reads,
             recovery,
             recorded,
+            end: End { ending, unreturned, behind },
         }
     }
 }
 
-/// Whether nothing ever goes wrong in the runs of a workload.
-fn is_without_faults(workload: &Workload) -> bool {
-    let network = &workload.sim.network;
-    workload.nemesis.is_empty()
-        && workload.script.is_none()
-        && workload.config.byzantine == 0
-        && network.loss + network.duplication <= 0.0
+/// The anomalies of the registers of a simulated run, named as in its verdict.
+pub(crate) fn anomalies_of(workload: &Workload, run: &Run, cancel: Cancel) -> Vec<Anomaly> {
+    let ending = Ending::of(workload, run, &[]);
+    let mut history = run.history.clone();
+    ending.unmark_unproven(&mut history);
+    ending::anomalies(&history, cancel, || ending)
+}
+
+/// The same for the history of some steps, after which the cluster is in the state of `scheduler`.
+pub(crate) fn anomalies_of_steps(
+    workload: &Workload,
+    (history, scheduler): (&History, Scheduler),
+    cancel: Cancel,
+) -> Vec<Anomaly> {
+    ending::anomalies(history, cancel, || Ending::of_script(workload, scheduler, history))
 }
 
 /// Whether some client remained unavailable although the protocol should have recovered.

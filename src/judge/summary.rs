@@ -1,16 +1,14 @@
 //! A faster judgement for campaigns: single-threaded, without the details of a full report.
 
-use quorate_checker::{
-    Anomaly, Assessment, Budget, Consistency, Explanation, Finding, Gap, Verdict,
-};
+use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Finding, Gap, Verdict};
 
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
-use super::final_values;
+use super::guarantee::checked;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words};
 use super::{
-    Findings, Headline, Hierarchy, Judgement, Prechecked, Witnesses, at_promised_level, is_stuck,
-    most_telling, until,
+    End, Findings, Grounds, Headline, Hierarchy, Judgement, Prechecked, Violation, Witnesses,
+    at_promised_level, is_stuck, most_telling, until,
 };
 use crate::promise::Condition;
 use crate::protocol::Object;
@@ -46,17 +44,16 @@ pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
     summarize_with_grounds(workload, run, budget).0
 }
 
-/// Like [`summarize`], but also returns the assessment of the guarantee that the headline follows from, and the
-/// explanation of each anomaly.
+/// Like [`summarize`], but also returns what the headline follows from, and the explanation of each anomaly.
 pub(crate) fn summarize_with_grounds(
     workload: &Workload,
     run: Run,
     budget: Budget,
-) -> (Summary, Assessment, Vec<Explanation>) {
+) -> (Summary, Grounds, Vec<Explanation>) {
     let object = workload.clients.registers.object;
     let promise = workload.promise();
     let condition = promise.condition;
-    let was_quiet = run.final_reads.is_some();
+    let models = checked(workload, condition);
     let Prechecked {
         mut evidence,
         gaps,
@@ -65,44 +62,53 @@ pub(crate) fn summarize_with_grounds(
         in_data_centres: within,
         recovery,
         recorded,
+        end,
         ..
     } = Prechecked::at(workload, run, budget, false);
     let mut hierarchy = Hierarchy::default();
     let mut verdict = Verdict::Valid;
-    let mut found: Vec<(Anomaly, (String, Explanation))> = Vec::new();
+    let mut found: Vec<Violation> = Vec::new();
     let results = examine_alone(&recorded, least(object, budget), until(workload));
     for (number, result) in results.into_iter().enumerate() {
         verdict = verdict.max(result.verdict());
-        if needs_hierarchy(condition, result.verdict()) {
-            let mut consistencies =
-                recorded.hierarchy_among(condition.consistencies(), number, &result, budget);
-            if let Some(why) = final_values::unsettled(workload, was_quiet) {
-                final_values::mark_undecided(&mut consistencies, why);
-            }
+        let key = || result.key.as_ref().map(ToString::to_string).unwrap_or_default();
+        if needs_hierarchy(&models, result.verdict()) {
+            let mut consistencies = recorded.hierarchy_among(&models, number, &result, budget);
+            end.ending.decide_convergence(&key(), &mut consistencies);
             hierarchy.add(consistencies);
         }
-        if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
-            let key = result.key.map(|key| key.to_string()).unwrap_or_default();
-            found.push((anomaly, (key, explanation)));
+        if result.verdict() == Verdict::Invalid {
+            let key = key();
+            if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
+                found.push(end.ending.named(object, Violation { key, anomaly, explanation }));
+            }
         }
     }
-    found.sort_by_key(|(anomaly, _)| most_telling(workload.expect, *anomaly));
-    found.dedup_by_key(|(anomaly, _)| *anomaly);
-    let anomalies: Vec<Anomaly> = found.iter().map(|(anomaly, _)| *anomaly).collect();
+    found.sort_by_key(|found| most_telling(workload.expect, found.anomaly));
     let recovery = recovery.as_ref();
-    let (headline, judgement, assessment) = Findings {
+    let (headline, judgement, grounds) = Findings {
         expect,
         gaps: &gaps,
         verdict,
         promised: at_promised_level(&recorded, condition, budget).as_ref(),
-        anomalies: &anomalies,
+        violations: &found,
         symptoms: &symptoms,
         hierarchy: &hierarchy,
         in_data_centres: &within,
         recovery,
+        end: &end,
     }
     .judge(workload, &promise, &mut evidence);
-    let (keys, explanations): (Vec<_>, _) = found.into_iter().map(|(_, rest)| rest).unzip();
+    found.dedup_by_key(|found| found.anomaly);
+    let is_loss =
+        |found: &Violation| matches!(found.anomaly, Anomaly::LostWrite | Anomaly::LostElement);
+    // Each object has one anomaly, which may be another one than its loss.
+    if let Some(explanation) = grounds.loss.clone().filter(|_| !found.iter().any(is_loss)) {
+        found.push(Violation { key: String::new(), anomaly: Anomaly::LostWrite, explanation });
+    }
+    let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
+    let (keys, explanations): (Vec<_>, _) =
+        found.into_iter().map(|found| (found.key, found.explanation)).unzip();
     let summary = Summary {
         as_expected: headline.met(),
         headline,
@@ -114,7 +120,7 @@ pub(crate) fn summarize_with_grounds(
         symptoms,
         evidence,
     };
-    (summary, assessment, explanations)
+    (summary, grounds, explanations)
 }
 
 /// The gaps in the evidence of a run whose history is not in memory.
@@ -153,7 +159,7 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         None if run.timing.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };
-    let is_named = matches!(workload.expect, Expectation::Anomaly(_) | Expectation::Symptom(_));
+    let is_named = workload.expect.is_found() && workload.expect != Expectation::Violation;
     if verdict == Verdict::Invalid && is_named && promise.condition != Condition::Linearizable {
         let expected = in_words(workload.expect.name());
         return Some(Headline::inconclusive(format!(
@@ -165,7 +171,9 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
             Guarantee::Violated("no valid order of the operations".to_owned())
         }
         Verdict::Unknown => Guarantee::Undecided(OUT_OF_BUDGET),
-        _ if needs_hierarchy(promise.condition, verdict) => {
+        // The final reads of a linearizable history have found the last write.
+        Verdict::Valid if run.final_reads.is_some() => Guarantee::Holds,
+        _ if needs_hierarchy(&checked(workload, promise.condition), verdict) => {
             Guarantee::Undecided("only linearizability is checked while recording")
         }
         Verdict::Valid | Verdict::Invalid => Guarantee::Holds,
@@ -175,7 +183,8 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         gaps: &gaps_of_streamed(workload, run),
         verdict,
         promised: None,
-        anomalies: &[],
+        violations: &[],
+        end: &End::default(),
         symptoms: &Symptoms::default(),
         hierarchy: &Hierarchy::default(),
         in_data_centres: &[],
@@ -195,8 +204,8 @@ fn least(object: Object, budget: Budget) -> Budget {
 }
 
 /// Whether the anomalies found do not suffice to decide the guarantee.
-fn needs_hierarchy(condition: Condition, verdict: Verdict) -> bool {
+fn needs_hierarchy(models: &[Consistency], verdict: Verdict) -> bool {
     let is_implied = |consistency: &Consistency| consistency.is_implied_by_linearizability();
-    condition != Condition::Linearizable
-        && !(verdict == Verdict::Valid && condition.consistencies().iter().all(is_implied))
+    models != [Consistency::Linearizable]
+        && !(verdict == Verdict::Valid && models.iter().all(is_implied))
 }

@@ -10,7 +10,9 @@ use super::data_centres::held;
 use super::staleness::{seen_in_short, stale_reads};
 use super::tested::Tested;
 use crate::client::Action;
-use crate::judge::{Evidence, FaultEvidence, Hierarchy, Judged, Judgement, Outcomes};
+use crate::judge::{
+    DurabilityResult, Evidence, FaultEvidence, Hierarchy, Judged, Judgement, Outcomes,
+};
 use crate::promise::Condition;
 use crate::protocol::{Configuration, Durability, Levels, Object, Setting};
 use crate::quorum::Zone;
@@ -18,12 +20,16 @@ use crate::rng::Seed;
 use crate::run::{FinalReads, Recovery};
 use crate::time::{Nanos, show_duration};
 use crate::timing::Timing;
-use crate::workload::{Expectation, Workload};
+use crate::workload::{DurabilityPromise, Expectation, Workload};
 use crate::world::Traffic;
 
 /// The text width unless [`set_columns`] is called.
 const USUAL_COLUMNS: usize = 80;
 const MARGIN: usize = 13;
+
+/// What follows the consistency models that a run did not violate.
+const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
+                            stay with one node.";
 
 static COLUMNS: OnceLock<usize> = OnceLock::new();
 
@@ -44,15 +50,16 @@ pub fn judged(
     traffic: Traffic,
     result: &Judged,
 ) -> String {
-    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result)
+    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, None)
 }
 
-/// Like [`judged`], and with the faults that were not seen to take effect.
+/// Like [`judged`], and with the faults that were not seen to take effect, and the lost writes.
 pub(crate) fn judged_with_timing(
     workload: &Workload,
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
+    durability: Option<DurabilityResult>,
 ) -> String {
     let mut out = wrap(&result.headline.to_string(), 0, 2);
     let _ = writeln!(out, "\n{}; seed {seed}\n", title(workload));
@@ -77,15 +84,18 @@ pub(crate) fn judged_with_timing(
     {
         entry(&mut out, "recovery", &(recovered(recovery) + &recovery.caveat()));
     }
+    if let Some(text) = durability.and_then(|it| lost_writes(workload, result, it)) {
+        entry(&mut out, "durability", &text);
+    }
     if result.verdict != Verdict::Valid {
-        for (name, verdict) in [
-            ("holds", Verdict::Valid),
-            ("violated", Verdict::Invalid),
-            ("undecided", Verdict::Unknown),
+        for (name, verdict, caveat) in [
+            ("violated", Verdict::Invalid, ""),
+            ("undecided", Verdict::Unknown, ""),
+            ("not violated", Verdict::Valid, NOT_PROMISED),
         ] {
             let consistencies = consistencies(&result.hierarchy, verdict);
             if !consistencies.is_empty() {
-                entry(&mut out, name, &consistencies);
+                entry(&mut out, name, &(consistencies + caveat));
             }
         }
     }
@@ -108,6 +118,25 @@ pub(crate) fn judged_with_timing(
     untested(&mut out, workload, timing, result);
     counterexamples(&mut out, result);
     out
+}
+
+/// How many acknowledged writes were lost; `None` if none was, and the verdict says that already.
+fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) -> Option<String> {
+    let promise = match found.promise {
+        DurabilityPromise::Guaranteed => "; durability is guaranteed",
+        DurabilityPromise::NotGuaranteed => "; this configuration does not guarantee durability",
+        DurabilityPromise::Unstated => "",
+    };
+    if found.lost_writes > 0 {
+        let gate = if found.is_required { "" } else { " (--expect durable fails for a loss)" };
+        return Some(format!("{}{promise}{gate}", found.loss()));
+    }
+    let is_tested =
+        workload.durability().needs_final_reads() || workload.expect == Expectation::DURABLE;
+    (is_tested && found.registers_tested > 0 && result.headline.as_expected).then(|| {
+        let registers = counted(found.registers_tested, "register");
+        format!("the final reads found the last acknowledged write to {registers}{promise}")
+    })
 }
 
 /// What a run says nothing about.
@@ -223,7 +252,7 @@ fn consistencies(hierarchy: &Hierarchy, verdict: Verdict) -> String {
 
 /// The result for every consistency model, with a counterexample for each violated one below linearizability.
 pub fn hierarchy(hierarchy: &Hierarchy) -> String {
-    let mut out = "\nconsistency models\n".to_owned();
+    let mut out = "\nconsistency models, on each key of this history\n".to_owned();
     for row in &hierarchy.rows {
         let keys = row.holds + row.broken + row.open;
         let result = match row.verdict() {

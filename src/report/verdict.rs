@@ -15,7 +15,8 @@ use crate::compat;
 use crate::compat::format::Format;
 use crate::compat::output::in_verdict;
 use crate::judge::{
-    Evidence, Headline, Hierarchy, Judged, Judgement, OverallStaleness, Row, quantile,
+    DurabilityResult, Evidence, Headline, Hierarchy, Judged, Judgement, OverallStaleness, Row,
+    quantile,
 };
 use crate::protocol::{Object, Setting};
 use crate::rng::Seed;
@@ -56,6 +57,8 @@ pub struct VerdictFile {
     unconfirmed_faults: BTreeMap<String, u64>,
     final_reads: Json,
     recovery: Json,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) durability: Option<DurabilityResult>,
     pub(crate) breach: Option<Counterexample>,
     engines: BTreeMap<String, u64>,
     conditions: Option<Vec<ConditionResult>>,
@@ -239,6 +242,7 @@ impl VerdictFile {
             unconfirmed_faults: converted(&timing.service.unconfirmed),
             final_reads: json!(result.final_reads),
             recovery: json!(result.recovery),
+            durability: None,
             breach: result.breach.as_ref().map(Into::into),
             engines: counted(result.engines.iter().map(|(engine, count)| (*engine, *count))),
             conditions: (!result.hierarchy.rows.is_empty()).then(|| conditions(&result.hierarchy)),
@@ -251,6 +255,11 @@ impl VerdictFile {
             timing: converted(timing),
             interrupted,
         }
+    }
+
+    /// The same, with what became of the acknowledged writes.
+    pub(crate) fn with_durability(self, durability: DurabilityResult) -> Self {
+        Self { durability: Some(durability), ..self }
     }
 
     /// The result of checking a history that no run made.

@@ -1,5 +1,6 @@
 //! The main loop of a run.
 
+mod acknowledged;
 mod durability;
 mod ending;
 mod finish;
@@ -23,6 +24,7 @@ use std::ops::{ControlFlow, DerefMut};
 
 use quorate_checker::{EventKind, Verdict};
 
+use self::acknowledged::Acknowledged;
 use self::durability::WrittenOnce;
 use self::locks::Locks;
 use self::outages::{AFTERMATH, Outages};
@@ -88,6 +90,7 @@ pub(super) struct Runner<'w, 'f, W> {
     pacing: Option<Pacing>,
     outages: Option<Outages>,
     written_once: Option<WrittenOnce>,
+    acknowledged: Option<Acknowledged>,
     ops: u64,
     /// The run stops after this many messages.
     messages_most: u64,
@@ -153,6 +156,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             pacing: Pacing::new(workload),
             outages: workload.system.map(|_| Outages::default()),
             written_once: WrittenOnce::new(workload),
+            acknowledged: Acknowledged::new(workload),
             ops: 0,
             messages_most: u64::MAX,
             timing,
@@ -239,7 +243,8 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                         operation = locks.take_due(worker).unwrap_or(operation);
                     }
                     let once = self.written_once.as_mut();
-                    if once.is_some_and(|once| once.takes(worker, operation.action, now)) {
+                    if once.is_some_and(|once| once.takes(worker, operation.action, now, self.ops))
+                    {
                         operation.key = self.generator.take_key();
                     }
                     let due = self.generator.was_due().map_or(now, |due| due.min(now));
@@ -513,8 +518,8 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
 
     /// Counts a completion as evidence of what the cluster served, and of the faults.
     fn note(&mut self, worker: u32, now: Nanos, kind: EventKind, response: &Response) {
-        let Worker { operation: Operation { action, .. }, begun, node, .. } =
-            self.workers[worker as usize];
+        let Worker { operation, begun, node, .. } = self.workers[worker as usize];
+        let action = operation.action;
         let (is_ok, (reads, writes)) = (kind == EventKind::Ok, action.reads_and_writes());
         // These show the state of an object, like a read.
         let is_rejected =
@@ -532,6 +537,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         }
         if let Some(once) = &mut self.written_once {
             once.complete(worker, action, is_ok);
+        }
+        if let Some(acknowledged) = &mut self.acknowledged {
+            acknowledged.add(operation, kind, begun, now);
         }
     }
 

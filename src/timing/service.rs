@@ -45,6 +45,9 @@ pub(crate) struct Service {
     pub(crate) healed_at: Option<Nanos>,
     /// When the last final reads began.
     pub(crate) settled_at: Option<Nanos>,
+    /// The rounds of final reads after which clients waited no longer, as positions in the history. With a check of
+    /// recovery, there is one before its writes and one after them.
+    pub(crate) final_rounds: Vec<Range<u32>>,
     /// The numbers of faults that were not seen to take effect, by kind.
     pub(crate) unconfirmed: BTreeMap<&'static str, u64>,
 }

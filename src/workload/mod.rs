@@ -5,6 +5,7 @@
 
 mod builtin;
 mod data_centres;
+mod durability;
 mod faults;
 mod file;
 mod levels;
@@ -25,6 +26,7 @@ mod write;
 use std::fmt;
 
 pub use builtin::BuiltIn;
+pub(crate) use durability::{DurabilityPromise, DurabilityTest};
 pub use file::{File, Overrides, WorkloadError};
 pub use name::slug;
 pub use schedule::{Branch, Schedule};
@@ -129,6 +131,12 @@ pub enum Expectation {
 }
 
 impl Expectation {
+    /// The guarantee of the configuration holds, and no acknowledged write is lost.
+    ///
+    /// A new variant would break every `match` on this type, so this is a value that no name has stood for: a lost
+    /// compare-and-set is expected as an [`Anomaly`]. Match it before [`Self::Symptom`].
+    pub const DURABLE: Self = Self::Symptom(Symptom::LostCas);
+
     /// All expectations that have a name of their own.
     pub fn all() -> impl Iterator<Item = Self> {
         let anomalies =
@@ -138,7 +146,7 @@ impl Expectation {
             Anomaly::REGISTER.iter().all(|anomaly| anomaly.name() != symptom.name())
         };
         let symptoms = Symptom::ALL.into_iter().filter(is_new).map(Self::Symptom);
-        let general = [Self::Linearizable, Self::Promise, Self::Violation];
+        let general = [Self::Linearizable, Self::Promise, Self::DURABLE, Self::Violation];
         general.into_iter().chain(anomalies).chain(symptoms)
     }
 
@@ -147,6 +155,7 @@ impl Expectation {
         match self {
             Self::Linearizable => "linearizable",
             Self::Promise => "promise",
+            Self::DURABLE => "durable",
             Self::Violation => "violation",
             Self::Anomaly(anomaly) => anomaly.name(),
             Self::Symptom(symptom) => symptom.name(),
@@ -156,9 +165,14 @@ impl Expectation {
     /// Whether a run must show a violation or symptom, rather than none.
     pub fn is_found(self) -> bool {
         match self {
-            Self::Linearizable | Self::Promise => false,
+            Self::Linearizable | Self::Promise | Self::DURABLE => false,
             Self::Violation | Self::Anomaly(_) | Self::Symptom(_) => true,
         }
+    }
+
+    /// Whether a run must keep the guarantee of its configuration, however weak that is.
+    pub(crate) fn is_of_guarantee(self) -> bool {
+        matches!(self, Self::Promise | Self::DURABLE)
     }
 
     /// Whether a run with these anomalies and symptoms meets the expectation.
@@ -170,7 +184,7 @@ impl Expectation {
     /// Whether a violation of this name meets the expectation.
     pub fn is_shown_by(self, finding: &str) -> bool {
         match self {
-            Self::Linearizable | Self::Promise => false,
+            Self::Linearizable | Self::Promise | Self::DURABLE => false,
             Self::Violation => true,
             Self::Anomaly(Anomaly::StaleRead) if finding == Anomaly::LostWrite.name() => true,
             Self::Anomaly(_) | Self::Symptom(_) => self.name() == finding,

@@ -233,6 +233,7 @@ impl File {
         if let Some(terms) = &self.terms {
             workload.set_like(terms);
         }
+        super::durability::check(self, &workload)?;
         Ok(workload)
     }
 }

@@ -9,7 +9,7 @@ use super::plan::Trial;
 use super::sample::Sample;
 use super::{Benchmark, Scenario};
 use crate::record::RecordError;
-use crate::run::{RunError, offer, start_live};
+use crate::run::{RunError, offer, start_world};
 use crate::world::live::RunPaths;
 use crate::world::sim::{Detail, ServiceTimes, Simulation};
 use crate::world::{World, WorldError, WorldKind};
@@ -64,8 +64,8 @@ impl Backend {
                 let place =
                     RunPaths { cancel, ..RunPaths::new(program.clone(), dir.path().to_owned()) };
                 fs::write(&place.workload, workload.to_toml()).map_err(RecordError::from)?;
-                let world = start_live(&place, WorldKind::Processes, &workload, trial.seed);
-                run(&mut world.map_err(WorldError::from)?)?
+                let world = start_world(&place, WorldKind::Processes, &workload, trial.seed);
+                run(&mut *world.map_err(WorldError::from)?)?
             }
         };
         Ok(Sample::of(trial, (&workload, &load), run, &observed, cancel))

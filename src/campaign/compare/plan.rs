@@ -247,7 +247,9 @@ impl Benchmark {
             Some(time) => ((rate * time as f64 / SECOND as f64) as u64).min(ops_most(row) / 2),
             None => ops / 10,
         };
-        let guaranteed = workload.promise().condition.consistencies();
+        // Only final reads show whether replicas converge, and whether a weak level has lost writes.
+        let needs_final_reads = workload.durability().needs_final_reads()
+            || workload.promise().condition.consistencies().contains(&Consistency::Convergence);
         let clients = &mut workload.clients;
         let is_poisson = !matches!(clients.pace, Some(Pace::Fixed(_)));
         let counts = [warm_up, ops].map(|count| count as usize);
@@ -256,8 +258,7 @@ impl Benchmark {
             Arrivals::draw(&clients.registers, self.shape, (rate, is_poisson), counts, rng);
         (clients.count, clients.ops) = (self.connections(row, rate), warm_up + ops);
         (clients.pace, clients.recovery) = (None, None);
-        // Only final reads show whether replicas converge.
-        clients.final_reads |= guaranteed.contains(&Consistency::Convergence);
+        clients.final_reads |= needs_final_reads;
         let load = Load {
             arrivals,
             first_key: 0,

@@ -4,7 +4,6 @@ use quorate_checker::Conclusion;
 
 use super::sample::Recorded;
 use super::{Benchmark, ClientStats, Measurements, NodeModel, Row, Scenario};
-use crate::judge::Judgement;
 use crate::promise::Condition;
 use crate::run::RunError;
 use crate::time::{Nanos, SECOND};
@@ -110,7 +109,7 @@ impl Point {
     pub(crate) fn standing(&self, plan: &Benchmark) -> Standing {
         let assessment = self.measured.assessment();
         match assessment.conclusion() {
-            _ if self.measured.judgement == Some(Judgement::Broken) => Standing::Violated,
+            Conclusion::Violation => Standing::Violated,
             _ if self.measured.runs() == 0 => {
                 Standing::Inconclusive("it was not measured".to_owned())
             }
@@ -119,7 +118,6 @@ impl Point {
                 Standing::NothingGuaranteed
             }
             Conclusion::Pass(_) => Standing::Kept,
-            Conclusion::Violation => Standing::Violated,
             Conclusion::Undecided(why) => Standing::Inconclusive(why.to_owned()),
             Conclusion::Inconclusive(gap) => Standing::Inconclusive(gap.to_string()),
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use quorate_checker::{Anomaly, Assessment, Budget, Cancel, Event, Gap, History};
+use quorate_checker::{Anomaly, Assessment, Budget, Cancel, Conclusion, Event, Gap, History};
 
 use super::missed::missed;
 use super::plan::Trial;
@@ -127,9 +127,9 @@ impl Sample {
         let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
         let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
         let history = (run.history.clone(), run.events.clone());
-        let (summary, assessment, _) =
+        let (summary, grounds, _) =
             summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-        let is_broken = summary.judgement == Judgement::Broken;
+        let is_broken = grounds.guarantee.conclusion() == Conclusion::Violation;
         (is_broken || !cancel.is_requested()).then(|| Self {
             zones: zones.collect(),
             duration: observed.window.end.saturating_sub(observed.window.start),
@@ -143,7 +143,8 @@ impl Sample {
             judgement: summary.judgement,
             anomalies: summary.anomalies,
             // A run without final reads may end during a partition, which loses no data.
-            assessment: assessment
+            assessment: grounds
+                .guarantee
                 .excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_))),
             history: is_broken.then_some(history),
         })

@@ -15,7 +15,7 @@ use rustc_hash::FxHashSet;
 
 pub use near_miss::NearMiss;
 
-use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize};
+use crate::judge::{Grounds, Judgement, Summary, summarize_with_grounds};
 use crate::nemesis::FaultSchedule;
 use crate::record::Recorder;
 use crate::rng::{Rng, Seed};
@@ -47,6 +47,7 @@ pub(super) struct Failure {
     pub(super) workload: Workload,
     pub(super) seed: Seed,
     pub(super) summary: Summary,
+    pub(super) grounds: Grounds,
     /// The number of its operations.
     pub(super) ops: u64,
 }
@@ -101,10 +102,11 @@ impl<'w> GuidedSearch<'w> {
             let run = run.finish(&mut |_| true).expect("no file to write to");
             let ops = run.op_count() as u64;
             self.steps += START_STEPS + ops + run.traffic.messages;
-            let summary = summarize(&workload, run, Budget { cancel, ..Budget::GENEROUS });
-            self.is_undecided |= summary.headline.reason() == Some(OUT_OF_BUDGET);
+            let (summary, grounds, _) =
+                summarize_with_grounds(&workload, run, Budget { cancel, ..Budget::GENEROUS });
+            self.is_undecided |= grounds.is_over_budget;
             if summary.judgement == Judgement::Broken || summary.as_expected == Some(false) {
-                return Some(Failure { workload, seed, summary, ops });
+                return Some(Failure { workload, seed, summary, grounds, ops });
             }
         }
         None

@@ -14,7 +14,7 @@ use crate::promise::keeps_acknowledged;
 use crate::protocol::Object;
 use crate::rng::Rng;
 use crate::time::{Nanos, SECOND};
-use crate::workload::{Schedule, Workload};
+use crate::workload::{Expectation, Schedule, Workload};
 
 /// Settings that go together. Each list has the values to choose from; times are in client timeouts.
 struct Profile {
@@ -121,6 +121,10 @@ pub(super) fn draw(
 }
 
 fn draw_clients(workload: &mut Workload, profile: &Profile, check: Check, rng: &mut Rng) {
+    // A check of linearizability finds every loss, without the final reads that a test of durability has.
+    if check == Check::Streaming && workload.expect == Expectation::DURABLE {
+        workload.expect = Expectation::Promise;
+    }
     let (clients, timeout) = (&mut workload.clients, workload.sim.timeout);
     clients.count = u32::from(workload.config.n.max(2)) * pick(profile.clients_per_node, rng);
     let pace = pick(profile.pace, rng);

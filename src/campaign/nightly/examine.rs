@@ -17,7 +17,9 @@ use super::saved::{Failure, Saved, without_bug};
 use super::signature::{Signature, state_faults};
 use crate::campaign::shrink::{Unshrinkable, shrink};
 use crate::campaign::torture::live::saved_as;
-use crate::campaign::torture::{Row, evidence, evidence_of, failures_with, reproduction, row};
+use crate::campaign::torture::{
+    AssessedRow, Row, evidence, evidence_of, failures_with, reproduction,
+};
 use crate::judge::summarize_with_grounds;
 use crate::promise::{Hazards, promise};
 use crate::rng::Seed;
@@ -50,15 +52,17 @@ pub(super) struct Observed {
 }
 
 impl Observed {
-    /// One failure, to which the run of `base` with this seed has led.
+    /// One failure with this row, to which the run of `base` with this seed has led.
     pub(super) fn new(
         base: &Workload,
         (seed, ops): (Seed, u64),
-        anomaly: &str,
+        (row, anomaly): (&Row, &str),
         failure: Failure,
     ) -> Self {
-        let failure =
-            Failure { evidence: evidence_of(&failure.evidence, anomaly).to_owned(), ..failure };
+        let failure = Failure {
+            evidence: evidence_of(&failure.evidence, row, anomaly).to_owned(),
+            ..failure
+        };
         let signature = Signature::new(&base.name, &failure.workload, anomaly, &failure.evidence);
         let saved = Saved::new(signature.clone(), failure, base, seed, ops);
         Self { signature, failures: [seed.0].into(), seed, saved: Some(saved), run: None }
@@ -170,27 +174,24 @@ pub(super) fn of_simulated_run(
     cancel: Cancel,
 ) -> Option<Observed> {
     let shrunk = shrunk.or_else(|| shrink_to_script(&variant, seed, anomaly, &mut |_| {}, cancel));
-    let fails = |workload: Workload| {
+    // The row of a reproduction, and its finding, if it fails.
+    let observed = |workload: Workload| {
         let expecting =
             Workload { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
         let (row, evidence) = simulated(&expecting, seed, cancel);
-        row.is_failure().then_some(Failure { workload, seed, evidence })
+        let failure = row.is_failure().then_some(Failure { workload, seed, evidence })?;
+        Some((Observed::new(base, trial, (&row, anomaly), failure), row))
     };
-    let observed = |workload| fails(workload).map(|it| Observed::new(base, trial, anomaly, it));
+    // A script that an earlier release shrank may show a lost write as a stale read, and without its cause.
+    let keeps_loss = |(_, row): &(Observed, AssessedRow)| {
+        anomaly != Anomaly::LostWrite.name() || row.found.iter().any(|found| found == anomaly)
+    };
     let is_sound = !shrunk.as_ref().is_some_and(outruns_clocks);
-    // A script has no final reads, so it may show a lost write as a stale read only.
-    let hides_loss = |shrunk: &Observed| {
-        let shown = shrunk.saved.as_ref().map_or("", |saved| &saved.finding.counterexample);
-        anomaly == Anomaly::LostWrite.name() && !shown.starts_with(anomaly)
-    };
-    match shrunk.and_then(observed) {
-        Some(shrunk) if is_sound && !hides_loss(&shrunk) => Some(shrunk),
-        Some(shrunk) => {
-            let whole = observed(variant)
-                .map(|whole| Observed { signature: shrunk.signature.clone(), ..whole });
-            whole.or(is_sound.then_some(shrunk))
-        }
-        None => observed(variant),
+    let whole = || observed(variant).map(|(whole, _)| whole);
+    match shrunk.and_then(observed).filter(keeps_loss) {
+        Some((shrunk, _)) if is_sound => Some(shrunk),
+        Some((shrunk, _)) => whole().map(|whole| Observed { signature: shrunk.signature, ..whole }),
+        None => whole(),
     }
 }
 
@@ -222,20 +223,20 @@ pub(crate) fn shrink_to_script(
     };
     let shrunk = match attempt(Some(anomaly)) {
         // The trial stopped at the first violation; the complete run may report a different anomaly.
-        Err(Unshrinkable::Another { .. }) => attempt(None),
+        Err(Unshrinkable::Another { .. }) if anomaly != Anomaly::LostWrite => attempt(None),
         shrunk => shrunk,
     };
     shrunk.ok().map(|shrunk| shrunk.workload)
 }
 
 /// Simulates a workload as it is. Returns the result, and its evidence.
-pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (Row, String) {
+pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (AssessedRow, String) {
     let run = simulate(workload, seed, None, &mut |_| !cancel.is_requested());
     let run = run.expect("no file to write to");
     let ops = run.op_count() as u64;
-    let (summary, _, explanations) =
+    let (summary, grounds, explanations) =
         summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-    (row(&summary, 0, seed, 0, ops), evidence(&summary, &explanations))
+    (AssessedRow::of(&summary, &grounds, seed, ops), evidence(&summary, &explanations))
 }
 
 /// A failure of real nodes, from its files. The whole variant is saved, since only its rate is known.
@@ -253,7 +254,7 @@ fn of_real_run(dir: &Path, base: &Workload, row: &Row, anomaly: &str) -> Result<
         evidence.or_else(|_| fs::read_to_string(run.join("error.txt"))).unwrap_or_default();
     let failure = Failure { workload: read_workload(&whole)?, seed, evidence };
     let mut observed =
-        Observed { run: Some(run), ..Observed::new(base, (seed, 0), anomaly, failure) };
+        Observed { run: Some(run), ..Observed::new(base, (seed, 0), (row, anomaly), failure) };
     if is_first && shrunk.exists() {
         observed.signature.needs = state_faults(&read_workload(&shrunk)?);
     }

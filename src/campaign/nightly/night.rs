@@ -25,7 +25,11 @@ use crate::workload::Workload;
 
 /// The file with the summary, in the store of a campaign that has ended.
 pub(crate) const SUMMARY: &str = "summary.json";
-const FORMAT: Format = Format { name: "the summary of a campaign", version: 1, earlier: &[] };
+const FORMAT: Format = Format {
+    name: "the summary of a campaign",
+    version: 2,
+    earlier: crate::compat::campaign::EARLIER_SUMMARIES,
+};
 
 /// A campaign, as far as it has run.
 #[derive(Debug)]
@@ -184,13 +188,11 @@ impl Campaign {
             .missing
             .clone()
             .or_else(|| (0..self.workloads.len()).find_map(|it| self.crashed(it)));
-        let is_open =
-            |test: &&Regression| test.is_required && test.headline.mark == Mark::Inconclusive;
-        if let Some(Regression { id, headline, .. }) = night.regressions.iter().find(is_open) {
-            missing.get_or_insert(format!(
-                "the regression test {id}: {}",
-                headline.reason().unwrap_or_default()
-            ));
+        let mut required = night.regressions.iter().filter(|test| test.is_required);
+        if let Some((id, why)) =
+            required.find_map(|test| Some((&test.id, test.why_inconclusive()?)))
+        {
+            missing.get_or_insert(format!("the regression test {id}: {why}"));
         }
         let all: Vec<&Finding> = night.findings.iter().collect();
         let headline =

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 
 use anyhow::{Context, Result, bail};
-use quorate_checker::{Assessment, Cancel, Conclusion};
+use quorate_checker::{Anomaly, Assessment, Cancel, Conclusion, Gap, Tolerance};
 use serde::{Deserialize, Serialize};
 use toml::Table;
 
@@ -16,7 +16,8 @@ use super::saved::{CLUSTER, Failure, Saved, table, without_bug};
 use super::{chance, entries, rate, remove, write_json};
 use crate::campaign::listed;
 use crate::campaign::torture::live::LiveCampaign;
-use crate::campaign::torture::{Row, Search, reproduction, run_trial};
+use crate::campaign::torture::{AssessedRow, Row, Search, reproduction, run_trial};
+use crate::compat;
 use crate::compat::format::Format;
 use crate::judge::Headline;
 use crate::rng::Seed;
@@ -33,7 +34,11 @@ const SIMULATED_ATTEMPTS: u64 = 10;
 const REAL_ATTEMPTS: u64 = 2;
 
 const FILE: &str = "regressions.json";
-const FORMAT: Format = Format { name: "the results of regression tests", version: 1, earlier: &[] };
+const FORMAT: Format = Format {
+    name: "the results of regression tests",
+    version: 2,
+    earlier: compat::campaign::EARLIER_REGRESSIONS,
+};
 
 /// A saved finding, or any other workload file, that is ready to run.
 #[derive(Debug, Clone)]
@@ -55,6 +60,8 @@ pub(crate) struct RegressionTest {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Regression {
     pub(crate) id: String,
+    /// Whether its runs have shown the bug, or that it is gone.
+    pub(crate) assessment: Assessment,
     pub(crate) headline: Headline,
     /// The runs that passed or failed.
     pub(crate) runs: u64,
@@ -81,8 +88,72 @@ pub(crate) struct Regressions {
 
 impl Regression {
     pub(super) fn passed_runs(&self) -> u64 {
-        self.runs.saturating_sub((self.headline.exit_code() == 1).into())
+        self.runs.saturating_sub(self.has_failed().into())
     }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.assessment.conclusion() == Conclusion::Violation
+    }
+
+    /// Why it is inconclusive, as a clause; `None` if it has passed or failed.
+    pub(crate) fn why_inconclusive(&self) -> Option<String> {
+        match self.assessment.conclusion() {
+            Conclusion::Pass(_) | Conclusion::Violation => None,
+            Conclusion::Undecided(why) => Some(why.to_owned()),
+            Conclusion::Inconclusive(gap) => Some(gap.to_string()),
+        }
+    }
+}
+
+/// The runs of a regression test so far.
+#[derive(Default)]
+struct Runs {
+    /// The assessments of those that passed, and of those that may hide a violation.
+    counted: Vec<Assessment>,
+    passed: u64,
+    /// The gap of the last one that tested nothing.
+    untested: Option<Gap>,
+    failure: Option<Observed>,
+}
+
+impl Runs {
+    /// Adds a run of this workload that has not failed.
+    fn add(&mut self, row: &AssessedRow, workload: &Workload) {
+        let assessment = row.assessment(workload).into_owned();
+        match assessment.conclusion() {
+            Conclusion::Inconclusive(gap) => return self.untested = Some(gap.clone()),
+            Conclusion::Pass(_) => self.passed += 1,
+            Conclusion::Undecided(_) | Conclusion::Violation => {}
+        }
+        self.counted.push(assessment);
+    }
+
+    fn failing(self, failure: Observed) -> Self {
+        Self { failure: Some(failure), ..self }
+    }
+
+    /// The assessment of a test that needs this many passes. `was_stopped` says why it may have fewer.
+    fn assessment(&self, needed: u64, was_stopped: bool) -> Assessment {
+        let runs = self.counted.iter().map(|run| (run.conclusion(), 1));
+        let failure = (Conclusion::Violation, self.failure.iter().count());
+        let all = Assessment::of_tests(runs.chain([failure]), Tolerance::None);
+        let passed = self.passed;
+        let why = match &self.untested {
+            _ if passed >= needed || self.failure.is_some() => return all,
+            Some(gap) if !was_stopped => {
+                format!("most runs tested nothing, and {passed} of {needed} have passed: {gap}")
+            }
+            _ => format!("stopped after {passed} of {needed} runs"),
+        };
+        all.with([Gap::Untested(why)])
+    }
+}
+
+/// Whether one bug may show as either anomaly, depending on which reads follow it.
+fn are_related(one: &str, other: &str) -> bool {
+    use Anomaly::{Contradiction, LostCas, LostWrite, NewOldInversion, StaleRead};
+    let names = [StaleRead, LostWrite, LostCas, NewOldInversion, Contradiction].map(Anomaly::name);
+    names.contains(&one) && names.contains(&other)
 }
 
 impl RegressionTest {
@@ -224,47 +295,43 @@ impl RegressionTest {
     }
 
     fn observed(&self, row: &Row, failure: Failure) -> Observed {
-        Observed::new(&self.workload, self.trial(), self.anomaly(row), failure)
+        Observed::new(&self.workload, self.trial(), (row, self.anomaly(row)), failure)
     }
 
-    /// Runs until one run fails or `runs` have passed. Returns the number of conclusive runs, and the failure.
-    fn simulate(
-        &self,
-        runs: u64,
-        cancel: Cancel,
-        watch: &mut dyn FnMut(u64),
-    ) -> (u64, Option<Observed>) {
+    /// Runs until one run fails or `runs` have passed.
+    fn simulate(&self, runs: u64, cancel: Cancel, watch: &mut dyn FnMut(u64)) -> Runs {
+        let mut done = Runs::default();
         if let Some((workload, seed)) = self.exact.clone() {
             let (row, evidence) = simulated(&workload, seed, cancel);
             if self.fails(&row) {
                 let mut observed = self.observed(&row, Failure { workload, seed, evidence });
                 // A shrunk run may show its finding as another anomaly, such as a stale read as a lost write.
                 if let Some(Saved { finding, .. }) = &self.saved
-                    && finding.counterexample.split(' ').next() == Some(&observed.signature.anomaly)
+                    && are_related(&finding.signature.anomaly, &observed.signature.anomaly)
                 {
                     observed.signature.anomaly.clone_from(&finding.signature.anomaly);
                 }
-                return (1, Some(observed));
+                return done.failing(observed);
             }
         }
-        let ((first, ops), base, mut passed) = (self.trial(), &self.workload, 0);
+        let ((first, ops), base) = (self.trial(), &self.workload);
         for trial in 0..runs * SIMULATED_ATTEMPTS {
             let seed = Seed(first.0.wrapping_add(trial));
-            let done = (passed < runs)
+            let next = (done.passed < runs)
                 .then(|| run_trial(base, 0, trial, seed, ops, Search::Guided, cancel));
-            let Some(row) = done.flatten().map(|done| done.row) else { break };
+            let Some(row) = next.flatten().map(|next| next.row) else { break };
             if self.fails(&row) {
                 let (anomaly, variant) = (self.anomaly(&row), reproduction(base, seed, ops));
                 let shrunk =
                     of_simulated_run(base, (seed, ops), anomaly, variant.clone(), None, cancel);
                 let failure =
                     Failure { workload: variant.0, seed: variant.1, evidence: String::new() };
-                return (passed + 1, Some(shrunk.unwrap_or_else(|| self.observed(&row, failure))));
+                return done.failing(shrunk.unwrap_or_else(|| self.observed(&row, failure)));
             }
-            passed += u64::from(row.inconclusive.is_none());
-            watch(passed);
+            done.add(&row, base);
+            watch(done.passed);
         }
-        (passed, None)
+        done
     }
 
     /// Like [`Self::simulate`], with real nodes. Only a run that fails stays in `dir`.
@@ -273,14 +340,14 @@ impl RegressionTest {
         runs: u64,
         (live, dir): (&LiveCampaign, &Path),
         watch: &mut dyn FnMut(u64),
-    ) -> Result<(u64, Option<Observed>)> {
+    ) -> Result<Runs> {
         let seed = self.exact.as_ref().map_or(self.trial().0, |(_, seed)| *seed);
-        let (mut passed, mut begun) = (0, 0);
-        while passed < runs
+        let (mut done, mut begun) = (Runs::default(), 0);
+        while done.passed < runs
             && begun < (runs + 1).saturating_mul(REAL_ATTEMPTS)
             && !live.cancel.is_requested()
         {
-            let jobs = (live.jobs as u64).min(runs - passed);
+            let jobs = (live.jobs as u64).min(runs - done.passed);
             let dirs: Vec<PathBuf> =
                 (begun..begun + jobs).map(|nth| dir.join(format!("{}-{nth}", self.id))).collect();
             begun += jobs;
@@ -305,18 +372,19 @@ impl RegressionTest {
                         failure = Some(Observed { run: Some(dir), ..observed });
                     }
                     run => {
-                        let has_passed = |row: &Row| row.inconclusive.is_none() && !self.fails(row);
-                        passed += u64::from(run.is_some_and(|run| has_passed(&run.row)));
+                        if let Some(run) = run.filter(|run| !self.fails(&run.row)) {
+                            done.add(&run.row, &self.workload);
+                        }
                         remove(&dir)?;
                     }
                 }
             }
-            if failure.is_some() {
-                return Ok((passed + 1, failure));
+            if let Some(failure) = failure {
+                return Ok(done.failing(failure));
             }
-            watch(passed);
+            watch(done.passed);
         }
-        Ok((passed, None))
+        Ok(done)
     }
 }
 
@@ -333,15 +401,22 @@ impl Regressions {
 
     /// Only the tests that failed.
     pub(crate) fn failed(mut self) -> Self {
-        self.tests.retain(|test| test.headline.exit_code() == 1);
+        self.tests.retain(Regression::has_failed);
         self
     }
 
-    /// Adds the results of another shard.
+    /// Adds the results of another shard. A failure counts, and so does a run that may hide one. A test that one shard
+    /// had no time for is settled by the pass of another.
     pub(crate) fn join(&mut self, other: Self) {
+        let weight = |test: &Regression| match test.assessment.conclusion() {
+            Conclusion::Inconclusive(_) => 0,
+            Conclusion::Pass(_) => 1,
+            Conclusion::Undecided(_) => 2,
+            Conclusion::Violation => 3,
+        };
         for test in other.tests {
             match self.tests.iter_mut().find(|own| own.id == test.id) {
-                Some(own) if test.headline.exit_code() == 1 => *own = test,
+                Some(own) if weight(&test) > weight(own) => *own = test,
                 Some(_) => {}
                 None => self.tests.push(test),
             }
@@ -364,13 +439,15 @@ impl Regressions {
         watch: &mut dyn FnMut(u64),
     ) -> Result<&mut Regression> {
         let begun = std::time::Instant::now();
-        let (done, mut failure) = match live {
+        let all = match live {
             Some(live) => {
                 test.repeat(runs, live, watch).with_context(|| test.path.display().to_string())?
             }
             None if test.workload.is_real() => bail!("{} needs real nodes", test.path.display()),
             None => test.simulate(runs, cancel, watch),
         };
+        let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
+        let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
         let chance = test.rate().filter(|_| failure.is_none()).map(|rate| chance(rate, done));
         let headline = match &mut failure {
@@ -386,13 +463,15 @@ impl Regressions {
                 };
                 Headline::violated(text, false)
             }
-            None if done < needed && (cancel.is_requested() || runs < needed) => {
-                Headline::inconclusive(format!("stopped after {done} of {needed} runs"))
-            }
-            None if done < needed => Headline::inconclusive(format!(
-                "most runs tested nothing; {done} of {needed} have passed"
-            )),
-            None => passed(done, format!("passed {done} run{}", if done == 1 { "" } else { "s" })),
+            None => match assessment.conclusion() {
+                Conclusion::Pass(pass) => Headline::passed(
+                    pass,
+                    format!("passed {done} run{}", if done == 1 { "" } else { "s" }),
+                ),
+                Conclusion::Violation => Headline::violated("a run was not as expected", false),
+                Conclusion::Undecided(why) => Headline::inconclusive(why),
+                Conclusion::Inconclusive(gap) => Headline::inconclusive(gap),
+            },
         };
         let saved = failure.as_ref().and_then(|failure| failure.saved.as_ref());
         let counterexample =
@@ -402,6 +481,7 @@ impl Regressions {
         let (id, seconds) = (test.id.clone(), begun.elapsed().as_secs_f64());
         self.tests.push(Regression {
             id,
+            assessment,
             headline,
             runs: done,
             chance,
@@ -415,35 +495,29 @@ impl Regressions {
 
     /// The headline of these tests alone.
     pub(crate) fn headline(&self) -> Headline {
-        let with = |code: u8| -> Vec<&str> {
-            let tests = self.tests.iter().filter(|test| test.headline.exit_code() == code);
-            tests.map(|test| test.id.as_str()).collect()
-        };
-        let (all, failed, open) = (self.tests.len(), with(1), with(2));
+        let each = self.tests.iter().map(|test| (test.assessment.conclusion(), 1));
+        let all = self.tests.len();
         let tests = if all == 1 { "regression test" } else { "regression tests" };
-        if !failed.is_empty() {
-            Headline::violated(
-                format!("{} of {all} {tests} failed: {}", failed.len(), listed(&failed)),
-                false,
-            )
-        } else if !open.is_empty() {
-            Headline::inconclusive(format!(
-                "{} of {all} {tests} had too few runs: {}",
-                open.len(),
-                listed(&open)
-            ))
-        } else {
-            passed(all as u64, format!("{all} {tests} passed"))
+        let some = |what: &str, is_one: fn(&Regression) -> bool| {
+            let ids: Vec<&str> = self
+                .tests
+                .iter()
+                .filter(|test| is_one(test))
+                .map(|test| test.id.as_str())
+                .collect();
+            format!("{} of {all} {tests} {what}: {}", ids.len(), listed(&ids))
+        };
+        match Assessment::of_tests(each, Tolerance::None).conclusion() {
+            Conclusion::Pass(pass) => Headline::passed(pass, format!("{all} {tests} passed")),
+            Conclusion::Violation => {
+                Headline::violated(some("failed", Regression::has_failed), false)
+            }
+            _ if all == 0 => Headline::inconclusive("nothing was run"),
+            Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
+                Headline::inconclusive(some("had too few conclusive runs", |test| {
+                    test.why_inconclusive().is_some()
+                }))
+            }
         }
-    }
-}
-
-/// The headline for this many passes; inconclusive if there are none.
-fn passed(count: u64, text: String) -> Headline {
-    let mut assessment = Assessment::default();
-    assessment.add_keys(count as usize, 0);
-    match assessment.conclusion() {
-        Conclusion::Pass(pass) => Headline::passed(pass, text),
-        _ => Headline::inconclusive("nothing was run"),
     }
 }

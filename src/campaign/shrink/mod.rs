@@ -15,7 +15,7 @@ use std::sync::Arc;
 use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Proof, RegisterOptions, check};
 
 use crate::compat;
-use crate::judge::most_telling;
+use crate::judge::{anomalies_of, most_telling};
 use crate::rng::Seed;
 use crate::run::{Run, simulate_recording};
 use crate::time::Nanos;
@@ -26,7 +26,7 @@ use crate::world::trace::Recording;
 use minimise::minimise;
 use moves::Move;
 use nodes::on_fewest_nodes;
-use replay::{Setting, anomalies, shows};
+use replay::Setting;
 
 pub use model::shrink_in_model;
 pub use unavailable::shrink_unavailable;
@@ -75,8 +75,8 @@ pub enum Unshrinkable {
     /// It was cancelled while the run was still too long for a script.
     #[error("interrupted before the run was small enough for a script")]
     Interrupted,
-    /// The run shows other anomalies than the requested one.
-    #[error("no register shows a {wanted} with this seed; expected {}", names(.found))]
+    /// The run shows other anomalies than the requested one; or none, if no script of its steps shows that.
+    #[error("{}", not_shown(*.wanted, .found))]
     Another {
         /// The requested anomaly.
         wanted: Anomaly,
@@ -85,9 +85,14 @@ pub enum Unshrinkable {
     },
 }
 
-fn names(anomalies: &[Anomaly]) -> String {
-    let names: Vec<&str> = anomalies.iter().map(|anomaly| anomaly.name()).collect();
-    names.join(" or ")
+fn not_shown(wanted: Anomaly, found: &[Anomaly]) -> String {
+    if found.is_empty() {
+        return format!(
+            "no script shows the {wanted} of this run; its workload and seed reproduce it"
+        );
+    }
+    let names: Vec<&str> = found.iter().map(|anomaly| anomaly.name()).collect();
+    format!("no register shows a {wanted} with this seed; expected {}", names.join(" or "))
 }
 
 /// Shrinks the run of a workload with a seed, preserving the anomaly `wanted`, or else the most relevant one. `watch`
@@ -114,10 +119,11 @@ pub fn shrink(
     };
     let (run, recording) = shortest_run(&smaller, its_seed, anomaly, cancel);
     let (setting, moves) = up_to_violation(&smaller, &run, &recording, anomaly, cancel);
-    // A script does not mark final reads, so it may only show the stale ones among them.
-    let is_stale = anomaly == Anomaly::LostWrite && setting.shown_by(&moves, anomaly).is_none();
-    let anomaly = if is_stale { Anomaly::StaleRead } else { anomaly };
     go_on()?;
+    // A script that only shows a stale read would hide the loss and its cause.
+    if setting.shown_by(&moves, anomaly).is_none() {
+        return Err(Unshrinkable::Another { wanted: anomaly, found: Vec::new() });
+    }
     let mut is_over = false;
     let mut go_on_at = |size: Size| {
         is_over = is_over || cancel.is_requested() || !watch(size);
@@ -141,7 +147,7 @@ fn what_to_show(
     cancel: Cancel,
 ) -> Result<(Anomaly, Size), Unshrinkable> {
     let (run, recording) = record(workload, seed, workload.clients.ops, cancel);
-    let mut found: Vec<Anomaly> = anomalies(&run.history, cancel).collect();
+    let mut found: Vec<Anomaly> = anomalies_of(workload, &run, cancel);
     found.sort_by_key(|anomaly| most_telling(workload.expect, *anomaly));
     found.dedup();
     let was_called_lost = |wanted: Anomaly| {
@@ -179,7 +185,7 @@ fn shortest_run(
     let mut ops = OPS_LEAST;
     while workload.script.is_none() && ops < workload.clients.ops {
         let (run, recording) = record(workload, seed, ops, cancel);
-        if shows(&run.history, anomaly, cancel) {
+        if anomalies_of(workload, &run, cancel).contains(&anomaly) {
             return (run, recording);
         }
         ops *= 2;
@@ -197,7 +203,8 @@ fn up_to_violation(
 ) -> (Setting, Vec<Move>) {
     let config = Arc::new(workload.config.clone());
     let client_count = recording.client_count.max(1);
-    let setting = Setting { config, timeout: recording.timeout, client_count, cancel };
+    let workload = Arc::new(workload.clone());
+    let setting = Setting { workload, config, timeout: recording.timeout, client_count, cancel };
     let report =
         check(&run.history, &RegisterOptions::default(), Budget { cancel, ..Budget::GENEROUS });
     let completed = report.keys.iter().zip(&run.history.keys).filter_map(|(key, history)| {

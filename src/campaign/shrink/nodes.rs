@@ -2,7 +2,7 @@
 
 use quorate_checker::{Anomaly, Cancel};
 
-use super::replay::shows;
+use crate::judge::anomalies_of;
 use crate::promise::promise;
 use crate::protocol::Configuration;
 use crate::rng::Seed;
@@ -38,7 +38,7 @@ pub(super) fn on_fewest_nodes(
     });
     let mut shown = tries.take_while(|_| !cancel.is_requested()).filter(|(workload, seed)| {
         let run = simulate(workload, *seed, None, &mut |_| !cancel.is_requested());
-        run.is_ok_and(|run| shows(&run.history, anomaly, cancel))
+        run.is_ok_and(|run| anomalies_of(workload, &run, cancel).contains(&anomaly))
     });
     shown.next().unwrap_or_else(|| (workload.clone(), seed))
 }

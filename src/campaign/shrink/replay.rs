@@ -2,19 +2,24 @@
 
 use std::sync::Arc;
 
-use quorate_checker::{Anomaly, Budget, Cancel, History, Proof, RegisterOptions, check};
+use quorate_checker::{Anomaly, Cancel, History};
 
 use super::moves::{Id, Move, Named, NamedStep};
+use crate::campaign::shorten::is_among;
 use crate::client::classify;
+use crate::judge::anomalies_of_steps;
 use crate::protocol::Configuration;
 use crate::record::Recorder;
 use crate::time::Nanos;
+use crate::workload::Workload;
 use crate::world::scheduler::{Fate, Scheduler, Step};
 use crate::world::trace::Recording;
 
 /// The cluster and the clients of the run being shrunk.
 #[derive(Debug, Clone)]
 pub(super) struct Setting {
+    pub(super) workload: Arc<Workload>,
+    /// That of the workload.
     pub(super) config: Arc<Configuration>,
     pub(super) timeout: Nanos,
     pub(super) client_count: u32,
@@ -30,6 +35,8 @@ pub(super) struct Replayed {
     pub(super) steps: Vec<(Nanos, Step)>,
     /// The resulting history.
     pub(super) history: History,
+    /// The cluster afterwards.
+    scheduler: Scheduler,
 }
 
 impl Setting {
@@ -70,35 +77,19 @@ impl Setting {
             steps.push((at, step));
             taken.push(way.clone());
         }
-        Replayed { moves: taken, steps, history: recorder.finish().0 }
+        Replayed { moves: taken, steps, history: recorder.finish().0, scheduler: named.scheduler }
     }
 
     /// The moves that were possible, if they still show the anomaly.
     pub(super) fn shown_by(&self, moves: &[Move], anomaly: Anomaly) -> Option<Vec<Move>> {
-        let replayed = self.replay(moves);
-        shows(&replayed.history, anomaly, self.cancel).then_some(replayed.moves)
+        let Replayed { moves, history, scheduler, .. } = self.replay(moves);
+        let found = anomalies_of_steps(&self.workload, (&history, scheduler), self.cancel);
+        is_among(anomaly, &found).then_some(moves)
     }
 
     fn named(&self) -> Named {
         Named::new(Scheduler::with_timeout(&self.config, self.timeout), self.client_count)
     }
-}
-
-/// Whether some register shows the anomaly.
-pub(super) fn shows(history: &History, anomaly: Anomaly, cancel: Cancel) -> bool {
-    anomalies(history, cancel).any(|other| other == anomaly)
-}
-
-/// The anomalies of all registers.
-pub(super) fn anomalies(history: &History, cancel: Cancel) -> impl Iterator<Item = Anomaly> {
-    let report = check(history, &RegisterOptions::default(), Budget { cancel, ..Budget::GENEROUS });
-    let found: Vec<Anomaly> = (report.keys.into_iter())
-        .filter_map(|key| match key.proof {
-            Proof::Counterexample(counterexample) => Some(counterexample.anomaly),
-            Proof::Linearization(_) | Proof::GaveUp(_) => None,
-        })
-        .collect();
-    found.into_iter()
 }
 
 impl Move {

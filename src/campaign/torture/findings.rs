@@ -2,10 +2,13 @@
 //! not on their order.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::{Discriminant, discriminant};
 
+use quorate_checker::{Assessment, Conclusion, Gap};
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::Serialize;
 
+use super::AssessedRow;
 use super::trial::{Row, wants_violation};
 use crate::campaign::guided::NearMiss;
 use crate::compat;
@@ -57,9 +60,38 @@ pub struct Inconclusive {
     /// Number of the first one.
     #[serde(skip)]
     trial: u64,
-    /// Whether they may hide a violation, rather than having tested too little.
+    /// The assessment of the first one.
     #[serde(skip)]
-    pub(super) is_undecided: bool,
+    pub(super) assessment: Assessment,
+}
+
+impl Inconclusive {
+    /// Whether they may hide a violation, rather than having tested too little.
+    pub(crate) fn is_undecided(&self) -> bool {
+        matches!(self.assessment.conclusion(), Conclusion::Undecided(_))
+    }
+
+    /// Whether both have the same reason, apart from its numbers. Otherwise each run would take a line.
+    fn is_like(&self, other: &Self) -> bool {
+        let is_same_kind =
+            self.counted_gap().is_some() && self.counted_gap() == other.counted_gap();
+        (self.workload_index, self.is_undecided()) == (other.workload_index, other.is_undecided())
+            && (is_same_kind || self.why == other.why)
+    }
+
+    /// The kind of its first gap, if that has numbers.
+    fn counted_gap(&self) -> Option<Discriminant<Gap>> {
+        let gap = self.assessment.gaps().first()?.innermost();
+        let has_numbers = matches!(
+            gap,
+            Gap::MostlyFailed { .. }
+                | Gap::TooFew { .. }
+                | Gap::Stopped { .. }
+                | Gap::Unread { .. }
+                | Gap::NoProgress { .. }
+        );
+        has_numbers.then(|| discriminant(gap))
+    }
 }
 
 /// The running result of a campaign.
@@ -84,6 +116,12 @@ pub struct Tally {
     /// Finished trials by workload index.
     #[serde(skip)]
     pub(super) runs: Vec<u64>,
+    /// How many of them failed.
+    #[serde(skip)]
+    pub(super) failed: Vec<u64>,
+    /// The assessments of those that neither failed nor were inconclusive, each with its number of trials.
+    #[serde(skip)]
+    pub(super) decided: Vec<Vec<(Assessment, u64)>>,
     #[serde(skip)]
     coverage: Coverage,
 }
@@ -91,10 +129,15 @@ pub struct Tally {
 impl Tally {
     /// The result of these trials.
     pub fn of(workloads: &[Workload], rows: &[Row]) -> Self {
+        Self::of_assessed(workloads, &rows.iter().cloned().map(Into::into).collect::<Vec<_>>())
+    }
+
+    pub(crate) fn of_assessed(workloads: &[Workload], rows: &[AssessedRow]) -> Self {
         let wanted = workloads.iter().filter(|workload| wants_violation(workload));
         let shown = wanted.map(|workload| (workload.name.clone(), false)).collect();
         let runs = vec![0; workloads.len()];
-        let mut tally = Self { shown, runs, ..Self::default() };
+        let (failed, decided) = (runs.clone(), vec![Vec::new(); workloads.len()]);
+        let mut tally = Self { shown, runs, failed, decided, ..Self::default() };
         for row in rows {
             tally.add(row, workloads);
         }
@@ -102,7 +145,7 @@ impl Tally {
         tally
     }
 
-    pub(super) fn add(&mut self, row: &Row, workloads: &[Workload]) {
+    pub(super) fn add(&mut self, row: &AssessedRow, workloads: &[Workload]) {
         let workload = &workloads[row.workload];
         self.trials += 1;
         self.runs[row.workload] += 1;
@@ -111,9 +154,7 @@ impl Tally {
         self.coverage.add(row);
         self.covered = self.coverage.first.len() as u64;
         self.nothing_new = if row.new.is_empty() { self.nothing_new + 1 } else { 0 };
-        if let Some(why) = &row.inconclusive {
-            self.add_inconclusive(row, workload, why);
-        }
+        self.add_assessment(row, workload, &row.assessment(workload));
         if let Some(shown) = self.shown.get_mut(&workload.name) {
             *shown |= row.found.iter().any(|found| {
                 workload.expect.is_shown_by(found)
@@ -125,31 +166,35 @@ impl Tally {
         }
     }
 
-    fn add_inconclusive(&mut self, row: &Row, workload: &Workload, why: &str) {
-        let is_undecided = row.judgement.as_deref() == Some(Judgement::Undecided.name())
-            || compat::campaign::may_hide_violation(why, workload.is_real());
-        // Otherwise reasons with a count, such as that of the faults, would take a line for each run.
-        let words = |why: &str| why.replace(|letter: char| letter.is_ascii_digit(), "");
-        let is_alike = |other: &&mut Inconclusive| {
-            other.workload_index == row.workload && words(&other.why) == words(why)
+    fn add_assessment(&mut self, row: &Row, workload: &Workload, assessment: &Assessment) {
+        let why = match assessment.conclusion() {
+            _ if row.is_failure() => return self.failed[row.workload] += 1,
+            Conclusion::Pass(_) | Conclusion::Violation => {
+                let alike = &mut self.decided[row.workload];
+                match alike.iter_mut().find(|(other, _)| other == assessment) {
+                    Some((_, count)) => *count += 1,
+                    None => alike.push((assessment.clone(), 1)),
+                }
+                return;
+            }
+            Conclusion::Undecided(why) => why.to_owned(),
+            Conclusion::Inconclusive(gap) => gap.to_string(),
         };
-        let Some(alike) = self.inconclusive.iter_mut().find(is_alike) else {
-            self.inconclusive.push(Inconclusive {
-                workload_index: row.workload,
-                workload: workload.name.clone(),
-                why: why.to_owned(),
-                count: 1,
-                seed: row.seed,
-                trial: row.trial,
-                is_undecided,
-            });
-            return;
+        let new = Inconclusive {
+            workload_index: row.workload,
+            workload: workload.name.clone(),
+            why,
+            count: 1,
+            seed: row.seed,
+            trial: row.trial,
+            assessment: assessment.clone(),
         };
-        alike.count += 1;
-        alike.is_undecided |= is_undecided;
-        if row.trial < alike.trial {
-            (alike.seed, alike.trial) = (row.seed, row.trial);
-            why.clone_into(&mut alike.why);
+        match self.inconclusive.iter_mut().find(|other| other.is_like(&new)) {
+            None => self.inconclusive.push(new),
+            Some(alike) if new.trial < alike.trial => {
+                *alike = Inconclusive { count: alike.count + 1, ..new }
+            }
+            Some(alike) => alike.count += 1,
         }
     }
 

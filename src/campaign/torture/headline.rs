@@ -1,6 +1,8 @@
 //! The headline of a campaign. A violation outranks everything else; an incomplete campaign, or one that tested
 //! nothing, is inconclusive.
 
+use std::cmp::Reverse;
+
 use quorate_checker::{Assessment, Conclusion, Gap, Pass, Tolerance};
 
 use super::findings::Inconclusive;
@@ -64,8 +66,9 @@ impl Tally {
         let pass = match self.assessment(place).conclusion() {
             Conclusion::Pass(pass) => pass,
             Conclusion::Violation => return violated(&failures, runs),
-            Conclusion::Undecided(why) => return Headline::inconclusive(why),
-            Conclusion::Inconclusive(gap) => return Headline::inconclusive(gap),
+            Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
+                return self.why_inconclusive(place);
+            }
         };
         if self.shown.get(name) == Some(&false) {
             let expected = workloads[place].expect;
@@ -75,28 +78,37 @@ impl Tally {
         as_expected(pass, runs)
     }
 
-    /// The assessment of the runs of a workload without failures: some may hide a violation, or most tested nothing.
+    /// The assessment of the runs of a workload. It is only asked for if their failures, if any, are known findings.
     fn assessment(&self, index: usize) -> Assessment {
-        let runs = self.runs[index];
-        let inconclusive = self.inconclusive.iter().filter(|alike| alike.workload_index == index);
-        let mut groups: Vec<(Assessment, usize)> = Vec::new();
-        for Inconclusive { count, workload, why, is_undecided, .. } in inconclusive {
-            let why = format!("{} of {} of {workload}: {why}", grouped(*count), shown(runs));
-            let mut run = Assessment::default();
-            if *is_undecided {
-                run.add_undecided(why);
-            } else {
-                run = run.with([Gap::Untested(why)]);
-            }
-            groups.push((run, *count as usize));
-        }
-        let mut passed = Assessment::default();
-        passed.add_keys(1, 0);
-        groups.push((passed, runs as usize - groups.iter().map(|(_, count)| count).sum::<usize>()));
+        let mut known = Assessment::default();
+        known.add_keys(1, 0);
+        let decided = self.decided[index].iter().map(|(assessment, count)| (assessment, *count));
+        let inconclusive =
+            self.inconclusive_of(index).map(|alike| (&alike.assessment, alike.count));
+        let all = decided.chain(inconclusive).chain([(&known, self.failed[index])]);
         Assessment::of_tests(
-            groups.iter().map(|(run, count)| (run.conclusion(), *count)),
+            all.map(|(run, count)| (run.conclusion(), count as usize)),
             Tolerance::Half,
         )
+    }
+
+    fn inconclusive_of(&self, index: usize) -> impl Iterator<Item = &Inconclusive> {
+        self.inconclusive.iter().filter(move |alike| alike.workload_index == index)
+    }
+
+    /// Why the runs of a workload do not pass together: some may hide a violation, or most tested nothing.
+    fn why_inconclusive(&self, index: usize) -> Headline {
+        let weight = |alike: &&Inconclusive| Reverse((alike.is_undecided(), alike.count));
+        let Some(Inconclusive { count, workload, why, .. }) =
+            self.inconclusive_of(index).min_by_key(weight)
+        else {
+            return Headline::inconclusive(Gap::NoOperations);
+        };
+        Headline::inconclusive(format!(
+            "{} of {} of {workload}: {why}",
+            grouped(*count),
+            shown(self.runs[index])
+        ))
     }
 }
 

@@ -14,7 +14,7 @@ use crate::version;
 use crate::workload::Workload;
 
 /// Format version of the store.
-pub(super) const VERSION: u32 = 4;
+pub(super) const VERSION: u32 = 5;
 
 /// `campaign.json`: the parameters that must match for a campaign to be resumed or merged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

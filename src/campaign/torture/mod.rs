@@ -3,6 +3,7 @@
 //! The result of a trial depends only on its workload, seed and number of operations, and that of the campaign only
 //! on which trials have finished. Only the order of the lines in the store depends on timing.
 
+mod assessed;
 mod findings;
 mod headline;
 pub mod live;
@@ -21,6 +22,7 @@ use anyhow::Result;
 use quorate_checker::Cancel;
 
 pub use crate::compat::api::paths::torture::*;
+pub(crate) use assessed::AssessedRow;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
 pub(in crate::campaign) use manifest::hex;
@@ -31,7 +33,7 @@ pub use store::{CampaignStore, merge, read_manifest, read_rows, read_workloads};
 pub use swarm::{Search, draw};
 pub(in crate::campaign) use trial::run as run_trial;
 pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial, wants_violation};
-pub(in crate::campaign) use trial::{evidence, evidence_of, failures_with, messages_most, row};
+pub(in crate::campaign) use trial::{evidence, evidence_of, failures_with, messages_most};
 
 use trial::Trial;
 
@@ -54,7 +56,18 @@ pub fn torture(
     rows: &[Row],
     watch: &mut dyn FnMut(&Tally),
 ) -> Result<Tally> {
-    let mut tally = Tally::of(&plan.workloads, rows);
+    continue_from(Tally::of(&plan.workloads, rows), plan, jobs, cancel, store, watch)
+}
+
+/// Like [`torture`], after the trials of a tally.
+pub(crate) fn continue_from(
+    mut tally: Tally,
+    plan: &Plan,
+    jobs: usize,
+    cancel: Cancel,
+    store: &mut CampaignStore,
+    watch: &mut dyn FnMut(&Tally),
+) -> Result<Tally> {
     let done = tally.numbers().clone();
     let left = Mutex::new(plan.trials().filter(move |trial| !done.contains(trial)));
     let next = || left.lock().expect("no thread panics while holding the lock").next();
@@ -76,8 +89,8 @@ pub fn torture(
         }
         drop(sender);
         for Trial { mut row, covered } in receiver {
-            row.new = tally.new_in(row.trial, &covered);
-            store.add(&row)?;
+            row.row.new = tally.new_in(row.trial, &covered);
+            store.append(&row)?;
             tally.add(&row, &plan.workloads);
             watch(&tally);
         }

@@ -10,7 +10,6 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use serde_json::Value as Json;
 
 use super::manifest::{VERSION, difference, hex};
 use super::{CampaignManifest, Listed, Row};
@@ -104,6 +103,11 @@ impl CampaignStore {
 
     /// Appends the result of a trial.
     pub fn add(&mut self, row: &Row) -> Result<()> {
+        self.append(&row.clone().into())
+    }
+
+    /// Appends the result of a trial with its assessment.
+    pub(crate) fn append(&mut self, row: &super::AssessedRow) -> Result<()> {
         let line = serde_json::to_string(row)? + "\n";
         let written = self.rows.write_all(line.as_bytes());
         written.with_context(|| format!("cannot write to {}", self.dir.display()))
@@ -169,9 +173,7 @@ pub fn read_rows(dir: &Path) -> Result<(Vec<Row>, u64)> {
         if !line.ends_with('\n') {
             return Ok((rows, whole));
         }
-        let mut row: Json = serde_json::from_str(&line).with_context(place)?;
-        compat::campaign::migrate_row(&mut row);
-        let row: Row = serde_json::from_value(row).with_context(place)?;
+        let row = super::AssessedRow::parse(line.as_bytes()).with_context(place)?.row;
         if !seen.insert(row.trial) {
             bail!("{}: duplicate trial {}; expected one line per trial", place(), row.trial);
         }

@@ -1,13 +1,13 @@
 //! One trial of a campaign: a guided search and, unless that finds a failure, one whole run of a variant.
 
-use quorate_checker::{Anomaly, Budget, Cancel, Explanation, NO_TIME, Outcome, Verdict};
+use quorate_checker::{Anomaly, Assessment, Budget, Cancel, Explanation, Gap, NO_TIME, Outcome};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
 use super::live::NODE_FAILURE;
-use super::{Search, swarm};
+use super::{AssessedRow, Search, swarm};
 use crate::campaign::guided::{Check, Failure, GuidedSearch};
-use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize};
+use crate::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize_with_grounds};
 use crate::nemesis::{FaultKind, FaultSchedule};
 use crate::promise::Condition;
 use crate::protocol::Object;
@@ -88,10 +88,13 @@ impl Row {
             workload.promise().condition,
             self.judgement.as_deref() == Some(Judgement::Broken.name()),
         );
+        let forbids_loss = workload.durability().needs_final_reads();
         let is_anomaly = |found: &&str| Anomaly::try_from((*found).to_owned()).is_ok();
         let is_forbidden = |found: &&str| {
             workload.expect == Expectation::Linearizable
                 || is_broken && condition == Condition::Linearizable
+                || forbids_loss
+                    && [Anomaly::LostWrite, Anomaly::LostElement].map(Anomaly::name).contains(found)
                 || is_broken
                     && Anomaly::try_from((*found).to_owned()).is_ok_and(|it| condition.forbids(it))
         };
@@ -107,7 +110,7 @@ impl Row {
 
 /// The result of a trial with hashes of everything it covered.
 pub(in crate::campaign) struct Trial {
-    pub(in crate::campaign) row: Row,
+    pub(in crate::campaign) row: AssessedRow,
     pub(super) covered: FxHashSet<u64>,
 }
 
@@ -124,7 +127,7 @@ pub fn trial(
     search: Search,
 ) -> Row {
     let trial = run(base, place, trial, seed, ops, search, Cancel::NEVER);
-    trial.expect("it is never cancelled").row
+    trial.expect("it is never cancelled").row.row
 }
 
 /// How many messages the nodes may send in a run before it counts as a flood.
@@ -145,17 +148,20 @@ pub(in crate::campaign) fn run(
     let mut guided = guided(base, seed).filter(|_| search == Search::Guided);
     let failure = guided.as_mut().and_then(|it| it.next_failure(search_steps(ops), cancel));
     let mut done = match failure {
-        Some(Failure { summary, ops, .. }) => {
-            Trial { row: row(&summary, trial, seed, place, ops), covered: FxHashSet::default() }
-        }
-        None => run_whole(base, place, trial, seed, ops, search, cancel),
+        Some(Failure { summary, grounds, ops, .. }) => Trial {
+            row: AssessedRow::of(&summary, &grounds, seed, ops),
+            covered: FxHashSet::default(),
+        },
+        None => run_whole(base, seed, ops, search, cancel),
     };
+    (done.row.row.trial, done.row.row.workload) = (trial, place);
     if let Some(guided) = guided {
         if guided.is_undecided && !done.row.is_failure() {
-            done.row.inconclusive = Some(UNDECIDED.to_owned());
-            done.row.judgement = Some(Judgement::Undecided.name().to_owned());
+            let mut assessment = Assessment::default();
+            assessment.add_undecided(UNDECIDED);
+            done.row = AssessedRow::new(done.row.row, assessment);
         }
-        done.row.branches = guided.branches;
+        done.row.row.branches = guided.branches;
         done.covered.extend(guided.covered);
     }
     (!cancel.is_requested()).then_some(done)
@@ -209,15 +215,7 @@ pub fn reproduction(base: &Workload, seed: Seed, ops: u64) -> (Workload, Seed) {
 }
 
 /// Runs a variant with `ops` operations, final reads and the check of recovery.
-fn run_whole(
-    base: &Workload,
-    place: usize,
-    trial: u64,
-    seed: Seed,
-    ops: u64,
-    search: Search,
-    cancel: Cancel,
-) -> Trial {
+fn run_whole(base: &Workload, seed: Seed, ops: u64, search: Search, cancel: Cancel) -> Trial {
     let drawn = swarm::draw(base, seed, ops, search);
     let messages_most = messages_most(&drawn);
     let go_on = &mut |_| !cancel.is_requested();
@@ -237,24 +235,35 @@ fn run_whole(
     let coverage = run.coverage.take().unwrap_or_default();
     covered.extend(coverage.steps.into_iter().chain(coverage.pairs));
     let ops = run.op_count() as u64;
-    let glance = summarize(&drawn, run, Budget { cancel, ..Budget::GENEROUS });
-    let mut row = row(&glance, trial, seed, place, ops);
+    let (summary, grounds, _) =
+        summarize_with_grounds(&drawn, run, Budget { cancel, ..Budget::GENEROUS });
+    let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
     if is_flooded {
-        row.found.push(FLOOD.to_owned());
         // The run was stopped too early to tell whether clients would have succeeded.
-        row.found.retain(|found| found != UNAVAILABLE);
-        row.expected = row.expected.filter(|_| !glance.anomalies.is_empty());
+        row.row.found.retain(|found| found != UNAVAILABLE);
+        row.row.found.push(FLOOD.to_owned());
+        if summary.anomalies.is_empty() {
+            let stopped = Gap::Stopped { by_violation: false, operations: ops };
+            row = AssessedRow::new(
+                Row { expected: None, ..row.row },
+                Assessment::default().with([stopped]),
+            );
+        }
     }
-    let expected = drawn.expect.name();
-    if glance.symptoms.has(expected) && !row.found.iter().any(|found| found == expected) {
+    note_expected(&mut row.row, &drawn, &summary);
+    Trial { row, covered }
+}
+
+/// Adjusts the row of a run that is to show an anomaly: not every seed has to.
+pub(super) fn note_expected(row: &mut Row, workload: &Workload, summary: &Summary) {
+    if !wants_violation(workload) {
+        return;
+    }
+    let expected = workload.expect.name();
+    if summary.symptoms.has(expected) && !row.found.iter().any(|found| found == expected) {
         row.found.push(expected.to_owned());
     }
-    if wants_violation(base) {
-        // Not every seed has to show the violation.
-        row.inconclusive = row.inconclusive.filter(|_| !glance.evidence.vacuous.is_empty());
-        row.expected = row.found.iter().any(|found| found == UNAVAILABLE).then_some(false);
-    }
-    Trial { row, covered }
+    row.expected = row.found.iter().any(|found| found == UNAVAILABLE).then_some(false);
 }
 
 /// Whether the first violation of linearizability decides the result of a run.
@@ -286,39 +295,12 @@ pub(in crate::campaign) fn evidence(summary: &Summary, explanations: &[Explanati
     if parts.is_empty() { summary.headline.text.clone() } else { parts.join(SEPARATOR) }
 }
 
-/// The part of the evidence of a run that shows one of its findings; else the first.
-pub(in crate::campaign) fn evidence_of<'e>(evidence: &'e str, finding: &str) -> &'e str {
-    let is_of = |part: &&str| part.split([' ', ':']).next() == Some(finding);
+/// The part of the evidence of a run that shows one of its findings; else the first. The parts are in the order of the
+/// findings.
+pub(in crate::campaign) fn evidence_of<'e>(evidence: &'e str, row: &Row, finding: &str) -> &'e str {
+    let place = row.found.iter().position(|found| found == finding).unwrap_or(0);
     let parts = || evidence.split(SEPARATOR);
-    parts().find(is_of).or(parts().next()).unwrap_or_default()
-}
-
-pub(in crate::campaign) fn row(
-    glance: &Summary,
-    trial: u64,
-    seed: Seed,
-    workload: usize,
-    ops: u64,
-) -> Row {
-    let mut found: Vec<String> = glance.anomalies.iter().map(ToString::to_string).collect();
-    found.extend(glance.is_stuck.then(|| UNAVAILABLE.to_owned()));
-    let is_kept = glance.verdict == Verdict::Valid;
-    Row {
-        trial,
-        seed,
-        workload,
-        ops,
-        branches: 0,
-        judgement: (!is_kept).then(|| glance.judgement.name().to_owned()),
-        found,
-        expected: glance.as_expected.filter(|as_expected| !as_expected),
-        inconclusive: glance
-            .headline
-            .reason()
-            .filter(|_| glance.verdict != Verdict::Invalid)
-            .map(str::to_owned),
-        new: Vec::new(),
-    }
+    parts().nth(place).or(parts().next()).unwrap_or_default()
 }
 
 /// Hashes of each combination of active faults, operation and outcome.

@@ -31,8 +31,8 @@ pub enum Condition {
     /// Banks and predicates: their invariant holds.
     Correct,
     /// All operations have one total order that preserves the order of each client (Lamport, "How to make a
-    /// multiprocessor computer that correctly executes multiprocess programs", 1979). Reads may be stale. Neither
-    /// implies nor follows from the regular conditions below.
+    /// multiprocessor computer that correctly executes multiprocess programs", 1979). Reads may be stale, but
+    /// replicas converge. Neither implies nor follows from the regular conditions below.
     Sequential,
     /// Each read returns the last write completed before it, or one concurrent with it (Lamport, "On interprocess
     /// communication", 1986).
@@ -59,7 +59,7 @@ impl Condition {
             | Self::Correct
             | Self::Isolated(_) => &[],
             Self::Eventual | Self::StrongEventual => &[Consistency::Convergence],
-            Self::Sequential => &[Consistency::Sequential],
+            Self::Sequential => &[Consistency::Sequential, Consistency::Convergence],
             Self::WeaklyRegular => &[Consistency::WeaklyRegular],
             Self::ConvergentWeaklyRegular => {
                 &[Consistency::WeaklyRegular, Consistency::Convergence]
@@ -83,6 +83,10 @@ impl Condition {
             )
             | (Self::Regular, Self::ConvergentWeaklyRegular) => false,
             (Self::Isolated(level), Self::Isolated(other)) => level.implies(other),
+            // Weaker levels allow stale reads, and are not checked for convergence.
+            (Self::Isolated(level), _) => {
+                level == Isolation::StrictSerializable || other <= Self::WrittenValues
+            }
             _ => self >= other,
         }
     }

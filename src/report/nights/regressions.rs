@@ -10,7 +10,7 @@ use crate::report::trace::{fit, fit_lines};
 
 fn line(test: &Regression) -> String {
     let Regression { id, headline, chance, .. } = test;
-    let text = headline.reason().unwrap_or(&headline.text);
+    let text = &test.why_inconclusive().unwrap_or_else(|| headline.text.clone());
     let chance = chance.filter(|_| headline.mark != Mark::Violated);
     let chance =
         chance.map(|chance| format!("; the chance to see the bug was {}", percent(chance)));

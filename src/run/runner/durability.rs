@@ -1,22 +1,26 @@
-//! A direct test of durability on real systems: some writes go to registers that are never written again. If the final
-//! reads miss one, it is lost. On other registers, a later write may hide that.
+//! A direct test of durability: some writes go to registers that are never written again. If the final reads miss one,
+//! it is lost. On other registers, a later write may hide that.
 
 use crate::client::Action;
 use crate::protocol::Object;
 use crate::time::{MILLISECOND, Nanos};
-use crate::workload::Workload;
+use crate::workload::{Expectation, Workload};
 
-/// Each of these registers is read many times at the end, so there are at most this many, at least this far apart, and
-/// one for this many acknowledged writes.
+/// Each of these registers is read many times at the end, so on real systems there are at most this many, at least this
+/// far apart, and one for this many acknowledged writes.
 const REGISTERS_MOST: u64 = 150;
 const INTERVAL_LEAST: Nanos = 200 * MILLISECOND;
 const WRITES_LEAST: u32 = 5;
+/// With `expect = "durable"`, every other write goes to such a register, up to this many.
+const REGISTERS_MOST_IF_EXPECTED: u64 = 500;
 
 /// Chooses the writes that go to such registers.
 #[derive(Debug, Clone)]
 pub(super) struct WrittenOnce {
-    interval: Nanos,
-    next_at: Nanos,
+    /// The next one is due after this time, or after this many operations, whichever comes first.
+    interval: (Nanos, u64),
+    next_at: (Nanos, u64),
+    writes_least: u32,
     /// The number of writes that were acknowledged since the last one was chosen.
     acknowledged: u32,
     /// By worker, whether its last write was acknowledged. Many nodes refuse all of them.
@@ -24,24 +28,34 @@ pub(super) struct WrittenOnce {
 }
 
 impl WrittenOnce {
-    /// `None` unless clients use the registers of a real system, and read them at the end.
+    /// `None` unless clients read their registers at the end, and the system is real or expected to be durable.
     pub(super) fn new(workload: &Workload) -> Option<Self> {
         let clients = &workload.clients;
-        let has_registers = clients.registers.object == Object::Register;
-        (workload.system.is_some() && has_registers && clients.final_reads).then(|| Self {
-            interval: INTERVAL_LEAST.max(clients.time_limit / REGISTERS_MOST),
-            next_at: 0,
-            acknowledged: 0,
-            can_write: vec![false; clients.count as usize],
-        })
+        let (interval, writes_least) = match workload.system {
+            _ if clients.registers.object != Object::Register || !clients.final_reads => {
+                return None;
+            }
+            _ if workload.expect == Expectation::DURABLE => {
+                let most = REGISTERS_MOST_IF_EXPECTED;
+                ((clients.time_limit / most, clients.ops / most), 2)
+            }
+            Some(_) => {
+                ((INTERVAL_LEAST.max(clients.time_limit / REGISTERS_MOST), u64::MAX), WRITES_LEAST)
+            }
+            None => return None,
+        };
+        let can_write = vec![false; clients.count as usize];
+        Some(Self { interval, next_at: (0, 0), writes_least, acknowledged: 0, can_write })
     }
 
-    /// Whether this operation of a worker is to go to a new register.
-    pub(super) fn takes(&mut self, worker: u32, action: Action, now: Nanos) -> bool {
-        let is_due = now >= self.next_at && self.acknowledged >= WRITES_LEAST;
+    /// Whether this operation of a worker, after `ops` others, is to go to a new register.
+    pub(super) fn takes(&mut self, worker: u32, action: Action, now: Nanos, ops: u64) -> bool {
+        let is_due = (now >= self.next_at.0 || ops >= self.next_at.1)
+            && self.acknowledged >= self.writes_least;
         let takes = is_due && matches!(action, Action::Write(_)) && self.can_write[worker as usize];
         if takes {
-            (self.next_at, self.acknowledged) = (now + self.interval, 0);
+            self.next_at = (now + self.interval.0, ops.saturating_add(self.interval.1));
+            self.acknowledged = 0;
         }
         takes
     }

@@ -7,19 +7,26 @@ use std::ops::DerefMut;
 use quorate_checker::Consistency;
 use serde::Serialize;
 
+use super::acknowledged::Probing;
 use super::ending::Ending;
 use super::reading::Reading;
 use super::waiting::Waiting;
 use super::{Recovery, RunError, Runner, Stage, Watch};
 use crate::client::Action;
 use crate::object::ReadAtTheEnd;
-use crate::protocol::{Key, NodeId, NodeSet};
+use crate::promise::Condition;
+use crate::protocol::{Key, NodeId, NodeSet, Object};
 use crate::time::{MILLISECOND, Nanos};
+use crate::workload::Expectation;
 use crate::world::World;
 
 /// If replicas disagree, the final reads are repeated after pauses that double, until the total pause reaches this
 /// fraction (1/n) of the restart timeout.
 const QUIET_SHARE: Nanos = 2;
+/// The same if all nodes miss a write, and waiting only decides whether the anomaly is a stale read or a lost write.
+const NAMING_SHARE: Nanos = 15;
+/// The number of new registers that are written through each node, to see whether the nodes lag.
+const PROBES: usize = 2;
 /// Fraction (1/n) of the timeout to wait for nodes that return errors while others serve reads.
 const ERRORS_SHARE: Nanos = 12;
 
@@ -157,8 +164,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         !self.timing.is_empty()
     }
 
-    /// Reads every object after a pause. If these are the last reads, convergence is guaranteed and the values differ,
-    /// repeats this after a longer pause.
+    /// Reads every object after a pause, and again after longer ones while replicas may still catch up.
     fn read_everything(
         &mut self,
         reads: &mut FinalReads,
@@ -169,42 +175,108 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         if !self.has_succeeded() {
             return Ok(());
         }
-        let clients = &self.workload.clients;
+        let (clients, n) = (&self.workload.clients, self.workload.config.n);
         let object = clients.registers.object;
-        let must_agree =
-            self.workload.promise().condition.consistencies().contains(&Consistency::Convergence);
         let limit = clients.time_limit.max(clients.restart_timeout);
-        let counts = (clients.count as usize, usize::from(self.workload.config.n));
-        let is_by_all = object.kind().final_reads == ReadAtTheEnd::ThroughEveryNode;
-        let reads_least = if is_by_all { (self.keys.len() * counts.1) as u64 } else { 0 };
+        let counts = (clients.count as usize, usize::from(n));
+        // A write is only lost if no node has it.
+        let is_by_all = object.kind().final_reads == ReadAtTheEnd::ThroughEveryNode
+            || self.acknowledged.is_some() && self.is_thorough();
         let is_left_out = |node: &NodeId| {
             silent.contains(*node) || self.final_nodes.is_some_and(|nodes| !nodes.contains(*node))
         };
-        let silent: NodeSet = (0..self.workload.config.n).filter(is_left_out).collect();
+        let silent: NodeSet = (0..n).filter(is_left_out).collect();
+        // After a load, the further keys belong to the next run.
+        let mut can_probe = object == Object::Register && self.final_nodes.is_none();
         reads.quiet = 0;
         loop {
             let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
             self.be_quiet(quiet, watch)?;
             if self.stopped_at.is_some() {
-                break;
+                return Ok(());
             }
             reads.quiet += quiet;
             self.settle()?;
-            let keys: Vec<Key> = self.keys.iter().copied().collect();
+            let (from, keys): (u32, Vec<Key>) =
+                (self.recorder.position(), self.keys.iter().copied().collect());
+            let through_all = (keys.len() * counts.1) as u64;
             let ops = match self.final_nodes {
-                None => self.ops.max(reads_least),
-                Some(_) => (2 * keys.len() * counts.1) as u64,
+                None => self.ops.max(if is_by_all { through_all } else { 0 }),
+                Some(_) => 2 * through_all,
             };
             let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, ops);
             let until = self.world.now().saturating_add(limit);
             self.carry_out(&mut reading, until, watch)?;
             reads.read = reads.read.max(reading.count());
-            let is_enough = reads.quiet >= clients.restart_timeout / QUIET_SHARE;
-            if is_enough || !(is_last && must_agree && reading.differs) {
-                break;
+            let for_writes = self.patience_for_writes(&reading, is_last);
+            let for_replicas = self.patience_for_replicas(&reading, is_last);
+            let has_waited = reads.quiet >= for_writes.max(for_replicas);
+            // Replicas that differ are still catching up by themselves, so a simulated run is left alone.
+            let probes = can_probe && for_writes > 0 && (self.is_thorough() || !reading.differs());
+            if probes && self.stopped_at.is_none() {
+                can_probe = false;
+                self.probe_for_lag(silent, limit, watch)?;
+                reads.keys = self.keys.len() as u64;
+            } else if has_waited {
+                self.timing.service.final_rounds.push(from..self.recorder.position());
+                return Ok(());
             }
         }
-        Ok(())
+    }
+
+    /// Whether all final reads go through every node, and wait for missing writes. Simulated runs are many, and
+    /// only do so if durability is what they test.
+    fn is_thorough(&self) -> bool {
+        self.workload.is_real() || self.workload.expect == Expectation::DURABLE
+    }
+
+    /// How long replicas have to converge.
+    fn patience(&self) -> Nanos {
+        let clients = &self.workload.clients;
+        let recovery = clients.recovery.filter(|_| self.workload.is_real());
+        (clients.restart_timeout / QUIET_SHARE).max(recovery.unwrap_or(0))
+    }
+
+    /// How long to wait in all for replicas that disagree.
+    fn patience_for_replicas(&self, reading: &Reading, is_last: bool) -> Nanos {
+        let condition = self.workload.promise().condition;
+        let must_agree = condition.consistencies().contains(&Consistency::Convergence)
+            || self.workload.is_real() && condition == Condition::WeaklyRegular;
+        if is_last && must_agree && reading.differs() { self.patience() } else { 0 }
+    }
+
+    /// How long to wait in all for acknowledged writes that no node has returned.
+    fn patience_for_writes(&self, reading: &Reading, is_last: bool) -> Nanos {
+        let acknowledged = self.acknowledged.as_ref().filter(|_| is_last || self.is_thorough());
+        let missed = acknowledged.map(|all| reading.missed(all)).unwrap_or_default();
+        if missed.is_empty() {
+            return 0;
+        }
+        let (test, clients) = (self.workload.durability(), &self.workload.clients);
+        // Eventual consistency lets an older write win, but not a register be empty or a set lack an element.
+        let is_gone = clients.registers.object != Object::Register || missed.contains(&None);
+        let fails = test.is_required()
+            || is_gone && self.workload.promise().condition.implies(Condition::Eventual);
+        if fails && test.allows_stale_reads {
+            self.patience()
+        } else {
+            (clients.restart_timeout / NAMING_SHARE).max(1)
+        }
+    }
+
+    /// Writes new registers through every node, which the next final reads include.
+    fn probe_for_lag(
+        &mut self,
+        silent: NodeSet,
+        limit: Nanos,
+        watch: Watch<'_>,
+    ) -> Result<(), RunError> {
+        let nodes = (0..self.workload.config.n).filter(|node| !silent.contains(*node));
+        let writes = nodes.flat_map(|node| [node; PROBES]);
+        let writes = writes.map(|node| (node, self.generator.take_key()));
+        let mut probing = Probing::new(writes, self.workers.len());
+        let until = self.world.now().saturating_add(limit);
+        self.carry_out(&mut probing, until, watch)
     }
 
     /// Drains all queues, or reads all logs, after a pause and for `time_limit` at most.

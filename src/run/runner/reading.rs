@@ -1,9 +1,10 @@
 //! The final reads: every object is read before clients write again, which reveals lost writes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_checker::EventKind;
 
+use super::acknowledged::Acknowledged;
 use super::phase::Phase;
 use crate::client::{Action, Operation, Response};
 use crate::protocol::{Key, NodeId, NodeSet, Value};
@@ -47,8 +48,8 @@ pub(super) struct Reading {
     places: Vec<Option<Place>>,
     /// The first value read of each object.
     found: BTreeMap<usize, Option<Value>>,
-    /// Whether two reads of an object returned different values.
-    pub(super) differs: bool,
+    /// The values that differ from the first one of their object.
+    others: BTreeSet<(usize, Option<Value>)>,
 }
 
 impl Reading {
@@ -75,7 +76,7 @@ impl Reading {
             share: affordable.clamp(readers.min(2), readers),
             silent,
             places: Vec::new(),
-            differs: false,
+            others: BTreeSet::new(),
         };
         let first = |reader| Place { reader, passed: 0, tries: 0, unread: 0 };
         reading.places = (0..clients).map(|client| reading.seek(first(client))).collect();
@@ -85,6 +86,21 @@ impl Reading {
     /// Number of objects that were read.
     pub(super) fn count(&self) -> u64 {
         self.found.len() as u64
+    }
+
+    /// Whether two reads of an object returned different values.
+    pub(super) fn differs(&self) -> bool {
+        !self.others.is_empty()
+    }
+
+    /// For each object of which no read returned all acknowledged writes, the first value read.
+    pub(super) fn missed(&self, acknowledged: &Acknowledged) -> Vec<Option<Value>> {
+        let is_missed_by_all = |(object, first): &(&usize, &Option<Value>)| {
+            let others = self.others.range((**object, None)..(**object + 1, None));
+            let mut values = others.map(|(_, value)| value).chain([*first]);
+            values.all(|value| acknowledged.is_missed(self.keys[**object], *value))
+        };
+        self.found.iter().filter(is_missed_by_all).map(|(_, first)| *first).collect()
     }
 
     fn object(&self, place: Place) -> usize {
@@ -132,8 +148,9 @@ impl Phase for Reading {
         };
         if kind == EventKind::Ok {
             let object = self.object(place);
-            let first = self.found.entry(object).or_insert(value);
-            self.differs |= *first != value;
+            if *self.found.entry(object).or_insert(value) != value {
+                self.others.insert((object, value));
+            }
         }
         place.tries += 1;
         if kind == EventKind::Ok {
@@ -149,8 +166,6 @@ impl Phase for Reading {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::{BTreeMap, BTreeSet};
-
     use super::*;
 
     /// Simulates successful reads. Returns the nodes that were asked for each key.
@@ -164,7 +179,7 @@ mod tests {
                 reading.learn(worker, 0, EventKind::Ok, Response::Value(Some(1)));
             }
         }
-        assert!(!reading.differs);
+        assert!(!reading.differs());
         assert_eq!(reading.count(), reading.keys.len() as u64);
         asked
     }

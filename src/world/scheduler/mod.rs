@@ -4,6 +4,7 @@
 //! stay unsynced and clocks stand still until a step changes that. The same steps give the same results.
 //! Clones are cheap: they share whatever does not change.
 
+mod final_reads;
 mod line;
 mod recorder;
 mod script;

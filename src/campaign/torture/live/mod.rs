@@ -14,18 +14,18 @@ use std::sync::mpsc::channel;
 use std::thread;
 
 use anyhow::{Context, Result};
-use quorate_checker::{Budget, Cancel, Gap, Verdict};
+use quorate_checker::{Assessment, Budget, Cancel, Verdict};
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
 pub use near::NearMisses;
 
-use super::trial::{evidence, overlaps, row};
-use super::{CampaignStore, Group, Plan, Row, Tally, wants_violation};
-use crate::judge::{Judgement, summarize_with_grounds};
+use super::trial::{evidence, note_expected, overlaps};
+use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
+use crate::judge::summarize_with_grounds;
 use crate::record::Recorder;
 use crate::rng::Seed;
-use crate::run::{RunError, run_in, start_live};
+use crate::run::{RunError, run_in, start_world};
 use crate::workload::{File, Workload};
 use crate::world::live::{LiveError, RunPaths};
 use crate::world::{WorldError, WorldKind};
@@ -54,7 +54,7 @@ pub struct LiveCampaign {
 
 /// A finished run.
 pub(in crate::campaign) struct Finished {
-    pub(in crate::campaign) row: Row,
+    pub(in crate::campaign) row: AssessedRow,
     covered: FxHashSet<u64>,
     /// The counterexample, or what a node did wrong; empty if there is neither.
     pub(in crate::campaign) evidence: String,
@@ -81,7 +81,18 @@ impl LiveCampaign {
         rows: &mut Vec<Row>,
         watch: &mut dyn FnMut(&Tally),
     ) -> Result<Tally> {
-        let mut tally = Tally::of(&plan.workloads, rows);
+        self.continue_from(Tally::of(&plan.workloads, rows), plan, store, rows, watch)
+    }
+
+    /// Like [`Self::torture`], with the tally of these rows.
+    pub(crate) fn continue_from(
+        &self,
+        mut tally: Tally,
+        plan: &Plan,
+        store: &mut CampaignStore,
+        rows: &mut Vec<Row>,
+        watch: &mut dyn FnMut(&Tally),
+    ) -> Result<Tally> {
         let done = tally.numbers().clone();
         let mut left = plan.trials().filter(|trial| !done.contains(trial));
         let (sender, results) = channel();
@@ -116,11 +127,11 @@ impl LiveCampaign {
                 let (trial, workload, result) = results.recv()?;
                 running -= 1;
                 let result = result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-                let Some(Finished { row, covered, evidence }) = result? else { continue };
-                let row = Row { trial, workload, new: tally.new_in(trial, &covered), ..row };
+                let Some(Finished { mut row, covered, evidence }) = result? else { continue };
+                row.row = Row { trial, workload, new: tally.new_in(trial, &covered), ..row.row };
                 keep(store, &plan.workloads[workload], &row, &evidence)?;
                 tally.add(&row, &plan.workloads);
-                rows.push(row);
+                rows.push(row.row);
                 watch(&tally);
             }
         })
@@ -168,7 +179,7 @@ impl LiveCampaign {
         // A run goes on after a violation, or a bug that shows early would hide all others.
         let recorder = Recorder::new(Some(&mut file));
         let paths = RunPaths { cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };
-        let mut world = match start_live(&paths, WorldKind::Processes, workload, seed) {
+        let mut world = match start_world(&paths, WorldKind::Processes, workload, seed) {
             Err(LiveError::Interrupted) => return Ok(None),
             world => near::Measured::new(world.with_context(in_dir)?, workload.config.n),
         };
@@ -190,24 +201,10 @@ impl LiveCampaign {
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
         // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
         let was_stopped = run.stopped_at.is_some();
-        let (summary, assessment, explanations) =
+        let (summary, grounds, explanations) =
             summarize_with_grounds(workload, run, Budget::GENEROUS);
-        let mut row = row(&summary, 0, seed, 0, ops);
-        // Only simulated runs always check recovery. A real node that never returns may have lost its data.
-        let has_silent_nodes =
-            assessment.gaps().iter().any(|gap| matches!(gap, Gap::NoResponse { .. }));
-        if has_silent_nodes && row.inconclusive.is_some() {
-            row.judgement = Some(Judgement::Undecided.name().to_owned());
-        }
-        if wants_violation(workload) {
-            let expected = workload.expect.name().to_owned();
-            if summary.symptoms.has(&expected) && !row.found.contains(&expected) {
-                row.found.push(expected);
-            }
-            // Not every run has to show the violation.
-            row.inconclusive.take_if(|_| summary.evidence.vacuous.is_empty());
-            row.expected = summary.is_stuck.then_some(false);
-        }
+        let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
+        note_expected(&mut row.row, workload, &summary);
         let evidence = evidence(&summary, &explanations);
         let is_violated = summary.verdict == Verdict::Invalid && row.is_failure();
         Ok((is_violated || !was_stopped && !cancel.is_requested()).then_some(Finished {
@@ -262,11 +259,22 @@ fn node_failure(seed: Seed) -> Finished {
         inconclusive: None,
         new: Vec::new(),
     };
-    Finished { row, covered: FxHashSet::default(), evidence: String::new() }
+    let mut failed = Assessment::default();
+    failed.add_keys(0, 1);
+    Finished {
+        row: AssessedRow::new(row, failed),
+        covered: FxHashSet::default(),
+        evidence: String::new(),
+    }
 }
 
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.
-fn keep(store: &mut CampaignStore, workload: &Workload, row: &Row, evidence: &str) -> Result<()> {
+fn keep(
+    store: &mut CampaignStore,
+    workload: &Workload,
+    row: &AssessedRow,
+    evidence: &str,
+) -> Result<()> {
     if row.is_failure() || !row.found.is_empty() {
         let (variant, name) =
             (read_variant(store, row.seed)?, saved_as(&workload.name, row.seed, ""));
@@ -277,7 +285,7 @@ fn keep(store: &mut CampaignStore, workload: &Workload, row: &Row, evidence: &st
         let dir = run_dir(store, row.seed);
         let _ = (fs::remove_file(dir.join(HISTORY)), fs::remove_dir_all(dir.join("log")));
     }
-    store.add(row)
+    store.append(row)
 }
 
 fn run_dir(store: &CampaignStore, seed: Seed) -> PathBuf {
@@ -352,7 +360,7 @@ mod tests {
             fs::create_dir_all(&dir).unwrap();
             fs::write(dir.join(WORKLOAD), variant.to_toml()).unwrap();
             fs::write(dir.join(NEAR_MISSES), serde_json::to_string(&misses).unwrap()).unwrap();
-            rows.push(Row { trial, found: Vec::new(), ..node_failure(Seed(trial)).row });
+            rows.push(Row { trial, found: Vec::new(), ..node_failure(Seed(trial)).row.row });
         }
         let is_varied = |trial, is_steered| {
             let (program, cancel) = (PathBuf::new(), Cancel::NEVER);

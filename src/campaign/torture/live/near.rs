@@ -107,16 +107,16 @@ impl Meter {
 }
 
 /// A world whose near misses are measured.
-pub(super) struct Measured<W> {
-    world: W,
+pub(super) struct Measured {
+    world: Box<dyn World>,
     n: u16,
     /// The operation of each process, with its node and beginning.
     pending: BTreeMap<u32, (Operation, NodeId, Nanos)>,
     meter: Meter,
 }
 
-impl<W> Measured<W> {
-    pub(super) fn new(world: W, n: u16) -> Self {
+impl Measured {
+    pub(super) fn new(world: Box<dyn World>, n: u16) -> Self {
         Self { world, n, pending: BTreeMap::new(), meter: Meter::default() }
     }
 
@@ -147,7 +147,7 @@ impl<W> Measured<W> {
     }
 }
 
-impl<W: World> World for Measured<W> {
+impl World for Measured {
     fn invoke(&mut self, process: u32, node: NodeId, operation: Operation) {
         self.pending.insert(process, (operation, node, self.now()));
         self.world.invoke(process, node, operation);
