@@ -56,6 +56,12 @@ fn end(why: &'static str) {
     }
 }
 
+/// Ends the work as a time limit does, at a moment that a test chooses.
+#[cfg(test)]
+pub(super) fn reach_time_limit() {
+    end("the time limit was reached");
+}
+
 /// Stops the command like a signal when memory runs short, and exits if it keeps growing.
 async fn watch_memory() {
     /// No command grows faster, in bytes per millisecond.

@@ -21,6 +21,8 @@ mod input;
 mod interrupt;
 mod latencies;
 mod live;
+#[cfg(test)]
+mod matrix;
 mod measure;
 mod merge;
 mod names;
