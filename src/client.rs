@@ -184,6 +184,10 @@ impl KnownError {
     /// The name of the error of a node whose log ends before the offset that was asked for.
     pub(crate) const BEYOND_THE_END: &str = "offset-out-of-range";
 
+    /// The names of the errors of a node that does not have the table, or the stream, with all test data.
+    pub(crate) const NO_TABLE: &str = "no-table";
+    pub(crate) const NO_STREAM: &str = "no-stream";
+
     /// An error after which the operation certainly did not and never will take effect.
     pub const fn fail(pattern: &'static str, name: &'static str, reason: &'static str) -> Self {
         Self { pattern, name, is_definite: true, reason }
@@ -236,6 +240,12 @@ impl Response {
             | Self::Error(_) => true,
             Self::Refused | Self::ConnectionLost | Self::TimedOut => false,
         }
+    }
+
+    /// The name of the error, if the node says that the table or stream with the test data does not exist.
+    pub(crate) fn missing_container(&self) -> Option<&'static str> {
+        let Self::Error(KnownError { name, .. }) = self else { return None };
+        [KnownError::NO_TABLE, KnownError::NO_STREAM].contains(name).then_some(*name)
     }
 
     /// Whether the node reports a failure of its own, rather than refusing the operation.

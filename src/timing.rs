@@ -4,6 +4,7 @@
 //! client measured. Ignoring that delay would make a store that stalls look fast ("coordinated omission").
 
 mod service;
+mod store;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -13,6 +14,7 @@ use serde::ser::{SerializeMap as _, Serializer};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use service::Service;
+pub(crate) use store::{Absence, BrokenRule, Contradiction, Disagreement, VersionedOp};
 
 use crate::client::Action;
 use crate::time::{Nanos, show_duration};

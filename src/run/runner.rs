@@ -1,5 +1,6 @@
 //! The main loop of a run.
 
+mod comparing;
 mod durability;
 mod ending;
 mod finish;
@@ -11,6 +12,7 @@ mod phase;
 mod reading;
 mod recovery;
 mod simulated;
+mod versions;
 mod waiting;
 
 pub use finish::FinalReads;
@@ -27,6 +29,7 @@ use self::durability::WrittenOnce;
 use self::locks::Locks;
 use self::outages::{AFTERMATH, Outages};
 use self::pacing::Pacing;
+use self::versions::Versions;
 use super::faults::Faults;
 use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
 use crate::client::{Action, LockAction, Operation, Response, Version, classify};
@@ -36,7 +39,7 @@ use crate::protocol::{Key, NodeId, NodeSet};
 use crate::record::{RecordError, Recorder};
 use crate::rng::{Rng, Seed};
 use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::timing::Timing;
+use crate::timing::{Timing, VersionedOp};
 use crate::workload::Workload;
 use crate::world::{Completion, World};
 
@@ -65,6 +68,8 @@ struct Worker {
     due: Nanos,
     /// When it did.
     begun: Nanos,
+    /// The position of its invocation in the history.
+    call: u32,
 }
 
 /// A run in progress, in a world that it borrows or owns.
@@ -114,6 +119,9 @@ pub(super) struct Runner<'w, 'f, W> {
     stage: Stage,
     /// After a load, the nodes through which each object is read at the end, and only a few times.
     final_nodes: Option<NodeSet>,
+    versions: Versions,
+    /// An object of which a node said in the final reads that its table or stream does not exist.
+    denied: Option<Key>,
 }
 
 impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
@@ -135,6 +143,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             operation: Operation { key: 0, action: Action::Read },
             due: 0,
             begun: 0,
+            call: 0,
         };
         let mut timing = Timing::default();
         timing.service.split(0);
@@ -168,6 +177,8 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             stopped_at: None,
             stage: Stage::Faults,
             final_nodes: None,
+            versions: Versions::default(),
+            denied: None,
         }
     }
 
@@ -188,12 +199,13 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.await_changes()?;
         let (final_reads, recovery) = self.finish(watch)?;
         self.drain(watch)?;
+        let verdict = self.verdict();
+        self.timing.service.store.contradictions = self.versions.finish();
         let duration = self.world.now();
         let (faults, unconfirmed) = self.faults.windows(duration, &self.world.unconfirmed());
         for window in unconfirmed {
             *self.timing.service.unconfirmed.entry(window.kind.name).or_default() += 1;
         }
-        let verdict = self.recorder.verdict();
         let (history, events) = self.recorder.finish();
         let run = Run {
             verdict,
@@ -295,7 +307,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             self.watched_at = now;
         }
         self.steps += 1;
-        let is_violated = self.recorder.verdict() == Some(Verdict::Invalid);
+        let is_violated = self.verdict() == Some(Verdict::Invalid);
         let is_flooded = self.world.traffic().messages > self.messages_most;
         if is_violated || is_flooded || (is_watched && !watch(self.progress())) {
             self.stopped_at = Some(self.recorder.position());
@@ -451,7 +463,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         }
         let process = self.workers[worker as usize].process;
         let begun = self.world.now();
-        self.workers[worker as usize] = Worker { process, node, operation, due, begun };
+        let call = self.recorder.position() + 1;
+        self.workers[worker as usize] = Worker { process, node, operation, due, begun, call };
+        self.versions.begin(worker, operation.key);
         self.keys.insert(operation.key);
         if let Action::Transact(transaction) = operation.action {
             self.keys.extend(transaction.other_keys());
@@ -477,9 +491,20 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     fn complete(&mut self, now: Nanos, completion: &Completion) -> Result<EventKind, RecordError> {
         let Completion { process, ref response } = *completion;
         let worker = process % self.workers.len() as u32;
-        let Worker { operation, due, node, .. } = self.workers[worker as usize];
+        let Worker { operation, due, node, call, .. } = self.workers[worker as usize];
         let classified = classify(&operation, response);
         self.recorder.complete(now, process, &operation, &classified)?;
+        if let Some(version) = classified.version
+            && let Some((value, is_write)) =
+                VersionedOp::value_of(operation.action, classified.read)
+        {
+            let ret = self.recorder.position();
+            let op = VersionedOp { process, node, is_write, value, version, call, ret, at: now };
+            self.versions.complete(self.workload, worker, operation.key, op);
+        }
+        if self.stage == Stage::FinalReads && response.missing_container().is_some() {
+            self.denied.get_or_insert(operation.key);
+        }
         self.seen.add(operation.action, response);
         self.note(worker, now, classified.kind, response);
         match classified.kind {
@@ -572,12 +597,18 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         Ok(())
     }
 
+    /// The verdict so far, if the run is checked while it is recorded.
+    fn verdict(&self) -> Option<Verdict> {
+        let of_values = self.recorder.verdict()?;
+        Some(if self.versions.is_contradicted() { Verdict::Invalid } else { of_values })
+    }
+
     fn progress(&self) -> Progress {
         Progress {
             ops: self.ops,
             now: self.world.now(),
             faults: self.faults.now(),
-            verdict: self.recorder.verdict(),
+            verdict: self.verdict(),
             stage: self.stage,
         }
     }

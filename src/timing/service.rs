@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use super::store::StoreEvidence;
 use crate::protocol::{NodeId, NodeSet};
 use crate::time::Nanos;
 
@@ -47,6 +48,8 @@ pub(crate) struct Service {
     pub(crate) settled_at: Option<Nanos>,
     /// The numbers of faults that were not seen to take effect, by kind.
     pub(crate) unconfirmed: BTreeMap<&'static str, u64>,
+    /// What the responses showed besides values.
+    pub(crate) store: StoreEvidence,
 }
 
 impl Service {

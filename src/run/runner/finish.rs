@@ -94,6 +94,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             reads.keys = self.keys.len() as u64;
             self.read_everything(&mut reads, silent, true, watch)?;
         }
+        if is_read && !has_end {
+            self.compare_nodes(begun, silent, watch)?;
+        }
         Ok((is_read.then_some(reads), recovery))
     }
 
