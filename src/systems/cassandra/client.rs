@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::UNIX_EPOCH;
 
 use super::CLIENTS;
-use super::error::UNPREPARED;
+use super::error::{INVALID, NO_TABLE, ServerError, UNPREPARED};
 use super::level::Level;
 use super::replicas::has_client_timestamps;
 use super::session::{Parameters, Prepared, Row, Session};
@@ -71,10 +71,13 @@ impl client::Session for Client {
         let slot = &mut self.prepared[statement as usize];
         let prepared = match slot {
             Some(prepared) => prepared,
-            None => {
-                let prepared = self.session.prepare(&statement.text(size > 0)).await;
-                slot.insert(prepared.map_err(|_| Broken(Response::Refused))?)
-            }
+            None => match self.session.prepare(&statement.text(size > 0)).await {
+                Ok(prepared) => slot.insert(prepared),
+                Err(error) if lacks_table(&mut self.session, &error).await => {
+                    return Ok(Response::Error(&NO_TABLE));
+                }
+                Err(_) => return Err(Broken(Response::Refused)),
+            },
         };
         if statement == Statement::Write && self.has_timestamps {
             parameters.timestamp = Some(timestamp());
@@ -92,6 +95,15 @@ impl client::Session for Client {
     async fn ended(&mut self) {
         self.session.ended().await;
     }
+}
+
+/// Whether a statement could not be prepared because the node does not have the table.
+async fn lacks_table(session: &mut Session, error: &io::Error) -> bool {
+    const TABLE: &str = "SELECT table_name FROM system_schema.tables \
+                         WHERE keyspace_name = 'quorate' AND table_name = 'registers'";
+    let said = error.get_ref().and_then(|inner| inner.downcast_ref::<ServerError>());
+    said.is_some_and(|said| said.code == INVALID)
+        && matches!(session.query(TABLE, Level::ONE).await, Ok(Ok(rows)) if rows.is_empty())
 }
 
 /// The time in microseconds, later than that of every earlier write of any client.

@@ -13,7 +13,15 @@ const BAD_CREDENTIALS: u32 = 0x0100;
 const UNAVAILABLE: u32 = 0x1000;
 const WRITE_TIMEOUT: u32 = 0x1100;
 pub(super) const UNAUTHORIZED: u32 = 0x2100;
+pub(super) const INVALID: u32 = 0x2200;
 pub(super) const UNPREPARED: u32 = 0x2500;
+
+/// A missing table has no code of its own, so the client looks it up in the schema.
+pub(super) const NO_TABLE: KnownError = KnownError::fail(
+    "0x2200 no table",
+    KnownError::NO_TABLE,
+    "the statement could not be prepared, and the node's schema lacks the table",
+);
 
 /// The code, followed by the phase of a lightweight transaction where that matters.
 pub(super) const ERRORS: &[KnownError] = &[
@@ -52,6 +60,7 @@ pub(super) const ERRORS: &[KnownError] = &[
         "unprepared",
         "the node has forgotten the statement, so it cannot have run it",
     ),
+    NO_TABLE,
 ];
 
 /// An error that a node has sent.
@@ -94,7 +103,7 @@ impl ServerError {
 
     /// Whether the statement itself is at fault: its syntax, or a table, a column or an option that it names.
     pub(super) fn is_invalid(&self) -> bool {
-        matches!(self.code, 0x2000 | 0x2200 | 0x2300)
+        matches!(self.code, 0x2000 | INVALID | 0x2300)
     }
 }
 

@@ -26,7 +26,16 @@ pub(in crate::systems) const ERRORS: &[KnownError] = &[
     KnownError::fail("1020", "conflict", "the row has changed since the snapshot"),
     KnownError::fail("1205", "lock-timeout", "the row was locked, and nothing was written"),
     KnownError::fail("1290", "read-only", "a read-only server refuses to write"),
-    KnownError::fail("1146", "no-table", "the table has not arrived at this node"),
+    KnownError::fail(
+        "1146",
+        KnownError::NO_TABLE,
+        "the table is gone, or has not arrived at this node",
+    ),
+    KnownError::fail(
+        "1049",
+        KnownError::NO_TABLE,
+        "the database of the table is gone, or has not arrived at this node",
+    ),
     KnownError::info("1053", "shut-down", "it may already have been committed"),
     NOT_AS_EXPECTED,
     NOT_PRIMARY,

@@ -109,6 +109,11 @@ const FACTS: SystemInfo = SystemInfo {
             "unavailable",
             "only gets end like this, also the one before a compare-and-set",
         ),
+        KnownError::fail(
+            "10059",
+            KnownError::NO_STREAM,
+            "the stream is gone, or the server does not know it yet; only gets end like this",
+        ),
     ],
 };
 

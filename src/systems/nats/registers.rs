@@ -20,6 +20,8 @@ pub(super) const CONFIRMATION: &str = "$KV.quorate.confirmation";
 pub(super) const GET: &str = "$JS.API.STREAM.MSG.GET.KV_quorate";
 /// The prefix of the subjects of direct gets.
 pub(super) const DIRECT_GET: &str = "$JS.API.DIRECT.GET.KV_quorate";
+/// The status of a request that no server has subscribed to.
+const NO_RESPONDERS: u16 = 503;
 
 impl client::Session for Connection {
     async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
@@ -45,7 +47,19 @@ async fn carry_out(
     match request.operation.action {
         Action::Read if read == DIRECT => {
             let answer = server.ask(&format!("{DIRECT_GET}.{subject}"), "", "").await?;
-            Ok(answer.direct().map_or_else(|| answer.error(), Found::response))
+            match answer.direct() {
+                Some(found) => Ok(found.response()),
+                None if answer.status() == Some(NO_RESPONDERS) => {
+                    // Only the leader says whether that is because the stream is gone.
+                    let of_leader = get(server, &subject).await?.error();
+                    Ok(if of_leader.missing_container().is_some() {
+                        of_leader
+                    } else {
+                        answer.error()
+                    })
+                }
+                None => Ok(answer.error()),
+            }
         }
         Action::Read => {
             let answer = get(server, &subject).await?;

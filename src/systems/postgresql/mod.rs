@@ -116,6 +116,11 @@ const FACTS: SystemInfo = SystemInfo {
         KnownError::fail("40001", "serialization", "a concurrent transaction rolled it back"),
         KnownError::fail("40P01", "deadlock", "it was rolled back to end a deadlock"),
         KnownError::fail("0A000", "unsupported", "standbys have no serializable transactions"),
+        KnownError::fail(
+            "42P01",
+            KnownError::NO_TABLE,
+            "the table is gone, or has not arrived at this node",
+        ),
         KnownError::info("40003", "ambiguous", "the server does not know whether it was committed"),
         KnownError::info("57P01", "shut-down", "it may already have been committed"),
         KnownError::info("57P02", "crashed", "it may already have been committed"),

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use super::session::Session;
-use super::wire::{Answer, Ask, NO_NODE, NODE_EXISTS};
+use super::wire::{Answer, Ask, NO_NODE, NODE_EXISTS, Stat};
 use super::{CLIENTS, FACTS, NOT_AS_EXPECTED, PREFIX, SYNC};
 use crate::client::{Action, Client, KnownError, Request, Response};
 use crate::protocol::{NodeId, Value};
@@ -65,7 +65,8 @@ async fn carry_out(
     let path = session.child(&format!("{PREFIX}{}", request.operation.key));
     match request.operation.action {
         Action::Read => match read(session, &path, syncs).await? {
-            Ok(entry) => Ok(Response::Value(entry.map(|(value, _)| value))),
+            Ok(Some((value, stat))) => Ok(Response::ValueAt(Some(value), stat.mzxid)),
+            Ok(None) => Ok(Response::ValueAt(None, 0)),
             Err(code) => Ok(error(code)),
         },
         Action::Write(value) => write(session, &path, &padded(value, value_size)).await,
@@ -76,8 +77,8 @@ async fn carry_out(
                 Err(code) => return Ok(error(code)),
             };
             match (found, expected) {
-                (Some((value, version)), Some(expected)) if value == expected => {
-                    Ok(written(&session.ask(Ask::Set(&path, &new, version)).await?))
+                (Some((value, Stat { version, .. })), Some(expected)) if value == expected => {
+                    replaced(session.ask(Ask::Set(&path, &new, version)).await?)
                 }
                 (None, None) => Ok(written(&session.ask(Ask::Create(&path, &new)).await?)),
                 _ => Ok(Response::Error(KnownError::with_code(FACTS.errors, NOT_AS_EXPECTED))),
@@ -87,12 +88,12 @@ async fn carry_out(
     }
 }
 
-/// The value and version of a znode, `None` if it does not exist, or an error code.
+/// The value and metadata of a znode, `None` if it does not exist, or an error code.
 async fn read(
     session: &mut Session,
     path: &str,
     syncs: bool,
-) -> io::Result<Result<Option<(Value, i32)>, i32>> {
+) -> io::Result<Result<Option<(Value, Stat)>, i32>> {
     if syncs {
         let Answer { code, .. } = session.ask(Ask::Sync(path)).await?;
         if code != 0 {
@@ -102,11 +103,11 @@ async fn read(
     let answer = session.ask(Ask::Get(path)).await?;
     match answer.code {
         0 => {
-            let (data, version) = answer.entry()?;
+            let (data, stat) = answer.entry()?;
             let value = std::str::from_utf8(&data).ok().and_then(|text| text.parse().ok());
             let value =
                 value.ok_or_else(|| io::Error::other("a znode that does not hold a number"))?;
-            Ok(Ok(Some((value, version))))
+            Ok(Ok(Some((value, stat))))
         }
         NO_NODE => Ok(Ok(None)),
         code => Ok(Err(code)),
@@ -118,13 +119,22 @@ async fn read(
 async fn write(session: &mut Session, path: &str, value: &str) -> io::Result<Response> {
     let answer = session.ask(Ask::Set(path, value, -1)).await?;
     if answer.code != NO_NODE {
-        return Ok(written(&answer));
+        return replaced(answer);
     }
     let answer = session.ask(Ask::Create(path, value)).await?;
     if answer.code != NODE_EXISTS {
         return Ok(written(&answer));
     }
-    Ok(written(&session.ask(Ask::Set(path, value, -1)).await?))
+    replaced(session.ask(Ask::Set(path, value, -1)).await?)
+}
+
+/// The response to a write of an existing znode, with its zxid. The response to a creation has no metadata.
+fn replaced(answer: Answer) -> io::Result<Response> {
+    Ok(if answer.code == 0 {
+        Response::WrittenAt(answer.stat()?.mzxid)
+    } else {
+        error(answer.code)
+    })
 }
 
 fn written(answer: &Answer) -> Response {

@@ -51,6 +51,15 @@ pub(super) struct Answer {
     pub(super) body: Bytes,
 }
 
+/// The metadata of a znode.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Stat {
+    /// The zxid of the transaction that last changed its data.
+    pub(super) mzxid: i64,
+    /// The number of changes to its data.
+    pub(super) version: i32,
+}
+
 /// An entry of an ACL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Grant {
@@ -109,17 +118,21 @@ impl Answer {
         Ok(self.code)
     }
 
-    /// The data and version of a znode.
-    pub(super) fn entry(mut self) -> io::Result<(Bytes, i32)> {
-        /// The offset of the version in the znode's metadata, after four 8-byte fields.
-        const VERSION: usize = 32;
+    /// The data and metadata of a znode.
+    pub(super) fn entry(mut self) -> io::Result<(Bytes, Stat)> {
         let length = self.body.try_get_i32()?.max(0) as usize;
-        if self.body.len() < length + VERSION {
+        if self.body.len() < length {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let data = self.body.split_to(length);
-        self.body.advance(VERSION);
-        Ok((data, self.body.try_get_i32()?))
+        Ok((data, self.stat()?))
+    }
+
+    /// The metadata of a znode, which is also the response to a write.
+    pub(super) fn stat(mut self) -> io::Result<Stat> {
+        let (_czxid, mzxid) = (self.body.try_get_i64()?, self.body.try_get_i64()?);
+        let (_ctime, _mtime) = (self.body.try_get_i64()?, self.body.try_get_i64()?);
+        Ok(Stat { mzxid, version: self.body.try_get_i32()? })
     }
 
     /// The names of znodes.
@@ -272,11 +285,14 @@ mod tests {
     fn entries_are_read_and_what_is_cut_short_is_refused() {
         let mut body = BytesMut::new();
         put_bytes(&mut body, b"42");
-        body.put_slice(&[0; 32]);
+        (1..=4).for_each(|field| body.put_i64(field));
         body.put_i32(9);
         let body = body.freeze();
         let entry = |body| Answer { code: 0, body }.entry();
-        assert_eq!(entry(body.clone()).expect("it is whole"), (Bytes::from_static(b"42"), 9));
+        assert_eq!(
+            entry(body.clone()).expect("it is whole"),
+            (Bytes::from_static(b"42"), Stat { mzxid: 2, version: 9 })
+        );
         for length in 0..body.len() {
             assert!(entry(body.slice(..length)).is_err(), "{length} bytes");
         }
