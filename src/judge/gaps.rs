@@ -42,7 +42,8 @@ impl Witnesses<'_> {
                 operations,
             }];
         }
-        let mut gaps = self.of_the_end();
+        let mut gaps = super::gaps_beyond_values(self.workload, self.run);
+        gaps.extend(self.of_the_end());
         gaps.extend(self.of_programs());
         gaps.extend(self.workload.clients.registers.object.kind().unmet(self.operations));
         gaps.extend(self.of_faults());

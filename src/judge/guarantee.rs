@@ -93,6 +93,7 @@ pub fn in_words(name: &str) -> String {
 pub(super) fn named(anomaly: Anomaly, all: &[Anomaly]) -> String {
     let words = match anomaly {
         Anomaly::LostCas => "lost compare-and-set".to_owned(),
+        Anomaly::VersionOrder => "contradictory versions".to_owned(),
         Anomaly::G2 => return anomaly.name().to_owned(),
         Anomaly::Cycle(..) => anomaly.name().to_owned(),
         other => in_words(other.name()),

@@ -1,5 +1,6 @@
 //! Judges a run against the guarantee of its configuration: the headline and the evidence behind it.
 
+mod beyond_values;
 mod data_centres;
 mod decision;
 mod evidence;
@@ -14,6 +15,8 @@ mod objects;
 mod staleness;
 mod summary;
 mod symptoms;
+mod vanished;
+mod versions;
 
 use std::collections::BTreeMap;
 
@@ -30,11 +33,13 @@ use crate::protocol::Object;
 use crate::run::{FinalReads, Recovery, Run};
 use crate::time::show_duration;
 use crate::workload::{Expectation, Symptoms, Workload};
+use beyond_values::BeyondValues;
 use decision::Case;
 use final_values::FinalValues;
 use gaps::Witnesses;
 use guarantee::Guarantee;
 
+pub(crate) use beyond_values::gaps_beyond_values;
 pub use data_centres::InDataCentre;
 pub(crate) use decision::capitalised;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
@@ -157,6 +162,7 @@ pub(crate) fn judge_with_grounds(
 ) -> (Judged, Assessment) {
     let object = workload.clients.registers.object;
     let was_quiet = run.final_reads.is_some();
+    let beyond_values = BeyondValues::of(workload, &run);
     let Prechecked {
         mut evidence,
         gaps,
@@ -194,6 +200,7 @@ pub(crate) fn judge_with_grounds(
         }
     }
     violations.sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
+    beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let anomalies: Vec<Anomaly> = violations.iter().map(|violation| violation.anomaly).collect();
     let hierarchy = hierarchy.of(object);
@@ -259,7 +266,10 @@ impl Findings<'_> {
         let kind = (workload.clients.registers.object, promise.condition);
         let guarantee = match self.promised {
             Some((verdict, violation)) => {
-                let anomalies: Vec<_> = violation.iter().map(|found| found.anomaly).collect();
+                // Every isolation level forbids that the test data vanishes.
+                let lost = anomalies.iter().copied().filter(|it| *it == Anomaly::LostWrite);
+                let anomalies: Vec<_> =
+                    violation.iter().map(|found| found.anomaly).chain(lost).collect();
                 Guarantee::of(kind, *verdict, (&anomalies, symptoms), self.hierarchy)
             }
             None => Guarantee::of(kind, verdict, (anomalies, symptoms), self.hierarchy),

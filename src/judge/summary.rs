@@ -4,13 +4,14 @@ use quorate_checker::{
     Anomaly, Assessment, Budget, Consistency, Explanation, Finding, Gap, Verdict,
 };
 
+use super::beyond_values::BeyondValues;
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
 use super::final_values;
-use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words};
+use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words, named};
 use super::{
-    Findings, Headline, Hierarchy, Judgement, Prechecked, Witnesses, at_promised_level, is_stuck,
-    most_telling, until,
+    Findings, Headline, Hierarchy, Judgement, Prechecked, Violation, Witnesses, at_promised_level,
+    is_stuck, most_telling, until,
 };
 use crate::promise::Condition;
 use crate::protocol::Object;
@@ -57,6 +58,7 @@ pub(crate) fn summarize_with_grounds(
     let promise = workload.promise();
     let condition = promise.condition;
     let was_quiet = run.final_reads.is_some();
+    let beyond_values = BeyondValues::of(workload, &run);
     let Prechecked {
         mut evidence,
         gaps,
@@ -69,7 +71,7 @@ pub(crate) fn summarize_with_grounds(
     } = Prechecked::at(workload, run, budget, false);
     let mut hierarchy = Hierarchy::default();
     let mut verdict = Verdict::Valid;
-    let mut found: Vec<(Anomaly, (String, Explanation))> = Vec::new();
+    let mut found: Vec<Violation> = Vec::new();
     let results = examine_alone(&recorded, least(object, budget), until(workload));
     for (number, result) in results.into_iter().enumerate() {
         verdict = verdict.max(result.verdict());
@@ -83,12 +85,13 @@ pub(crate) fn summarize_with_grounds(
         }
         if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
             let key = result.key.map(|key| key.to_string()).unwrap_or_default();
-            found.push((anomaly, (key, explanation)));
+            found.push(Violation { key, anomaly, explanation });
         }
     }
-    found.sort_by_key(|(anomaly, _)| most_telling(workload.expect, *anomaly));
-    found.dedup_by_key(|(anomaly, _)| *anomaly);
-    let anomalies: Vec<Anomaly> = found.iter().map(|(anomaly, _)| *anomaly).collect();
+    found.sort_by_key(|found| most_telling(workload.expect, found.anomaly));
+    beyond_values.add_to(workload, &mut found, &mut verdict, &mut hierarchy);
+    found.dedup_by_key(|found| found.anomaly);
+    let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
     let recovery = recovery.as_ref();
     let (headline, judgement, assessment) = Findings {
         expect,
@@ -102,7 +105,8 @@ pub(crate) fn summarize_with_grounds(
         recovery,
     }
     .judge(workload, &promise, &mut evidence);
-    let (keys, explanations): (Vec<_>, _) = found.into_iter().map(|(_, rest)| rest).unzip();
+    let (keys, explanations): (Vec<_>, _) =
+        found.into_iter().map(|found| (found.key, found.explanation)).unzip();
     let summary = Summary {
         as_expected: headline.met(),
         headline,
@@ -153,7 +157,11 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         None if run.timing.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };
-    let is_named = matches!(workload.expect, Expectation::Anomaly(_) | Expectation::Symptom(_));
+    let anomalies = BeyondValues::of(workload, run).anomalies();
+    let verdict = if anomalies.is_empty() { verdict } else { Verdict::Invalid };
+    let forbidden = anomalies.iter().find(|anomaly| promise.condition.forbids(**anomaly));
+    let is_named = forbidden.is_none()
+        && matches!(workload.expect, Expectation::Anomaly(_) | Expectation::Symptom(_));
     if verdict == Verdict::Invalid && is_named && promise.condition != Condition::Linearizable {
         let expected = in_words(workload.expect.name());
         return Some(Headline::inconclusive(format!(
@@ -170,12 +178,13 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         }
         Verdict::Valid | Verdict::Invalid => Guarantee::Holds,
     };
+    let guarantee = forbidden.map_or(guarantee, |it| Guarantee::Violated(named(*it, &anomalies)));
     let findings = Findings {
         expect: workload.expect,
         gaps: &gaps_of_streamed(workload, run),
         verdict,
         promised: None,
-        anomalies: &[],
+        anomalies: &anomalies,
         symptoms: &Symptoms::default(),
         hierarchy: &Hierarchy::default(),
         in_data_centres: &[],

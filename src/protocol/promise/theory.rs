@@ -96,6 +96,8 @@ impl Condition {
             Anomaly::UnwrittenValue | Anomaly::DirtyRead | Anomaly::FutureRead => {
                 self > Self::NoGuarantee
             }
+            // Runs only compare versions by the rules that their guarantee implies.
+            Anomaly::VersionOrder => self > Self::WrittenValues,
             Anomaly::LostWrite | Anomaly::StaleRead => self >= Self::WeaklyRegular,
             Anomaly::LostElement => self == Self::AtLeastOnce || self == Self::Linearizable,
             _ => self == Self::Linearizable,
