@@ -1,12 +1,16 @@
 //! Records the events of a run: in memory for the checker, optionally to a file, and optionally to the streaming
 //! checker.
 
+mod gaps;
+
 use std::io::{self, Write};
 
 use quorate_checker::{
     Builder, Datum, Entry, Event, EventKind, Function, History, PlainEvent, Process, ReadError,
     RegisterOptions, Stream, Verdict, write_jsonl,
 };
+
+pub(crate) use gaps::{gaps_beside, save_gaps_beside};
 
 use crate::client::{Action, Classified, LockAction, Operation, Procedure};
 use crate::nemesis::Fault;
