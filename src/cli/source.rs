@@ -18,6 +18,7 @@ use super::interrupt::is_over;
 use super::progress::Progress;
 use super::room::{Guard, Guarded};
 use crate::compat::run::InOrder;
+use crate::record::gaps_beside;
 use crate::report::gaps_of_run;
 
 /// Files of at least this size are parsed in parallel.
@@ -186,7 +187,7 @@ pub(super) fn load(
     let truncated = source.truncated();
     recorded.add_gaps(source.gaps());
     recorded.notes.extend_from_slice(source.notes());
-    let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
+    let of_run = run_of(path).map_or_else(|| gaps_beside(path), |run| gaps_of_run(&run));
     Ok(Loaded { recorded, format: source.format, truncated, of_run })
 }
 

@@ -15,6 +15,7 @@ use super::input::{ensure_readable_twice, run_of};
 use super::interrupt::while_reading;
 use super::source::Source;
 use crate::judge::{CheckedProperty, Until, examine};
+use crate::record::gaps_beside;
 use crate::report::{counted, gaps_of_run};
 
 /// Checks a file in one pass. Undecided registers, and the first violated ones, are read a second time.
@@ -50,7 +51,7 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         router.gaps().into_iter().chain(source.truncated().map(|_| Gap::Truncated)).collect();
     let events = counted(router.event_count().into(), "event");
     let stopped = cut_short.map(|over| Gap::Untested(format!("{over} after {events}")));
-    let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
+    let of_run = run_of(path).map_or_else(|| gaps_beside(path), |run| gaps_of_run(&run));
     let mut assessment =
         Assessment::of_results(&results).with(stopped).with(gaps.clone()).with(of_run);
     assessment.add_keys(keys.valid as usize, keys.others.len());

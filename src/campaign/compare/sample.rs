@@ -10,7 +10,7 @@ use super::plan::Trial;
 use super::{Scenario, Times};
 use crate::campaign::statistics::Estimate;
 use crate::generator::Arrivals;
-use crate::judge::{Judgement, summarize_with_grounds};
+use crate::judge::{Judgement, gaps_beyond_values, summarize_with_grounds};
 use crate::protocol::{NodeId, Object};
 use crate::run::{Ended, Load, Observed, Run, Served};
 use crate::time::{Nanos, SECOND};
@@ -44,7 +44,7 @@ pub(crate) struct Group {
 }
 
 /// The history of a run: of registers, and of other objects.
-pub(crate) type Recorded = (History, Vec<Event>);
+pub(crate) type Recorded = (History, Vec<Event>, Vec<Gap>);
 
 /// The measurements of one run.
 #[derive(Debug)]
@@ -126,7 +126,7 @@ impl Sample {
         }
         let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
         let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
-        let history = (run.history.clone(), run.events.clone());
+        let history = (run.history.clone(), run.events.clone(), gaps_beyond_values(workload, &run));
         let (summary, assessment, _) =
             summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let is_broken = summary.judgement == Judgement::Broken;

@@ -14,6 +14,7 @@ use crate::cli::output::write_file;
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
 use crate::escape;
+use crate::record::save_gaps_beside;
 use crate::report::{Baseline, Compared, HDR_HEADER, command_entry, hdr_lines};
 
 pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
@@ -144,6 +145,9 @@ fn save_violation(args: &CompareArgs, compared: Compared<'_>) -> Result<PathBuf>
             .tempfile_in(store)?
             .keep()?;
         let mut out = BufWriter::new(file);
+        if let Some((_, (.., gaps))) = &compared.results.violation {
+            save_gaps_beside(&path, gaps)?;
+        }
         compared.write_violation(&mut out)?;
         out.flush().map(|()| store.join(path.file_name().unwrap_or_default()))
     };

@@ -22,8 +22,8 @@ pub use near::NearMisses;
 
 use super::trial::{evidence, overlaps, row};
 use super::{CampaignStore, Group, Plan, Row, Tally, wants_violation};
-use crate::judge::{Judgement, summarize_with_grounds};
-use crate::record::Recorder;
+use crate::judge::{Judgement, gaps_beyond_values, summarize_with_grounds};
+use crate::record::{Recorder, save_gaps_beside};
 use crate::rng::Seed;
 use crate::run::{RunError, run_in, start_live};
 use crate::workload::{File, Workload};
@@ -187,6 +187,8 @@ impl LiveCampaign {
             }
             run => run.with_context(in_dir)?,
         };
+        save_gaps_beside(&dir.join(HISTORY), &gaps_beyond_values(workload, &run))
+            .with_context(in_dir)?;
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
         // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
         let was_stopped = run.stopped_at.is_some();
