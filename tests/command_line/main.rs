@@ -53,6 +53,7 @@ mod tables;
 mod time_limit;
 mod transactions;
 mod untested;
+mod versions;
 mod widths;
 mod workloads;
 

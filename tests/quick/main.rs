@@ -12,3 +12,4 @@ mod quorum;
 mod random_quorum;
 mod simulator;
 mod variants;
+mod versions;
