@@ -34,8 +34,8 @@ pub(super) struct Case<'a> {
     /// Why some or all violations could not have been observed.
     pub(super) gaps: &'a [Gap],
     pub(super) durability: DurabilityResult,
-    /// Whether the nodes are those of a real system or an external program.
-    pub(super) is_real: bool,
+    /// A gap that may be the trace of a violation. Other runs make up for one that tested nothing, but not for this.
+    pub(super) hiding_gap: Option<&'a Gap>,
     /// Whether clients get more within their data centre than `condition`.
     pub(super) has_local_guarantee: bool,
     /// Whether the workload injects no faults.
@@ -57,7 +57,7 @@ impl Case<'_> {
     /// The result for the guarantee and for durability, with the gaps.
     pub(super) fn assessment(&self) -> Assessment {
         let mut assessment = Assessment::default().with(self.gaps.iter().cloned());
-        match (&self.guarantee, self.hiding_gap()) {
+        match (&self.guarantee, self.hiding_gap) {
             (Guarantee::Violated(_), _) => assessment.add_keys(0, 1),
             _ if self.has_forbidden_loss() => assessment.add_keys(0, 1),
             (_, Some(gap)) => assessment.add_undecided(gap.to_string()),
@@ -69,14 +69,6 @@ impl Case<'_> {
             }
         }
         assessment
-    }
-
-    /// A gap that may be the trace of a violation. Other runs make up for one that tested nothing, but not for this.
-    fn hiding_gap(&self) -> Option<&Gap> {
-        let may_hide = |gap: &&Gap| {
-            matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. } | Gap::Behind { .. })
-        };
-        self.gaps.iter().find(may_hide).filter(|_| self.is_real)
     }
 
     /// Whether an acknowledged write was lost, although durability is guaranteed or expected.
@@ -106,7 +98,7 @@ impl Case<'_> {
                 assessment.add_undecided(OUT_OF_BUDGET)
             }
             (expect, _) if expect.is_shown(self.anomalies, self.symptoms) => return decided(true),
-            (expect, _) if expect.is_found() && self.hiding_gap().is_none() => {
+            (expect, _) if expect.is_found() && self.hiding_gap.is_none() => {
                 return decided(true).with(self.gaps.iter().cloned());
             }
             _ => {}
@@ -382,7 +374,7 @@ mod tests {
                 lost_writes: 0,
                 registers_tested: 1,
             },
-            is_real: false,
+            hiding_gap: None,
             has_local_guarantee: false,
             is_without_faults: false,
             unavailable: "",

@@ -76,7 +76,10 @@ impl Findings<'_> {
         let (object, anomalies) = (workload.clients.registers.object, self.anomalies());
         let mut guarantee = match self.promised {
             Some((verdict, violation)) => {
-                let anomalies: Vec<_> = violation.iter().map(|found| found.anomaly).collect();
+                // Every isolation level forbids that the test data vanishes.
+                let lost = self.end.has_vanished.then_some(Anomaly::LostWrite);
+                let anomalies: Vec<_> =
+                    violation.iter().map(|found| found.anomaly).chain(lost).collect();
                 Guarantee::of((object, condition), *verdict, (&anomalies, symptoms), hierarchy)
             }
             None => Guarantee::of((object, condition), verdict, (&anomalies, symptoms), hierarchy),
@@ -104,8 +107,9 @@ impl Findings<'_> {
         self.expect.is_of_guarantee()
             && !test.is_required()
             && condition.implies(Condition::Eventual)
-            && ending.losses.values().any(|loss| loss.is_emptied)
-            && (is_unexplained || workload.is_real() && ending.is_all_gone)
+            && (is_unexplained && ending.losses.values().any(|loss| loss.is_emptied)
+                || workload.is_real() && ending.is_all_gone
+                || self.end.has_vanished)
     }
 
     /// The gaps of the run, and the nodes that were behind if the guarantee depends on them.
@@ -133,7 +137,11 @@ impl Findings<'_> {
         });
         let (within, End { ending, unreturned, .. }) = (self.in_data_centres, self.end);
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
-        let test = workload.durability();
+        let (test, gaps) = (workload.durability(), self.gaps(workload, promise.condition));
+        let may_hide_violation = |gap: &&Gap| {
+            matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. } | Gap::Behind { .. })
+                || self.end.beyond_values.as_ref() == Some(gap)
+        };
         let case = Case {
             object: workload.clients.registers.object,
             expect: self.expect,
@@ -144,9 +152,9 @@ impl Findings<'_> {
             verdict: self.verdict,
             anomalies: &self.anomalies(),
             symptoms: self.symptoms,
-            gaps: &self.gaps(workload, promise.condition),
+            gaps: &gaps,
             durability: durability::result(test, ending, unreturned, self.violations),
-            is_real: workload.is_real(),
+            hiding_gap: gaps.iter().find(may_hide_violation).filter(|_| workload.is_real()),
             has_local_guarantee: !within.is_empty(),
             is_without_faults: is_without_faults(workload),
             unavailable: unavailable.as_deref().unwrap_or_default(),

@@ -1,5 +1,6 @@
 //! Judges a run against the guarantee of its configuration: the headline and the evidence behind it.
 
+mod beyond_values;
 mod data_centres;
 mod decision;
 mod durability;
@@ -18,6 +19,8 @@ mod objects;
 mod staleness;
 mod summary;
 mod symptoms;
+mod vanished;
+mod versions;
 
 use std::collections::BTreeMap;
 
@@ -34,6 +37,7 @@ use crate::protocol::Object;
 use crate::run::{FinalReads, Recovery, Run};
 use crate::workload::{Expectation, Symptoms, Workload};
 use crate::world::scheduler::Scheduler;
+use beyond_values::BeyondValues;
 use durability::Unreturned;
 use ending::Ending;
 use final_values::FinalValues;
@@ -41,6 +45,7 @@ use findings::Findings;
 use gaps::Witnesses;
 use guarantee::Guarantee;
 
+use beyond_values::gaps_beyond_values;
 pub use data_centres::InDataCentre;
 pub(crate) use decision::capitalised;
 pub(crate) use durability::DurabilityResult;
@@ -164,6 +169,7 @@ pub(crate) fn judge_with_grounds(
     on_key: impl FnMut(),
 ) -> (Judged, Grounds) {
     let object = workload.clients.registers.object;
+    let beyond_values = BeyondValues::of(workload, &run);
     let Prechecked {
         mut evidence,
         gaps,
@@ -200,6 +206,7 @@ pub(crate) fn judge_with_grounds(
         }
     }
     violations.sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
+    beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let hierarchy = hierarchy.of(object);
     let (headline, judgement, grounds) = Findings {
@@ -281,6 +288,10 @@ struct End {
     unreturned: Unreturned,
     /// The nodes of a real store that had not caught up.
     behind: Option<Gap>,
+    /// Whether nodes ended at different versions, or some lacked the test data.
+    beyond_values: Option<Gap>,
+    /// Whether the table, stream or other container of the test data no longer exists.
+    has_vanished: bool,
 }
 
 impl Prechecked {
@@ -304,8 +315,13 @@ impl Prechecked {
         let (in_data_centres, within) = data_centres::in_data_centres(workload, &run, budget);
         gaps.extend(within.into_iter().filter(|_| workload.expect.is_of_guarantee()));
         let ending = Ending::of(workload, &run, operations);
-        let (behind, unreturned) =
-            (ending.gap(workload, &run), Unreturned::of(object, &run, operations));
+        let end = End {
+            behind: ending.gap(workload, &run),
+            unreturned: Unreturned::of(object, &run, operations),
+            beyond_values: gaps_beyond_values(workload, &run).into_iter().next(),
+            has_vanished: vanished::vanished(workload, &run).is_some(),
+            ending,
+        };
         let final_values = if is_explained {
             FinalValues::of(workload, &run, operations)
         } else {
@@ -315,7 +331,7 @@ impl Prechecked {
         let (final_reads, recovery) = (run.final_reads.take(), run.recovery.take());
         let recorded = match object {
             Object::Register => {
-                ending.unmark_unproven(&mut run.history);
+                end.ending.unmark_unproven(&mut run.history);
                 LoadedHistory::of_registers(run.history, RegisterOptions::default())
             }
             _ => objects::recorded(object, &mut run),
@@ -331,7 +347,7 @@ impl Prechecked {
             final_reads,
             recovery,
             recorded,
-            end: End { ending, unreturned, behind },
+            end,
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Finding, Gap, Verdict};
 
+use super::beyond_values::BeyondValues;
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
-use super::guarantee::checked;
-use super::guarantee::{Guarantee, OUT_OF_BUDGET, in_words};
+use super::guarantee::{Guarantee, OUT_OF_BUDGET, checked, in_words, named};
 use super::{
     End, Findings, Grounds, Headline, Hierarchy, Judgement, Prechecked, Violation, Witnesses,
     at_promised_level, is_stuck, most_telling, until,
@@ -54,6 +54,7 @@ pub(crate) fn summarize_with_grounds(
     let promise = workload.promise();
     let condition = promise.condition;
     let models = checked(workload, condition);
+    let beyond_values = BeyondValues::of(workload, &run);
     let Prechecked {
         mut evidence,
         gaps,
@@ -85,6 +86,7 @@ pub(crate) fn summarize_with_grounds(
         }
     }
     found.sort_by_key(|found| most_telling(workload.expect, found.anomaly));
+    beyond_values.add_to(workload, &mut found, &mut verdict, &mut hierarchy);
     let recovery = recovery.as_ref();
     let (headline, judgement, grounds) = Findings {
         expect,
@@ -159,7 +161,13 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         None if run.timing.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };
-    let is_named = workload.expect.is_found() && workload.expect != Expectation::Violation;
+    let violations = BeyondValues::of(workload, run).into_violations();
+    let anomalies: Vec<Anomaly> = violations.iter().map(|found| found.anomaly).collect();
+    let verdict = if anomalies.is_empty() { verdict } else { Verdict::Invalid };
+    let forbidden = anomalies.iter().find(|anomaly| promise.condition.forbids(**anomaly));
+    let is_named = forbidden.is_none()
+        && workload.expect.is_found()
+        && workload.expect != Expectation::Violation;
     if verdict == Verdict::Invalid && is_named && promise.condition != Condition::Linearizable {
         let expected = in_words(workload.expect.name());
         return Some(Headline::inconclusive(format!(
@@ -178,12 +186,13 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         }
         Verdict::Valid | Verdict::Invalid => Guarantee::Holds,
     };
+    let guarantee = forbidden.map_or(guarantee, |it| Guarantee::Violated(named(*it, &anomalies)));
     let findings = Findings {
         expect: workload.expect,
         gaps: &gaps_of_streamed(workload, run),
         verdict,
         promised: None,
-        violations: &[],
+        violations: &violations,
         end: &End::default(),
         symptoms: &Symptoms::default(),
         hierarchy: &Hierarchy::default(),

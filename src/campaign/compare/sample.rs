@@ -44,7 +44,7 @@ pub(crate) struct Group {
 }
 
 /// The history of a run: of registers, and of other objects.
-pub(crate) type Recorded = (History, Vec<Event>);
+pub(crate) type Recorded = (History, Vec<Event>, Vec<Gap>);
 
 /// The measurements of one run.
 #[derive(Debug)]
@@ -126,10 +126,11 @@ impl Sample {
         }
         let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
         let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
-        let history = (run.history.clone(), run.events.clone());
+        let (history, events) = (run.history.clone(), run.events.clone());
         let (summary, grounds, _) =
             summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let is_broken = grounds.guarantee.conclusion() == Conclusion::Violation;
+        let history = is_broken.then(|| (history, events, grounds.guarantee.gaps().to_vec()));
         (is_broken || !cancel.is_requested()).then(|| Self {
             zones: zones.collect(),
             duration: observed.window.end.saturating_sub(observed.window.start),
@@ -146,7 +147,7 @@ impl Sample {
             assessment: grounds
                 .guarantee
                 .excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_))),
-            history: is_broken.then_some(history),
+            history,
         })
     }
 

@@ -23,7 +23,7 @@ pub use near::NearMisses;
 use super::trial::{evidence, note_expected, overlaps};
 use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
 use crate::judge::summarize_with_grounds;
-use crate::record::Recorder;
+use crate::record::{Recorder, save_gaps_beside};
 use crate::rng::Seed;
 use crate::run::{RunError, run_in, start_world};
 use crate::workload::{File, Workload};
@@ -203,6 +203,7 @@ impl LiveCampaign {
         let was_stopped = run.stopped_at.is_some();
         let (summary, grounds, explanations) =
             summarize_with_grounds(workload, run, Budget::GENEROUS);
+        save_gaps_beside(&dir.join(HISTORY), grounds.guarantee.gaps()).with_context(in_dir)?;
         let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
         note_expected(&mut row.row, workload, &summary);
         let evidence = evidence(&summary, &explanations);
