@@ -138,7 +138,9 @@ pub(crate) fn replace(
         file.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()?;
         fs::rename(&unfinished, path)
     };
-    replace().with_context(|| format!("cannot write {}", path.display()))
+    // On a full disk, the rest of the new contents would keep the last free space.
+    let replaced = replace().inspect_err(|_| _ = fs::remove_file(&unfinished));
+    replaced.with_context(|| format!("cannot write {}", path.display()))
 }
 
 impl RunDir {

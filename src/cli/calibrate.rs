@@ -8,7 +8,7 @@ use clap::Args;
 use super::interrupt::Interrupt;
 use super::live;
 use super::number::{number, number_in};
-use super::output::{OutputArgs, write_file};
+use super::output::{OutputArgs, replace_file};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, find_named};
@@ -189,7 +189,7 @@ pub(super) fn calibrate(args: &CalibrateArgs) -> Result<Exit> {
         }
         Some(path) => {
             let text = serde_json::to_string_pretty(&power)? + "\n";
-            write_file(path, &text)?;
+            replace_file(path, &text)?;
         }
         None => {}
     }

@@ -9,11 +9,13 @@ use clap::Args;
 use super::Exit;
 use super::interrupt::Interrupt;
 use super::nights::Nights;
-use super::outcome::{Outcome, OutcomeArgs, Reported};
+use super::outcome::{Outcome, OutcomeArgs, Reported, Unsaved};
 use super::shard::Shard;
-use crate::campaign::nightly::{About, Campaign, Regressions, copy_tree};
+use crate::campaign::nightly::{
+    About, Campaign, Regressions, copy_tree, ensure_manifest, with_way_out,
+};
 use crate::campaign::torture::{
-    CampaignManifest, CampaignStore, Row, Stop, Tally, merge as merged, read_manifest,
+    CampaignManifest, CampaignStore, Row, Stop, Tally, merge_salvaged, read_manifest,
     read_workloads,
 };
 use crate::leftovers::TempDir;
@@ -33,6 +35,9 @@ inconclusive.
 
 A shard in object storage is given by its URL, such as s3://ci/night/part-1,
 gs://... or az://...; credentials and endpoints come from the environment.";
+
+/// What a user can do about a shard that cannot be read, besides restoring its file.
+const WAY_OUT: &str = "run that shard again in a new store";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -55,30 +60,46 @@ pub(super) fn merge(args: &MergeArgs) -> Result<Exit> {
     let nights = args.outcome.nights.open(true)?;
     let shards = args.stores.iter().map(|name| Shard::open(name)).collect::<Result<Vec<_>>>()?;
     let stores: Vec<PathBuf> = shards.iter().map(|shard| shard.path().to_owned()).collect();
-    merge_all(args, stores, &nights)
+    merge_all(args, &stores, &nights)
+        .map_err(|error| nights.with_way_out(error))
         .map_err(|error| shards.iter().fold(error, |error, shard| shard.name_in(error)))
 }
 
-fn merge_all(args: &MergeArgs, stores: Vec<PathBuf>, nights: &Nights) -> Result<Exit> {
+fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
-    let campaigns = if args.into.is_some() { vec![stores] } else { by_campaign(stores)? };
+    stores.iter().try_for_each(|store| ensure_manifest(store, WAY_OUT))?;
+    let campaigns =
+        if args.into.is_some() { vec![stores.to_vec()] } else { by_campaign(stores.to_vec())? };
+    nights.make_room(stores)?;
     nights.recover(interrupt)?;
     let (mut last, mut worst) = (None::<Reported>, Exit::AsExpected);
-    for stores in &campaigns {
-        if let Some(earlier) = last.take() {
+    for (done, shards) in campaigns.iter().enumerate() {
+        if let Some(mut earlier) = last.take() {
+            if !earlier.is_saved() {
+                args.outcome.print(&mut earlier, nights)?;
+                super::print_aside(&format!(
+                    "quorate: {} more campaigns were not merged",
+                    campaigns.len() - done
+                ));
+                return Ok(Exit::NotAsExpected);
+            }
             let night = &earlier.concluded.night;
             super::print_aside(&format!("{}: {}", night.about.started, night.headline));
             worst = worst.or_worse(Exit::of_headline(&night.headline));
+            earlier.publish(nights, stores);
         }
         let temporary = TempDir::anywhere().context("cannot create a temporary directory")?;
         let into = args.into.clone().unwrap_or_else(|| temporary.path().join("merged"));
         let outcome = Outcome {
             is_temporary: args.into.is_none(),
-            ..merge_stores(stores, into, nights, interrupt)?
+            ..merge_stores(shards, into, nights, interrupt)?
         };
         last = Some(outcome.conclude(nights, interrupt, args.outcome.hides_progress())?);
     }
-    Ok(worst.or_worse(args.outcome.print(&last.context("nothing to merge")?, nights)?))
+    let mut last = last.context("nothing to merge")?;
+    let exit = args.outcome.print(&mut last, nights);
+    last.publish(nights, &[]);
+    Ok(worst.or_worse(exit?))
 }
 
 /// The stores of each campaign, the earliest campaign first. A store that is no shard is a campaign of its own.
@@ -104,8 +125,12 @@ fn merge_stores(
     nights: &Nights,
     interrupt: Interrupt,
 ) -> Result<Outcome> {
-    let (manifest, mut rows) = merged(stores)?;
-    let workloads = read_workloads(&stores[0], &manifest)?;
+    let (manifest, mut rows, lost) = merge_salvaged(stores)?;
+    // Every shard has a copy of the workloads.
+    let workloads = read_workloads(&stores[0], &manifest).or_else(|damage| {
+        let copy = stores[1..].iter().find_map(|store| read_workloads(store, &manifest).ok());
+        copy.ok_or_else(|| with_way_out(&damage, WAY_OUT))
+    })?;
     let (mut store, _) = CampaignStore::open(&dir, &manifest, &workloads)?;
     for place in 0..rows.len() {
         if interrupt.pressed() {
@@ -114,11 +139,14 @@ fn merge_stores(
         }
         store.add(&rows[place])?;
     }
+    if lost.is_some() {
+        store.mark_lost_runs()?;
+    }
     let (mut about, mut regressions) = (About::of(&stores[0])?, Regressions::default());
     for store in stores {
         take_over(store, &dir)?;
         about = about.join(About::of(store)?);
-        regressions.join(Regressions::read(store)?);
+        regressions.join(Regressions::salvage(store)?);
     }
     nights.labelled(about).save(&dir)?;
     if !regressions.tests.is_empty() {
@@ -126,10 +154,12 @@ fn merge_stores(
     }
     let tally = Tally::of(&workloads, &rows);
     let stop = interrupt.pressed().then_some(Stop::Interrupted);
-    let missing = manifest.missing_shards().or_else(|| manifest.missing_runs(&tally, stop));
+    let missing =
+        lost.or_else(|| manifest.missing_shards()).or_else(|| manifest.missing_runs(&tally, stop));
     rows.retain(Row::is_failure);
     let campaign = Campaign { dir, manifest, workloads, tally, failed: rows, missing };
-    Ok(Outcome { campaign, store, power: Vec::new(), time: None, is_temporary: false })
+    let (power, unsaved) = (Vec::new(), Unsaved::default());
+    Ok(Outcome { campaign, store, power, time: None, is_temporary: false, unsaved })
 }
 
 /// Copies the reproductions and the evidence that a shard has already saved.

@@ -1,13 +1,16 @@
 //! The options with which `torture` and `merge` remember other nights.
 
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Error, Result, anyhow};
 use clap::Args;
 
 use super::interrupt::Interrupt;
-use crate::campaign::nightly::{About, Archive, Concluded, Known, Limits, Lock, Memory, Trend};
+use crate::campaign::nightly::{
+    About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
+};
 use crate::report::trend_page;
 use crate::store::replace;
 use crate::time::{Nanos, parse_duration};
@@ -74,7 +77,7 @@ impl Nights<'_> {
     }
 
     pub(super) fn page(&self) -> Option<PathBuf> {
-        self.target().map(|archive| archive.dir().join(PAGE)).filter(|page| page.exists())
+        self.target().map(|archive| archive.dir().join(PAGE))
     }
 
     pub(super) fn label(&self) -> Option<&str> {
@@ -111,28 +114,72 @@ impl Nights<'_> {
         let Some(archive) = self.target() else {
             return concluded.save_summary(store).map(|()| None);
         };
-        let (lock, dir) = (archive.lock()?, archive.dir());
-        let place = archive.record(store, concluded, &lock)?;
-        concluded.save_summary(store)?;
+        let place = archive.record(store, concluded, &archive.lock()?)?;
+        if place != store {
+            concluded.save_summary(store)?;
+        }
+        Ok(Some((archive.dir(), place)))
+    }
+
+    fn limits(&self) -> Limits {
+        let bytes = self.args.max_size.unwrap_or(1000 * MEGABYTE);
+        Limits { bytes, age: self.args.max_age.map(Duration::from_nanos) }
+    }
+
+    /// Prunes the archive before anything is written to it, so that it can free the space of a full disk. The stores
+    /// `in_use` stay as they are.
+    pub(super) fn make_room(&self, in_use: &[PathBuf]) -> Result<()> {
+        let Some(archive) = self.target().filter(|archive| has_nights(archive.dir())) else {
+            return Ok(());
+        };
+        let lock = Lock::wait_for(archive.dir()).context("--archive")?;
+        archive.prune(self.limits(), in_use, &lock).map(drop)
+    }
+
+    /// Prunes the archive, and writes its page. The night is recorded and reported by then, and the next night repeats
+    /// both steps, so a failure is only a warning.
+    pub(super) fn publish(&self, in_use: &[PathBuf]) {
+        let Some(archive) = self.target() else { return };
+        let (dir, limits) = (archive.dir(), self.limits());
         let write_page = || {
             let page = trend_page(&Trend::of_ended(archive)?);
             replace(&dir.join(PAGE), |out| out.write_all(page.as_bytes()))
         };
-        // The page counts for the size, and shows only the nights that are left.
-        write_page()?;
-        let bytes = self.args.max_size.unwrap_or(1000 * MEGABYTE);
-        let left = archive
-            .prune(Limits { bytes, age: self.args.max_age.map(Duration::from_nanos) }, &lock)?;
-        write_page()?;
-        if left > bytes {
-            tracing::warn!(
-                "{} has {:.2} MB, more than --max-size: its page, latest summaries, findings and unfinished nights are never pruned",
-                dir.display(),
-                left as f64 / MEGABYTE as f64
-            );
+        let publish = || {
+            let lock = archive.lock()?;
+            // The page counts for the size, and shows only the nights that are left. Pruning may make room for it.
+            let _ = write_page();
+            let left = archive.prune(limits, in_use, &lock)?;
+            if left > limits.bytes {
+                tracing::warn!(
+                    "{} has {:.2} MB, more than --max-size: its page, latest summaries, findings and unfinished nights are never pruned",
+                    dir.display(),
+                    left as f64 / MEGABYTE as f64
+                );
+            }
+            write_page()
+        };
+        if let Err(error) = publish() {
+            tracing::warn!("the page lacks this night: {:#}", self.with_way_out(error));
         }
-        Ok(Some((dir, place)))
     }
+
+    /// Adds to the error of a full disk what the user can do.
+    pub(super) fn with_way_out(&self, error: Error) -> Error {
+        match self.target() {
+            _ if !is_disk_full(&error) => error,
+            Some(_) => anyhow!(
+                "{error:#}; free some space, or lower --max-size, so that the archive is pruned before the next night"
+            ),
+            None => anyhow!("{error:#}; free some space, and repeat the command"),
+        }
+    }
+}
+
+/// Whether an error comes from a full disk, or from an exhausted quota.
+pub(super) fn is_disk_full(error: &Error) -> bool {
+    let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
+    causes.any(|it| matches!(it.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded))
 }
 
 /// Keeps other jobs from the store of a campaign.

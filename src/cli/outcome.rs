@@ -1,9 +1,10 @@
 //! Stores and prints the result of a campaign, for `torture` and `merge`.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 use clap::Args;
 use serde_json::{Value as Json, json};
 
@@ -12,12 +13,13 @@ use super::interrupt::Interrupt;
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
-use crate::campaign::nightly::{Campaign, Concluded, FINDINGS, OfWorkload, shrink_to_script};
+use crate::campaign::nightly::{
+    Campaign, Concluded, FINDINGS, Night, OfWorkload, shrink_to_script,
+};
 use crate::campaign::shrink;
 use crate::campaign::torture::{
-    self, CampaignStore, FLOOD, Group, Search, UNAVAILABLE, live, read_rows,
+    self, CampaignStore, FLOOD, Group, Search, StoredRows, UNAVAILABLE, live,
 };
-use crate::judge::Mark;
 use crate::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
 };
@@ -49,6 +51,22 @@ pub(super) struct Outcome {
     pub(super) time: Option<[Duration; 2]>,
     /// Whether only its copy in the archive stays.
     pub(super) is_temporary: bool,
+    pub(super) unsaved: Unsaved,
+}
+
+/// The first error in saving a campaign whose runs have ended. It waits, so that a full disk cannot hide a finding.
+#[derive(Debug, Default)]
+pub(super) struct Unsaved(Option<Error>);
+
+impl Unsaved {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// The result of a step that writes; `None` if it has failed.
+    pub(super) fn note<T>(&mut self, written: Result<T>) -> Option<T> {
+        written.map_err(|error| self.0.get_or_insert(error)).ok()
+    }
 }
 
 /// A campaign whose result is stored.
@@ -58,6 +76,8 @@ pub(super) struct Reported {
     misses: live::NearMisses,
     /// The folder with its saved findings.
     findings: PathBuf,
+    /// Its store in the archive, once it is recorded there.
+    place: Option<PathBuf>,
 }
 
 impl Outcome {
@@ -70,7 +90,8 @@ impl Outcome {
     ) -> Result<Reported> {
         let mut groups = std::mem::take(&mut self.campaign.tally.groups);
         for group in &mut groups {
-            group.file = saved(&self, group, interrupt, quiet)?;
+            let file = saved(&self, group, interrupt, quiet);
+            group.file = self.unsaved.note(file).flatten();
         }
         self.campaign.tally.groups = groups;
         let dir = self.campaign.dir.clone();
@@ -81,24 +102,29 @@ impl Outcome {
             concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
         }
         drop(progress);
-        let (headline, manifest) = (&mut concluded.night.headline, &self.campaign.manifest);
-        if headline.mark == Mark::Holds && manifest.missing_shards().is_some() {
-            let end = headline.text.find(';').unwrap_or(headline.text.len());
-            headline.text.insert_str(end, &format!(" of shard {}", manifest.shown_parts()));
-        }
         let mut misses = live::NearMisses::default();
         if self.campaign.workloads.iter().any(Workload::is_real) {
-            misses = live::nearest_misses(&self.store, &read_rows(&dir)?.0);
+            misses = live::nearest_misses(&self.store, &StoredRows::read(&dir)?.rows);
         }
-        concluded.save_findings(&dir)?;
-        let mut reported =
-            Reported { outcome: self, concluded, misses, findings: dir.join(FINDINGS) };
-        reported.outcome.store.save("result.json", &compat::output::to_json(&reported.json())?)?;
-        // An interrupted campaign has no summary, so that it is continued, or concluded by the next night.
+        self.unsaved.note(concluded.save_findings(&dir));
+        let mut reported = Reported {
+            outcome: self,
+            concluded,
+            misses,
+            findings: dir.join(FINDINGS),
+            place: None,
+        };
+        let result = compat::output::to_json(&reported.json())?;
+        let Outcome { store, unsaved, .. } = &mut reported.outcome;
+        unsaved.note(store.save("result.json", &result));
+        // A campaign that was interrupted or not saved has no summary, so that it is continued, or concluded by the
+        // next night.
         if !interrupt.pressed()
-            && let Some((archive, copy)) = nights.record(&dir, &reported.concluded)?
+            && unsaved.is_empty()
+            && let Some((archive, copy)) =
+                unsaved.note(nights.record(&dir, &reported.concluded)).flatten()
         {
-            reported.findings = archive.join(FINDINGS);
+            (reported.findings, reported.place) = (archive.join(FINDINGS), Some(copy.clone()));
             if reported.outcome.is_temporary {
                 let campaign = &mut reported.outcome.campaign;
                 for file in campaign.tally.groups.iter_mut().filter_map(|group| group.file.as_mut())
@@ -113,6 +139,18 @@ impl Outcome {
 }
 
 impl Reported {
+    /// Whether all its files were written.
+    pub(super) fn is_saved(&self) -> bool {
+        self.outcome.unsaved.is_empty()
+    }
+
+    /// Prunes the archive and writes its page, if the campaign was added to one. The stores `in_use` stay.
+    pub(super) fn publish(&self, nights: &Nights, in_use: &[PathBuf]) {
+        if self.place.is_some() {
+            nights.publish(in_use);
+        }
+    }
+
     fn json(&self) -> Json {
         let (Campaign { manifest, tally, workloads, .. }, night) =
             (&self.outcome.campaign, &self.concluded.night);
@@ -137,7 +175,7 @@ impl Reported {
         }
         text += findings;
         text.push('\n');
-        if tally.groups.iter().any(|group| group.file.is_none()) {
+        if self.is_saved() && tally.groups.iter().any(|group| group.file.is_none()) {
             let version = &manifest.quorate;
             let why =
                 format!("only quorate {version}, which found them, can reproduce some findings");
@@ -185,9 +223,11 @@ impl OutcomeArgs {
         self.output.hides_progress()
     }
 
-    /// Prints the result, and writes the files for continuous integration.
-    pub(super) fn print(&self, reported: &Reported, nights: &Nights) -> Result<Exit> {
+    /// Prints the result, and writes the files for continuous integration. A finding is printed whatever cannot be
+    /// written; any other result is an error then.
+    pub(super) fn print(&self, reported: &mut Reported, nights: &Nights) -> Result<Exit> {
         let Concluded { night, remembers, .. } = &reported.concluded;
+        let exit = Exit::of_headline(&night.headline);
         let saved =
             reported.concluded.saved().into_iter().map(|saved| (saved.id(), saved)).collect();
         let report = NightReport { night, saved: &saved, folder: &reported.findings };
@@ -197,10 +237,24 @@ impl OutcomeArgs {
         } else {
             campaign_markdown(workloads, tally, &night.headline) + &report.counterexamples()
         };
-        self.ci.write(&report.junit(), &markdown)?;
+        reported.outcome.unsaved.note(self.ci.write(&report.junit(), &markdown));
+        if let Some(error) = reported.outcome.unsaved.0.take_if(|_| exit != Exit::NotAsExpected) {
+            return Err(error);
+        }
         let findings = if *remembers { report.text() } else { report.identifiers() };
-        self.output.print(|| reported.json(), || reported.text(&findings, nights.page()))?;
-        Ok(Exit::of_headline(&night.headline))
+        let page = nights.page().filter(|_| reported.place.is_some());
+        if let Err(error) = self.output.print(|| reported.json(), || reported.text(&findings, page))
+        {
+            // Nobody has seen the findings. Without its summary, the next night reports them. A reader such as `head`
+            // has only seen enough.
+            let is_unseen = exit == Exit::NotAsExpected && error.kind() != ErrorKind::BrokenPipe;
+            reported.place.iter().filter(|_| is_unseen).try_for_each(|it| Night::reopen(it))?;
+            return Err(error.into());
+        }
+        if let Some(error) = reported.outcome.unsaved.0.take() {
+            super::print_aside(&format!("quorate: {:#}", nights.with_way_out(error)));
+        }
+        Ok(exit)
     }
 }
 
@@ -212,7 +266,7 @@ fn saved(
     interrupt: Interrupt,
     quiet: bool,
 ) -> Result<Option<String>> {
-    let Outcome { campaign: Campaign { workloads, .. }, store, .. } = outcome;
+    let Outcome { campaign: campaign @ Campaign { workloads, .. }, store, .. } = outcome;
     if workloads[group.workload_index].is_real() {
         return Ok(Some(live::reproduction(store, group)));
     }
@@ -232,7 +286,9 @@ fn saved(
             compat::campaign::file(&store.file(""), &format!("{name}-{finding}-{seed}-shrunk.toml"))
         })
     };
-    if let Some(path) = earlier(&name).or_else(|| earlier(&group.workload)) {
+    if let Some(path) = earlier(&name).or_else(|| earlier(&group.workload))
+        && campaign.has_whole(&path)
+    {
         return Ok(Some(again(&path)));
     }
     let workload = &workloads[group.workload_index];
@@ -253,7 +309,7 @@ fn saved(
         if story.script.is_some() {
             super::script::save(&story, path.clone())?;
         } else {
-            super::output::write_file(&path, &story.to_toml_with_seed(seed))?;
+            super::output::replace_file(&path, &story.to_toml_with_seed(seed))?;
         }
         return Ok(Some(again(&path)));
     }

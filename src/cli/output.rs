@@ -1,7 +1,7 @@
 //! Output: text or JSON on standard output, and files.
 
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -9,6 +9,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{print, print_json};
+use crate::store::replace;
 
 /// What is printed on standard output.
 #[derive(Debug, Clone, Copy, Args)]
@@ -74,4 +75,31 @@ pub(super) fn append_file(path: &Path, contents: &str) -> Result<()> {
 /// Writes a file. Errors name it.
 pub(super) fn write_file(path: &Path, contents: &str) -> Result<()> {
     fs::write(path, contents).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Writes a file that a later command reads, such as a baseline. If that fails, the file stays as it was.
+pub(super) fn replace_file(path: &Path, contents: &str) -> Result<()> {
+    let old = fs::metadata(path).ok();
+    // Whoever opened `/dev/stdout` would not see a new file of the same name.
+    let is_stream = old.as_ref().is_some_and(|old| !old.is_file())
+        || ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc"].iter().any(|it| path.starts_with(it));
+    if is_stream || old.is_none() && path.is_symlink() {
+        return write_file(path, contents);
+    }
+    let target = if path.is_symlink() { path.canonicalize()? } else { path.to_owned() };
+    let Err(error) = replace(&target, |out| out.write_all(contents.as_bytes())) else {
+        // Some file systems have no permissions.
+        let _ = old.map(|old| fs::set_permissions(&target, old.permissions()));
+        return Ok(());
+    };
+    match error.downcast_ref::<io::Error>().map(io::Error::kind) {
+        // Only the file itself can be written, for example because it is mounted into a container.
+        Some(
+            ErrorKind::PermissionDenied
+            | ErrorKind::ReadOnlyFilesystem
+            | ErrorKind::ResourceBusy
+            | ErrorKind::InvalidFilename,
+        ) => write_file(path, contents),
+        _ => Err(error),
+    }
 }

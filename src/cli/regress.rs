@@ -18,7 +18,10 @@ use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, live};
-use crate::campaign::nightly::{FINDINGS, RegressionTest, Regressions, has_nights, sightings};
+use crate::campaign::nightly::{
+    FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
+    warn_of_deleted_findings,
+};
 use crate::campaign::torture::Plan;
 use crate::campaign::torture::live::{LiveCampaign, can_run_in_parallel};
 use crate::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
@@ -35,7 +38,7 @@ A test fails with its first run that fails. It passes after as many runs as
 would show the bug with a probability of 99 % at its known rate; a simulated one
 after its script and 20 to 1,000 further runs.
 
-Exit codes: 0 all tests passed, 1 a bug exists, 2 too few runs.";
+Exit codes: 0 all tests passed, 1 a bug exists, 2 too few runs or a damaged file.";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -65,6 +68,7 @@ pub(super) struct RegressArgs {
 /// Regression tests that can run on this machine.
 pub(super) struct Suite {
     tests: Vec<Planned>,
+    unreadable: Vec<Unreadable>,
     jobs: Option<u16>,
 }
 
@@ -84,9 +88,10 @@ impl Suite {
         workloads: &[Workload],
         jobs: Option<u16>,
     ) -> Result<Self> {
-        let mut suite = Self { tests: Vec::new(), jobs };
         let tests = dir.map(|dir| RegressionTest::read_all(dir, workloads)).transpose();
-        for test in tests.context("--regressions")?.into_iter().flatten() {
+        let Tests { ready, unreadable } = tests.context("--regressions")?.unwrap_or_default();
+        let mut suite = Self { tests: Vec::new(), unreadable, jobs };
+        for test in ready {
             // The campaign itself is the search for a simulated finding.
             let is_searched = !test.workload.is_real() && test.against.is_some();
             let runs = if is_searched { 1 } else { test.runs_needed() };
@@ -97,13 +102,14 @@ impl Suite {
 
     /// Adds the findings that an archive has of the workloads of a plan.
     pub(super) fn add_archive(&mut self, nights: &Nights, plan: &Plan) -> Result<()> {
-        let Some(archive) = nights.archive.as_ref().filter(|it| it.dir().join(FINDINGS).is_dir())
-        else {
-            return Ok(());
-        };
+        let Some(archive) = &nights.archive else { return Ok(()) };
+        warn_of_deleted_findings(archive.dir())?;
         let earlier: Vec<_> = archive.nights()?.into_iter().map(|(_, night)| night).collect();
         let seen = sightings(&earlier);
-        let mut tests = RegressionTest::read_of(&archive.dir().join(FINDINGS), &plan.workloads)?;
+        let Tests { ready: mut tests, mut unreadable } =
+            RegressionTest::read_of(&archive.dir().join(FINDINGS), &plan.workloads)?;
+        unreadable.retain(|test| !self.has(&test.id));
+        self.unreadable.extend(unreadable);
         // A time limit should first cut those short that have been gone for long.
         tests.sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
         for test in tests {
@@ -120,6 +126,10 @@ impl Suite {
             self.add(test, (needed.min(plan.trials.unwrap_or(u64::MAX)), needed), false)?;
         }
         Ok(())
+    }
+
+    fn has(&self, id: &str) -> bool {
+        self.tests.iter().any(|it| it.test.id == id) || self.unreadable.iter().any(|it| it.id == id)
     }
 
     fn add(&mut self, mut test: RegressionTest, runs: (u64, u64), is_required: bool) -> Result<()> {
@@ -146,13 +156,20 @@ impl Suite {
         keep: &dyn Fn(&Regressions) -> Result<()>,
     ) -> Result<Regressions> {
         let mut results = Regressions::default();
+        for test in &self.unreadable {
+            results.add_unreadable(test);
+            keep(&results)?;
+        }
         for Planned { test, live, runs, is_required } in &self.tests {
             let mut progress = Progress::begin("regression test", runs.0, quiet);
             progress.describe(|| test.id.clone());
             let live = live.clone().map(|live| LiveCampaign { cancel, ..live });
             let live = live.as_ref().map(|live| (live, dir));
-            results.run(test, *runs, live, cancel, &mut |done| progress.set(done))?.is_required =
-                *is_required;
+            let result = results.run(test, *runs, live, cancel, &mut |done| progress.set(done))?;
+            result.is_required = *is_required;
+            if test.lacks_saved_run {
+                result.headline.text += ", without its saved run, which does not fit the cluster";
+            }
             keep(&results)?;
         }
         Ok(results)
@@ -166,7 +183,7 @@ impl Suite {
         quiet: bool,
     ) -> Result<()> {
         // A campaign that continues keeps the failures that it has seen.
-        let before = Regressions::read(store)?.failed();
+        let before = Regressions::salvage(store)?.failed();
         let keep = |results: &Regressions| {
             let mut all = results.clone();
             all.join(before.clone());
@@ -185,18 +202,23 @@ fn discovered(mut file: File) -> Result<Workload> {
 }
 
 /// The findings in files, folders, campaigns and archives.
-fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Vec<RegressionTest>> {
-    let mut tests = Vec::new();
+fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Tests> {
+    let mut tests = Tests::default();
     for given in paths {
         let path = if has_nights(given) { given.join(FINDINGS) } else { given.clone() };
+        if has_nights(given) {
+            warn_of_deleted_findings(given)?;
+        }
         let is_without = given.is_dir() && !path.is_dir();
-        let found = if is_without { Vec::new() } else { RegressionTest::read_all(&path, against)? };
+        let found =
+            if is_without { Tests::default() } else { RegressionTest::read_all(&path, against)? };
         ensure!(
-            !found.is_empty(),
+            !found.ready.is_empty() || !found.unreadable.is_empty(),
             "{} has no saved findings; expected files that end in .toml",
             given.display()
         );
-        tests.extend(found);
+        tests.ready.extend(found.ready);
+        tests.unreadable.extend(found.unreadable);
     }
     Ok(tests)
 }
@@ -205,18 +227,20 @@ fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Vec<RegressionTest>> 
 pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let against = args.against.iter().map(|path| discovered(load(path)?));
     let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
-    let mut tests = read(&args.findings, &against)?;
+    let Tests { ready: mut tests, unreadable } = read(&args.findings, &against)?;
     let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
     if let ([workload], [name]) = (&mut against[..], &Vec::from_iter(names)[..]) {
         // There is no doubt what is meant, whatever the file is called.
         (*name).clone_into(&mut workload.name);
-        tests = read(&args.findings, &against)?;
+        tests = read(&args.findings, &against)?.ready;
     }
     let is_used = |workload: &&Workload| {
         tests.iter().any(|test| test.against.as_ref() == Some(&workload.name))
     };
     if let Some((path, _)) =
         args.against.iter().zip(&against).find(|(_, workload)| !is_used(workload))
+        // A finding that cannot be read may be of that workload.
+        && unreadable.is_empty()
     {
         let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
         bail!(
@@ -225,7 +249,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
             Vec::from_iter(names).join(" or ")
         );
     }
-    let mut suite = Suite { tests: Vec::new(), jobs: args.jobs };
+    let mut suite = Suite { tests: Vec::new(), unreadable, jobs: args.jobs };
     for test in tests {
         let runs = test.runs_needed();
         suite.add(test, (runs, runs), true)?;

@@ -6,7 +6,7 @@ use anyhow::Result;
 use quorate_checker::Budget;
 use serde::Serialize;
 
-use super::output::write_file;
+use super::output::replace_file;
 use crate::escape;
 use crate::judge::judge;
 use crate::report::{entry, explanation, script_picture};
@@ -25,10 +25,10 @@ pub(super) struct Saved {
 
 /// Saves a workload with a script, and a picture of the violation next to it.
 pub(super) fn save(workload: &Workload, path: PathBuf) -> Result<Saved> {
-    write_file(&path, &workload.to_toml())?;
+    replace_file(&path, &workload.to_toml())?;
     let Some(svg) = script_picture(workload) else { return Ok(Saved { path, picture: None }) };
     let picture = path.with_extension("svg");
-    write_file(&picture, &svg)?;
+    replace_file(&picture, &svg)?;
     Ok(Saved { path, picture: Some(picture) })
 }
 

@@ -9,18 +9,18 @@ use clap::Args;
 use quorate_checker::Cancel;
 
 use super::interrupt::Interrupt;
-use super::nights::{Nights, lock_store};
+use super::nights::{Nights, is_disk_full, lock_store};
 use super::number::number_in;
-use super::outcome::{Outcome, OutcomeArgs};
+use super::outcome::{Outcome, OutcomeArgs, Unsaved};
 use super::progress::Progress;
 use super::regress::Suite;
 use super::target::{self, TargetArgs};
 use super::{Exit, live};
 use crate::campaign::calibrate::Power;
-use crate::campaign::nightly::{About, Campaign, Lock, Night};
+use crate::campaign::nightly::{About, Campaign, Lock, Night, ensure_manifest};
 use crate::campaign::torture::live::LiveCampaign;
 use crate::campaign::torture::{
-    self, CampaignManifest, CampaignStore, Plan, Row, Shard, Stop, Tally,
+    self, CampaignManifest, CampaignStore, Plan, Row, Shard, Stop, StoredRows, Tally,
 };
 use crate::report::{counted, detection_power};
 use crate::rng::Seed;
@@ -173,6 +173,8 @@ impl TortureArgs {
         }
         let dir = self.store.clone().unwrap_or_else(|| PathBuf::from("torture"));
         let lock = lock_store(&dir)?;
+        // A store without its parameters could pass off the runs of any campaign as runs of this one.
+        ensure_manifest(&dir, "choose another --store")?;
         Ok((dir, lock))
     }
 
@@ -185,6 +187,10 @@ impl TortureArgs {
 /// Runs the trials that are not in the store yet, and reports the result of all.
 pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     let nights = args.outcome.nights.open(args.shard == Shard::WHOLE)?;
+    night(args, &nights).map_err(|error| nights.with_way_out(error))
+}
+
+fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let is_elsewhere = args.shard != Shard::WHOLE || args.store.is_some();
     if nights.archive.is_some() && is_elsewhere && args.seed_from.is_none() {
         bail!(
@@ -206,7 +212,8 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;
     let mut suite = Suite::of_folder(args.regressions.as_deref(), &plan.workloads, args.jobs)?;
     let interrupt = Interrupt::listen()?;
-    let (dir, _lock) = args.store(&mut plan, &nights)?;
+    nights.make_room(args.store.as_slice())?;
+    let (dir, _lock) = args.store(&mut plan, nights)?;
     crate::compat::campaign::keep_variants(&dir, &mut plan.workloads);
     let about = About::of(&dir)?;
     if let Some(label) =
@@ -220,7 +227,7 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     }
     let mut about = nights.labelled(about);
     let (mut store, mut rows) =
-        CampaignStore::open(&dir, &CampaignManifest::of(&plan), &plan.workloads)?;
+        CampaignStore::salvage(&dir, &CampaignManifest::of(&plan), &plan.workloads)?;
     if !quiet && plan.trial_count().is_some_and(|count| rows.len() as u64 >= count) {
         tracing::warn!("{} has all these runs already, so none is run again", dir.display());
     }
@@ -229,7 +236,7 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
     nights.recover(interrupt)?;
     let (begun, time) = (Instant::now(), args.time.map(Duration::from_nanos));
     if args.shard.number == 1 {
-        suite.add_archive(&nights, &plan)?;
+        suite.add_archive(nights, &plan)?;
         // Otherwise a rare finding could leave no time to look for others.
         let limit = interrupt.limit(time.map(|time| time / 2));
         let done = suite.run_before_campaign(&dir, limit.cancel(), quiet);
@@ -237,37 +244,45 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
         done?;
     }
     let limit = interrupt.limit(time.map(|time| time.saturating_sub(begun.elapsed())));
-    let (tally, time) =
-        match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
-            Some(real) => (live::run(&real, &plan, &mut store, &mut rows, quiet)?, None),
-            None => campaign(args, &plan, &mut store, &rows, limit.cancel())?,
-        };
+    let ran = match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
+        Some(real) => {
+            live::run(&real, &plan, &mut store, &mut rows, quiet).map(|tally| (tally, None))
+        }
+        None => campaign(args, &plan, &mut store, &rows, limit.cancel()),
+    };
     let is_out_of_time = limit.end();
     let stop = if interrupt.pressed() {
         Some(Stop::Interrupted)
     } else {
         is_out_of_time.then_some(Stop::OutOfTime)
     };
-    if stop != Some(Stop::Interrupted) {
-        store.end()?;
+    let (stored, mut unsaved) = (StoredRows::read(&dir)?, Unsaved::default());
+    // The runs before the disk was full may have findings.
+    let (tally, time) = match ran {
+        Err(error) if !is_disk_full(&error) => return Err(error),
+        ran => {
+            unsaved.note(ran).unwrap_or_else(|| (Tally::of(&plan.workloads, &stored.rows), None))
+        }
+    };
+    if stop != Some(Stop::Interrupted) && unsaved.is_empty() {
+        unsaved.note(store.end());
     }
     if let Some(real) = real.map(|real| LiveCampaign { cancel: interrupt.cancel(), ..real }) {
-        live::shrink(&real, &store, &tally, args.shrink_runs.unwrap_or(12), quiet)?;
+        unsaved.note(live::shrink(&real, &store, &tally, args.shrink_runs.unwrap_or(12), quiet));
     }
-    let missing = store.manifest().missing_runs(&tally, stop);
+    let missing = stored.lost().or_else(|| store.manifest().missing_runs(&tally, stop));
     let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));
     about.seconds += begun.elapsed().as_secs_f64();
-    about.save(&dir)?;
-    let (Plan { workloads, .. }, failed) = (plan, failed_rows(&dir)?);
+    unsaved.note(about.save(&dir));
+    let (workloads, failed) =
+        (plan.workloads, stored.rows.into_iter().filter(Row::is_failure).collect());
     let campaign =
         Campaign { dir, manifest: store.manifest().clone(), workloads, tally, failed, missing };
-    let outcome = Outcome { campaign, store, power, time, is_temporary: false };
-    let concluded = outcome.conclude(&nights, interrupt, quiet)?;
-    args.outcome.print(&concluded, &nights)
-}
-
-fn failed_rows(dir: &Path) -> Result<Vec<Row>> {
-    Ok(torture::read_rows(dir)?.0.into_iter().filter(Row::is_failure).collect())
+    let outcome = Outcome { campaign, store, power, time, is_temporary: false, unsaved };
+    let mut reported = outcome.conclude(nights, interrupt, quiet)?;
+    let exit = args.outcome.print(&mut reported, nights);
+    reported.publish(nights, &[]);
+    exit
 }
 
 /// Runs simulated trials. Also returns [`Outcome::time`], unless there were none left.

@@ -20,6 +20,11 @@ pub(crate) struct Format {
     pub(crate) earlier: &'static [(u32, Migration)],
 }
 
+/// The error for a file that only a newer version can read. Unlike other errors, it does not mean damage.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct NewerVersion(pub(crate) String);
+
 impl Format {
     /// Reads a file in today's form, but with the `version` that it has.
     pub(crate) fn read<T: DeserializeOwned>(&self, path: &Path) -> Result<T> {
@@ -42,10 +47,10 @@ impl Format {
         };
         if found > u64::from(*version) {
             let by = document["quorate"].as_str().map(|by| format!(" ({by})")).unwrap_or_default();
-            bail!(
+            bail!(NewerVersion(format!(
                 "written by a newer version of quorate{by}: found format version {found}; expected at most \
                  {version}. Upgrade quorate to read it"
-            );
+            )));
         }
         match earlier.iter().position(|(earlier, _)| u64::from(*earlier) == found) {
             Some(first) => Ok(&earlier[first..]),

@@ -9,6 +9,8 @@ mod campaigns;
 mod capped;
 mod compare;
 mod conditions;
+#[cfg(unix)]
+mod damaged;
 mod data_centres;
 mod deployments;
 #[cfg(unix)]

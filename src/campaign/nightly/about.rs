@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-use super::write_json;
+use super::{Archive, Night, or_damage, unless_damaged, write_json};
 use crate::campaign::torture::{hex, read_manifest};
 use crate::compat::format::Format;
 use crate::store::{date, now};
@@ -36,8 +36,15 @@ pub(crate) struct About {
 impl About {
     /// The origin of the campaign in a store, or of one that starts there now.
     pub(crate) fn of(store: &Path) -> Result<Self> {
-        if store.join(FILE).exists() {
-            return FORMAT.read(&store.join(FILE));
+        let (path, instead) =
+            (store.join(FILE), "the date of its campaign is taken from other files");
+        if path.exists()
+            && let Some(about) = unless_damaged(FORMAT.read(&path), instead)?
+        {
+            return Ok(about);
+        }
+        if let Some(night) = Night::read(store)? {
+            return Ok(night.about);
         }
         let rows = fs::read(store.join("rows.jsonl")).unwrap_or_default();
         let (started, quorate, identity) = if rows.is_empty() {
@@ -45,14 +52,16 @@ impl About {
             (now(), version::FULL.to_owned(), hex(identity))
         } else {
             // Stores of earlier releases have no date.
-            let written = fs::metadata(store.join("campaign.json")).and_then(|it| it.modified());
+            let written = |name| fs::metadata(store.join(name)).and_then(|it| it.modified());
+            let written = written("campaign.json").or_else(|_| written("rows.jsonl"));
             let written = written.with_context(|| format!("cannot read {}", store.display()))?;
             let started = written.duration_since(UNIX_EPOCH).unwrap_or_default();
-            (started, read_manifest(store)?.quorate, hex(rows))
+            let quorate = or_damage(read_manifest(store))?.map(|it| it.quorate).unwrap_or_default();
+            (started, quorate, hex(rows))
         };
         Ok(Self {
             version: FORMAT.version,
-            started: date(started),
+            started: Archive::start_of(store).unwrap_or_else(|| date(started)),
             label: String::new(),
             quorate,
             seconds: 0.0,

@@ -12,14 +12,15 @@ use quorate_checker::Cancel;
 use serde_json::{Value as Json, json};
 
 use super::{
-    About, Campaign, Concluded, FINDINGS, Finding, Known, Memory, Night, SUMMARY, create_dir,
-    entries, has_nights, remove, write_json,
+    About, Campaign, Concluded, FINDINGS, Finding, Known, Memory, Night, SUMMARY, Saved,
+    create_dir, entries, has_nights, has_results, or_damage, remove, unless_damaged, write_json,
 };
 use crate::campaign::torture::{CampaignManifest, read_manifest};
 use crate::compat::format::Format;
 use crate::escape;
 use crate::rng::Seed;
 use crate::store::now;
+use crate::text::warn_once;
 
 const FILE: &str = "archive.json";
 const FORMAT: Format = Format { name: "an archive of campaigns", version: 1, earlier: &[] };
@@ -56,7 +57,8 @@ impl Lock {
         Ok(Some(Self(file)))
     }
 
-    fn wait_for(dir: &Path) -> Result<Self> {
+    /// Waits until no other job has locked a directory.
+    pub(crate) fn wait_for(dir: &Path) -> Result<Self> {
         let file = Self::file(dir)?;
         file.lock().unwrap_or_else(|error| warn_of(dir, &error));
         Ok(Self(file))
@@ -76,7 +78,25 @@ pub(crate) struct Archive {
 
 impl Archive {
     pub(super) fn is_one(dir: &Path) -> bool {
-        dir.join(FILE).is_file()
+        // An archive that has lost its file still has its lock beside its campaigns.
+        let has_parts = dir.join(LOCK).is_file() && dir.join(CAMPAIGNS).is_dir();
+        dir.join(FILE).is_file() || has_parts && !dir.join("campaign.json").exists()
+    }
+
+    /// Whether the file with the format version is intact. Fails if a newer version wrote it.
+    fn has_version(dir: &Path) -> Result<bool> {
+        let read = FORMAT.read::<Json>(&dir.join(FILE));
+        Ok(unless_damaged(read, "the next night writes it again")?.is_some())
+    }
+
+    /// When the campaign of a store started, if it is in an archive, which names it after that time.
+    pub(super) fn start_of(store: &Path) -> Option<String> {
+        store.parent().filter(|parent| parent.ends_with(CAMPAIGNS))?;
+        let name = store.file_name()?.to_str()?.get(..15).filter(|name| name.is_ascii())?;
+        let (year, month, day) = (&name[..4], &name[4..6], &name[6..8]);
+        let started =
+            format!("{year}-{month}-{day}{}:{}:{}Z", &name[8..11], &name[11..13], &name[13..]);
+        humantime::parse_rfc3339(&started).is_ok().then_some(started)
     }
 
     /// Opens an archive for reading. A directory that is missing or empty is one without nights.
@@ -91,7 +111,7 @@ impl Archive {
         };
         let is_empty = entries(dir)?.iter().all(is_own);
         if Self::is_one(dir) {
-            FORMAT.read::<Json>(&dir.join(FILE))?;
+            Self::has_version(dir)?;
         } else if has_nights(dir) {
             bail!(
                 "{shown} is the store of one campaign; expected an archive. `quorate merge {} --archive DIR` adds it to one",
@@ -110,7 +130,7 @@ impl Archive {
     /// Waits until no other job changes the archive, and creates it if necessary.
     pub(crate) fn lock(&self) -> Result<Lock> {
         let lock = Lock::wait_for(&self.dir)?;
-        if !Self::is_one(&self.dir) {
+        if !self.dir.join(FILE).exists() || !Self::has_version(&self.dir)? {
             write_json(&self.dir.join(FILE), &json!({ "version": FORMAT.version }))?;
         }
         Ok(lock)
@@ -186,30 +206,43 @@ impl Archive {
         (0..u64::MAX).map(path).find(|(path, _)| !path.exists()).expect("some number is free")
     }
 
-    /// Concludes the campaigns that were killed or interrupted, so that their runs and findings count.
+    /// Concludes the campaigns that were killed or interrupted, so that their runs and findings count, and those whose
+    /// summary is damaged.
     pub(crate) fn recover(&self, known: Option<&Known>, cancel: Cancel) -> Result<()> {
         for store in self.stores()? {
             let all = self.lock()?;
-            if !store.exists() || store.join(SUMMARY).exists() {
+            if !store.exists() || Night::read(&store)?.is_some() {
                 continue;
             }
             let Some(_own) = Lock::try_take(&store)? else { continue };
-            if !has_nights(&store) {
+            if !has_nights(&store) && !has_results(&store) {
                 // It was killed before its first run.
                 remove(&store)?;
                 continue;
             }
             drop(all);
-            let mut campaign = Campaign::read(&store)?;
-            campaign
-                .missing
-                .get_or_insert_with(|| "the campaign was stopped before its end".to_owned());
-            let mut concluded =
-                campaign.conclude(&self.memory(&About::of(&store)?, known.cloned())?, cancel)?;
+            let memory = self.memory(&About::of(&store)?, known.cloned())?;
+            let was_killed = !Night::has_ended(&store);
+            let concluded = Campaign::read(&store).and_then(|mut campaign| {
+                let stopped =
+                    was_killed.then(|| "the campaign was stopped before its end".to_owned());
+                campaign.missing = campaign.missing.or(stopped);
+                campaign.conclude(&memory, cancel)
+            });
             if cancel.is_requested() {
                 break;
             }
-            concluded.night.was_killed = true;
+            let mut concluded = match or_damage(concluded)? {
+                Ok(concluded) => concluded,
+                Err(damage) => {
+                    warn_once(&format!(
+                        "{damage:#}; its night counts as inconclusive. To change that, restore the file and delete {}",
+                        store.join(SUMMARY).display()
+                    ));
+                    Night::unreadable(&store, &damage)?.into()
+                }
+            };
+            concluded.night.was_killed = was_killed;
             concluded.save_findings(&store)?;
             self.record(&store, &concluded, &self.lock()?)?;
         }
@@ -230,7 +263,7 @@ impl Archive {
             // The latest reproduction is the most likely one to fit today's cluster.
             let is_latest =
                 !one.failures.is_empty() && !nights.iter().any(|(_, night)| is_later(night));
-            if !is_latest && findings.join(format!("{id}.toml")).exists() {
+            if !is_latest && Saved::read(&findings.join(format!("{id}.toml"))).is_ok() {
                 continue;
             }
             saved.save(&findings)?;

@@ -86,7 +86,7 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
         let mut found: Vec<Observed> = Vec::new();
         for (nth, row) in rows.iter().enumerate() {
             if base.is_real() {
-                add(&mut found, of_real_run(&campaign.dir, base, row, anomaly)?);
+                add(&mut found, of_real_run(campaign, base, row, anomaly)?);
                 continue;
             }
             let explains_all =
@@ -109,7 +109,8 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
                 continue;
             }
             let name = format!("{}-{anomaly}-{}-shrunk.toml", slug(&base.name), row.seed);
-            let shrunk = read_workload(&campaign.dir.join(name)).ok();
+            let shrunk = Some(campaign.dir.join(name)).filter(|path| campaign.has_whole(path));
+            let shrunk = shrunk.and_then(|path| read_workload(&path).ok());
             let observed =
                 of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel);
             add(&mut found, observed.unwrap_or(unsaved));
@@ -239,12 +240,13 @@ pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (Row
 }
 
 /// A failure of real nodes, from its files. The whole variant is saved, since only its rate is known.
-fn of_real_run(dir: &Path, base: &Workload, row: &Row, anomaly: &str) -> Result<Observed> {
+fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -> Result<Observed> {
+    let dir = &campaign.dir;
     // A run is shrunk for its first finding.
     let (seed, is_first) = (row.seed, row.finding() == Some(anomaly));
     let [whole, shrunk] =
         ["", "-shrunk"].map(|suffix| dir.join(saved_as(&base.name, seed, suffix)));
-    if !whole.exists() {
+    if !campaign.has_whole(&whole) {
         return Ok(Observed::unsaved(base, base, seed, anomaly));
     }
     let run = dir.join(format!("runs/{seed}"));
@@ -254,7 +256,7 @@ fn of_real_run(dir: &Path, base: &Workload, row: &Row, anomaly: &str) -> Result<
     let failure = Failure { workload: read_workload(&whole)?, seed, evidence };
     let mut observed =
         Observed { run: Some(run), ..Observed::new(base, (seed, 0), anomaly, failure) };
-    if is_first && shrunk.exists() {
+    if is_first && campaign.has_whole(&shrunk) {
         observed.signature.needs = state_faults(&read_workload(&shrunk)?);
     }
     Ok(observed)

@@ -6,6 +6,7 @@
 
 mod about;
 mod archive;
+mod damage;
 mod examine;
 mod known;
 mod night;
@@ -24,15 +25,17 @@ use serde::Serialize;
 
 pub(crate) use about::About;
 pub(crate) use archive::{Archive, Lock, copy_tree};
+pub(crate) use damage::{ensure_manifest, with_way_out};
+use damage::{has_results, or_damage, unless_damaged};
 pub(crate) use examine::shrink_to_script;
 pub(crate) use known::Known;
 use night::SUMMARY;
 pub(crate) use night::{Campaign, Concluded, Memory, Night, OfWorkload};
 pub(crate) use prune::Limits;
-pub(crate) use regression::{Regression, RegressionTest, Regressions};
+pub(crate) use regression::{Regression, RegressionTest, Regressions, Tests, Unreadable};
 pub(crate) use saved::Saved;
 pub(crate) use status::{Finding, Status};
-pub(crate) use trend::{Sightings, Trend, has_nights, sightings};
+pub(crate) use trend::{Sightings, Trend, has_nights, sightings, warn_of_deleted_findings};
 
 use crate::store::replace;
 
@@ -60,6 +63,17 @@ fn entries(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut paths: Vec<PathBuf> =
         paths.with_context(|| format!("cannot read {}", dir.display()))?;
     paths.sort();
+    Ok(paths)
+}
+
+/// The TOML files in a directory, by name. Archives and copies from macOS have the attributes of `x` in a file `._x`.
+fn toml_files(dir: &Path) -> Result<Vec<PathBuf>> {
+    let mut paths = entries(dir)?;
+    paths.retain(|path| {
+        let name = path.file_name().unwrap_or_default();
+        path.extension().is_some_and(|it| it == "toml")
+            && !name.as_encoded_bytes().starts_with(b"._")
+    });
     Ok(paths)
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 use quorate_checker::Cancel;
 use serde::{Deserialize, Serialize};
 
@@ -11,12 +11,12 @@ use super::examine::{Observed, examine};
 use super::status::{compare, identify};
 use super::{
     About, FINDINGS, Finding, Known, Regression, Regressions, Saved, Status, remove, sightings,
-    write_json,
+    unless_damaged, write_json,
 };
 use crate::campaign::listed;
 use crate::campaign::torture::live::NODE_FAILURE;
 use crate::campaign::torture::{
-    CampaignManifest, Row, Tally, grouped, read_manifest, read_rows, read_workloads,
+    CampaignManifest, Row, StoredRows, Tally, grouped, read_manifest, read_workloads,
 };
 use crate::compat::format::Format;
 use crate::judge::{Headline, Mark, NO_FAULTS};
@@ -93,22 +93,33 @@ impl Memory {
     pub(super) fn is_known(&self, id: &str) -> bool {
         self.known.as_ref().is_some_and(|known| known.0.contains_key(id))
     }
+
+    /// Why the next night cannot pass, if a killed one before it has failures that no job could report.
+    fn unreported_failures(&self) -> Option<String> {
+        let mut killed = self.earlier.iter().rev().take_while(|night| night.was_killed);
+        let Night { about, missing, .. } = killed.find(|night| night.has_unexamined_failures())?;
+        let (day, why) = (about.day(), missing.as_deref().unwrap_or_default());
+        Some(format!("the stopped night of {day} has failed runs that cannot be examined: {why}"))
+    }
 }
 
 impl Campaign {
     /// Reads a store. `missing` is known from its parameters alone.
     pub(crate) fn read(dir: &Path) -> Result<Self> {
         let manifest = read_manifest(dir)?;
-        let (workloads, mut rows) = (read_workloads(dir, &manifest)?, read_rows(dir)?.0);
+        let (workloads, stored) = (read_workloads(dir, &manifest)?, StoredRows::read(dir)?);
+        let (lost, mut rows) = (stored.lost(), stored.rows);
         let tally = Tally::of(&workloads, &rows);
         rows.retain(Row::is_failure);
-        let missing = manifest.missing_shards().or_else(|| manifest.missing_runs(&tally, None));
+        let missing = lost
+            .or_else(|| manifest.missing_shards())
+            .or_else(|| manifest.missing_runs(&tally, None));
         Ok(Self { dir: dir.to_owned(), manifest, workloads, tally, failed: rows, missing })
     }
 
     /// Identifies the findings, and compares them with what is known. Changes no file.
     pub(crate) fn conclude(&self, memory: &Memory, cancel: Cancel) -> Result<Concluded> {
-        let Regressions { tests, failures, .. } = Regressions::read(&self.dir)?;
+        let Regressions { tests, failures, .. } = Regressions::salvage(&self.dir)?;
         let remembers = memory.has_archive || memory.known.is_some() || !tests.is_empty();
         let before = sightings(&memory.earlier);
         let seen: BTreeSet<String> =
@@ -148,14 +159,26 @@ impl Campaign {
             finding.runs = earlier_runs + night.runs_of(&signature.workload);
         }
         if remembers {
-            self.judge(&mut night);
+            self.judge(&mut night, memory);
         }
-        if night.headline.mark == Mark::Holds
-            && self.workloads.iter().all(|it| it.is_real() && it.nemesis.is_empty())
-        {
-            night.headline.text += NO_FAULTS;
-        }
+        let counts = if remembers { Vec::from_iter(&night.findings) } else { Vec::new() };
+        night.headline = self.with_scope(night.headline, &counts);
         Ok(Concluded { night, remembers, observed })
+    }
+
+    /// Adds to the headline of a night how far it reaches: the shards of a pass, the findings that did not fail the
+    /// night, and that a pass had no faults.
+    fn with_scope(&self, headline: Headline, findings: &[&Finding]) -> Headline {
+        let has_passed = headline.mark == Mark::Holds;
+        let mut scope = String::new();
+        if has_passed && self.manifest.missing_shards().is_some() {
+            scope += &format!(" of shard {}", self.manifest.shown_parts());
+        }
+        scope += &harmless_findings(findings);
+        if has_passed && self.workloads.iter().all(|it| it.is_real() && it.nemesis.is_empty()) {
+            scope += NO_FAULTS;
+        }
+        followed_by(headline, &scope)
     }
 
     /// Why a workload was not tested, if most of its runs were inconclusive or ended with the failure of a node. The
@@ -177,11 +200,11 @@ impl Campaign {
     }
 
     /// Replaces the headlines by those in which known findings are no failures.
-    fn judge(&self, night: &mut Night) {
+    fn judge(&self, night: &mut Night, memory: &Memory) {
         let mut accepted = self.tally.clone();
         accepted.groups.retain(|group| !group.is_failure);
-        let mut missing = self
-            .missing
+        let incomplete = self.missing.clone().or_else(|| memory.unreported_failures());
+        let mut missing = incomplete
             .clone()
             .or_else(|| (0..self.workloads.len()).find_map(|it| self.crashed(it)));
         let is_open =
@@ -200,43 +223,96 @@ impl Campaign {
                 it.signature.as_ref().is_some_and(|it| it.workload == workload.name)
             };
             let own: Vec<&Finding> = night.findings.iter().filter(is_own).collect();
-            let missing = self.missing.clone().or_else(|| self.crashed(index));
+            let missing = incomplete.clone().or_else(|| self.crashed(index));
             let without = accepted.headline_of(&self.workloads, index, missing.as_deref());
-            workload.headline = self::headline(without, &own, workload.runs);
+            let judged = self::headline(without, &own, workload.runs);
+            workload.headline = followed_by(judged, &harmless_findings(&own));
         }
         night.headline = headline;
     }
 }
 
-/// The headline of runs with these findings, from the one that they would have without any.
-fn headline(mut without: Headline, findings: &[&Finding], runs: u64) -> Headline {
-    let counts = findings.chunk_by(|one, next| one.status == next.status);
-    let counts: Vec<String> =
-        counts.map(|alike| format!("{} {}", alike.len(), alike[0].status.name())).collect();
-    let (counts, runs) =
-        (counts.join(", "), format!("{} run{}", grouped(runs), if runs == 1 { "" } else { "s" }));
+/// The findings by status, such as `1 new, 2 known`.
+fn counts(findings: &[&Finding]) -> String {
+    let alike = findings.chunk_by(|one, next| one.status == next.status);
+    let counts = alike.map(|alike| format!("{} {}", alike.len(), alike[0].status.name()));
+    counts.collect::<Vec<_>>().join(", ")
+}
+
+/// The headline of runs with these findings. `without` is the result of the runs apart from their findings.
+fn headline(without: Headline, findings: &[&Finding], runs: u64) -> Headline {
+    let runs = format!("{} run{}", grouped(runs), if runs == 1 { "" } else { "s" });
     let failing: Vec<&str> =
         findings.iter().filter(|it| it.status.fails()).map(|it| it.id.as_str()).collect();
     if !failing.is_empty() {
-        return Headline::violated(
-            format!("Findings in {runs}: {counts}; see {}", listed(&failing)),
-            false,
-        );
+        let text = format!("Findings in {runs}: {}; see {}", counts(findings), listed(&failing));
+        Headline::violated(text, false)
+    } else if without.mark == Mark::Holds && findings.iter().any(|it| it.status == Status::Known) {
+        Headline { text: format!("Nothing new in {runs}"), ..without }
+    } else {
+        without
     }
-    if without.mark == Mark::Holds && findings.iter().any(|it| it.status == Status::Known) {
-        without.text = format!("Nothing new in {runs}");
+}
+
+/// The clause that counts the findings if none fails the night. Otherwise [`headline`] has counted them.
+fn harmless_findings(findings: &[&Finding]) -> String {
+    if findings.is_empty() || findings.iter().any(|it| it.status.fails()) {
+        return String::new();
     }
-    if !counts.is_empty() {
-        without.text += &format!("; findings: {counts}");
-    }
-    without
+    format!("; findings: {}", counts(findings))
+}
+
+fn followed_by(headline: Headline, clauses: &str) -> Headline {
+    Headline { text: headline.text + clauses, ..headline }
 }
 
 impl Night {
-    /// The summary in a store; `None` if its campaign has not ended, or an earlier release ran it.
+    /// The summary in a store; `None` if its campaign has not ended, an earlier release ran it, or it is damaged.
     pub(super) fn read(store: &Path) -> Result<Option<Self>> {
         let path = store.join(SUMMARY);
-        path.exists().then(|| FORMAT.read(&path)).transpose()
+        if !path.exists() {
+            return Ok(None);
+        }
+        unless_damaged(FORMAT.read(&path), "the summary is rebuilt from the runs of its night")
+    }
+
+    /// Whether the job of a store has reported its result. A summary shows that even if it is damaged, unless a later
+    /// job wrote it for a campaign that was killed.
+    pub(super) fn has_ended(store: &Path) -> bool {
+        let was_stopped = |it: CampaignManifest| it.parts.values().any(|part| !part.has_ended);
+        store.join(SUMMARY).exists() && !read_manifest(store).is_ok_and(was_stopped)
+    }
+
+    /// The summary of a campaign that cannot be concluded because of this damage. It only counts the runs.
+    pub(super) fn unreadable(store: &Path, damage: &Error) -> Result<Self> {
+        let rows = StoredRows::read(store).map(|stored| stored.rows).unwrap_or_default();
+        let why = format!("{damage:#}");
+        let headline = Headline::inconclusive(&why);
+        let failed = rows.iter().filter(|row| row.is_failure()).count() as u64;
+        let all = OfWorkload {
+            name: "(unknown)".to_owned(),
+            software: None,
+            runs: rows.len() as u64,
+            inconclusive: rows.len() as u64 - failed,
+            failed,
+            headline: headline.clone(),
+        };
+        Ok(Self {
+            version: FORMAT.version,
+            about: About::of(store)?,
+            headline,
+            missing: Some(why),
+            was_killed: false,
+            covered: 0,
+            workloads: vec![all],
+            findings: Vec::new(),
+            regressions: Vec::new(),
+        })
+    }
+
+    /// Whether runs have failed, but the night was [unreadable](Self::unreadable), so that it has no findings.
+    pub(super) fn has_unexamined_failures(&self) -> bool {
+        self.findings.is_empty() && self.workloads.iter().any(|workload| workload.failed > 0)
     }
 
     /// Removes the summary of a campaign that continues.
@@ -265,6 +341,13 @@ impl Night {
     /// The findings that it saw.
     pub(crate) fn seen(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|finding| finding.status != Status::NotSeen)
+    }
+}
+
+impl From<Night> for Concluded {
+    /// A night without evidence.
+    fn from(night: Night) -> Self {
+        Self { night, remembers: true, observed: Vec::new() }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Keeps an archive within its limits. The saved findings and the campaigns that have not ended always stay.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -18,15 +18,20 @@ pub(crate) struct Limits {
 
 impl Archive {
     /// Removes what exceeds the limits, the oldest nights first: passed runs, then all other runs, and at last the
-    /// summaries that have no first or last sighting. Returns the number of bytes that are left.
-    pub(crate) fn prune(&self, limits: Limits, _: &Lock) -> Result<u64> {
+    /// summaries that have no first or last sighting. The stores `in_use` stay as they are. Returns the number of bytes
+    /// that are left.
+    pub(crate) fn prune(&self, limits: Limits, in_use: &[PathBuf], _: &Lock) -> Result<u64> {
+        let in_use: Vec<PathBuf> = in_use.iter().filter_map(|it| it.canonicalize().ok()).collect();
+        let is_in_use = |store: &Path| store.canonicalize().is_ok_and(|it| in_use.contains(&it));
         let (stores, nights): (Vec<_>, Vec<_>) = self.nights()?.into_iter().unzip();
         let mut bytes = size(self.dir());
         let is_old = |night: &Night| limits.age.is_some_and(|age| night.about.is_older_than(age));
         let has_only_evidence = |night: &Night| {
-            night.seen().any(|it| {
-                !it.is_saved && !self.dir().join(FINDINGS).join(format!("{}.toml", it.id)).exists()
-            })
+            night.has_unexamined_failures()
+                || night.seen().any(|it| {
+                    !it.is_saved
+                        && !self.dir().join(FINDINGS).join(format!("{}.toml", it.id)).exists()
+                })
         };
         let seen = sightings(&nights);
         let is_needed = |night: &Night| {
@@ -36,12 +41,18 @@ impl Archive {
         for step in [Step::PassedRuns, Step::AllRuns, Step::Summary] {
             for (store, night) in stores.iter().zip(&nights) {
                 let is_due = bytes > limits.bytes || is_old(night) && step != Step::Summary;
-                if !is_due || step != Step::PassedRuns && has_only_evidence(night) {
+                if !is_due
+                    || is_in_use(store)
+                    || step != Step::PassedRuns && has_only_evidence(night)
+                {
                     continue;
                 }
                 let before = size(store);
                 match step {
-                    Step::PassedRuns => remove_passed_runs(store)?,
+                    // This step needs intact rows and some free space. The next one needs neither.
+                    Step::PassedRuns => remove_passed_runs(store).unwrap_or_else(|error| {
+                        tracing::info!("the passed runs of a night stay for now: {error:#}");
+                    }),
                     Step::AllRuns => {
                         entries(store)?
                             .iter()

@@ -12,6 +12,7 @@ use anyhow::{Context, Result, bail};
 use quorate_checker::{Assessment, Cancel, Conclusion};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::read::{Tests, Unreadable};
 use super::examine::{Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
 use super::{chance, rate, remove, write_json};
@@ -50,6 +51,8 @@ pub(crate) struct RegressionTest {
     pub(crate) workload: Workload,
     /// The anomaly that a file without the table `finding` expects.
     shows: Option<Expectation>,
+    /// Whether the run that failed is left out, because it does not fit the cluster any more.
+    pub(crate) lacks_saved_run: bool,
 }
 
 /// The result of a regression test.

@@ -1,19 +1,26 @@
 //! A saved finding: a workload file that reproduces it, with a table `finding`.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::Table;
 
 use super::signature::Signature;
-use super::{create_dir, entries, write};
+use super::{create_dir, toml_files, unless_damaged, write};
+use crate::compat::format::NewerVersion;
 use crate::rng::Seed;
 use crate::workload::{Expectation, Workload};
 
 /// Format version of the table `finding`.
 const VERSION: u32 = 1;
+
+/// The first and the last line of the file. Most beginnings of a finding are valid workloads without its bug, so only
+/// these lines show that it was cut short. They are comments, since earlier releases refuse unknown fields.
+const BEGIN: &str = "# begin of a quorate finding";
+const END: &str = "# end of the finding";
 
 /// The tables of a workload file that say what is tested. The others say how.
 pub(super) const CLUSTER: [&str; 5] = ["cluster", "system", "sql", "maelstrom", "http"];
@@ -59,6 +66,11 @@ struct Tables<R> {
     finding: Option<R>,
 }
 
+/// The error has one line, since the line that the parser would quote may have any length.
+fn tables<R: DeserializeOwned>(text: &str) -> Result<Tables<R>> {
+    toml::from_str(text).map_err(|error| anyhow!("{}", error.message()))
+}
+
 impl Saved {
     /// The finding of a failure, which the run of `base` with the seed `found_by` has led to.
     pub(super) fn new(
@@ -93,37 +105,42 @@ impl Saved {
 
     /// Parses a file; `None` if it is a workload without the table `finding`.
     pub(super) fn parse(text: &str) -> Result<Option<Self>> {
-        let Some(table) = toml::from_str::<Tables<Table>>(text)?.finding else { return Ok(None) };
+        let has = |marker: &str| text.lines().any(|line| line.trim() == marker);
+        ensure!(!text.contains('\0'), "it has NUL bytes");
+        ensure!(has(END) || !has(BEGIN), "it is cut short; expected the line `{END}`");
+        let text = text.strip_prefix(BEGIN).map_or(text, str::trim_start);
+        let Some(table) = tables::<Table>(text)?.finding else { return Ok(None) };
         let version = table.get("version").and_then(toml::Value::as_integer).unwrap_or_default();
         ensure!(
             version <= VERSION.into(),
-            "written by a newer version of quorate: found format version {version}; expected at most {VERSION}"
+            NewerVersion(format!(
+                "written by a newer version of quorate: found format version {version}; expected at most {VERSION}"
+            ))
         );
         // The same line may also be part of a string.
         let mut starts = text.match_indices("\n[finding]\n").map(|(end, _)| &text[..end]);
         let workload = starts.find(|it| it.parse::<Table>().is_ok()).unwrap_or(text).to_owned();
-        Ok(toml::from_str::<Tables<Record>>(text)?
-            .finding
-            .map(|finding| Self { workload, finding }))
+        Ok(tables::<Record>(text)?.finding.map(|finding| Self { workload, finding }))
     }
 
-    /// The findings in a folder, each with its file; none if it does not exist.
-    pub(super) fn read_all(dir: &Path) -> Result<Vec<(PathBuf, Self)>> {
-        let files = entries(dir)?
-            .into_iter()
-            .filter(|path| path.extension().is_some_and(|it| it == "toml"));
-        let read = |path: &Path| -> Result<_> {
-            Ok(Self::parse(&fs::read_to_string(path)?)?.map(|saved| (path.to_owned(), saved)))
-        };
-        let all = files.map(|path| read(&path).with_context(|| path.display().to_string()));
-        all.filter_map(Result::transpose).collect()
+    /// Reads a file that must be a finding.
+    pub(super) fn read(path: &Path) -> Result<Self> {
+        let read = || Self::parse(&fs::read_to_string(path)?)?.context("it has no table `finding`");
+        read().with_context(|| path.display().to_string())
+    }
+
+    /// The intact findings in a folder, for a page; none if it does not exist.
+    pub(super) fn read_all(dir: &Path) -> Result<Vec<Self>> {
+        let read = |path| unless_damaged(Self::read(path), "the page lacks its counterexample");
+        toml_files(dir)?.iter().map(AsRef::as_ref).map(read).filter_map(Result::transpose).collect()
     }
 
     /// Saves it in a folder, named after its identifier.
     pub(super) fn save(&self, dir: &Path) -> Result<()> {
         create_dir(dir)?;
         let finding = toml::to_string(&Tables { finding: Some(&self.finding) })?;
-        write(&dir.join(format!("{}.toml", self.id())), &format!("{}\n{finding}", self.workload))
+        let text = format!("{BEGIN}\n{}\n{finding}\n{END}\n", self.workload);
+        write(&dir.join(format!("{}.toml", self.id())), &text)
     }
 }
 

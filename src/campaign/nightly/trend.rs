@@ -7,7 +7,11 @@ use anyhow::Result;
 use quorate_checker::Cancel;
 
 use super::signature::Signature;
-use super::{Archive, Campaign, FINDINGS, Memory, Night, Regression, SUMMARY, Saved};
+use super::{
+    Archive, Campaign, FINDINGS, Finding, Memory, Night, Regression, SUMMARY, Saved, has_results,
+    or_damage, with_way_out,
+};
+use crate::text::warn_once;
 
 /// When and how often a finding was seen.
 #[derive(Debug, Clone, Copy)]
@@ -82,6 +86,35 @@ pub(crate) fn has_nights(dir: &Path) -> bool {
     Archive::is_one(dir) || ["campaign.json", SUMMARY].iter().any(|name| dir.join(name).is_file())
 }
 
+/// Names the findings of an archive or a campaign whose files are gone, until a night of their workload has run without
+/// them. Deleting the file is how a user stops a test, so this is no error. But the file may also have been lost.
+pub(crate) fn warn_of_deleted_findings(dir: &Path) -> Result<()> {
+    let nights: Vec<Night> = if Archive::is_one(dir) {
+        Archive::open(dir)?.nights()?.into_iter().map(|(_, night)| night).collect()
+    } else {
+        Night::read(dir)?.into_iter().collect()
+    };
+    let is_current = |finding: &&Finding| {
+        let names = |night: &Night| {
+            night.seen().any(|it| it.id == finding.id)
+                || night.regressions.iter().any(|it| it.id == finding.id)
+        };
+        let workload = finding.signature.as_ref().map_or("", |it| &it.workload);
+        let mut since = nights.iter().rev().take_while(|night| !names(night));
+        since.all(|night| night.was_killed || night.runs_of(workload) == 0)
+    };
+    for finding in nights.iter().flat_map(Night::seen).filter(|it| it.is_saved).filter(is_current) {
+        let path = dir.join(FINDINGS).join(format!("{}.toml", finding.id));
+        if !path.exists() {
+            warn_once(&format!(
+                "{} is missing, so that finding is not tested; restore the file, unless you have deleted it",
+                path.display()
+            ));
+        }
+    }
+    Ok(())
+}
+
 impl Trend {
     /// Reads archives and the stores of campaigns, also of those that have not ended. Changes no file.
     pub(crate) fn read(dirs: &[&Path]) -> Result<Self> {
@@ -95,14 +128,23 @@ impl Trend {
                 match Night::read(&store)? {
                     Some(night) => trend.nights.push(night),
                     // A campaign that is just starting has no parameters yet.
-                    None if store != *dir && !has_nights(&store) => {}
-                    None => unfinished.push((store != *dir, Campaign::read(&store)?)),
+                    None if store != *dir && !has_nights(&store) && !has_results(&store) => {}
+                    None => match or_damage(Campaign::read(&store))? {
+                        Ok(campaign) => unfinished.push((store != *dir, campaign)),
+                        Err(damage) if store == *dir => {
+                            return Err(with_way_out(&damage, "run the campaign in a new store"));
+                        }
+                        Err(damage) => {
+                            warn_once(&format!("{damage:#}; its night counts as inconclusive"));
+                            trend.nights.push(Night::unreadable(&store, &damage)?);
+                        }
+                    },
                 }
             }
         }
         trend.sort();
         for (has_archive, mut campaign) in unfinished {
-            if has_archive {
+            if has_archive && !Night::has_ended(&campaign.dir) {
                 campaign.missing.get_or_insert_with(|| "the campaign has not ended".to_owned());
             }
             let memory = Memory { earlier: trend.nights.clone(), known: None, has_archive };
@@ -122,8 +164,7 @@ impl Trend {
     }
 
     fn add_findings(&mut self, dir: &Path) -> Result<()> {
-        let saved = Saved::read_all(&dir.join(FINDINGS))?;
-        self.add(saved.into_iter().map(|(_, saved)| saved).collect());
+        self.add(Saved::read_all(&dir.join(FINDINGS))?);
         Ok(())
     }
 

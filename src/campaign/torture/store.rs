@@ -4,16 +4,15 @@
 //! command resumes the campaign. If an older format version started it, its `campaign.json` stays as it is, and the
 //! progress goes to `campaign.VERSION.json`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use serde_json::Value as Json;
 
 use super::manifest::{VERSION, difference, hex};
-use super::{CampaignManifest, Listed, Row};
+use super::{CampaignManifest, Listed, Row, StoredRows, rows};
 use crate::compat;
 use crate::compat::format::Format;
 use crate::store::replace;
@@ -44,6 +43,31 @@ impl CampaignStore {
         manifest: &CampaignManifest,
         workloads: &[Workload],
     ) -> Result<(Self, Vec<Row>)> {
+        Self::open_with(dir, manifest, workloads, StoredRows::read(dir)?.intact()?)
+    }
+
+    /// Like [`Self::open`], also if lines are damaged. They stay, so that [`StoredRows::lost`] keeps reporting them.
+    pub(crate) fn salvage(
+        dir: &Path,
+        manifest: &CampaignManifest,
+        workloads: &[Workload],
+    ) -> Result<(Self, Vec<Row>)> {
+        let stored = StoredRows::read(dir)?;
+        // A simulated run has the same result again. A real one may pass, although the lost one failed.
+        let is_lost_for_good = workloads.iter().any(Workload::is_real) && stored.are_too_few();
+        let (mut store, rows) = Self::open_with(dir, manifest, workloads, stored)?;
+        if is_lost_for_good {
+            store.mark_lost_runs()?;
+        }
+        Ok((store, rows))
+    }
+
+    fn open_with(
+        dir: &Path,
+        manifest: &CampaignManifest,
+        workloads: &[Workload],
+        stored: StoredRows,
+    ) -> Result<(Self, Vec<Row>)> {
         let own = dir.join(WORKLOADS);
         fs::create_dir_all(&own).with_context(|| format!("cannot create {}", own.display()))?;
         let mut manifest =
@@ -70,19 +94,17 @@ impl CampaignStore {
         for workload in workloads.iter().filter(|_| is_written_alike) {
             let path = own.join(format!("{}.toml", slug(&workload.name)));
             if !fs::read_to_string(&path).is_ok_and(|text| text == workload.to_toml()) {
-                fs::write(&path, workload.to_toml())
-                    .with_context(|| format!("cannot write {}", path.display()))?;
+                replace(&path, |out| out.write_all(workload.to_toml().as_bytes()))?;
             }
         }
-        let (found, whole) = read_rows(dir)?;
-        let path = dir.join("rows.jsonl");
+        let path = dir.join(rows::FILE);
         let rows = File::options().create(true).append(true).open(&path);
         let rows = rows.with_context(|| format!("cannot write {}", path.display()))?;
         // Removes a line that was cut short by a kill.
-        rows.set_len(whole).with_context(|| format!("cannot write {}", path.display()))?;
+        rows.set_len(stored.whole).with_context(|| format!("cannot write {}", path.display()))?;
         let store = Self { dir: dir.to_owned(), manifest, manifest_path, rows };
         store.save_manifest()?;
-        Ok((store, found))
+        Ok((store, stored.rows))
     }
 
     /// The parameters of the campaign and the progress of its shards.
@@ -105,7 +127,22 @@ impl CampaignStore {
     /// Appends the result of a trial.
     pub fn add(&mut self, row: &Row) -> Result<()> {
         let line = serde_json::to_string(row)? + "\n";
-        let written = self.rows.write_all(line.as_bytes());
+        self.rows.write_all(line.as_bytes()).with_context(|| {
+            let dir = self.dir.display();
+            if !row.is_failure() {
+                return format!("cannot write to {dir}");
+            }
+            // Nothing else will tell of this run.
+            let (seed, finding) = (row.seed, row.finding().unwrap_or("unexpected"));
+            format!(
+                "the run with seed {seed} has failed ({finding}), but cannot be written to {dir}"
+            )
+        })
+    }
+
+    /// Appends a line that is no row, so that whoever reads this store knows that it has lost runs.
+    pub(crate) fn mark_lost_runs(&mut self) -> Result<()> {
+        let written = self.rows.write_all(b"{\"lost_runs\":true}\n");
         written.with_context(|| format!("cannot write to {}", self.dir.display()))
     }
 
@@ -150,34 +187,8 @@ fn as_of_today(dir: &Path, manifest: &CampaignManifest) -> Result<CampaignManife
 /// Reads the finished trials stored in a directory. Also returns their length in bytes, without a last line that was
 /// cut short.
 pub fn read_rows(dir: &Path) -> Result<(Vec<Row>, u64)> {
-    let path = dir.join("rows.jsonl");
-    let file = match File::open(&path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok((Vec::new(), 0)),
-        Err(error) => {
-            return Err(error).with_context(|| format!("cannot read {}", path.display()));
-        }
-    };
-    let (mut rows, mut whole) = (Vec::new(), 0);
-    let mut seen = BTreeSet::new();
-    let mut reader = BufReader::new(file);
-    let mut line = String::new();
-    loop {
-        line.clear();
-        let place = || format!("{}:{}", path.display(), rows.len() + 1);
-        let length = reader.read_line(&mut line).with_context(place)?;
-        if !line.ends_with('\n') {
-            return Ok((rows, whole));
-        }
-        let mut row: Json = serde_json::from_str(&line).with_context(place)?;
-        compat::campaign::migrate_row(&mut row);
-        let row: Row = serde_json::from_value(row).with_context(place)?;
-        if !seen.insert(row.trial) {
-            bail!("{}: duplicate trial {}; expected one line per trial", place(), row.trial);
-        }
-        whole += length as u64;
-        rows.push(row);
-    }
+    let stored = StoredRows::read(dir)?.intact()?;
+    Ok((stored.rows, stored.whole))
 }
 
 /// Reads the workloads of the campaign stored in a directory.
@@ -202,6 +213,26 @@ pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<Wor
 /// # Errors
 /// If they belong to different campaigns, or this version gave different results for the same trial.
 pub fn merge(dirs: &[PathBuf]) -> Result<(CampaignManifest, Vec<Row>)> {
+    merge_with(dirs, &mut StoredRows::intact)
+}
+
+/// Like [`merge`], also if lines are damaged. Adds which runs are lost, as a clause.
+pub(crate) fn merge_salvaged(
+    dirs: &[PathBuf],
+) -> Result<(CampaignManifest, Vec<Row>, Option<String>)> {
+    let mut lost = None;
+    let (manifest, rows) = merge_with(dirs, &mut |stored| {
+        lost = lost.take().or_else(|| stored.lost());
+        Ok(stored)
+    })?;
+    Ok((manifest, rows, lost))
+}
+
+/// `check` gets the rows of each store.
+fn merge_with(
+    dirs: &[PathBuf],
+    check: &mut dyn FnMut(StoredRows) -> Result<StoredRows>,
+) -> Result<(CampaignManifest, Vec<Row>)> {
     let (first, others) =
         dirs.split_first().context("nothing to merge; expected at least one store")?;
     let mut merged = read_manifest(first)?;
@@ -224,7 +255,7 @@ pub fn merge(dirs: &[PathBuf]) -> Result<(CampaignManifest, Vec<Row>)> {
     }
     let mut rows: BTreeMap<u64, Row> = BTreeMap::new();
     for dir in dirs {
-        for row in read_rows(dir)?.0 {
+        for row in check(StoredRows::read(dir)?)?.rows {
             let before = rows.entry(row.trial).or_insert_with(|| row.clone());
             if *before == (Row { new: before.new.clone(), ..row.clone() }) {
                 continue;

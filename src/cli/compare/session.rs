@@ -10,7 +10,7 @@ use anyhow::{Context, Error, Result};
 use super::CompareArgs;
 use crate::campaign::compare::{Benchmark, Results, Step};
 use crate::cli::interrupt::Interrupt;
-use crate::cli::output::write_file;
+use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
 use crate::escape;
@@ -44,17 +44,19 @@ pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
         json["violating_history"] = history.as_ref().map(|path| path.display().to_string()).into();
         json
     };
-    let save = args.save.as_deref().map(|path| beside_complete(path, &results));
-    let files: [(&Option<PathBuf>, &dyn Fn() -> String); 4] = [
+    let files: [(&Option<PathBuf>, &dyn Fn() -> String); 3] = [
         (&args.csv, &|| {
             compared.csv(if args.raw { escape::raw_csv_cell } else { escape::csv_cell })
         }),
         (&args.html, &|| compared.page(None)),
         (&args.svg, &|| compared.picture()),
-        (&save, &|| format!("{:#}\n", json())),
     ];
     for (path, contents) in files {
         path.iter().try_for_each(|path| write_file(path, &contents()))?;
+    }
+    if let Some(path) = &args.save {
+        let path = saved_as(path, args.baseline.as_deref(), compared);
+        replace_file(&path, &format!("{:#}\n", json()))?;
     }
     let text = || {
         let mut text = compared.table();
@@ -72,20 +74,28 @@ pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     Ok(Exit::of_headline(&compared.headline()))
 }
 
-/// Where results are saved. Those that were interrupted do not replace a file, which may be a baseline.
-fn beside_complete(path: &Path, results: &Results) -> PathBuf {
-    if !path.is_file() || !results.is_interrupted && results.failure.is_none() {
+/// Where results are saved. An existing file may be a baseline, so incomplete results do not replace it. Nor do results
+/// replace the baseline that they have not passed, or a second attempt would pass.
+fn saved_as(path: &Path, baseline: Option<&Path>, compared: Compared<'_>) -> PathBuf {
+    let results = compared.results;
+    let is_incomplete = results.is_interrupted
+        || results.failure.is_some()
+        || results.points.iter().all(|point| point.measured.runs() == 0);
+    let is_baseline = baseline.is_some_and(|it| it.canonicalize().ok() == path.canonicalize().ok());
+    let (suffix, what) = if !path.is_file() {
         return path.to_owned();
-    }
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(".partial");
-    let partial = PathBuf::from(partial);
-    tracing::warn!(
-        "{} stays as it is; the incomplete results are in {}",
-        path.display(),
-        partial.display()
-    );
-    partial
+    } else if is_incomplete {
+        (".partial", "the incomplete results")
+    } else if is_baseline && compared.headline().exit_code() != 0 {
+        (".rejected", "the results that did not pass")
+    } else {
+        return path.to_owned();
+    };
+    let mut beside = path.as_os_str().to_owned();
+    beside.push(suffix);
+    let beside = PathBuf::from(beside);
+    tracing::warn!("{} stays as it is; {what} are in {}", path.display(), beside.display());
+    beside
 }
 
 /// Runs all rounds. The log of histograms grows with each, so that it survives a kill.

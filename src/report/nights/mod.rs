@@ -106,7 +106,7 @@ impl NightReport<'_> {
         } else {
             "failed, as is known"
         };
-        let counts = [(0, "passed"), (1, failed), (2, "had too few runs")].into_iter().filter_map(
+        let counts = [(0, "passed"), (1, failed), (2, "inconclusive")].into_iter().filter_map(
             |(code, what)| {
                 let count = tests.iter().filter(|test| test.headline.exit_code() == code).count();
                 (count > 0).then(|| format!("{count} {what}"))
