@@ -7,6 +7,9 @@ use super::shell::{Called, read_json};
 
 const ATTEMPTS: usize = 3;
 
+/// Parts of the reasons for which a run is inconclusive if the cluster did not come back after its last fault.
+const NO_RECOVERY: [&str; 2] = ["after the last fault", "could not be read at the end"];
+
 /// What an attempt has found, or why it has missed the anomaly.
 pub(crate) type Attempt<T = ()> = Result<T, String>;
 
@@ -36,7 +39,17 @@ impl Called {
         let (mark, text) = self.headline();
         let is_allowed = ["Expected, but not observed", "Not "].iter().any(|s| text.starts_with(s));
         let is_harmless = ["holds", "inconclusive"].contains(&mark.as_str()) || is_allowed;
-        if self.code != Some(code) && matches!(self.code, Some(0..=2)) && is_harmless {
+        // The terminal wraps a long headline.
+        let whole =
+            self.out.split("\n\n").next().filter(|_| !self.out.starts_with('{')).unwrap_or(&text);
+        let whole = whole.split_whitespace().collect::<Vec<_>>().join(" ");
+        let has_recovered =
+            mark != "inconclusive" || !NO_RECOVERY.iter().any(|it| whole.contains(it));
+        if self.code != Some(code)
+            && matches!(self.code, Some(0..=2))
+            && is_harmless
+            && has_recovered
+        {
             return Err(text);
         }
         Ok(self.ends(code))

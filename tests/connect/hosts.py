@@ -5,6 +5,7 @@ Nothing in there reaches another network, and all processes end with the test, h
 
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -18,6 +19,9 @@ from typing import Any
 
 PROJECT = Path(__file__).parents[2]
 QUORATE = str(Path(os.environ.get("QUORATE", PROJECT / "target/debug/quorate")).absolute())
+
+ATTEMPTS = 4
+FAULT_MISSED = re.compile(r"no operation overlapped a fault of kind [\w-]+")
 
 Word = str | int | Path
 
@@ -267,12 +271,40 @@ class Hosts:
         return Run(called.code, called.out, called.err, verdict, found[0].parent if found else store)
 
 
-def until_shown(attempt: Callable[[], Run], shows: Callable[[Run], object], runs: int = 4) -> Run:
-    """Repeats a run until it shows something. Faults are random, but no run may break a guarantee."""
-    for _ in range(runs):
+def assert_sound(run: Run) -> None:
+    """Asserts that a run has a verdict, has kept its guarantee, and has not failed to recover in the required time."""
+    assert run.verdict.get("judgement") not in (None, "broken"), run
+    # The exit code depends on what the run has shown, which the caller checks.
+    assert run.code in (0, 1, 2), run
+    recovery = run.verdict["recovery"]
+    assert not recovery or recovery["took_ns"] is not None, run
+
+
+def assert_recovered(run: Run) -> None:
+    """Asserts that a run is sound, and that all nodes and all objects were back after its last fault."""
+    assert_sound(run)
+    reads = run.verdict["final_reads"]
+    assert not reads or (not reads["silent_nodes"] and reads["read"] == reads["keys"]), run
+
+
+def until_shown(attempt: Callable[[], Run], shows: Callable[[Run], object]) -> Run:
+    """Repeats a run until it shows an anomaly, which depends on timing. Only a run that recovered is repeated."""
+    for _ in range(ATTEMPTS):
         run = attempt()
-        if run.code not in (0, 1, 2) or run.verdict.get("judgement") in (None, "broken"):
-            break
+        assert_sound(run)
         if shows(run):
             return run
+        assert_recovered(run)
+    raise AssertionError(repr(run))
+
+
+def passes(attempt: Callable[[], Run]) -> Run:
+    """A run that must pass. Faults are random, so it is repeated if one kind never met an operation, and only then."""
+    for _ in range(ATTEMPTS):
+        run = attempt()
+        assert_sound(run)
+        if run.code == 0:
+            return run
+        assert_recovered(run)
+        assert run.code == 2 and FAULT_MISSED.fullmatch(run.verdict["evidence"]["vacuous"]), run
     raise AssertionError(repr(run))

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator
 
 import pytest
-from hosts import Hosts, Run, installed, until_shown
+from hosts import Hosts, Run, installed, passes, until_shown
 
 CENTRES = {"n1": "east", "n2": "east", "n3": "west", "n4": "west"}
 URL = "cassandra://n1"
@@ -172,7 +172,7 @@ def test_writes_at_each_quorum_leave_no_stale_reads(hosts):
         assert not {"stale-read", "lost-write"} & run.anomalies, run
         return run
 
-    run = until_shown(attempt, lambda run: run.code == 0)
+    run = passes(attempt)
     assert run.verdict["promise"]["condition"] == "regular"
     assert within(run) == dict.fromkeys(["east", "west"], ("linearizable", "kept", "")), run
 

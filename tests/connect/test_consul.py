@@ -4,7 +4,7 @@ import json
 import os
 
 import pytest
-from hosts import Hosts, installed, until_shown
+from hosts import Hosts, installed, passes
 
 ROOT = "11111111-1111-1111-1111-111111111111"
 
@@ -46,10 +46,7 @@ def cluster():
 def test_a_token_without_other_rights_finds_and_tests_all_servers(cluster):
     hosts, app, _ = cluster
     url = f"consul://{app}@n2"
-    run = until_shown(
-        lambda: hosts.test(url, "--read", "consistent", faults=["crash", "partition"], seconds=45),
-        lambda run: run.code == 0,
-    )
+    run = passes(lambda: hosts.test(url, "--read", "consistent", faults=["crash", "partition"], seconds=45))
     assert run.members == [hosts.ip(node) for node in hosts.nodes[:3]]
     assert "lacks agent:read" in run.text
     assert app not in run.text + (run.folder / "workload.toml").read_text()
@@ -81,4 +78,12 @@ def test_tls_with_a_client_certificate_over_ipv6():
         start(hosts, "n1", server=True, bootstrap=True, ports={"https": 8501}, verify_incoming_https=True, **files)
         tls = ["--tls-ca", "ca.pem", "--tls-cert", client[0], "--tls-key", client[1]]
         url = f"consul://{hosts.host('n1')}:8501"
-        hosts.until(lambda: hosts.test(url, *tls, "--read", "consistent").code == 0)
+        runs = []
+
+        def has_started():
+            runs.append(hosts.test(url, *tls, "--read", "consistent"))
+            return runs[-1].verdict
+
+        # The run is refused until the server has elected itself.
+        hosts.until(has_started)
+        assert runs[-1].code == 0, runs[-1]

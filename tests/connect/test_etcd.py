@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from hosts import QUORATE, Hosts, installed, until_shown
+from hosts import QUORATE, Hosts, installed, passes
 
 USER = "etcd://app:secret@"
 FORWARD = """
@@ -80,7 +80,7 @@ def test_one_address_leads_to_all_members(hosts):
 
 
 def test_it_is_linearizable_under_kills_and_partitions(hosts):
-    run = until_shown(lambda: hosts.test(f"{USER}n1", faults=["crash", "partition"]), lambda run: run.code == 0)
+    run = passes(lambda: hosts.test(f"{USER}n1", faults=["crash", "partition"]))
     assert set(run.verdict["evidence"]["faults"]) == {"crash", "partition"}
     assert keys(hosts) == ["other"]
 

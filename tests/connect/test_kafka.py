@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hosts import Hosts, Run, installed, until_shown
+from hosts import Hosts, Run, installed, passes, until_shown
 
 JAVA = ["java", "-Xmx300m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
 
@@ -431,7 +431,7 @@ def test_acknowledged_records_survive_kills_and_partitions(kafka: Kafka) -> None
         faults = ["crash", "partition"]
         return kafka.hosts.test(url(), "--expect", "promise", faults=faults, seconds=60, workload=FAULTS)
 
-    assert not until_shown(attempt, lambda run: run.code == 0).anomalies
+    assert not passes(attempt).anomalies
     kafka.assert_clean()
 
 

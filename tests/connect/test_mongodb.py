@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 import pytest
-from hosts import Hosts, Word, installed, until_shown
+from hosts import Hosts, Word, installed, passes
 
 LINEARIZABLE = ("--read", "linearizable")
 WRITER = {"role": "readWrite", "db": "shop"}
@@ -167,10 +167,7 @@ class TestThreeMembers:
         assert collections(hosts) == []
 
     def test_linearizable_reads_hold_under_faults(self, hosts: Hosts) -> None:
-        run = until_shown(
-            lambda: hosts.test(url(hosts), *LINEARIZABLE, faults=["crash", "partition"], seconds=45),
-            lambda run: run.code == 0,
-        )
+        run = passes(lambda: hosts.test(url(hosts), *LINEARIZABLE, faults=["crash", "partition"], seconds=45))
         assert (run.verdict["judgement"], run.verdict["promise"]["condition"]) == ("kept", "linearizable")
         assert run.verdict["system"]["product"] == "MongoDB" and len(run.members) == 3
         hosts.until(lambda: collections(hosts) == [])

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from hosts import QUORATE, Called, Hosts, Run, installed, until_shown
+from hosts import QUORATE, Called, Hosts, Run, installed, passes, until_shown
 
 PASSWORD = {"QUORATE_PASSWORD": "secret"}
 SMALL = ["--innodb-buffer-pool-size=32M"]
@@ -148,10 +148,7 @@ class TestMySql:
         assert_replica_follows(mysql)
 
     def test_the_source_is_found_from_a_replica_and_survives_faults(self, mysql: Servers) -> None:
-        run = until_shown(
-            lambda: mysql.hosts.test("mysql://tester@n2", faults=["crash", "partition"], env=PASSWORD),
-            lambda run: run.code == 0,
-        )
+        run = passes(lambda: mysql.hosts.test("mysql://tester@n2", faults=["crash", "partition"], env=PASSWORD))
         assert_linearizable(run)
         assert run.members == ["n1", "n2"]
         assert run.verdict["system"]["replication"] == "on n1, replicated to n2"
@@ -281,10 +278,7 @@ def test_a_server_that_calls_itself_tidb_is_promised_little() -> None:
 class TestGalera:
     def test_synchronous_reads_survive_faults(self, galera: Servers) -> None:
         url = "mysql://app@n2/shop"
-        run = until_shown(
-            lambda: galera.hosts.test(url, "--read", "sync", faults=["pause", "partition"], env=PASSWORD),
-            lambda run: run.code == 0,
-        )
+        run = passes(lambda: galera.hosts.test(url, "--read", "sync", faults=["pause", "partition"], env=PASSWORD))
         assert_linearizable(run)
         assert (run.verdict["system"]["product"], len(run.members)) == ("MariaDB Galera", 3)
         galera.assert_clean()

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hosts import QUORATE, Hosts, Run, installed, until_shown
+from hosts import QUORATE, Hosts, Run, installed, passes, until_shown
 
 URL = "nats://app:secret@n1"
 ROUTES = "cluster { name: shop, port: 6222, routes: [nats://n1:6222, nats://n2:6222, nats://n3:6222] }"
@@ -185,10 +185,7 @@ def test_direct_gets_are_stale_under_faults(cluster: Hosts) -> None:
 
 
 def test_confirmed_reads_hold_under_faults(cluster: Hosts) -> None:
-    run = until_shown(
-        lambda: cluster.test(URL, "--read", "confirmed", faults=["crash", "partition"], seconds=20),
-        lambda run: run.code == 0,
-    )
+    run = passes(lambda: cluster.test(URL, "--read", "confirmed", faults=["crash", "partition"], seconds=20))
     passed(run)
 
 

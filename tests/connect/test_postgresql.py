@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hosts import QUORATE, Called, Hosts, Run, installed, until_shown
+from hosts import QUORATE, Called, Hosts, Run, installed, passes, until_shown
 
 PASSWORD = "correct horse"
 LOGIN = {"PGPASSWORD": PASSWORD}
@@ -212,7 +212,7 @@ def test_the_primary_is_linearizable_under_faults(cluster):
     def attempt():
         return cluster.test(WATCHED, faults=["crash", "partition"], env=LOGIN)
 
-    assert_kept(until_shown(attempt, lambda run: run.code == 0))
+    assert_kept(passes(attempt))
     wait_for_standbys(cluster, 2)
     assert all(is_clean(cluster, node) for node in cluster.nodes)
 
@@ -383,9 +383,12 @@ def test_quorate_starts_another_version(tmp_path, by_path):
     system = ["postgresql", "--program", folder] if by_path else ["postgresql@18"]
     words = [QUORATE, "run", "--system", *system, "--nemesis", "none", "--time-limit", "3s", "--store", tmp_path]
     done = subprocess.run(words, capture_output=True, text=True, check=False)
+    # Three seconds may have too few operations on a slow machine. The gap is checked below.
     assert done.returncode in (0, 2), done
     (folder,) = tmp_path.glob("*-postgresql*")
     verdict = json.loads((folder / "verdict.json").read_text())
     assert (verdict["judgement"], verdict["system"]["version"][:3]) == ("kept", "18.")
+    assert done.returncode == (2 if verdict["evidence"]["vacuous"] else 0), done
+    assert not verdict["final_reads"]["silent_nodes"], done
     logs = [log.read_text() for log in folder.glob("log/n?.log")]
     assert sum("starting PostgreSQL 18." in log for log in logs) == 3

@@ -6,7 +6,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from hosts import QUORATE, Hosts, installed, until_shown
+from hosts import QUORATE, Hosts, assert_sound, installed, until_shown
 
 PASSWORD = "correct-horse"
 APP = f"app:{PASSWORD}@"
@@ -99,8 +99,9 @@ def assert_refused(run, problem):
 
 
 def assert_guarantees(run, condition="eventual"):
-    assert run.code in (0, 1, 2), run
-    assert run.verdict["judgement"] != "broken", run
+    """These runs expect linearizability, which is not guaranteed: they show an anomaly, or else are inconclusive."""
+    assert_sound(run)
+    assert run.code == (1 if run.verdict["verdict"] == "invalid" else 2), run
     assert run.verdict["promise"]["condition"] == condition, run
 
 
@@ -403,6 +404,7 @@ def test_quorate_starts_other_builds(system, tmp_path):
     words = [*system.split(), *([valkey("server")] if "--program" in system else [])]
     with Hosts(0) as hosts:
         done = hosts.quorate("run", "--system", *words, "--time-limit", "2s", "--store", tmp_path)
+    # Only the build is tested. Whether two seconds are enough for a pass depends on the machine.
     assert done.code in (0, 2), done
     verdict = json.loads(next(tmp_path.glob("*/verdict.json")).read_text())
     assert verdict["system"]["version"].startswith("9.")

@@ -36,6 +36,8 @@ fn only_a_harmless_run_is_a_miss() {
     }
     for (code, out) in [
         (1, "✗ BUG: regularity is guaranteed but was violated: stale read"),
+        (2, "? Inconclusive: no valid response from n1 within 60s after the\n  last fault"),
+        (2, "? Inconclusive: 1 of 5 registers could not be read at the end"),
         (1, r#"{"headline": {"mark": "violated", "text": "BUG: regularity is guaranteed"}}"#),
         (1, "✗ Did not recover: n1"),
         (254, ""),
