@@ -8,13 +8,13 @@ use clap::Args;
 use super::interrupt::Interrupt;
 use super::live;
 use super::number::{number, number_in};
-use super::output::{OutputArgs, write_file};
+use super::output::{OutputArgs, replace_file};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, find_named};
 use crate::campaign::calibrate::{self, CalibrationPlan, DetectionRate, Power};
 use crate::campaign::torture::live::LiveCampaign;
-use crate::campaign::torture::{CampaignManifest, CampaignStore, Plan, Shard};
+use crate::campaign::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
 use crate::protocol::Mutant;
 use crate::report::{calibrated, calibrated_json};
 use crate::rng::Seed;
@@ -140,7 +140,8 @@ impl CalibrateArgs {
         let dir = self.store.as_deref().unwrap_or(Path::new("calibration"));
         let (mut store, mut rows) =
             CampaignStore::open(dir, &CampaignManifest::of(&plan), &plan.workloads)?;
-        live::run(&campaign, &plan, &mut store, &mut rows, self.output.hides_progress())?;
+        let done = (Tally::of(&plan.workloads, &rows), &mut rows);
+        live::run(&campaign, &plan, &mut store, done, self.output.hides_progress())?;
         Ok(calibrate::live::rates(&subjects, &rows, runs))
     }
 
@@ -189,7 +190,7 @@ pub(super) fn calibrate(args: &CalibrateArgs) -> Result<Exit> {
         }
         Some(path) => {
             let text = serde_json::to_string_pretty(&power)? + "\n";
-            write_file(path, &text)?;
+            replace_file(path, &text)?;
         }
         None => {}
     }

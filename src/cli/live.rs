@@ -67,16 +67,16 @@ pub(super) fn prepare(
     Ok(LiveCampaign { program: this_program(), jobs, is_steered: true, cancel: Cancel::NEVER })
 }
 
-/// Runs the trials that are not among `rows` yet, and shows the progress.
+/// Runs the trials that are not among `rows` and their tally yet, and shows the progress.
 pub(super) fn run(
     campaign: &LiveCampaign,
     plan: &Plan,
     store: &mut CampaignStore,
-    rows: &mut Vec<Row>,
+    (tally, rows): (Tally, &mut Vec<Row>),
     quiet: bool,
 ) -> Result<Tally> {
     let mut progress = Progress::begin("running", None, quiet);
-    campaign.torture(plan, store, rows, &mut |tally| {
+    campaign.continue_from(tally, plan, store, rows, &mut |tally| {
         let found: u64 = tally.groups.iter().map(|group| group.count).sum();
         progress.describe(|| format!("{}, {found} with findings", counted(tally.trials, "run")));
     })

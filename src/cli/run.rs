@@ -219,7 +219,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let verdict =
         VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result)
             .with_durability(grounds.durability);
-    save_gaps(&dir, &with_cut(grounds.guarantee.gaps(), cut))?;
+    save_gaps(&dir, &with_cut(&grounds.gaps_of_history, cut))?;
     verdict.save(&dir)?;
     dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
     super::report::write_into(&dir, verdict.clone(), result.certificate.clone(), trace.finish())?;
@@ -229,7 +229,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
             seed,
             (duration, traffic, &timing),
             &result,
-            Some(grounds.durability),
+            Some(&grounds),
         );
         if let Some(assumed) =
             modelled.map(|one| one.assumed(workload.hazards())).filter(|text| !text.is_empty())
@@ -284,11 +284,9 @@ fn what_helps(cut: Cut) -> String {
 
 /// The gaps of a run, with the reason why it was stopped.
 fn with_cut(gaps: &[Gap], cut: Option<Cut>) -> Vec<Gap> {
-    let told = |gap: &Gap| match (gap, cut) {
-        (Gap::Stopped { .. }, Some(cut)) => Gap::Untested(why_cut(cut)),
-        _ => gap.clone(),
-    };
-    gaps.iter().map(told).collect()
+    let is_stopped = gaps.iter().any(|gap| matches!(gap, Gap::Stopped { .. }));
+    let why = cut.filter(|_| is_stopped).map(|cut| Gap::Untested(why_cut(cut)));
+    why.into_iter().chain(gaps.iter().cloned()).collect()
 }
 
 /// Prints the result of a run whose history is not in memory.

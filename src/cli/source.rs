@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result};
 use quorate_checker::{
-    Assessment, Batch, Blocks, Decoded, Entry, Gap, HistoryOptions, LoadedHistory, Property,
-    ReadError, ReadOptions, Reader, Syntax,
+    Assessment, Batch, Blocks, Consistency, Decoded, Entry, Gap, HistoryOptions, LoadedHistory,
+    Property, ReadError, ReadOptions, Reader, Syntax,
 };
 
 use super::input::{File, open, run_of};
@@ -170,8 +170,23 @@ pub(super) struct Loaded {
 impl Loaded {
     /// Completes the results for its keys by everything that is known about its evidence.
     pub(super) fn assess(&self, keys: Assessment, property: Property) -> Assessment {
+        // Replicas that differ at the end of such a run may still have caught up.
+        if property == Property::Consistency(Consistency::Convergence) && has_open_end(&self.of_run)
+        {
+            return Assessment::default().with(self.of_run.clone());
+        }
         keys.on(&self.recorded, property).with(self.of_run.clone())
     }
+}
+
+/// Whether a run with these gaps has ended before all its nodes had caught up.
+fn has_open_end(gaps: &[Gap]) -> bool {
+    gaps.iter().any(|gap| {
+        matches!(
+            gap,
+            Gap::Unfinished | Gap::Stopped { .. } | Gap::NoResponse { .. } | Gap::Behind { .. }
+        )
+    })
 }
 
 /// Reads a history. Errors name the file.
@@ -188,6 +203,9 @@ pub(super) fn load(
     recorded.add_gaps(source.gaps());
     recorded.notes.extend_from_slice(source.notes());
     let of_run = run_of(path).map_or_else(|| gaps_beside(path), |run| gaps_of_run(&run));
+    if has_open_end(&of_run) {
+        recorded.forget_final_reads();
+    }
     Ok(Loaded { recorded, format: source.format, truncated, of_run })
 }
 

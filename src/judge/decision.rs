@@ -188,8 +188,11 @@ impl Case<'_> {
             holds += " on each key";
         }
         if self.expect == Expectation::DURABLE {
-            let durable = format!("Durable: {}", self.durability.loss());
-            return self.passed(pass, &durable);
+            let text = match (self.durability.promise, self.durability.loss()) {
+                (DurabilityPromise::Guaranteed, loss) => format!("Durable, as guaranteed: {loss}"),
+                (_, loss) => capitalised(&loss),
+            };
+            return self.passed(pass, &text);
         }
         if self.durability.is_required
             && matches!(condition, Condition::Eventual | Condition::Sequential)

@@ -17,11 +17,13 @@ use crate::workload::{DurabilityPromise, Expectation, Symptoms, Workload};
 /// What the headline of a run follows from.
 #[derive(Debug, Clone)]
 pub(crate) struct Grounds {
-    /// Whether the guarantee was tested, and held. Its gaps are those of the run and its history.
+    /// Whether the guarantee was tested, and held.
     pub(crate) guarantee: Assessment,
     /// Whether the run was as its workload expects. Campaigns store this. A run that is to show an anomaly passes if it
     /// could have, since not every run has to.
     pub(crate) expectation: Assessment,
+    /// What a later check of its history has to know.
+    pub(crate) gaps_of_history: Vec<Gap>,
     pub(crate) durability: DurabilityResult,
     /// The evidence of a lost write, if that fails the run.
     pub(crate) loss: Option<Explanation>,
@@ -163,8 +165,16 @@ impl Findings<'_> {
         let headline = data_centres::headline(&case, promise.condition, within, data_centres);
         let has_loss = case.has_forbidden_loss() && test.allows_stale_reads
             || self.has_emptied_registers(workload, promise.condition);
+        let guarantee = case.assessment();
+        // A check for another model than the guarantee must not take a replica that is behind for one that has diverged.
+        let behind = self
+            .end
+            .behind
+            .iter()
+            .filter(|gap| self.verdict != Verdict::Valid && !gaps.contains(gap));
         let grounds = Grounds {
-            guarantee: case.assessment(),
+            gaps_of_history: guarantee.gaps().iter().chain(behind).cloned().collect(),
+            guarantee,
             expectation: case.of_expectation(),
             durability: case.durability,
             loss: durability::breach(ending, self.violations).filter(|_| has_loss),

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::OnceLock;
 
-use quorate_checker::{Anomaly, Decision, Explanation, Isolation, Verdict};
+use quorate_checker::{Anomaly, Decision, Explanation, Gap, Isolation, Verdict};
 
 use super::data_centres::held;
 use super::staleness::{seen_in_short, stale_reads};
 use super::tested::Tested;
 use crate::client::Action;
 use crate::judge::{
-    DurabilityResult, Evidence, FaultEvidence, Hierarchy, Judged, Judgement, Outcomes,
+    DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Outcomes,
 };
 use crate::promise::Condition;
 use crate::protocol::{Configuration, Durability, Levels, Object, Setting};
@@ -30,6 +30,10 @@ const MARGIN: usize = 13;
 /// What follows the consistency models that a run did not violate.
 const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
                             stay with one node.";
+
+/// What follows a headline that names replicas which are behind.
+const MAY_LAG: &str = "these replicas may only lag. To fail a run in which they do not catch up in time, add a \
+                       deadline such as recovery = \"30s\" to [clients].";
 
 static COLUMNS: OnceLock<usize> = OnceLock::new();
 
@@ -59,7 +63,7 @@ pub(crate) fn judged_with_timing(
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
-    durability: Option<DurabilityResult>,
+    grounds: Option<&Grounds>,
 ) -> String {
     let mut out = wrap(&result.headline.to_string(), 0, 2);
     let _ = writeln!(out, "\n{}; seed {seed}\n", title(workload));
@@ -84,8 +88,16 @@ pub(crate) fn judged_with_timing(
     {
         entry(&mut out, "recovery", &(recovered(recovery) + &recovery.caveat()));
     }
-    if let Some(text) = durability.and_then(|it| lost_writes(workload, result, it)) {
+    if let Some(text) = grounds.and_then(|it| lost_writes(workload, result, it.durability)) {
         entry(&mut out, "durability", &text);
+    }
+    let is_behind =
+        |it: &Grounds| it.guarantee.gaps().iter().any(|gap| matches!(gap, Gap::Behind { .. }));
+    if result.headline.met().is_none()
+        && workload.clients.recovery.is_none()
+        && grounds.is_some_and(is_behind)
+    {
+        entry(&mut out, "behind", MAY_LAG);
     }
     if result.verdict != Verdict::Valid {
         for (name, verdict, caveat) in [

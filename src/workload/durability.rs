@@ -13,7 +13,7 @@ use crate::protocol::{Configuration, Contact, Object, Protocol, Setting};
 pub(crate) enum DurabilityPromise {
     /// They survive, as `quorate explain` says.
     Guaranteed,
-    /// A failover, or the loss of unsynced or wiped data, may lose some.
+    /// A failover, a slow clock, or the loss of unsynced or wiped data may lose some.
     NotGuaranteed,
     /// Nothing is known, as of an external program that only declares eventual consistency.
     Unstated,
@@ -63,6 +63,8 @@ impl Workload {
         }
         let hazards = self.hazards();
         let has_guarantee = condition > Condition::WrittenValues;
+        let has_timestamps =
+            !self.is_real() && matches!(self.config.protocol, Protocol::Lww | Protocol::Sloppy);
         match self.modelled_config().as_ref().and_then(keeps_acknowledged) {
             Some(true) if has_guarantee && self.model_has_guarantee() => {
                 DurabilityPromise::Guaranteed
@@ -71,6 +73,8 @@ impl Workload {
             None if !has_guarantee && (hazards.wiped || hazards.lost_unsynced) => {
                 DurabilityPromise::NotGuaranteed
             }
+            // A write with the timestamp of a slow clock loses to an older one.
+            None if hazards.clock_skew && has_timestamps => DurabilityPromise::NotGuaranteed,
             None => DurabilityPromise::Unstated,
         }
     }

@@ -3,6 +3,7 @@
 mod architecture;
 mod connect;
 mod deployments;
+mod durability;
 mod invariants;
 mod judgement;
 mod objects;

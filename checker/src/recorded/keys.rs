@@ -14,6 +14,9 @@ pub(super) const NO_REGISTER: &str = "the object is not a register";
 
 /// The keys of a history of any object.
 pub(super) trait Keys: Send + Sync {
+    /// Stops taking the reads after a `settled` event for final ones.
+    fn forget_final_reads(&mut self) {}
+
     fn name(&self, number: usize) -> Datum;
     fn op_count(&self, number: usize) -> usize;
     /// Whether any operation could reveal a violation.

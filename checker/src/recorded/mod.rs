@@ -285,6 +285,12 @@ impl LoadedHistory {
         self.keys.staleness(number, budget)
     }
 
+    /// Stops taking the reads after a `settled` event for final ones, as after a run that did not wait for its replicas.
+    /// A write that they miss is then a stale read, and not lost.
+    pub fn forget_final_reads(&mut self) {
+        self.keys.forget_final_reads();
+    }
+
     /// A certificate for this history, without proofs.
     pub fn certificate(&self) -> Certificate {
         Certificate::new(CertifiedReading::of(self.object, &self.reading), self.event_count)

@@ -83,6 +83,10 @@ impl Registers {
 }
 
 impl Keys for Registers {
+    fn forget_final_reads(&mut self) {
+        self.history.settled = None;
+    }
+
     fn name(&self, number: usize) -> Datum {
         self.history.keys[number].key.as_ref().map_or(Datum::Nil, Value::to_datum)
     }

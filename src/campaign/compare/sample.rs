@@ -130,7 +130,7 @@ impl Sample {
         let (summary, grounds, _) =
             summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
         let is_broken = grounds.guarantee.conclusion() == Conclusion::Violation;
-        let history = is_broken.then(|| (history, events, grounds.guarantee.gaps().to_vec()));
+        let history = is_broken.then(|| (history, events, grounds.gaps_of_history));
         (is_broken || !cancel.is_requested()).then(|| Self {
             zones: zones.collect(),
             duration: observed.window.end.saturating_sub(observed.window.start),

@@ -36,6 +36,17 @@ impl From<Row> for AssessedRow {
     }
 }
 
+/// The rows without their assessments.
+pub(crate) fn plain(rows: Vec<AssessedRow>) -> Vec<Row> {
+    rows.into_iter().map(|assessed| assessed.row).collect()
+}
+
+/// The rows of the runs that failed.
+pub(crate) fn failures(mut rows: Vec<AssessedRow>) -> Vec<Row> {
+    rows.retain(|row| row.is_failure());
+    plain(rows)
+}
+
 impl AssessedRow {
     /// The result of a run with `ops` operations, as the first trial of the first workload.
     pub(in crate::campaign) fn of(

@@ -89,7 +89,7 @@ impl CampaignManifest {
 
     /// Whether another version of Quorate started the campaign, whose trials may have given other results.
     pub fn is_of_another_version(&self) -> bool {
-        self.quorate != version::VERSION
+        self.quorate != version::VERSION || self.version < VERSION
     }
 
     /// The parameters with the digests that this version gives to their workloads. Versions differ in how they write
@@ -112,6 +112,7 @@ impl CampaignManifest {
     pub(super) fn join(&mut self, other: &Self) {
         if other.is_of_another_version() {
             self.quorate.clone_from(&other.quorate);
+            self.version = self.version.min(other.version);
         }
         if self.shards != other.shards {
             // A store of the whole campaign has the progress of all its shards.

@@ -86,9 +86,9 @@ fn compare(path: &Path) -> anyhow::Result<Exit> {
     Ok(Exit::of_headline(&headline))
 }
 
-/// The store whose number is the command that starts the nodes of this workload.
+/// The store whose number is the description of this workload.
 fn store(workload: &Workload) -> Box<dyn World> {
-    let number = workload.program.as_ref().and_then(|program| program.start.parse::<usize>().ok());
+    let number = workload.about.parse::<usize>();
     let is = |ending: Ending| env::var(ENDING).is_ok_and(|name| name == format!("{ending:?}"));
     let stop: Option<(Moment, fn())> = if is(Ending::TimeLimit) {
         Some((Moment::During(150), interrupt::reach_time_limit))

@@ -6,6 +6,8 @@
 mod child;
 mod stores;
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::{env, fs};
 
@@ -23,13 +25,15 @@ struct Guarantee {
     /// The consistency level that the promise stands for, besides convergence.
     level: Option<Property>,
     is_durable: bool,
+    /// If the store stands for etcd, its mode of reads. Durability is then part of the promise.
+    etcd_reads: Option<&'static str>,
 }
 
 const fn promising(promise: &'static str, level: Option<Property>, is_durable: bool) -> Guarantee {
-    Guarantee { promise, level, is_durable }
+    Guarantee { promise, level, is_durable, etcd_reads: None }
 }
 
-const GUARANTEES: [Guarantee; 10] = [
+const GUARANTEES: [Guarantee; 11] = [
     promising("linearizable", Some(Property::Linearizable), false),
     promising("regular", Some(Property::Regular), false),
     promising("weakly-regular", Some(Property::WeaklyRegular), false),
@@ -40,6 +44,7 @@ const GUARANTEES: [Guarantee; 10] = [
     promising("sequential", Some(Property::Sequential), true),
     promising("eventual", None, true),
     promising("nothing", None, true),
+    Guarantee { etcd_reads: Some("serializable"), ..promising("eventual", None, true) },
 ];
 
 /// The exit codes that are right.
@@ -59,9 +64,14 @@ impl Guarantee {
         self.promise != "nothing"
     }
 
+    fn has_wrong_versions(self, design: Design) -> bool {
+        self.needs_convergence() && !design.has(Property::AgreesOnVersions)
+    }
+
     fn is_kept_by(self, design: Design) -> bool {
         self.level.is_none_or(|level| design.has(level))
             && (!self.needs_convergence() || design.has(Property::Converges))
+            && !self.has_wrong_versions(design)
             && (!self.is_durable || design.has(Property::Durable))
     }
 
@@ -70,6 +80,7 @@ impl Guarantee {
         let is_kept = self.is_kept_by(design);
         // Replicas that differ may always catch up later, so only a loss disproves convergence.
         let can_be_disproved = self.level.is_some_and(|level| !design.has(level))
+            || self.has_wrong_versions(design)
             || !is_kept && !design.has(Property::Durable);
         let hides_writes = matches!(design, Design::AllLag(_));
         let is_behind = design.outlasts_clients() && (self.needs_convergence() || hides_writes);
@@ -86,12 +97,20 @@ impl Guarantee {
     }
 
     fn workload(self, store: usize, more: &str) -> String {
-        let expect = if self.is_durable { "durable" } else { "promise" };
+        let (expect, nodes) = match self.etcd_reads {
+            Some(reads) => (
+                "promise",
+                format!("[system]\nname = \"etcd\"\nprogram = \"./etcd\"\nread = \"{reads}\""),
+            ),
+            None => (
+                if self.is_durable { "durable" } else { "promise" },
+                format!("[http]\nstart = \"store\"\npromise = \"{}\"", self.promise),
+            ),
+        };
         format!(
-            "expect = \"{expect}\"\n[http]\nstart = \"{store}\"\npromise = \"{}\"\n[cluster]\nnodes = 3\n\
+            "about = \"{store}\"\nexpect = \"{expect}\"\n{nodes}\n[cluster]\nnodes = 3\n\
              [clients]\ncount = 6\nkeys = 2\nops = 240\nops_per_key = 8\ntimeout = \"1s\"\n{more}\n\
-             [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"300ms\"\nduration = \"50ms\"\n",
-            self.promise
+             [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"300ms\"\nduration = \"50ms\"\n"
         )
     }
 }
@@ -181,6 +200,8 @@ impl Pair<'_> {
         let (condition, property) =
             level.map_or(("convergence", Property::Converges), |level| (promise, level));
         let right = match (design.has(property), ending) {
+            // `check` only examines the values, but knows what the run has found.
+            _ if self.guarantee.has_wrong_versions(design) => INCONCLUSIVE,
             // `check` does not examine the order across keys, and replicas may be behind.
             (true, Ending::Normal) if property == Property::Sequential || level.is_none() => {
                 NO_ACCUSATION
@@ -235,6 +256,10 @@ impl Pair<'_> {
         for (name, more) in [("w.toml", ""), ("slow.toml", "settle = \"1h\"")] {
             fs::write(self.dir.join(name), self.guarantee.workload(self.store, more)).unwrap();
         }
+        // Quorate asks the program of a system for its version, before it starts any node.
+        let etcd = self.dir.join("etcd");
+        fs::write(&etcd, "#!/bin/sh\necho etcd Version: 3.6.0\n").unwrap();
+        fs::set_permissions(etcd, Permissions::from_mode(0o755)).unwrap();
         let first = self.torture(Ending::Normal, 1);
         for ending in Ending::ALL {
             self.run(ending);
@@ -254,7 +279,7 @@ fn no_command_passes_a_broken_store_or_accuses_a_correct_one() {
     let pairs =
         (0..DESIGNS.len()).flat_map(|store| (0..GUARANTEES.len()).map(move |at| (store, at)));
     let pairs: Vec<_> =
-        pairs.filter(|(store, at)| is_whole || (store + 8) % GUARANTEES.len() == *at).collect();
+        pairs.filter(|(store, at)| is_whole || (store + 9) % GUARANTEES.len() == *at).collect();
     let judged = pairs.par_iter().flat_map(|(store, at)| {
         let dir = tempfile::tempdir().unwrap();
         let mut pair =

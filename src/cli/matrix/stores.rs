@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::client::{Action, Operation, Response};
+use crate::client::{Action, Operation, Response, Version};
 use crate::nemesis::FaultAction;
 use crate::protocol::{Key, NodeId, Value};
 use crate::time::{MILLISECOND, Nanos, SECOND};
@@ -19,6 +19,8 @@ pub(super) enum Property {
     Converges,
     /// No acknowledged write is lost.
     Durable,
+    /// Each value has one version, if the store returns versions at all.
+    AgreesOnVersions,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +35,8 @@ pub(super) enum Design {
     ReplicasLag(Nanos),
     /// Even the node that accepts a write shows it only so much later.
     AllLag(Nanos),
+    /// All values are right, but the third node has skipped a write, and returns lower versions from then on.
+    Miscounts,
     NeverReplicates,
     /// The third node never gets the writes of the others to some registers.
     Diverges,
@@ -51,7 +55,7 @@ const LONG: Nanos = 10 * SECOND;
 const TOO_LONG: Nanos = 3600 * SECOND;
 const LATENCY: Nanos = 20 * MILLISECOND;
 
-pub(super) const DESIGNS: [Design; 15] = [
+pub(super) const DESIGNS: [Design; 16] = [
     Design::Atomic(LATENCY),
     Design::Atomic(400 * MILLISECOND),
     Design::Staggered,
@@ -61,6 +65,7 @@ pub(super) const DESIGNS: [Design; 15] = [
     Design::ReplicasLag(TOO_LONG),
     Design::AllLag(LONG),
     Design::AllLag(TOO_LONG),
+    Design::Miscounts,
     Design::NeverReplicates,
     Design::Diverges,
     Design::DropsWrites,
@@ -73,7 +78,8 @@ impl Design {
     pub(super) fn has(self, property: Property) -> bool {
         use Property::{Converges, Durable, Regular, Sequential, WeaklyRegular};
         let all: &[Property] = match self {
-            Self::Atomic(_) => return true,
+            _ if property == Property::AgreesOnVersions => return self != Self::Miscounts,
+            Self::Atomic(_) | Self::Miscounts => return true,
             Self::Staggered => &[Regular, WeaklyRegular, Sequential, Converges, Durable],
             Self::LastArrivalWins => &[WeaklyRegular, Durable],
             Self::ReplicasLag(_) => &[Sequential, Converges, Durable],
@@ -178,6 +184,28 @@ impl Store {
         }
     }
 
+    /// The response with the version that this node has for the register, in the stores that return one.
+    fn with_version(&self, response: Response, node: usize, key: Key) -> Response {
+        let latest = self
+            .updates
+            .values()
+            .filter(|it| (it.node, it.key) == (node, key))
+            .map(|it| it.version)
+            .max();
+        let Some(version) = latest.or(self.replicas[node].get(&key).map(|(version, _)| *version))
+        else {
+            return response;
+        };
+        let skipped = u64::from(self.design == Design::Miscounts && node == 2 && version > 50);
+        let version = (2 * version - skipped) as Version;
+        match response {
+            _ if !matches!(self.design, Design::Atomic(_) | Design::Miscounts) => response,
+            Response::Written => Response::WrittenAt(version),
+            Response::Value(value) => Response::ValueAt(value, version),
+            other => other,
+        }
+    }
+
     fn erase(&mut self) {
         self.replicas = Default::default();
         self.updates.clear();
@@ -223,6 +251,7 @@ impl World for Store {
                 LATENCY,
             ),
         };
+        let response = self.with_version(response, replica, key);
         let latency = if let Design::Atomic(latency) = self.design { latency } else { latency };
         // Clients must not move in step, or no operation would begin after another one has ended.
         let at = now + latency + self.ops * 7 % 5 * MILLISECOND;

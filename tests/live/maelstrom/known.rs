@@ -208,7 +208,7 @@ fn partitioned(program: &str, workload: &str, options: &str) -> Called {
     let program = project(&format!("workloads/maelstrom/{program}"));
     let text = format!(
         "[maelstrom]\nstart = \"python3 {program}\"\nworkload = \"{workload}\"\n\
-         [clients]\ntime_limit = \"6s\"\nrestart_timeout = \"20s\"\n[[nemesis]]\nfault = \"partition\"\n"
+         [clients]\ntime_limit = \"6s\"\nrestart_timeout = \"20s\"\nrecovery = \"10s\"\n[[nemesis]]\nfault = \"partition\"\n"
     );
     shell.write("w.toml", text);
     shell.quorate(&format!("run w.toml --seed 1 --json {options}"))

@@ -203,7 +203,7 @@ impl LiveCampaign {
         let was_stopped = run.stopped_at.is_some();
         let (summary, grounds, explanations) =
             summarize_with_grounds(workload, run, Budget::GENEROUS);
-        save_gaps_beside(&dir.join(HISTORY), grounds.guarantee.gaps()).with_context(in_dir)?;
+        save_gaps_beside(&dir.join(HISTORY), &grounds.gaps_of_history).with_context(in_dir)?;
         let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
         note_expected(&mut row.row, workload, &summary);
         let evidence = evidence(&summary, &explanations);
