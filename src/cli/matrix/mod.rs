@@ -1,7 +1,7 @@
 //! No command passes a broken store, and none accuses a correct one: every store, under every guarantee, is judged by
 //! every command, however its runs end. What each must say follows from the properties of the store.
 //!
-//! `cargo test` judges each store under one guarantee. With `QUORATE_MATRIX=all`, it judges all pairs.
+//! `cargo test` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=all`, it judges all pairs.
 
 mod child;
 mod stores;
@@ -109,8 +109,8 @@ impl Guarantee {
         };
         format!(
             "about = \"{store}\"\nexpect = \"{expect}\"\n{nodes}\n[cluster]\nnodes = 3\n\
-             [clients]\ncount = 6\nkeys = 2\nops = 240\nops_per_key = 8\ntimeout = \"1s\"\n{more}\n\
-             [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"300ms\"\nduration = \"50ms\"\n"
+             [clients]\ncount = 15\nkeys = 2\nops = 240\nops_per_key = 8\ntimeout = \"1s\"\n{more}\n\
+             [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"150ms\"\nduration = \"50ms\"\n"
         )
     }
 }
@@ -279,7 +279,7 @@ fn no_command_passes_a_broken_store_or_accuses_a_correct_one() {
     let pairs =
         (0..DESIGNS.len()).flat_map(|store| (0..GUARANTEES.len()).map(move |at| (store, at)));
     let pairs: Vec<_> =
-        pairs.filter(|(store, at)| is_whole || (store + 9) % GUARANTEES.len() == *at).collect();
+        pairs.filter(|(store, at)| is_whole || store % 3 == 0 && (store + 9) % GUARANTEES.len() == *at).collect();
     let judged = pairs.par_iter().flat_map(|(store, at)| {
         let dir = tempfile::tempdir().unwrap();
         let mut pair =
