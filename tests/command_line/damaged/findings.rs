@@ -67,6 +67,9 @@ fn a_damaged_finding_keeps_no_other_from_running_and_no_night_passes_with_it() {
 fn a_test_says_so_if_its_script_does_not_fit_the_cluster_any_more() {
     let (files, path) = finding();
     let shell = files.shell();
+    shell.write("w.toml", CORRECT);
+    let fitting = shell.quorate("regress tests --against w.toml --json").ends(0);
+    assert!(fitting.err.is_empty() && !fitting.out.contains("saved run"), "{fitting:#?}");
     shell.write("w.toml", "[cluster]\nnodes = [\"a\", \"b\", \"c\"]");
     let called = shell.quorate("regress tests --against w.toml --json").ends(0);
     assert!(called.err.contains(&format!("the saved run of {path} does not fit")), "{called:#?}");

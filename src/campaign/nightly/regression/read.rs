@@ -173,6 +173,12 @@ impl RegressionTest {
                 exact.extend(
                     table(current).into_iter().filter(|(name, _)| CLUSTER.contains(&name.as_str())),
                 );
+                // A script starts no processes, and a file may not have both.
+                if exact.contains_key("script")
+                    && let Some(toml::Value::Table(cluster)) = exact.get_mut("cluster")
+                {
+                    cluster.remove("start_timeout");
+                }
                 let Workload { expect, system, .. } = *current;
                 let like = current.like.clone();
                 let exact = resolve(&exact).inspect_err(|error| {
