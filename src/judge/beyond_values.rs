@@ -34,7 +34,7 @@ impl BeyondValues {
         self.0.iter().map(|violation| violation.anomaly).collect()
     }
 
-    /// Adds them to the sorted results for the values. Each object keeps one violation, preferably one that the
+    /// Adds them to the sorted results for the values. Each register keeps one violation, preferably one that the
     /// guarantee forbids, and these come first.
     pub(super) fn add_to(
         self,
@@ -53,7 +53,8 @@ impl BeyondValues {
         let (places, mut added) = (places.collect::<BTreeMap<_, _>>(), BTreeSet::new());
         let row = &mut hierarchy.rows[Consistency::Linearizable as usize];
         for violation in self.0.into_iter().filter(|found| added.insert(found.key.clone())) {
-            match places.get(&violation.key) {
+            // Transactions have no key, and their isolation level may allow the violation that they have.
+            match places.get(&violation.key).filter(|_| !violation.key.is_empty()) {
                 Some(place) if is_allowed(&violations[*place]) => violations[*place] = violation,
                 Some(_) => {}
                 None => {

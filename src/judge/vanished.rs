@@ -1,7 +1,7 @@
 //! Test data that has vanished as a whole, such as a deleted stream or table. Reads then end in errors, so the values
 //! of the history show no loss.
 
-use quorate_checker::{Anomaly, Explanation, Function, Gap, KeyHistory, Outcome};
+use quorate_checker::{Anomaly, Bar, Explanation, Function, Gap, KeyHistory, Outcome, timeline};
 
 use super::Violation;
 use crate::protocol::NodeId;
@@ -51,13 +51,19 @@ pub(crate) fn vanished(workload: &Workload, run: &Run) -> Option<Vanished> {
         story.push(format!("There was no response from {}.", names(workload, silent)));
     }
     let title = format!("{}: the test data no longer exists", Anomaly::LostWrite);
+    let bar =
+        |lane: String, label: String, call: u32| Bar { lane, label, call, ret: Some(call + 1) };
+    let mut bars = vec![bar("clients".to_owned(), format!("{writes} writes"), 1)];
+    bars.extend(
+        denying.iter().map(|node| bar(names(workload, &[*node]), format!("read: {error}"), 3)),
+    );
     let is_written = |key: &&KeyHistory| {
         key.ops.iter().any(|op| op.function() != Function::Read && op.outcome() == Outcome::Ok)
     };
     let keys = run.history.keys.iter().filter(is_written);
     Some(Vanished {
         keys: keys.filter_map(|key| key.key.as_ref().map(ToString::to_string)).collect(),
-        explanation: Explanation { title, story, timeline: String::new() },
+        explanation: Explanation { title, story, timeline: timeline(&bars) },
     })
 }
 

@@ -4,22 +4,24 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
-use quorate::client::{Action, KnownError, Operation, Response, Version};
+use quorate::client::{Action, KnownError, Operation, Response, Transaction, Version};
 use quorate::judge::{Judged, Judgement, Mark, judge, streamed, summarize};
 use quorate::nemesis::FaultAction;
 use quorate::protocol::{Key, NodeId, Value};
 use quorate::record::Recorder;
+use quorate::report;
 use quorate::rng::Seed;
 use quorate::run::{Run, run_in};
 use quorate::time::{MILLISECOND, Nanos, SECOND};
 use quorate::workload::{File, Workload};
 use quorate::world::{Completion, Traffic, World};
-use quorate_checker::{Anomaly, Budget, Verdict};
+use quorate_checker::{Anomaly, Budget, Datum, Verdict};
 
 const SEEDS: std::ops::Range<u64> = 0..3;
 const READ_MODES: [&str; 2] = ["linearizable", "serializable"];
 const OPS: u64 = 600;
 const NO_TABLE: KnownError = KnownError::fail("", "no-table", "the table does not exist");
+const GONE: Option<&Response> = Some(&Response::Error(&NO_TABLE));
 const STARTING: KnownError = KnownError::fail("", "starting", "the node is starting");
 
 /// What is special about a store. Most flaws are those of one replica.
@@ -108,6 +110,22 @@ impl Store {
         self.keys.get(&key)?.iter().rfind(is_applied).copied()
     }
 
+    /// Reads miss the last commit to their key, as read committed allows.
+    fn transact(&mut self, key: Key, Transaction { first, others }: Transaction) -> Response {
+        let (mut own, mut done) = (BTreeMap::new(), Vec::new());
+        for (key, written) in [(key, first)].into_iter().chain(others.into_iter().flatten()) {
+            own.extend(written.map(|value| (key, Value::from(value.get()))));
+            let old = || Some(self.keys.get(&key)?.iter().rev().nth(1)?.value);
+            let value = own.get(&key).copied().or_else(old).map_or(Datum::Nil, Datum::Int);
+            let function = Datum::text(if written.is_some() { "w" } else { "r" });
+            done.push(Datum::List(vec![function, Datum::Int(key.into()), value]));
+        }
+        for (key, value) in own {
+            self.keys.entry(key).or_default().push(Entry { at: self.now, index: 0, value });
+        }
+        Response::Answer(Box::new(Datum::List(done)))
+    }
+
     fn respond(&mut self, node: NodeId, Operation { key, action }: Operation) -> Response {
         match (self.flaw, self.ended_at) {
             (Flaw::Fails, Some(_)) if node == self.replica => return Response::Error(&STARTING),
@@ -120,6 +138,7 @@ impl Store {
         }
         let held = self.keys.get(&key).and_then(|entries| entries.last()).map(|entry| entry.value);
         let response = match action {
+            Action::Transact(transaction) => self.transact(key, transaction),
             Action::Cas { expected, .. } if expected != held => Response::Differs(held),
             Action::Write(value) | Action::Cas { new: value, .. } => {
                 self.writes += 1;
@@ -291,7 +310,6 @@ fn a_node_that_does_not_reach_the_last_version_is_named_and_not_accused() {
 
 #[test]
 fn test_data_is_lost_only_if_the_nodes_agree_for_good_that_it_does_not_exist() {
-    const GONE: Option<&Response> = Some(&Response::Error(&NO_TABLE));
     const BUSY: Option<&Response> = Some(&Response::Error(&STARTING));
     const DOWN: Option<&Response> = Some(&Response::Refused);
     let workload = workload("linearizable", FEW_KEYS);
@@ -300,6 +318,8 @@ fn test_data_is_lost_only_if_the_nodes_agree_for_good_that_it_does_not_exist() {
             let found = judged(&workload, Flaw::Denies(responses, Nanos::MAX), seed);
             assert_eq!(found.judgement, Judgement::Broken, "{responses:?}: {}", found.headline);
             assert!(found.violations.iter().all(|lost| lost.anomaly == Anomaly::LostWrite));
+            let text = report::judged(&workload, Seed(seed), 0, Traffic::default(), &found);
+            assert!(text.contains(&found.violations[0].explanation.title), "{text}");
             assert!(found.violations.len() >= 3, "every register that was written is lost");
         }
         for (responses, time, mark) in [
@@ -313,5 +333,21 @@ fn test_data_is_lost_only_if_the_nodes_agree_for_good_that_it_does_not_exist() {
         }
         let late = judged(&workload, Flaw::Denies([GONE; 3], 20 * SECOND), seed);
         assert!(late.violations.is_empty(), "{}", late.headline);
+    }
+}
+
+#[test]
+fn a_vanished_table_is_a_bug_at_an_isolation_level_that_allows_other_anomalies() {
+    let text = format!(
+        "expect = \"promise\"\nnemesis = []\nsystem = {{ name = \"postgresql\", isolation = \"read-committed\" }}\n\
+         clients = {{ object = \"rw-register\", count = 6, ops = {OPS}, time_limit = \"10m\" }}"
+    );
+    let workload = File::parse(Path::new("table.toml"), &text).unwrap().resolve_to_run().unwrap();
+    for seed in SEEDS {
+        let kept = judged(&workload, Flaw::None, seed);
+        assert_eq!((kept.verdict, kept.headline.mark), (Verdict::Invalid, Mark::Holds));
+        let dropped = judged(&workload, Flaw::Denies([GONE; 3], Nanos::MAX), seed);
+        assert_eq!(dropped.judgement, Judgement::Broken, "{}", dropped.headline);
+        assert_eq!(dropped.violations[0].anomaly, Anomaly::LostWrite);
     }
 }
