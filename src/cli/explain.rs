@@ -14,6 +14,7 @@ use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::output::{OutputArgs, write_file};
 use super::workloads::load;
+use crate::compat::release::before_0_2;
 use crate::deployment::{Deployment, is_deployment};
 use crate::promise::weaknesses;
 use crate::protocol::{Configuration, Protocol};
@@ -289,6 +290,7 @@ impl SystemArgs {
 fn named(names: &[String], option: &str) -> Result<Names> {
     if let [count] = names
         && !count.is_empty()
+        && !before_0_2()
         && count.bytes().all(|byte| byte.is_ascii_digit())
     {
         let count = count.parse().ok().filter(|count| (1..=NODES_MAX).contains(count));
@@ -600,8 +602,8 @@ fn of_model(
     // The database's own rule answers for zones and failures; the model has them, too, if it has the same nodes.
     let mut plain = args.clone();
     let (zones, fail) = (take(&mut plain.database.zone), take(&mut plain.figures.fail));
-    let is_asked =
-        plain.about_quorums().is_some() || args.questions.details || args.system.f.is_some();
+    let has_details = args.questions.details || before_0_2();
+    let is_asked = plain.about_quorums().is_some() || has_details || args.system.f.is_some();
     let is_alike = deployment.topology.nodes.iter().map(|node| &node.name).eq(&workload.node_names);
     let names_nodes = |text: &String| {
         let names = text.split_once('=').map_or("", |(_, names)| names);

@@ -216,7 +216,7 @@ pub fn main() -> ExitCode {
 }
 
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
-    compat::output::chosen().map_err(anyhow::Error::msg)?;
+    compat::release::Release::check_asked().map_err(anyhow::Error::msg)?;
     writable::refuse_unwritable(matches)?;
     match command {
         Command::Run(args) => run::run(&args),

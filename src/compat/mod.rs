@@ -6,6 +6,7 @@ pub(crate) mod database;
 pub(crate) mod format;
 pub(crate) mod names;
 pub(crate) mod output;
+pub(crate) mod release;
 pub(crate) mod run;
 pub(crate) mod verdict;
 pub(crate) mod workload;

@@ -3,38 +3,13 @@
 //! An old JSON field stands beside the one that replaced it. Where releases disagree on the value of one field or on the
 //! place of one column, no output suits both, and `QUORATE_COMPAT` chooses the release.
 
-use std::sync::LazyLock;
-
 use serde::ser::Error as _;
 use serde::{Serialize, Serializer};
 use serde_json::{Value as Json, json};
 
+use super::release::{Release, before_0_2};
 use super::{campaign, names};
 use crate::campaign::torture::{CampaignManifest, Tally, UNDECIDED};
-
-const VARIABLE: &str = "QUORATE_COMPAT";
-
-/// A release whose output differs from today's.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Release {
-    /// dff405d: other names of values, and no rows for zones in the CSV of `compare`.
-    First,
-    /// 7e51d23: `zone` is the sixth column in the CSV of `compare`.
-    Second,
-}
-
-static CHOSEN: LazyLock<Result<Option<Release>, String>> =
-    LazyLock::new(|| match &*std::env::var_os(VARIABLE).unwrap_or_default().to_string_lossy() {
-        "" => Ok(None),
-        "dff405d" => Ok(Some(Release::First)),
-        "7e51d23" => Ok(Some(Release::Second)),
-        other => Err(format!("{VARIABLE}: found `{other}`; expected dff405d or 7e51d23")),
-    });
-
-/// The release that the environment asks for, if any. Fails if it names none.
-pub(crate) fn chosen() -> Result<Option<Release>, String> {
-    CHOSEN.clone()
-}
 
 /// Fields of `verdict.json`: the object that has each, its old name, and today's.
 pub(super) const VERDICT_FIELDS: [(&str, &str, &str); 3] = [
@@ -54,6 +29,13 @@ pub(crate) fn in_verdict<S: Serializer>(part: &impl Serialize, to: S) -> Result<
     let mut part = serde_json::to_value(part).map_err(S::Error::custom)?;
     add(&mut part);
     part.serialize(to)
+}
+
+/// Serializes the version of a verdict. Programs for earlier releases were told to stop at a higher one than 1, and every
+/// field of that version still has its name and its meaning.
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+pub(crate) fn verdict_version<S: Serializer>(version: &u32, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_u32(if before_0_2() { 1 } else { *version })
 }
 
 fn copy(object: &mut Json, from: &str, to: &str) {
@@ -101,20 +83,27 @@ pub(crate) fn comparison_columns(columns: &[&'static str]) -> Vec<(&'static str,
     let (Some(stale), Some(zone)) = (place("stale_at_most"), place("zone")) else {
         return headings;
     };
-    if chosen() == Ok(Some(Release::Second)) {
-        let zone = headings.remove(zone);
-        headings.insert(5, zone);
-    } else {
-        let today = headings[stale];
-        headings[stale].0 = "stale_predicted_at_most";
-        headings.insert(zone + 1, today);
+    let today = headings[stale];
+    match Release::asked() {
+        Release::First => {
+            headings.truncate(zone);
+            headings[stale].0 = "stale_predicted_at_most";
+        }
+        Release::Second => {
+            headings.truncate(zone + 1);
+            headings[5..].rotate_right(1);
+        }
+        Release::Third => {
+            headings[stale].0 = "stale_predicted_at_most";
+            headings.insert(zone + 1, today);
+        }
     }
     headings
 }
 
 /// A result as JSON, with the names of values that the chosen release has.
 pub(crate) fn to_json(result: &impl Serialize) -> serde_json::Result<String> {
-    let text = if chosen() == Ok(Some(Release::First)) {
+    let text = if Release::asked() == Release::First {
         let mut result = json!(result);
         rename_values(&mut result, names::old_value);
         serde_json::to_string_pretty(&result)?

@@ -24,7 +24,7 @@ pub(crate) const REPORT_FINGERPRINTS: [[&str; 2]; 2] = [
         "sha256-o1JCG3kA+0QkWp8TDGOCOMYwkkLsw20aRDq8EtHhn1Y=",
         "sha256-2QXtfMqUGYfirjen6Dxy0aldelbSE769p2vlu5/VZLQ=",
     ],
-    // 7e51d23
+    // 7e51d23 and 6f2761d
     [
         "sha256-2IADzcBj2Ex2qoyRsStFhKmlhG0M/kx6S5AVkgxl2l0=",
         "sha256-HzAoDkxyHfcVbELP5sQaxUZMJMd29WgxqmYLGe1eo50=",

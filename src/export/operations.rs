@@ -8,6 +8,7 @@ use quorate_checker::{Datum, Event, Process};
 
 use super::exact::Exact;
 use super::rows::{Row, Rows, VALUES, text};
+use crate::compat::release::before_0_2;
 
 const COLUMNS: [&str; 13] = [
     "process",
@@ -24,6 +25,11 @@ const COLUMNS: [&str; 13] = [
     "return_ns",
     "exact",
 ];
+
+/// Releases before 0.2.0 lack the last column.
+fn column_count() -> usize {
+    COLUMNS.len() - usize::from(before_0_2())
+}
 
 /// Why a history cannot be exported.
 #[derive(Debug, thiserror::Error)]
@@ -57,12 +63,12 @@ impl<W: Write> OperationsTable<W> {
     /// Writes the header.
     pub fn new(file: W) -> Result<Self, TableError> {
         let mut file = csv::Writer::from_writer(file);
-        file.write_record(COLUMNS)?;
+        file.write_record(&COLUMNS[..column_count()])?;
         Ok(Self {
             file,
             rows: Rows::default(),
             written: 0,
-            is_raw: false,
+            is_raw: before_0_2(),
             settled: VecDeque::new(),
         })
     }
@@ -108,7 +114,7 @@ impl<W: Write> OperationsTable<W> {
         if let Some(position) = self.settled.pop_front() {
             exact.add("settled", Datum::Int(position as i64));
         }
-        self.file.write_record([
+        let cells = [
             row.process.to_string(),
             f,
             key,
@@ -122,7 +128,8 @@ impl<W: Write> OperationsTable<W> {
             shown(row.call.time),
             shown(row.return_ns()),
             exact.cell(),
-        ])?;
+        ];
+        self.file.write_record(&cells[..column_count()])?;
         self.written += 1;
         Ok(())
     }

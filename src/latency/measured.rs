@@ -3,8 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::{Latency, table};
+use crate::compat::release::before_0_2;
 use crate::text::{folded, warn_once};
 use crate::time::Nanos;
+
+/// What the spellings of a name have in common. Releases before 0.2.0 tell them apart.
+fn key_of(name: &str) -> String {
+    if before_0_2() { name.to_owned() } else { folded(name) }
+}
 
 /// Measured one-way latencies between nodes or zones.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -58,7 +64,7 @@ impl LatencyMatrix {
 
     /// Folds a name, and remembers how it is written.
     fn fold(&mut self, name: &str) -> String {
-        let key = folded(name);
+        let key = key_of(name);
         let first = self.spellings.entry(key.clone()).or_insert_with(|| name.to_owned());
         if first != name {
             warn_once(&format!("in the table of latencies, `{name}` is taken as `{first}`"));
@@ -80,7 +86,7 @@ impl LatencyMatrix {
 
     /// Whether the table has times for a node or zone, in any letter case.
     pub fn knows(&self, name: &str) -> bool {
-        self.spellings.contains_key(&folded(name))
+        self.spellings.contains_key(&key_of(name))
     }
 
     /// Assigns a zone to each node: its own name if the table lists nodes, otherwise the zones of the table in turn; an
@@ -148,7 +154,7 @@ impl LatencyMatrix {
 
     /// The times of a link, or else those of its reverse.
     fn own(&self, from: &str, to: &str) -> Option<&[Nanos]> {
-        let times = |from: &str, to: &str| self.links.get(&(folded(from), folded(to)));
+        let times = |from: &str, to: &str| self.links.get(&(key_of(from), key_of(to)));
         times(from, to).or_else(|| times(to, from)).map(Vec::as_slice)
     }
 

@@ -4,6 +4,7 @@ use maud::{Markup, PreEscaped, html};
 
 use super::trace::{fit, fit_lines};
 use super::verdict::{Counterexample, VerdictFile};
+use crate::compat::release::before_0_2;
 use crate::escape;
 use crate::judge::Headline;
 
@@ -28,8 +29,10 @@ type Name<'a> = (&'a str, &'a str);
 
 impl TestCase {
     fn new((class, name): Name, seconds: f64, exit_code: Option<u8>, result: &Markup) -> Self {
+        // CI servers keep the history of a test by its class and its name.
+        let class = (!before_0_2()).then(|| format!("quorate.{}", fit(class)));
         let markup = html! {
-            testcase name=(fit(name)) classname={ "quorate." (fit(class)) } time=(format!("{seconds:.3}")) { (result) }
+            testcase name=(fit(name)) classname=[class] time=(format!("{seconds:.3}")) { (result) }
         };
         Self { exit_code, seconds, markup }
     }

@@ -5,7 +5,8 @@ use super::json::{bottleneck, verdict};
 use super::names::{full_name, row_name};
 use crate::campaign::compare::{Benchmark, ClientStats, Point, Row, stale_bound};
 use crate::campaign::statistics::Estimate;
-use crate::compat::output::{Release, chosen, comparison_columns};
+use crate::compat::output::comparison_columns;
+use crate::compat::release::{Release, before_0_2};
 use crate::judge::Judgement;
 use crate::time::Nanos;
 
@@ -99,12 +100,13 @@ const COLUMNS: &[(&str, Field)] = &[
 impl Compared<'_> {
     /// With a confidence interval beside each estimate. `cell` escapes each field.
     pub(crate) fn csv(&self, cell: fn(&str) -> String) -> String {
+        let cell = if before_0_2() { crate::escape::raw_csv_cell } else { cell };
         let names: Vec<&str> = COLUMNS.iter().map(|(name, _)| *name).collect();
         let (headings, names): (Vec<&str>, Vec<&str>) =
             comparison_columns(&names).into_iter().unzip();
         let field_of = |name: &&str| Some(COLUMNS.iter().find(|(other, _)| other == name)?.1);
         let columns: Vec<Field> = names.iter().filter_map(field_of).collect();
-        let has_zones = chosen() != Ok(Some(Release::First));
+        let has_zones = Release::asked() != Release::First;
         let mut out = headings.join(",") + "\n";
         for point in &self.results.points {
             let row = self.row(point);
