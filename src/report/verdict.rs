@@ -35,6 +35,7 @@ const FORMAT: Format =
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct VerdictFile {
+    #[serde(serialize_with = "compat::output::verdict_version")]
     version: u32,
     pub(crate) workload: String,
     seed: Option<Seed>,
