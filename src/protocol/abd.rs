@@ -20,7 +20,7 @@ words! {
 
 settings! { abd, |_n|
     /// The quorum that a write asks for the latest version. With `write-quorum`, linearizability also needs 2W > N.
-    query: Query = Query::ReadQuorum;
+    pub query: Query = Query::ReadQuorum;
 }
 
 /// Whether the first phase of a write waits for a read quorum.

@@ -15,11 +15,14 @@
 //! With consistency levels, the replicas that the level names decide an operation, and the others then store the result
 //! like a plain write: LOCAL_SERIAL is consensus within one data centre.
 
+mod unbatched;
+
 use serde::{Deserialize, Serialize};
 
 use super::Level;
 use super::keys::Keys;
 use super::prelude::*;
+use super::setting;
 
 /// The number of an attempt: higher ones win.
 #[derive(
@@ -110,6 +113,10 @@ pub(super) enum Message {
     Put { key: Key, ballot: Ballot, value: Option<Value> },
     /// The ballot is lower than the `promised` one.
     Reject { key: Key, ballot: Ballot, promised: Ballot },
+    /// A promise without batching, which needs no lineage.
+    PromiseAlone { key: Key, ballot: Ballot, accepted: Ballot, value: Option<Value> },
+    /// Asks to accept a value, likewise.
+    AcceptAlone { key: Key, ballot: Ballot, value: Option<Value> },
 }
 
 /// A request that waits for consensus.
@@ -247,6 +254,8 @@ pub(super) struct CasPaxos {
     highest: Keys<u64>,
     proposers: Vec<Proposer>,
     plain_writes: Vec<PlainWrite>,
+    /// Without batching, these replace the proposers and the plain writes.
+    unbatched: unbatched::Requests,
 }
 
 /// Start another ballot.
@@ -277,12 +286,16 @@ impl Machine for CasPaxos {
             highest: Keys::default(),
             proposers: Vec::new(),
             plain_writes: Vec::new(),
+            unbatched: unbatched::Requests::default(),
         }
     }
 
     fn request(&mut self, request: ClientRequest, cx: &mut Context<'_, Self>) {
         cx.set_timer(cx.timeout(), 0, Timer { kind: EXPIRE, number: request.id.0 });
         match request.request {
+            Request::Write(_) | Request::Read | Request::Cas { .. } if !batches(cx) => {
+                self.start_alone(request, cx);
+            }
             Request::Write(value) if cx.config().own.caspaxos.plain_writes => {
                 self.put(request, value, cx);
             }
@@ -301,6 +314,20 @@ impl Machine for CasPaxos {
             Message::Promise { key, ballot, accepted, value, lineage } => {
                 self.promised(from, (key, ballot), (accepted, value, lineage), cx);
             }
+            Message::AcceptAlone { key, ballot, value } => {
+                let lineage = Lineage::unknown(ballot);
+                let accepting = Acceptor { promised: ballot, accepted: ballot, value, lineage };
+                self.accept(from, key, &accepting, cx);
+            }
+            Message::PromiseAlone { key, ballot, accepted, value } => {
+                self.promised_alone(from, (key, ballot), (accepted, value), cx);
+            }
+            Message::Accepted { key, ballot } if !batches(cx) => {
+                self.accepted_alone(from, (key, ballot), cx);
+            }
+            Message::Reject { key, ballot, promised } if !batches(cx) => {
+                self.outrun_alone((key, ballot), promised, cx);
+            }
             Message::Accepted { key, ballot } => self.accepted(from, (key, ballot), cx),
             Message::Reject { key, ballot, promised } => self.outrun((key, ballot), promised, cx),
             Message::Put { key, ballot, value } => {
@@ -318,6 +345,9 @@ impl Machine for CasPaxos {
     }
 
     fn timer(&mut self, timer: Timer, cx: &mut Context<'_, Self>) {
+        if !batches(cx) {
+            return self.timer_alone(timer, cx);
+        }
         if timer.kind == EXPIRE {
             let id = RequestId(timer.number);
             self.plain_writes.retain(|write| write.request != id);
@@ -346,8 +376,8 @@ impl Machine for CasPaxos {
     fn kind(message: &Message) -> &'static str {
         match message {
             Message::Prepare { .. } => "prepare",
-            Message::Promise { .. } => "promise",
-            Message::Accept { .. } => "accept",
+            Message::Promise { .. } | Message::PromiseAlone { .. } => "promise",
+            Message::Accept { .. } | Message::AcceptAlone { .. } => "accept",
             Message::Accepted { .. } => "accepted",
             Message::Put { .. } => "put",
             Message::Reject { .. } => "reject",
@@ -425,7 +455,11 @@ impl CasPaxos {
             return;
         }
         let Acceptor { accepted, value, lineage, .. } = acceptor.clone();
-        let promise = Message::Promise { key, ballot, accepted, value, lineage };
+        let promise = if batches(cx) {
+            Message::Promise { key, ballot, accepted, value, lineage }
+        } else {
+            Message::PromiseAlone { key, ballot, accepted, value }
+        };
         if cx.config().is(FORGETS_PROMISES) {
             cx.send(from, promise);
             return;
@@ -577,6 +611,10 @@ impl CasPaxos {
     }
 }
 
+fn batches(cx: &Context<'_, CasPaxos>) -> bool {
+    cx.config().own.caspaxos.batching.0
+}
+
 /// False in an exploration or a script, where any timer can fire at any time and any message can be duplicated. Timers
 /// that only hasten or repeat something would multiply its states.
 fn has_times(cx: &Context<'_, CasPaxos>) -> bool {
@@ -605,7 +643,27 @@ fn change(request: Request, value: &mut Option<Value>) -> ClientReply {
 
 settings! { caspaxos, |_n|
     /// Whether writes bypass consensus: W replicas store them with a timestamp of the coordinator's clock.
-    plain_writes: bool = false;
+    pub plain_writes: bool = false;
+    /// Whether one ballot serves all requests that wait at a node. Otherwise each has its own, and they preempt each other. Default: true.
+    batching: Batching = Batching(true);
+}
+
+/// It is only written if it is off, so that stored campaigns without this setting keep the digests of their workloads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Batching(bool);
+
+impl setting::Value for Batching {
+    fn read(&mut self, value: &toml::Value, cluster: &setting::Cluster<'_>) -> Result<(), String> {
+        self.0.read(value, cluster)
+    }
+
+    fn show(&self, names: &[String]) -> Option<String> {
+        self.0.show(names).filter(|_| !self.0)
+    }
+
+    fn valid(&self, cluster: &setting::Cluster<'_>) -> String {
+        self.0.valid(cluster)
+    }
 }
 
 mutants! { MUTANTS:

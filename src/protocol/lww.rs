@@ -16,7 +16,7 @@ words! {
 
 settings! { lww, |_n|
     /// When a read writes back. With `mismatch`, it takes one round trip if the replicas agree.
-    write_back_on: WriteBackOn = WriteBackOn::Always;
+    pub write_back_on: WriteBackOn = WriteBackOn::Always;
 }
 
 /// Whether a read skips its write-back if all answers agree. Every later read must then meet one of those replicas, or

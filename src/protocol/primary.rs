@@ -64,11 +64,11 @@ words! {
 
 settings! { primary, |n|
     /// What a write waits for. Default: the backups of a majority.
-    acks: Acks = Acks::Count(n / 2);
+    pub acks: Acks = Acks::Count(n / 2);
     /// The minimum number of in-sync replicas for a primary to accept writes.
-    min_insync: u16 = 1, at least 1;
+    pub min_insync: u16 = 1, at least 1;
     /// Which nodes may become primary.
-    election: Election = Election::Latest;
+    pub election: Election = Election::Latest;
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]

@@ -148,16 +148,17 @@ impl Setting {
 }
 
 /// Declares the settings that only one protocol has, in a module of this name. Each has a meaning, a type, a default,
-/// which may depend on the number of nodes, and perhaps a smallest number.
+/// which may depend on the number of nodes, and perhaps a smallest number. A new one is private, since programs can
+/// rely on the fields that a release had.
 macro_rules! settings {
     ($module:ident, |$n:ident| $(
         $(#[doc = $about:literal])+
-        $name:ident: $type:ty = $default:expr $(, at least $least:literal)?;
+        $vis:vis $name:ident: $type:ty = $default:expr $(, at least $least:literal)?;
     )+) => {
         /// The settings that only this protocol has.
         #[derive(Debug, Clone, PartialEq, Eq)]
         pub struct Settings {
-            $($(#[doc = $about])+ pub $name: $type,)+
+            $($(#[doc = $about])+ $vis $name: $type,)+
         }
 
         impl Settings {

@@ -351,11 +351,11 @@ fn hint_slot(owner: NodeId, key: Key) -> RecordId {
 
 settings! { sloppy, |n|
     /// The number of replicas of each register; the other nodes are fallback nodes. Default: all nodes.
-    replicas: u16 = n, at least 1;
+    pub replicas: u16 = n, at least 1;
     /// PR, the number of replicas, without fallback nodes, that must answer a read.
-    pr: u16 = 0;
+    pub pr: u16 = 0;
     /// PW, the number of replicas, without fallback nodes, that must acknowledge a write.
-    pw: u16 = 0;
+    pub pw: u16 = 0;
 }
 
 pub(super) type StateMachine = Sloppy;

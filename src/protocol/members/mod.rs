@@ -40,13 +40,13 @@ words! {
 
 settings! { members, |n|
     /// The initial replicas. Default: all nodes.
-    members: NodeSet = NodeSet::first(n);
+    pub members: NodeSet = NodeSet::first(n);
     /// The replicas after the change. Default: the same.
-    new_members: NodeSet = NodeSet::EMPTY;
+    pub new_members: NodeSet = NodeSet::EMPTY;
     /// How the membership changes.
-    change: Change = Change::Joint;
+    pub change: Change = Change::Joint;
     /// The minimum delay of the change after the start of a node.
-    change_after: Nanos = 100 * MILLISECOND;
+    pub change_after: Nanos = 100 * MILLISECOND;
 }
 
 impl Settings {
