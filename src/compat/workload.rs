@@ -1,14 +1,21 @@
 //! Workloads that were written for the defaults and definitions of earlier releases.
 
+use std::path::Path;
+
 use quorate_checker::compat::was_called_lost;
 use quorate_checker::{Anomaly, History};
 
-use crate::promise::{reads_meet_writes, writes_meet_writes};
-use crate::protocol::{Configuration, Contact};
-use crate::workload::Expectation;
+use super::release::before_0_2;
+use crate::promise::{Condition, reads_meet_writes, writes_meet_writes};
+use crate::protocol::{Configuration, Contact, Object};
+use crate::store::RunDir;
+use crate::workload::{Expectation, Workload};
 
 /// The setting that releases before 0.2.0 lack.
 const QUERY: &str = "cluster.query";
+
+/// The first revision of the simulator whose CASPaxos has batching.
+const FIRST_WITH_BATCHING: u32 = 3;
 
 /// Fields that every release writes into a stored workload, and that people hardly ever give together.
 const OF_STORED: [&str; 6] = [
@@ -46,8 +53,37 @@ pub(crate) fn keep_query(
         && config.mutant.is_none()
         && config.contact != Contact::RandomQuorum;
     let needs_it = || expects_violation && reads_meet_writes(config) && !writes_meet_writes(config);
-    let is_earlier = || has("script") || OF_STORED.into_iter().all(&has) || needs_it();
+    let is_earlier =
+        || before_0_2() || has("script") || OF_STORED.into_iter().all(&has) || needs_it();
     (!has(QUERY) && !is_same && is_earlier()).then(|| with_earlier_query(config))?
+}
+
+/// The configuration that a file without `batching` stands for, if that is not the default. The workload of a stored run
+/// has the CASPaxos of the simulator that made the run. Any other has that of the release which is asked for.
+pub(crate) fn keep_ballots(
+    config: &Configuration,
+    has: impl Fn(&str) -> bool,
+    path: &Path,
+) -> Option<Configuration> {
+    let unbatched = config.clone().with("batching", false).ok()?;
+    let run = path.parent().filter(|_| path.ends_with("workload.toml"));
+    let build = run.and_then(|run| RunDir::open(run).ok()?.build().ok());
+    let is_earlier = build.map_or_else(before_0_2, |build| build.simulator < FIRST_WITH_BATCHING);
+    (is_earlier && !has("cluster.batching")).then_some(unbatched)
+}
+
+/// Whether a cluster that already runs gets a gentle rate if the workload has none. Release 7e51d23 only sets one if there
+/// is no workload file.
+pub(crate) fn has_gentle_rate(path: &Path) -> bool {
+    !before_0_2() || path.as_os_str().is_empty()
+}
+
+/// Whether a real run of a campaign ends at its first violation of linearizability, as in releases before 0.2.0.
+pub(crate) fn stops_at_violation(workload: &Workload) -> bool {
+    before_0_2()
+        && workload.clients.registers.object == Object::Register
+        && !workload.expect.is_found()
+        && workload.promise().condition == Condition::Linearizable
 }
 
 /// Whether the text of a stored workload is from a release before 0.2.0.

@@ -35,7 +35,7 @@ pub struct File {
 /// The path and text of a workload file, to locate errors.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Source {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     text: String,
 }
 

@@ -296,6 +296,7 @@ fn cluster(
     });
     let has = |name: &str| file.place(name).is_some();
     let config = compat::workload::keep_query(&config, has, expects_violation).unwrap_or(config);
+    let config = compat::workload::keep_ballots(&config, has, &source.path).unwrap_or(config);
     promise::check(&config).map_err(|Impossible { field, problem }| {
         let name = format!("cluster.{field}");
         let given = file.first([name.as_str(), "cluster.read_quorums"]);
@@ -425,8 +426,10 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         None => Writers::All,
         Some(field) => one_of(source, &field, "clients.writers", Writers::ALL, Writers::name)?,
     };
-    let usual_pace = (is_only_counter || file.place("system.url").is_some())
-        .then(|| Pace::Poisson(interval_of_rate(default::RATE)));
+    let is_gentle =
+        file.place("system.url").is_some() && compat::workload::has_gentle_rate(&source.path);
+    let usual_pace =
+        (is_only_counter || is_gentle).then(|| Pace::Poisson(interval_of_rate(default::RATE)));
     let pace = pace(file)?.or(usual_pace);
     let ops = number("clients.ops", traits.ops, 1_000_000_000)? as u64;
     let time_limit = match (pace, file.place("clients.ops")) {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use super::file::{Field, File, Place, Source};
 use super::{WorkloadError, setup};
+use crate::compat::release::before_0_2;
 use crate::endpoint::TlsFiles;
 use crate::protocol::{Object, list};
 use crate::setup::Setup;
@@ -45,7 +46,8 @@ pub(super) fn choice(
             let given = in_url.iter().find(|(name, _)| *name == what);
             given.map(|(_, value)| value.as_str()).or(reported).map(str::to_owned)
         };
-        let view = setup.view();
+        // Release 7e51d23 has the same default modes for every cluster.
+        let view = setup.view().filter(|_| !before_0_2());
         let read = mode(
             file,
             facts,

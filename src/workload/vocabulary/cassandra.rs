@@ -3,6 +3,7 @@
 use super::behaviour::{Behaviour, Growth, spread};
 use super::table::{DatabaseSetting, Size, System, Value};
 use super::{Assumption, CLOCKS, Cluster, DatabaseSettings, NO_WRITE_BACK, Translation};
+use crate::compat::release::before_0_2;
 use crate::protocol::Level;
 use crate::quorum::{Formula, NodeSet, Zone};
 use crate::topology::{Domain, Replicas, Rules, Spread, Topology};
@@ -201,6 +202,9 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     let cluster = match (read.is_serial(), write.is_serial()) {
         (true, true) => cluster,
         (true, false) => cluster.set("plain_writes", true),
+        _ if repairs_first && before_0_2() => {
+            cluster.set("write_back", true).set("anti_entropy", true)
+        }
         _ if repairs_first => cluster
             .set("write_back", true)
             .mode("write_back_on", "mismatch")

@@ -166,7 +166,10 @@ impl LiveCampaign {
         fs::write(dir.join(WORKLOAD), workload.to_toml()).with_context(in_dir)?;
         let mut file = BufWriter::new(fs::File::create(dir.join(HISTORY)).with_context(in_dir)?);
         // A run goes on after a violation, or a bug that shows early would hide all others.
-        let recorder = Recorder::new(Some(&mut file));
+        let mut recorder = Recorder::new(Some(&mut file));
+        if crate::compat::workload::stops_at_violation(workload) {
+            recorder = recorder.checking();
+        }
         let paths = RunPaths { cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };
         let mut world = match start_live(&paths, WorldKind::Processes, workload, seed) {
             Err(LiveError::Interrupted) => return Ok(None),

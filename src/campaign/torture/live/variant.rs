@@ -9,6 +9,7 @@ use std::ops::RangeInclusive;
 use rand::RngExt as _;
 
 use crate::campaign::torture::swarm::{scale, some};
+use crate::compat::release::before_0_2;
 use crate::generator::Pace;
 use crate::latency::Latency;
 use crate::nemesis::{FaultKind, FaultSchedule, Staleness, Targets};
@@ -180,6 +181,7 @@ fn allows(base: &Workload, kind: &FaultKind) -> bool {
         Some(Staleness::Replayed) => network.duplication > 0.0,
         None => false,
     };
+    let is_implied = is_implied && !before_0_2();
     has(kind) || has_messages(base) && base.config.n > 1 && network.reordering && is_implied
 }
 
