@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use quorate_checker::Anomaly;
 
 use super::compare::{Cell, ClientStats, Comparison, ComparisonPlan, FaultScenario};
+use crate::compat::release::before_0_2;
 use crate::deployment::{self, Answer, Dataset, Deployment, Options, Question, Requirement};
 use crate::judge::Judgement;
 use crate::promise::{Condition, Hazards, Promise, Survived};
@@ -278,7 +279,9 @@ pub fn rank(
         missed.then(nearest(one).cmp(&nearest(other))).then(mean(one).total_cmp(&mean(other)))
     });
     // A guarantee is not given up for a gain that is within the noise.
-    if let Some(fastest) = ranked.first().filter(|first| first.missed.is_empty()).map(mean) {
+    if let Some(fastest) = ranked.first().filter(|first| first.missed.is_empty()).map(mean)
+        && !before_0_2()
+    {
         let is_close =
             |one: &&Ranked| one.missed.is_empty() && mean(one) <= fastest * (1.0 + NEGLIGIBLE);
         let close = ranked.iter().take_while(is_close).count();

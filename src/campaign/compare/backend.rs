@@ -37,6 +37,9 @@ impl Backend {
         service: ServiceTimes,
         cancel: Cancel,
     ) -> Result<Option<Sample>, RunError> {
+        if plan.is_paced {
+            return super::paced::run(plan, trial, cancel);
+        }
         let (workload, load) = plan.load(trial);
         let n = workload.config.n;
         let run = |world: &mut dyn World| {

@@ -9,6 +9,7 @@ mod backend;
 mod condition;
 mod measure;
 mod missed;
+mod paced;
 mod plan;
 mod predict;
 mod real;
@@ -140,6 +141,7 @@ impl From<&ComparisonPlan> for Benchmark {
             rounds: plan.rounds,
             seed: plan.seed,
             length: Length::Operations,
+            is_paced: crate::compat::release::before_0_2(),
             ..Self::new(
                 plan.candidates.iter().zip(&plan.zones).map(row).collect(),
                 plan.backend.clone(),

@@ -90,6 +90,8 @@ pub(crate) struct Benchmark {
     pub(crate) nodes: Option<NodeModel>,
     /// The threads of the clients of a real system; `None` for as many as the rate needs.
     pub(crate) threads: Option<usize>,
+    /// Whether it has the [method of releases before 0.2.0](super::paced).
+    pub(crate) is_paced: bool,
 }
 
 /// One run.
@@ -173,6 +175,7 @@ impl Benchmark {
             service: ServiceTimes::default(),
             nodes: None,
             threads: None,
+            is_paced: false,
         }
     }
 

@@ -108,6 +108,9 @@ impl Rounds<'_, '_> {
                 if points.is_empty() {
                     break;
                 }
+                if plan.is_paced {
+                    super::paced::set_rates(plan, &mut points, self.cancel)?;
+                }
                 let goes_on = self.measure(&mut points, std::mem::take(&mut warms_up));
                 self.results.points.append(&mut points);
                 if !goes_on? {

@@ -217,10 +217,12 @@ impl Compared<'_> {
                 )
             });
         let end = if self.results.is_cut_short { "; ended early" } else { "" };
-        format!(
-            "{rounds}{}; open loop, latencies from the intended start{end}",
-            length.unwrap_or_default()
-        )
+        let timing = if self.plan.is_paced {
+            "latencies from the invocation"
+        } else {
+            "open loop, latencies from the intended start"
+        };
+        format!("{rounds}{}; {timing}{end}", length.unwrap_or_default())
     }
 
     /// The guarantee of a configuration and the checker's verdict, for its points under one condition.
