@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
 
+use super::reach::announce_members;
 use crate::endpoint::TlsFiles;
 use crate::systems::{Existing, HOSTNAME};
 use crate::workload::{File, Overrides};
@@ -70,11 +71,15 @@ impl TlsArgs {
     }
 }
 
-/// Discovers the nodes to test, and warns of the members that are not among them.
-pub(super) fn discover_for_test(existing: &Existing) -> Result<Existing> {
-    let existing = discover(existing, Members::Usual)?;
+/// Discovers the nodes to test, and warns of the members that are not among them. If the test has faults, also names the
+/// nodes that these can reach.
+pub(super) fn discover_for_test(listed: &Existing, has_faults: bool) -> Result<Existing> {
+    let existing = discover(listed, Members::Usual)?;
     for (name, why) in existing.system.setup().discovered.iter().flat_map(|all| &all.left_out) {
         tracing::warn!("the member {name} is not tested: {why}");
+    }
+    if has_faults {
+        announce_members(listed, &existing);
     }
     Ok(existing)
 }

@@ -62,6 +62,7 @@ pub(super) fn prepare(
                 enter_own_mounts().context("power failures need root, and a mount namespace")?;
             }
         }
+        super::reach::announce_own(workload, &[]);
         workload.clients.time_limit = run_time.unwrap_or(workload.clients.time_limit);
     }
     Ok(LiveCampaign { program: this_program(), jobs, is_steered: true, cancel: Cancel::NEVER })

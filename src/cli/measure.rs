@@ -187,7 +187,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     if existing.system.test_data().is_some_and(|data| data.variants().is_empty()) {
         args.choice(&existing)?;
     }
-    let existing = discover_for_test(&existing)?;
+    let existing = discover_for_test(&existing, false)?;
     let choice = args.choice(&existing)?;
     let (from, zones) = args.zones(&existing)?;
     let mut file = workload::File::default();

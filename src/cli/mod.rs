@@ -31,6 +31,7 @@ mod outcome;
 mod output;
 mod progress;
 mod prove;
+mod reach;
 mod reading;
 mod recommend;
 mod regress;

@@ -178,8 +178,8 @@ impl Suite {
 
 /// The workload of a file, after the members of a cluster that already runs have been discovered.
 fn discovered(mut file: File) -> Result<Workload> {
-    if let Some(existing) = &file.resolve_to_run()?.existing {
-        file.set_discovered(discover_for_test(existing)?);
+    if let Workload { existing: Some(existing), nemesis, .. } = file.resolve_to_run()? {
+        file.set_discovered(discover_for_test(&existing, !nemesis.is_empty())?);
     }
     Ok(file.resolve_to_run()?)
 }

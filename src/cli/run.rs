@@ -182,6 +182,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     {
         enter_own_mounts().context("power failures need root, and a mount namespace")?;
     }
+    super::reach::announce_own(&workload, &args.hosts);
     let interrupt = Interrupt::listen()?;
     let mut info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
     let dir = RunDir::create(&args.store, &workload.name, &info)?;

@@ -249,7 +249,7 @@ impl TargetArgs {
             return Ok(Resolved { workload, modelled, seed: file.seed() });
         };
         reject_unsupported(&workload, world_of(world, &workload)?)?;
-        file.set_discovered(discover_for_test(existing)?);
+        file.set_discovered(discover_for_test(existing, !workload.nemesis.is_empty())?);
         Ok(Resolved { workload: file.resolve_to_run()?, modelled, seed: file.seed() })
     }
 }
@@ -272,7 +272,7 @@ pub(super) fn plan(workload: &Workload) -> Result<Exit> {
     };
     let mut text = String::new();
     entry(&mut text, "connect", &format!("to {}", existing.url));
-    let members = if existing.nodes.len() == 1 { ", and test all members" } else { "" };
+    let members = if existing.tests_all_members() { ", and test all members" } else { "" };
     entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
     let home = existing.system.test_data().map_or("", |test_data| test_data.home());
     entry(&mut text, "create", &format!("{home}; remove this at the end, and touch no other data"));
@@ -311,6 +311,8 @@ pub(super) fn plan(workload: &Workload) -> Result<Exit> {
     }
     if workload.nemesis.is_empty() {
         entry(&mut text, "faults", "none");
+    } else {
+        entry(&mut text, "faults reach", &super::reach::planned(existing));
     }
     print(&text)?;
     Ok(Exit::AsExpected)

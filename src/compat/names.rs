@@ -109,6 +109,11 @@ pub(crate) fn value(name: &str) -> &str {
     current(VALUES, name)
 }
 
+/// The name of a system in the variable `SYSTEM` of fault commands. Release 7e51d23 took every MySQL server for Galera.
+pub(crate) fn in_fault_commands(system: &str) -> &str {
+    if system == "mysql" && super::release::before_0_2() { "galera" } else { system }
+}
+
 /// The name that a value had in release dff405d.
 pub(super) fn old_value(name: &str) -> &str {
     VALUES.iter().find(|(_, new)| *new == name).map_or(name, |(old, _)| old)

@@ -6,8 +6,9 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::url::{Dialect, Url};
+use super::url::{Dialect, MEMBERS, Url};
 use super::{Cluster, Modes, Pending, Statements, System};
+use crate::compat::release::before_0_2;
 use crate::endpoint::{Login, TlsFiles};
 use crate::nemesis::{FaultKind, FaultSchedule};
 use crate::protocol::{NodeId, list};
@@ -158,6 +159,14 @@ impl Existing {
             Url::parse(&self.url).map_or_else(|_| Url::plain(self.system), |(url, _)| url);
         url.nodes.clone_from(&self.nodes);
         url
+    }
+
+    /// Whether a test also includes the members that the URL lacks, and so do its faults.
+    pub(crate) fn tests_all_members(&self) -> bool {
+        match self.parsed().option(&[MEMBERS]) {
+            Some(members) => members == "all",
+            None => self.nodes.len() == 1 && !before_0_2(),
+        }
     }
 
     /// Sets an option of its URL.

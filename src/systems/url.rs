@@ -9,6 +9,7 @@ use std::{env, fs};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::{Address, PASSWORD, PASSWORD_FILE, SYSTEMS, System};
+use crate::compat::release::before_0_2;
 use crate::endpoint::{Login, TlsFiles};
 use crate::protocol::{NODE_COUNT_MAX, list};
 use crate::setup::host_and_port;
@@ -247,7 +248,9 @@ impl Url {
     /// Adds what the environment supplies, and returns the login; `None` if there is neither a user nor a password.
     pub(crate) fn complete(&mut self, password: Option<String>) -> Result<Option<Login>, String> {
         let mut password = password.map_or_else(secret, |password| Ok(Some(password)))?;
-        for (variable, what) in self.dialect.variables {
+        // Releases before 0.2.0 ignore these, so a job may have set them for another database.
+        let variables = if before_0_2() { &[] } else { self.dialect.variables };
+        for (variable, what) in variables {
             let Some(value) = env::var(variable).ok().filter(|value| !value.is_empty()) else {
                 continue;
             };

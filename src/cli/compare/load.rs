@@ -24,7 +24,7 @@ const REAL_KEYS: [u32; 2] = [10, 1000];
 const TOPICS: u32 = 3;
 const TOPICS_MOST: u32 = 64;
 
-#[derive(Debug, Clone, Default, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Args)]
 pub(super) struct LoadArgs {
     /// Operations per second: one rate, a list such as 100,1k, or a sweep such as 100..20k (default: 100 on a cluster
     /// that already runs, 200 with --system, 500 or less if simulated).
@@ -118,6 +118,11 @@ impl LoadArgs {
     /// The usual load, from the nodes of a zone.
     pub(super) fn in_zone(clients_in: Option<String>) -> Self {
         Self { clients_in, ..Self::default() }
+    }
+
+    /// Whether `--ops` is the only one of these options, if any.
+    pub(super) fn has_only_ops(&self) -> bool {
+        *self == Self { ops: self.ops, percentile: self.percentile, ..Self::default() }
     }
 
     pub(super) fn overrides(&self) -> Overrides {

@@ -24,9 +24,11 @@ use super::output::OutputArgs;
 use super::requirements::share;
 use super::run::this_program;
 use super::workloads::load;
-use super::{Exit, find_named};
-use crate::campaign::compare::{Backend, Benchmark, NodeModel, Scenario};
+use super::{Exit, find_named, print, reach};
+use crate::campaign::compare::{Backend, Benchmark, Length, NodeModel, Scenario};
+use crate::compat::release::before_0_2;
 use crate::leftovers::TempDir;
+use crate::report::entry;
 use crate::rng::Seed;
 use crate::time::{MILLISECOND, Nanos, parse_duration};
 use crate::workload::File;
@@ -206,12 +208,16 @@ impl CompareArgs {
             self.refuse_options_of_systems()?;
             let rows = self.simulated_rows(file, measured.as_ref(), nodes)?;
             let backend = if self.world == World::Sim { Backend::Simulated } else { processes };
-            Benchmark { service: self.service(nodes), ..Benchmark::new(rows, backend) }
+            let (service, is_paced) = (self.service(nodes), self.is_paced());
+            Benchmark { service, is_paced, ..Benchmark::new(rows, backend) }
         };
         if let Some((system, _)) = &model {
             plan.rows.iter().try_for_each(|row| calibration::check(system, row))?;
         }
         self.load.set_up(&mut plan)?;
+        if plan.is_paced {
+            (plan.length, plan.service) = (Length::Operations, ServiceTimes::default());
+        }
         let is_long = plan.is_real() || plan.rates.are_several();
         plan.scenarios = self.scenarios(&plan, is_long)?;
         (plan.rounds, plan.seed) = (self.rounds.unwrap_or(ROUNDS[usize::from(is_long)]), self.seed);
@@ -221,6 +227,15 @@ impl CompareArgs {
             plan.probes.clear();
         }
         Ok(plan)
+    }
+
+    /// Whether the method of a release before 0.2.0 is asked for, and no option that only today's method has.
+    fn is_paced(&self) -> bool {
+        before_0_2()
+            && self.load.has_only_ops()
+            && self.service_time.is_none()
+            && self.node_model.is_none()
+            && !self.conditions.contains(&Scenario::NodeDown)
     }
 
     fn refuse_options_of_systems(&self) -> Result<()> {
@@ -247,7 +262,8 @@ impl CompareArgs {
     fn scenarios(&self, plan: &Benchmark, is_long: bool) -> Result<Vec<Scenario>> {
         let sizes = || plan.rows.iter().map(|row| row.workload.config.n);
         // The members of a cluster are only known once it is discovered.
-        let has_links = sizes().any(|n| n > 1) || self.dry_run && self.connect.is_some();
+        let is_existing = plan.rows.iter().any(|row| row.workload.existing.is_some());
+        let has_links = sizes().any(|n| n > 1) || self.dry_run && is_existing;
         if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
             bail!(
                 "a single node has no links to break; expected --conditions healthy, or more nodes"
@@ -263,5 +279,15 @@ impl CompareArgs {
 
 pub(super) fn compare(args: &CompareArgs) -> Result<Exit> {
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
-    session::run(args, &args.plan(scratch.path())?)
+    let plan = args.plan(scratch.path())?;
+    let exit = session::run(args, &plan)?;
+    if args.dry_run
+        && args.has_faults()
+        && let Some(existing) = plan.rows.first().and_then(|row| row.workload.existing.as_ref())
+    {
+        let mut text = String::new();
+        entry(&mut text, "faults reach", &reach::planned(existing));
+        print(&text)?;
+    }
+    Ok(exit)
 }

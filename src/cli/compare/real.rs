@@ -177,7 +177,7 @@ impl CompareArgs {
         let plain = match &plain.existing {
             Some(_) if self.dry_run => return Ok(rows),
             Some(existing) => {
-                file.set_discovered(discover_for_test(existing)?);
+                file.set_discovered(discover_for_test(existing, self.has_faults())?);
                 file.resolve_to_run()?
             }
             None => plain,
@@ -198,6 +198,11 @@ impl CompareArgs {
             );
         }
         Ok(rows)
+    }
+
+    /// Whether a real system gets faults, which it only does if they are asked for.
+    pub(super) fn has_faults(&self) -> bool {
+        self.conditions.iter().any(|one| *one != Scenario::Healthy)
     }
 
     /// Fails if the cluster cannot run here, or cannot be brought into the conditions.

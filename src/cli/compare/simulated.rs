@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 
 use super::{CompareArgs, World};
 use crate::campaign::compare::{NodeModel, Row};
@@ -10,6 +10,7 @@ use crate::cli::database::{DatabaseArgs, Modelled, Vocabulary};
 use crate::cli::latencies::apply;
 use crate::cli::number::number;
 use crate::cli::worlds::reject_unsupported;
+use crate::compat::release::before_0_2;
 use crate::latency::LatencyMatrix;
 use crate::promise::Hazards;
 use crate::protocol::{Protocol, Setting};
@@ -24,6 +25,22 @@ const USUAL_TIMEOUT: Nanos = 100 * MILLISECOND;
 const TIMEOUT: u64 = 100;
 /// Effectively unlimited, since runs end after a number of operations.
 const TIME_LIMIT: Nanos = 24 * 3600 * SECOND;
+
+/// The operations of a run with the method of releases before 0.2.0, whatever the workload says.
+const PACED_OPS: i64 = 1000;
+
+/// The simulated clusters of a database.
+struct Databases {
+    rows: Vec<(Workload, Modelled)>,
+    /// What these leave out.
+    notes: Vec<String>,
+}
+
+impl Databases {
+    fn differ_in_size(&self) -> bool {
+        self.rows.iter().any(|(workload, _)| workload.config.n != self.rows[0].0.config.n)
+    }
+}
 
 /// The quorum sizes given by `--r` or `--w`.
 #[derive(Debug, Clone)]
@@ -74,17 +91,17 @@ impl CompareArgs {
             );
         }
         let mut all = Vec::new();
-        if has_protocols || !has_database {
-            all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
-        }
         if has_database {
-            let sizes = if has_protocols { &[][..] } else { &self.n };
-            all.extend(
-                self.databases(&base, sizes)?
-                    .into_iter()
-                    .map(|(workload, model)| (workload, Some(model))),
-            );
+            let (databases, adds_protocols) = self.databases_and_sizes(&base, has_protocols)?;
+            if adds_protocols {
+                all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
+            }
+            for note in &databases.notes {
+                tracing::warn!("{note}");
+            }
+            all.extend(databases.rows.into_iter().map(|(workload, model)| (workload, Some(model))));
         } else {
+            all.extend(self.grid(&base)?.into_iter().map(|workload| (workload, None)));
             self.database
                 .with_factors(self.factors.as_ref())
                 .iter()
@@ -103,13 +120,41 @@ impl CompareArgs {
             let size = choice.as_ref().map(DatabaseSettings::size);
             let assumptions =
                 choice.map(|choice| choice.assumptions(Hazards::default())).unwrap_or_default();
-            self.load.finish(&base, Row { size, assumptions, ..Row::new(workload, zones) })
+            let row = Row { size, assumptions, ..Row::new(workload, zones) };
+            if self.is_paced() { Ok(row) } else { self.load.finish(&base, row) }
         };
         all.into_iter().map(row).collect()
     }
 
+    fn overrides(&self) -> Overrides {
+        let overrides = self.load.overrides();
+        Overrides { ops: overrides.ops.or(self.is_paced().then_some(PACED_OPS)), ..overrides }
+    }
+
+    /// The clusters of the database, and whether rows of a protocol stand beside them. `--n` applies to these rows if
+    /// there are any. Releases before 0.2.0 always have them, so they also take the sizes that the database cannot use.
+    fn databases_and_sizes(&self, base: &File, has_protocols: bool) -> Result<(Databases, bool)> {
+        if has_protocols || before_0_2() && self.like.is_some() {
+            return Ok((self.databases(base, &[])?, true));
+        }
+        match self.databases(base, &self.n) {
+            Ok(databases) if self.n.len() < 2 || databases.differ_in_size() => {
+                return Ok((databases, false));
+            }
+            Err(error) if self.n.is_empty() || self.factors.is_none() => return Err(error),
+            _ => {}
+        }
+        let mut databases = self.databases(base, &[])?;
+        databases.notes.push(
+            "--n varies a protocol besides the database, whose simulated cluster has the replicas of one key. A list \
+             in --rf varies the database"
+                .to_owned(),
+        );
+        Ok((databases, true))
+    }
+
     /// Every requested combination of the settings of a database, with each of these numbers of nodes.
-    fn databases(&self, base: &File, sizes: &[i64]) -> Result<Vec<(Workload, Modelled)>> {
+    fn databases(&self, base: &File, sizes: &[i64]) -> Result<Databases> {
         let like = self.like.as_deref();
         let counts: Vec<Vec<String>> = if sizes.is_empty() {
             vec![Vec::new()]
@@ -132,10 +177,9 @@ impl CompareArgs {
                     let mut file = base.clone();
                     let (modelled, new) = settings.model(like, counts.clone(), &mut file)?;
                     let name = like.unwrap_or(&modelled.0.system).to_ascii_lowercase();
-                    let workload = Workload { name, ..resolve(file, self.load.overrides())? };
+                    let workload = Workload { name, ..resolve(file, self.overrides())? };
                     for note in new {
                         if !notes.contains(&note) {
-                            tracing::warn!("{note}");
                             notes.push(note);
                         }
                     }
@@ -148,13 +192,7 @@ impl CompareArgs {
                 }
             }
         }
-        if sizes.len() > 1 && all.iter().all(|(workload, _)| workload.config.n == all[0].0.config.n)
-        {
-            bail!(
-                "--n: the simulator runs the replicas of one key, whatever the number of nodes; expected a list in --rf"
-            );
-        }
-        Ok(all)
+        Ok(Databases { rows: all, notes })
     }
 
     /// Every requested combination of protocol, N, R and W, without duplicates.
@@ -173,8 +211,7 @@ impl CompareArgs {
         let mut grid: Vec<Workload> = Vec::new();
         for protocol in &protocols {
             for n in &ns {
-                let overrides =
-                    Overrides { n: *n, protocol: protocol.clone(), ..self.load.overrides() };
+                let overrides = Overrides { n: *n, protocol: protocol.clone(), ..self.overrides() };
                 for workload in self.sizes(base, &overrides, some_are_counted)? {
                     if grid.iter().all(|other| other.config != workload.config) {
                         grid.push(workload);

@@ -5,6 +5,7 @@ use std::str::FromStr;
 use anyhow::{Result, bail};
 
 use super::DatabaseArgs;
+use crate::compat::release::before_0_2;
 use crate::systems;
 use crate::workload::{Replication, System};
 
@@ -63,10 +64,12 @@ impl Vocabulary {
     fn expand(self, name: &str, text: &str) -> (Vec<String>, bool) {
         let known = self.values(name);
         // Where a value is spelled `all`, as Kafka's is, that word keeps its meaning. So does Cassandra's `ALL`.
-        let is_every = text.eq_ignore_ascii_case("every")
-            || text == "all" && !known.iter().any(|value| value == "all")
+        let is_no_value = text == "all" && !known.iter().any(|value| value == "all")
             || text.eq_ignore_ascii_case("all")
                 && !known.iter().any(|value| value.eq_ignore_ascii_case("all"));
+        // Releases before 0.2.0 have no lists, and take it for all replicas.
+        let is_level = before_0_2() && matches!(self, Self::Simulated(..));
+        let is_every = text.eq_ignore_ascii_case("every") || is_no_value && !is_level;
         if is_every && !known.is_empty() {
             // Kafka's `-1` is another name for `all`.
             return (known.into_iter().filter(|value| value != "-1").collect(), true);

@@ -7,7 +7,7 @@ use super::CLIENTS;
 use super::describe::{Keyspace, is_scylla, keeps_snapshots};
 use super::error::{ServerError, UNAUTHORIZED};
 use super::level::Level;
-use super::replicas::Replicas;
+use super::replicas::{Replicas, has_simple_strategy};
 use super::session::Session;
 use crate::protocol::NodeId;
 use crate::systems::Cluster;
@@ -34,12 +34,21 @@ fn keyspace_statement(replicas: &Replicas) -> String {
     )
 }
 
+fn simple_keyspace_statement(replicas: &Replicas) -> String {
+    format!(
+        "CREATE KEYSPACE IF NOT EXISTS {NAME} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {}}}",
+        replicas.total()
+    )
+}
+
 /// Creates the table of registers unless it exists, and waits until the nodes can use it.
 pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
     let (setup, deadline) = (cluster.setup(), Instant::now() + AGREEMENT);
     let replicas = Replicas::of(setup, cluster.nodes.len());
     replicas.check_levels(cluster.modes).map_err(io::Error::other)?;
-    let (mut session, keyspace) = (open(cluster, node).await?, keyspace_statement(&replicas));
+    let statement =
+        if has_simple_strategy(setup) { simple_keyspace_statement } else { keyspace_statement };
+    let (mut session, keyspace) = (open(cluster, node).await?, statement(&replicas));
     // Many versions of ScyllaDB have no lightweight transactions with tablets. Older ones lack the option, and a
     // cluster may enforce tablets.
     let option = if is_scylla(setup) { " AND tablets = {'enabled': false}" } else { "" };
@@ -100,7 +109,12 @@ async fn wait_for_table(cluster: &Cluster, deadline: Instant) -> io::Result<()> 
 
 /// How a node says that the keyspace is replicated. Fails unless that is what was asked for.
 pub(super) async fn replication(cluster: &Cluster, node: NodeId) -> io::Result<String> {
-    let asked = Replicas::of(cluster.setup(), cluster.nodes.len()).to_string();
+    let replicas = Replicas::of(cluster.setup(), cluster.nodes.len());
+    let (strategy, asked) = if has_simple_strategy(cluster.setup()) {
+        ("SimpleStrategy", replicas.total().to_string())
+    } else {
+        ("NetworkTopologyStrategy", replicas.to_string())
+    };
     let keyspace = find(cluster, node).await?;
     let found = keyspace
         .filter(|keyspace| keyspace.durable_writes)
@@ -114,7 +128,7 @@ pub(super) async fn replication(cluster: &Cluster, node: NodeId) -> io::Result<S
     } else {
         ""
     };
-    Ok(format!("NetworkTopologyStrategy with {asked}{snapshot}"))
+    Ok(format!("{strategy} with {asked}{snapshot}"))
 }
 
 pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> io::Result<()> {

@@ -5,6 +5,7 @@ use std::fmt;
 
 use super::describe::is_scylla;
 use super::level::Level;
+use crate::compat::release::before_0_2;
 use crate::protocol::list;
 use crate::setup::Setup;
 use crate::systems::Modes;
@@ -53,6 +54,9 @@ impl Replicas {
     pub(super) fn of(setup: &Setup, tested: usize) -> Self {
         let nodes = Self::nodes(setup, tested);
         match &setup.replicas[..] {
+            [] if has_simple_strategy(setup) => {
+                Self::counted(setup.nodes.iter().map(|node| &node.region))
+            }
             [] if setup.view().is_some() => nodes.usual(),
             [] => nodes,
             [(centre, count)] if centre.is_empty() => nodes.each(|_| usize::from(*count)),
@@ -85,6 +89,12 @@ impl fmt::Display for Replicas {
             self.0.iter().map(|(centre, count)| format!("{centre}={count}")).collect();
         f.write_str(&counts.join(","))
     }
+}
+
+/// Whether the keyspace is that of release 7e51d23, with `SimpleStrategy` and as many replicas as nodes are tested. Its
+/// local levels wait for a majority of all replicas, so it guarantees at least what a replica on each tested node does.
+pub(super) fn has_simple_strategy(setup: &Setup) -> bool {
+    before_0_2() && setup.replicas.is_empty() && setup.view().is_some()
 }
 
 /// Whether the replicas of the registers are in several data centres.

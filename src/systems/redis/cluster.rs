@@ -194,6 +194,8 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
     CommandOptions {
         greeting: (cluster.modes.read == ANY).then_some("READONLY"),
         reads_like_writes: false,
+        // No release with strings could connect to a cluster that already runs.
+        has_strings: false,
         replicas: usize::from(cluster.modes.write == WAIT_ONE),
         value_size: cluster.setup().value_size,
         errors: FACTS.errors,

@@ -4,6 +4,7 @@
 use std::io::{self, ErrorKind};
 
 use super::shards::{self, peer};
+use super::strings;
 use super::watchers::{self, MASTER};
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::endpoint::Endpoint;
@@ -110,6 +111,9 @@ pub(super) async fn describe(to: Endpoint, name: String) -> io::Result<View> {
     } else {
         replication(&hello, &info, own, &mut view);
         stand_ins(&mut server, &mut view).await?;
+        if strings::are_needed(&mut server).await.map_err(io::Error::other)? {
+            view.settings.insert(strings::SETTING.0.to_owned(), strings::SETTING.1.to_owned());
+        }
     }
     settings(&mut server, &info, &mut view).await?;
     Ok(view)

@@ -4,11 +4,11 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use super::describe::{APPEND_ONLY, CLUSTER, CONNECTED, READ_ONLY, describe};
-use super::keys::{self, explained};
+use super::keys;
 use super::merge::{self, count};
 use super::server::{ANY, ASYNC, CommandOptions, SERVER, WAIT_MAJORITY, WAIT_ONE, look, rehearsal};
 use super::watchers::MASTER;
-use super::{Redis, RedisCluster, cluster, sentinel, shards};
+use super::{Redis, RedisCluster, cluster, sentinel, shards, strings};
 use crate::endpoint::Endpoint;
 use crate::promise::{Condition, Promise};
 use crate::protocol::NodeId;
@@ -66,6 +66,9 @@ impl TestData for Redis {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        if strings::are_used(cluster.setup()) {
+            return Box::pin(strings::exist(server(cluster, node)));
+        }
         Box::pin(keys::exist(server(cluster, node)))
     }
 
@@ -74,6 +77,9 @@ impl TestData for Redis {
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        if strings::are_used(cluster.setup()) {
+            return Box::pin(strings::remove(server(cluster, node)));
+        }
         Box::pin(keys::remove(server(cluster, node)))
     }
 }
@@ -109,7 +115,7 @@ impl TestData for RedisCluster {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        Redis.exists(cluster, node)
+        Box::pin(keys::exist(server(cluster, node)))
     }
 
     fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
@@ -147,6 +153,7 @@ impl TestData for RedisCluster {
 /// Checks that a server accepts the commands of clients. It checks their rights before it redirects them.
 async fn rehearse(server: Endpoint, options: CommandOptions) -> Result<(), String> {
     let mut server = look(server).await?;
+    let explained = if options.has_strings { strings::explained } else { keys::explained };
     for command in rehearsal(options) {
         match server.call(&command).await {
             Err(error) if error.code() != "MOVED" => return Err(explained(&error)),

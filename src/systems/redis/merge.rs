@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::describe::{
     APPEND_ONLY, CLUSTER, CONNECTED, EVICTION, MIN_REPLICAS, READ_ONLY, SENTINELS, SYNC,
 };
+use super::strings;
 use super::watchers::QUORUM;
 use crate::protocol::NODE_COUNT_MAX;
 use crate::setup::{Discovered, Peer, Stored, View};
@@ -184,6 +185,7 @@ fn settings(views: &[(String, View)]) -> BTreeMap<String, String> {
         (CONNECTED, values(CONNECTED).next()),
         (SENTINELS, values(SENTINELS).max_by_key(number).filter(|_| quorum.is_none())),
         (QUORUM, quorum),
+        (strings::SETTING.0, values(strings::SETTING.0).next()),
     ]
     .into_iter()
     .filter_map(|(name, value)| Some((name.to_owned(), value?.clone())))

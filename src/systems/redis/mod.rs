@@ -8,6 +8,7 @@ mod merge;
 mod sentinel;
 mod server;
 mod shards;
+mod strings;
 mod watchers;
 mod wire;
 

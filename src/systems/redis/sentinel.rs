@@ -158,6 +158,7 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
     CommandOptions {
         greeting: None,
         reads_like_writes: cluster.modes.read != ANY,
+        has_strings: super::strings::are_used(cluster.setup()),
         replicas: existing::awaited(cluster.modes, cluster.setup(), cluster.nodes.len()),
         value_size: cluster.setup().value_size,
         errors: FACTS.errors,

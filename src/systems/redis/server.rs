@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::keys::hash_of;
+use super::strings;
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::client::{Action, KnownError, Operation, Response};
 use crate::endpoint::Endpoint;
@@ -53,6 +54,14 @@ const COMPARE_AND_SET: &str = "#!lua
 local found = redis.call('HGET', KEYS[1], ARGV[1])
 if (found or '') == ARGV[2] then
   redis.call('HSET', KEYS[1], ARGV[1], ARGV[3])
+  return {1, false}
+end
+return {0, found}";
+const GET_STRING: &str = "#!lua\nreturn redis.call('GET', KEYS[1])";
+const COMPARE_AND_SET_STRING: &str = "#!lua
+local found = redis.call('GET', KEYS[1])
+if (found or '') == ARGV[1] then
+  redis.call('SET', KEYS[1], ARGV[2])
   return {1, false}
 end
 return {0, found}";
@@ -173,6 +182,8 @@ pub(super) struct CommandOptions {
     pub(super) greeting: Option<&'static str>,
     /// Whether reads use a script that might write, so that replicas refuse them.
     pub(super) reads_like_writes: bool,
+    /// Whether registers are [strings], and not fields of hashes.
+    pub(super) has_strings: bool,
     /// How many replicas must have a write before it counts as done.
     pub(super) replicas: usize,
     /// The size of written values; 0 for bare numbers.
@@ -230,17 +241,23 @@ pub(super) fn rehearsal(options: CommandOptions) -> Vec<Command> {
     all
 }
 
-/// Adds the hash and the field of a register.
-fn of(command: Command, register: Key) -> Command {
-    command.arg(hash_of(register)).arg(register)
+/// Adds the key of a register, or its hash and its field.
+fn of(command: Command, options: CommandOptions, register: Key) -> Command {
+    if options.has_strings {
+        command.arg(strings::key_of(register))
+    } else {
+        command.arg(hash_of(register)).arg(register)
+    }
 }
 
 fn read(options: CommandOptions, register: Key) -> Command {
-    of(if options.reads_like_writes { script(GET) } else { command("HGET") }, register)
+    let (text, verb) = if options.has_strings { (GET_STRING, "GET") } else { (GET, "HGET") };
+    of(if options.reads_like_writes { script(text) } else { command(verb) }, options, register)
 }
 
 fn write(options: CommandOptions, register: Key, value: Value) -> Command {
-    of(command("HSET"), register).arg(padded(value, options.value_size))
+    let verb = if options.has_strings { "SET" } else { "HSET" };
+    of(command(verb), options, register).arg(padded(value, options.value_size))
 }
 
 async fn ask(
@@ -256,7 +273,8 @@ async fn ask(
         }
         Action::Cas { expected, new } => {
             let expected = expected.map(|value| value.to_string()).unwrap_or_default();
-            let compare = of(script(COMPARE_AND_SET), key).arg(expected).arg(new);
+            let text = if options.has_strings { COMPARE_AND_SET_STRING } else { COMPARE_AND_SET };
+            let compare = of(script(text), options, key).arg(expected).arg(new);
             let Reply::Array(pair) = connection.call(&compare).await? else {
                 return Ok(Response::Error(&KnownError::UNKNOWN));
             };
@@ -323,6 +341,7 @@ mod tests {
         let options = CommandOptions {
             greeting: None,
             reads_like_writes: false,
+            has_strings: false,
             replicas: 1,
             value_size: 0,
             errors,

@@ -31,6 +31,7 @@ use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
 use super::{LiveError, LiveSettings, RunPaths};
 use crate::client::{Action, Client as _, Operation, Request, Response};
+use crate::compat::names;
 use crate::endpoint::TlsFiles;
 use crate::nemesis::Link;
 use crate::process::Process;
@@ -425,7 +426,7 @@ fn variables(
         [(name, member.name.clone()), (ip, member.address().to_string())]
     };
     let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
-    variables.push(("SYSTEM", choice.system.facts().name.to_owned()));
+    variables.push(("SYSTEM", names::in_fault_commands(choice.system.facts().name).to_owned()));
     variables.push(("UNITS", usual_units(choice.system)));
     variables.extend(peer.into_iter().flat_map(|peer| of(peer, ["PEER", "PEER_IP"])));
     if let Some(ip) = peer.and_then(|peer| cluster.node(peer).access.ipv6) {

@@ -108,8 +108,8 @@ impl Search<'_> {
         let (mut url, listed) = (self.existing.parsed(), self.listed().len());
         let is_extended = match (members, url.option(&[MEMBERS])) {
             (Members::Listed, _) | (_, Some("listed")) => false,
-            (Members::Answering, _) | (_, Some(_)) => true,
-            (_, None) => listed == 1,
+            (Members::Answering, _) => true,
+            (Members::Usual, _) => self.existing.tests_all_members(),
         };
         let (mut merged, places) = self.merge();
         self.name(&mut merged, &places, !is_extended);
