@@ -12,8 +12,12 @@ mod conditions;
 mod data_centres;
 mod deployments;
 #[cfg(unix)]
+mod earlier_behaviour;
+#[cfg(unix)]
 mod examples;
 mod explain;
+#[cfg(unix)]
+mod fake_redis;
 #[cfg(unix)]
 #[path = "../common/five_nights.rs"]
 mod five_nights;
@@ -38,6 +42,8 @@ mod options;
 #[cfg(feature = "parquet")]
 mod parquet;
 mod proofs;
+#[cfg(unix)]
+mod reach;
 #[cfg(unix)]
 mod recipes;
 mod regressions;

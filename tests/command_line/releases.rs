@@ -8,13 +8,23 @@ use std::process::Command;
 use serde_json::json;
 
 use super::shell::read_json;
-use super::{Shell, project};
+use super::{Called, Shell, project};
 
 const ABD: &str = "workloads/first-steps/majority-abd.toml";
 const RELEASES: [&str; 3] = ["dff405d", "7e51d23", "6f2761d"];
 
+impl Shell {
+    /// Runs the program with `QUORATE_COMPAT` set to a release, or empty.
+    pub(super) fn quorate_as(&self, release: &str, arguments: &str) -> Called {
+        let output = self.command(arguments).env("QUORATE_COMPAT", release).output().unwrap();
+        let [out, err] =
+            [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+        Called { code: output.status.code(), out, err }
+    }
+}
+
 /// A directory with a copy of all files of a release.
-fn of_release(release: &str) -> Shell {
+pub(super) fn of_release(release: &str) -> Shell {
     let shell = Shell::new();
     let source = project(&format!("tests/compat/{release}/."));
     assert!(
@@ -248,7 +258,10 @@ fn the_csv_of_a_comparison_has_the_columns_of_each_release() {
     let today = header("");
     assert!(today.starts_with(&stored("dff405d")), "{today}");
     assert!(stored("7e51d23").split(',').all(|name| today.split(',').any(|other| other == name)));
-    assert!(header("7e51d23").starts_with(&stored("7e51d23")));
+    assert!(today.starts_with(&stored("6f2761d")), "{today}");
+    for release in ["dff405d", "7e51d23"] {
+        assert_eq!(header(release), stored(release));
+    }
 }
 
 #[test]

@@ -1,0 +1,106 @@
+//! What a test does to a cluster that already runs: which nodes its faults can reach, and which rights it needs.
+
+use std::fs::{self, File};
+
+use super::Shell;
+use super::fake_redis::FakeRedis;
+
+const CLIENTS: &str =
+    "[clients]\nmix = { read = 1, write = 1 }\ntimeout = \"20s\"\nfinal_reads = false\n";
+
+/// Each command saves what the program has said so far. Then it fails, which ends the run at its first fault.
+const FAULTS: &str = r#"
+kill = "cp -n said.txt before.txt; false"
+start = "true"
+
+[[nemesis]]
+fault = "crash"
+interval = "10ms"
+"#;
+
+/// The line that names the nodes, as far as it was printed before the first fault.
+fn announced(command: &str, url: &str, compat: &str) -> String {
+    let shell = Shell::new();
+    shell.write("w.toml", format!("{CLIENTS}[system]\nurl = \"{url}\"\nread = \"any\"{FAULTS}"));
+    let said = File::create(shell.path("said.txt")).unwrap();
+    let mut command = shell.command(command);
+    command.env("QUORATE_COMPAT", compat).stderr(said).output().unwrap();
+    let before = fs::read_to_string(shell.path("before.txt")).unwrap_or_else(|_| {
+        panic!("no fault began: {}", fs::read_to_string(shell.path("said.txt")).unwrap())
+    });
+    let line = before.lines().find(|line| line.contains("faults can reach"));
+    line.unwrap_or_else(|| panic!("{command:?} said only: {before}")).to_owned()
+}
+
+#[test]
+fn every_command_names_the_nodes_that_faults_can_reach_before_the_first_one() {
+    for command in [
+        "run w.toml --quiet",
+        "torture w.toml --runs 1 --json",
+        "compare w.toml --conditions node-down",
+    ] {
+        let cluster = FakeRedis::start(3, &[]);
+        let line = announced(command, &format!("redis://{}", cluster.address(0)), "");
+        for node in 0..3 {
+            let address = cluster.address(node);
+            let is_marked = line.contains(&format!("{address} (discovered)"));
+            assert!(line.contains(&address) && is_marked == (node > 0), "{command}: {line}");
+        }
+    }
+}
+
+#[test]
+fn faults_only_reach_discovered_members_if_the_url_or_the_release_says_so() {
+    for (listed, option, compat, reached) in [
+        (1, "", "6f2761d", 3),
+        (1, "", "7e51d23", 1),
+        (1, "?members=listed", "", 1),
+        (1, "?members=all", "7e51d23", 3),
+        (2, "", "", 2),
+        (2, "?members=all", "", 3),
+    ] {
+        let cluster = FakeRedis::start(3, &[]);
+        let nodes: Vec<String> = (0..listed).map(|node| cluster.address(node)).collect();
+        let url = format!("redis://{}{option}", nodes.join(","));
+        let line = announced("run w.toml", &url, compat);
+        for node in 0..3 {
+            assert_eq!(line.contains(&cluster.address(node)), node < reached, "{url}: {line}");
+        }
+
+        let shell = Shell::new();
+        shell.write("w.toml", format!("[system]\nurl = \"{url}\"{FAULTS}"));
+        for command in ["run w.toml", "torture w.toml", "compare w.toml --conditions node-down"] {
+            let plan = shell.quorate_as(compat, &format!("{command} --dry-run")).ends(0).out;
+            let plan = plan.split_whitespace().collect::<Vec<_>>().join(" ");
+            let (_, reach) = plan.split_once("faults reach").expect(&plan);
+            assert!(nodes.iter().all(|node| reach.contains(node)), "{plan}");
+            assert_eq!(reach.contains("every other member"), reached > listed, "{plan}");
+        }
+    }
+}
+
+#[test]
+fn registers_of_redis_are_strings_for_an_earlier_release_or_a_user_without_hashes() {
+    const HASHES: &[&str] = &["HGET", "HSET"];
+    const ALL_BUT_EARLIER: &[&str] = &["HGET", "HSET", "EXISTS"];
+    for (compat, denied, write) in [
+        ("", &[][..], "HSET"),
+        ("", HASHES, "SET"),
+        ("7e51d23", &[], "SET"),
+        ("7e51d23", ALL_BUT_EARLIER, "SET"),
+    ] {
+        let (shell, cluster) = (Shell::new(), FakeRedis::start(1, denied));
+        shell.write("w.toml", CLIENTS);
+        // The keys are far apart, so that only a scan finds all strings.
+        let options = "--read any --ops 40 --keys 1M --rate 1k --record-only";
+        let call = format!("run w.toml --connect redis://{} {options}", cluster.address(0));
+        let called = shell.quorate_as(compat, &call).ends(0);
+        assert!(!called.err.contains("faults can reach"), "it has none: {called:#?}");
+        for command in ["SET", "HSET"] {
+            assert_eq!(cluster.has_executed(0, command), command == write, "{compat} {denied:?}");
+        }
+        let history = fs::read_to_string(shell.path(&shell.only_run()).join("history.jsonl"));
+        assert!(history.unwrap().matches(r#""type":"ok""#).count() >= 40);
+        assert!(cluster.is_empty(), "{compat} {denied:?}: test data is left");
+    }
+}
