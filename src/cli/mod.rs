@@ -33,6 +33,7 @@ mod outcome;
 mod output;
 mod progress;
 mod prove;
+mod reach;
 mod reading;
 mod recommend;
 mod regress;
@@ -218,7 +219,7 @@ pub fn main() -> ExitCode {
 }
 
 fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
-    compat::output::chosen().map_err(anyhow::Error::msg)?;
+    compat::release::Release::check_asked().map_err(anyhow::Error::msg)?;
     writable::refuse_unwritable(matches)?;
     match command {
         Command::Run(args) => run::run(&args),
