@@ -41,6 +41,7 @@ mod assess;
 mod binary;
 mod budget;
 mod by_number;
+mod by_time;
 mod call;
 mod caveat;
 mod certificate;
@@ -52,6 +53,7 @@ mod effort;
 mod error;
 mod event;
 mod explain;
+mod failure;
 mod field;
 mod function;
 mod gap;
@@ -81,6 +83,7 @@ pub use anomaly::{Anomaly, CycleKind, Scope};
 pub use assess::{Assessment, Conclusion, Pass, Property, Tolerance};
 pub use binary::{BinaryWriter, Block, MAGIC, next_block};
 pub use budget::{Budget, Cancel};
+pub use by_time::by_time;
 pub use call::{Call, OPEN, Outcome};
 pub use caveat::Caveat;
 pub use certificate::{
@@ -99,7 +102,8 @@ pub use linear::{FailedCas, NilRead, RegisterOptions, check, check_keys};
 pub use model::{HistoryOptions, KeyOrder, Object};
 pub use plain::{Batches, Entry, PlainEvent};
 pub use read::{
-    Batch, Blocks, Decoded, FieldName, Format, IndexOrder, ReadOptions, Reader, Syntax,
+    Batch, Blocks, ClientLog, Decoded, FieldName, Format, IndexOrder, MergedLogs, ReadOptions,
+    Reader, Syntax,
 };
 pub use recorded::{
     CertificateError, Decision, Examined, Finding, KeyResult, LoadedHistory, Until, WeakerModels,

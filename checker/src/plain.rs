@@ -104,6 +104,24 @@ impl Entry {
 /// the end of the history.
 pub type Batches<'a> = &'a mut dyn FnMut(&mut Vec<Entry>) -> Result<(), ReadError>;
 
+/// Number of events per batch when they come one by one.
+const BATCH_EVENTS: usize = 1 << 12;
+
+/// Makes [`Batches`] of single events. An error comes after the events before it.
+pub(crate) fn in_batches(
+    mut events: impl Iterator<Item = Result<Entry, ReadError>>,
+) -> impl FnMut(&mut Vec<Entry>) -> Result<(), ReadError> {
+    let mut error = None;
+    move |batch| {
+        batch.clear();
+        if error.is_none() {
+            let right = events.by_ref().map_while(|event| event.map_err(|e| error = Some(e)).ok());
+            batch.extend(right.take(BATCH_EVENTS));
+        }
+        if batch.is_empty() { error.take().map_or(Ok(()), Err) } else { Ok(()) }
+    }
+}
+
 /// Passes on every event of all batches.
 pub(crate) fn for_each(
     batches: Batches,

@@ -10,13 +10,14 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::{Args, FromArgMatches as _};
 use quorate_checker::{
-    Assessment, Budget, Caveat, Decision, Engine, Finding, Isolation, KeyResult, LoadedHistory,
-    Object, Syntax, Verdict,
+    Assessment, Budget, Caveat, Conclusion, Decision, Engine, Finding, Gap, Isolation, KeyResult,
+    LoadedHistory, Object, Syntax, Verdict,
 };
 use serde_json::{Value, json};
 
 use super::Exit;
 use super::budget::BudgetArgs;
+use super::client_logs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
 use super::interrupt::{Interrupt, while_reading};
 use super::output::OutputArgs;
@@ -76,6 +77,12 @@ pub(super) struct CheckArgs {
     /// read a second time for the counterexample.
     #[arg(long, conflicts_with = "certificate")]
     stream: bool,
+    /// The files are the logs of one run's clients: merge them by their times, which must come from one clock.
+    #[arg(long, conflicts_with_all = ["stream", "certificate", "separately"])]
+    merge: bool,
+    /// Check each file by itself, even if the files look like the logs of one run's clients.
+    #[arg(long)]
+    separately: bool,
     #[command(flatten)]
     pub(super) output: OutputArgs,
     /// Write the proof to this file; requires a single history.
@@ -130,13 +137,22 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
     let limit = interrupt.limit(args.time_limit.map(Duration::from_nanos));
     let limits = Limits { budget: args.budget.within(limit.cancel()), interrupt };
+    if args.merge {
+        return check_merged(args, limits);
+    }
     let (shared, mut results) = (Arc::new(args.clone()), Arc::new(Results::default()));
-    for (place, path) in args.files.iter().enumerate() {
+    let rest = Rest { args: Arc::clone(&shared), place: 0, results: Arc::default() };
+    let mut of_others = vec![None; args.files.len()];
+    if args.files.len() > 1 && !args.separately {
+        let look = || client_logs::gaps(&args.files, &args.reading.format());
+        of_others = while_reading(|over| rest.give_up(over), look);
+    }
+    for ((place, path), of_others) in args.files.iter().enumerate().zip(of_others) {
         let rest = Rest { args: Arc::clone(&shared), place, results: Arc::clone(&results) };
         let checked = if args.stream {
-            stream::check(args, path, limits, rest)
+            stream::check(args, path, limits, rest, of_others)
         } else {
-            check_file(args, path, limits, rest)
+            check_file(args, path, limits, rest, of_others)
         };
         // `rest` is gone by now, so nothing is copied.
         let results = Arc::make_mut(&mut results);
@@ -157,6 +173,20 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
     Arc::unwrap_or_clone(results).print(args, limits.over())
 }
 
+/// Checks all files as one history.
+fn check_merged(args: &CheckArgs, limits: Limits) -> Result<Exit> {
+    let names: Vec<String> = args.files.iter().map(|path| path.display().to_string()).collect();
+    let name = PathBuf::from(names.join(" + "));
+    let as_one = Arc::new(CheckArgs { files: vec![name.clone()], ..args.clone() });
+    let rest = Rest { args: Arc::clone(&as_one), place: 0, results: Arc::default() };
+    let read =
+        || client_logs::merge(&args.files, &args.reading.format(), &args.reading.to_reading());
+    let loaded = while_reading(|over| rest.give_up(over), read)?;
+    let mut results = Results::default();
+    results.add(check_loaded(args, &name, &loaded, limits)?);
+    results.print(&as_one, limits.over())
+}
+
 /// Checks the history of a run, as `quorate check RUN` does.
 pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
     let command = CheckArgs::augment_args(clap::Command::new("check"));
@@ -165,7 +195,7 @@ pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
     let interrupt = Interrupt::listen()?;
     let limits = Limits { budget: args.budget.within(interrupt.cancel()), interrupt };
     let rest = Rest { args: Arc::clone(&args), place: 0, results: Arc::default() };
-    check_file(&args, run.path(), limits, rest)
+    check_file(&args, run.path(), limits, rest, None)
 }
 
 /// The results of the files so far.
@@ -223,7 +253,14 @@ impl Rest {
     }
 }
 
-fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
+/// Checks one file. `of_others` is its gap if other files seem to belong to it.
+fn check_file(
+    args: &CheckArgs,
+    path: &Path,
+    limits: Limits,
+    rest: Rest,
+    of_others: Option<Gap>,
+) -> Result<Checked> {
     let reading = args.reading.for_history(path);
     let format = args.reading.format();
     let read = || load(path, &format, &reading, args.output.hides_progress());
@@ -231,10 +268,15 @@ fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Resu
     if let (Some(over), Err(_)) = (limits.over(), &loaded) {
         return Ok(not_read(path, over));
     }
-    let loaded = loaded?;
+    let mut loaded = loaded?;
+    loaded.recorded.add_gaps(of_others);
+    check_loaded(args, path, &loaded, limits)
+}
+
+fn check_loaded(args: &CheckArgs, path: &Path, loaded: &Loaded, limits: Limits) -> Result<Checked> {
     let recorded = &loaded.recorded;
     if let Some(found) = on_isolation(args, path, recorded, limits)? {
-        return Ok(checked(path, &loaded, found, limits));
+        return Ok(checked(path, loaded, found, limits));
     }
     let mut progress =
         Progress::begin("checking", recorded.key_count as u64, args.output.hides_progress());
@@ -259,7 +301,7 @@ fn check_file(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Resu
     } else {
         all_conditions(args, recorded, examined, limits)?
     };
-    Ok(checked(path, &loaded, found, limits))
+    Ok(checked(path, loaded, found, limits))
 }
 
 /// Combines a result with what was read, for output.
@@ -272,7 +314,11 @@ fn checked(path: &Path, loaded: &Loaded, found: Found, limits: Limits) -> Checke
     // A counterexample from a history that was misunderstood would be a false accusation.
     let is_void = found == Verdict::Invalid && verdict != found;
     let details = if is_void { String::new() } else { details };
-    let facts = Facts::of(path, loaded);
+    let mut facts = Facts::of(path, loaded);
+    if let (true, Conclusion::Inconclusive(gap)) = (is_void, assessment.conclusion()) {
+        let why = gap.to_string();
+        facts.notes.extend((!facts.notes.contains(&why)).then_some(why));
+    }
     json["verdict"] = verdict.name().into();
     Checked {
         headline,

@@ -7,6 +7,7 @@ mod budget;
 mod calibrate;
 mod certificates;
 mod check;
+mod client_logs;
 mod compare;
 mod condition;
 mod connect;

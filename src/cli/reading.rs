@@ -12,6 +12,7 @@ use quorate_checker::{
 use super::find_named;
 use super::input::run_of;
 use super::workloads::load;
+use crate::escape::shell_word;
 use crate::judge::read_as;
 
 #[derive(Debug, Clone, Args)]
@@ -52,9 +53,20 @@ pub(super) struct FileArgs {
     /// Format of the file (default: detected by its first event).
     #[arg(long, value_enum)]
     format: Option<FileFormat>,
-    /// Take a field from one of another name, such as process=client or f=op. May be repeated.
+    /// Take a field from one of another name, such as process=client or f=op. key=table+id joins two fields, and
+    /// ignore=NAME drops one. May be repeated.
     #[arg(long, value_name = "FIELD=NAME", value_delimiter = ',')]
     field: Vec<FieldName>,
+    /// Reads with this mark found no key, and count as successful reads of null. A mark is a part of the error, a
+    /// status, or FIELD=CONTENT. May be repeated.
+    #[arg(long, value_name = "MARK")]
+    not_found: Vec<String>,
+    /// Operations with this mark got no answer, and may or may not have taken effect. May be repeated.
+    #[arg(long, value_name = "MARK")]
+    no_answer: Vec<String>,
+    /// Writes with this mark had no effect, such as cas:swapped=false. May be repeated.
+    #[arg(long, value_name = "MARK")]
+    rejected: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -141,7 +153,7 @@ impl ReadingArgs {
     pub(super) fn is_any(&self) -> bool {
         self.model.is_some()
             || self.file.format.is_some()
-            || !self.file.field.is_empty()
+            || self.file.fields().next().is_some()
             || self.initial != Datum::Nil
             || !matches!(self.failed_cas, FailedCasArg::Ignore)
             || !matches!(self.nil_read, NilReadArg::Value)
@@ -179,6 +191,9 @@ impl FileArgs {
     pub(super) fn options(&self) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.fields.clone_from(&self.field);
+        options.not_found.clone_from(&self.not_found);
+        options.no_answer.clone_from(&self.no_answer);
+        options.rejected.clone_from(&self.rejected);
         options.syntax = self.format.map(|format| match format {
             FileFormat::Csv => Syntax::Csv,
             FileFormat::Jsonl => Syntax::Format(Format::Jsonl),
@@ -192,8 +207,16 @@ impl FileArgs {
         options
     }
 
-    /// The options that rename fields, as they were given.
+    /// The options that rename fields and mark records, as they were given.
     pub(super) fn fields(&self) -> impl Iterator<Item = String> {
-        self.field.iter().map(|field| format!("--field {field}"))
+        let marks = [
+            ("not-found", &self.not_found),
+            ("no-answer", &self.no_answer),
+            ("rejected", &self.rejected),
+        ];
+        let marks = marks.into_iter().flat_map(|(option, marks)| {
+            marks.iter().map(move |mark| format!("--{option} {}", shell_word(mark)))
+        });
+        self.field.iter().map(|field| format!("--field {field}")).chain(marks)
     }
 }

@@ -313,6 +313,6 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
 /// Reads a history again for the timeline and plots.
 fn trace(path: &Path, options: &ReadOptions) -> Result<Trace> {
     let source = Source::open(path, options, true)?;
-    let events = source.map(|entry| entry.map(Event::from));
+    let events = quorate_checker::by_time(source).map(|entry| entry.map(Event::from));
     Trace::read(events).with_context(|| path.display().to_string())
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result};
 use quorate_checker::{
-    Assessment, Batch, Blocks, Decoded, Entry, Gap, HistoryOptions, LoadedHistory, Property,
+    Assessment, Batch, Blocks, Decoded, Entry, Event, Gap, HistoryOptions, LoadedHistory, Property,
     ReadError, ReadOptions, Reader, Syntax,
 };
 
@@ -167,6 +167,11 @@ pub(super) struct Loaded {
 }
 
 impl Loaded {
+    /// A history that no run has recorded, from whole files.
+    pub(super) fn new(recorded: LoadedHistory, format: Syntax) -> Self {
+        Self { recorded, format, truncated: None, of_run: Vec::new() }
+    }
+
     /// Completes the results for its keys by everything that is known about its evidence.
     pub(super) fn assess(&self, keys: Assessment, property: Property) -> Assessment {
         keys.on(&self.recorded, property).with(self.of_run.clone())
@@ -188,6 +193,17 @@ pub(super) fn load(
     recorded.notes.extend_from_slice(source.notes());
     let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
     Ok(Loaded { recorded, format: source.format, truncated, of_run })
+}
+
+/// Reads a history without its times, so that its events keep the order of their lines.
+pub(super) fn load_by_lines(
+    path: &Path,
+    options: &ReadOptions,
+    reading: &HistoryOptions,
+) -> Result<LoadedHistory> {
+    let untimed = |entry| Event { time: None, ..Event::from(entry) };
+    let events = Source::open(path, options, true)?.map(|entry| entry.map(untimed));
+    LoadedHistory::read(events, reading).with_context(|| path.display().to_string())
 }
 
 /// A file that counts the bytes read.

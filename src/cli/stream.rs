@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use quorate_checker::{
     Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, LoadedHistory, Object,
-    ReadError, StreamResult, StreamRouter, Value, Verdict, check_in_parallel,
+    ReadError, StreamResult, StreamRouter, Value, Verdict, by_time, check_in_parallel,
 };
 use serde_json::json;
 
@@ -18,7 +18,13 @@ use crate::judge::{CheckedProperty, Until, examine};
 use crate::report::{counted, gaps_of_run};
 
 /// Checks a file in one pass. Undecided registers, and the first violated ones, are read a second time.
-pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -> Result<Checked> {
+pub(super) fn check(
+    args: &CheckArgs,
+    path: &Path,
+    limits: Limits,
+    rest: Rest,
+    of_others: Option<Gap>,
+) -> Result<Checked> {
     let reading = args.reading.to_reading();
     let is_register = reading.object.is_none_or(|object| object == Object::Register);
     ensure!(is_register, "--stream checks registers; other objects need their whole history");
@@ -46,8 +52,12 @@ pub(super) fn check(args: &CheckArgs, path: &Path, limits: Limits, rest: Rest) -
         let is_told = |key: &Option<Value>| told.contains(&key.as_ref().map(Value::to_datum));
         keys.others.extend(keys.invalid.drain(..).filter(|(key, _)| !is_told(key)));
     }
+    let is_violated =
+        !keys.others.is_empty() || results.iter().any(|key| key.verdict() == Verdict::Invalid);
+    let doubts = if is_violated { router.doubts() } else { Vec::new() };
+    let truncated = source.truncated().map(|_| Gap::Truncated);
     let gaps: Vec<Gap> =
-        router.gaps().into_iter().chain(source.truncated().map(|_| Gap::Truncated)).collect();
+        of_others.into_iter().chain(router.gaps()).chain(truncated).chain(doubts).collect();
     let events = counted(router.event_count().into(), "event");
     let stopped = cut_short.map(|over| Gap::Untested(format!("{over} after {events}")));
     let of_run = run_of(path).map(|run| gaps_of_run(&run)).unwrap_or_default();
@@ -156,7 +166,7 @@ fn read_again(
     let mut only = KeyFilter::new(keys.iter().cloned());
     let reading = HistoryOptions { object: Some(Object::Register), ..args.reading.to_reading() };
     let source = Source::open(path, &args.reading.format(), args.output.hides_progress())?;
-    let events = source.map(|event| event.and_then(|event| only.keep(event.into())));
+    let events = by_time(source).map(|event| event.and_then(|event| only.keep(event.into())));
     let recorded = LoadedHistory::read(events, &reading);
     let recorded = recorded.with_context(|| path.display().to_string())?;
     let examined = examine(&recorded, budget, Until::FirstViolation, false, || ());

@@ -7,15 +7,15 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::{
-    Assessment, Certificate, CertificateError, CertifiedReading, Conclusion, Datum, FailedCas,
-    Isolation, NilRead, Object, Property, Verdict,
+    Assessment, Budget, Certificate, CertificateError, CertifiedReading, Conclusion, Datum,
+    FailedCas, Isolation, LoadedHistory, NilRead, Object, Property, Verdict,
 };
 use serde_json::json;
 
 use super::Exit;
 use super::output::OutputArgs;
 use super::reading::FileArgs;
-use super::source::load;
+use super::source::{load, load_by_lines};
 use crate::judge::{Headline, Mark};
 use crate::report::wrap;
 
@@ -148,6 +148,23 @@ fn options(reading: &CertifiedReading, file: &FileArgs) -> String {
     if options.is_empty() { options } else { wrap(&format!("read with {options}"), 2, 4) }
 }
 
+/// Earlier releases counted positions by lines, even where times go back. Such a certificate stands if the times lead
+/// to its verdict, too.
+fn verified_by_lines(
+    args: &VerifyArgs,
+    certificate: &Certificate,
+    by_time: &LoadedHistory,
+) -> Option<Verdict> {
+    let reading = certificate.reading.to_reading();
+    let by_lines = load_by_lines(&args.history(), &args.file.options(), &reading).ok()?;
+    let proved = by_lines.verify(certificate).ok()?;
+    let found = match certificate.isolation {
+        Some(level) => by_time.at_level(level, Budget::GENEROUS)?.verdict(),
+        None => by_time.check(Budget::GENEROUS).map(|key| key.verdict()).max()?,
+    };
+    (found == proved).then_some(proved)
+}
+
 pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let path = args.certificate()?;
     let file = File::open(&path).with_context(|| format!("cannot open {}", path.display()))?;
@@ -156,7 +173,9 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
     let reading = certificate.reading.to_reading();
     let loaded =
         load(&args.history(), &args.file.options(), &reading, args.output.hides_progress())?;
-    let verified = loaded.recorded.verify(&certificate);
+    let verified = loaded.recorded.verify(&certificate).or_else(|rejection| {
+        verified_by_lines(args, &certificate, &loaded.recorded).ok_or(rejection)
+    });
     let counts = Counts::of(&certificate);
     let headline = headline(&verified, certificate.isolation, &counts);
     let property = certificate.isolation.map_or(Property::Specification, Property::Isolation);

@@ -79,10 +79,10 @@ fn on_histories_of_registers() {
         (lines[..4].concat(), 2, "nothing was read"),
         (valid.clone() + "{\"time\":", 2, "truncated"),
         (stale.clone() + "{\"time\":", 1, "stale-read"),
-        // By the order of the lines, the first is valid and the second is not.
-        (reordered([0, 1, 2, 4, 3, 5]), 2, "time goes back from 9000 to 2010"),
+        // One line is late, and hides the stale read. Or the lines may be those of two logs.
+        (reordered([0, 1, 2, 4, 3, 5]), 1, "stale-read"),
         (reordered([2, 3, 4, 5, 0, 1]), 2, "time goes back"),
-        (in_ns(&reordered([0, 1, 2, 4, 3, 5])), 2, "time goes back"),
+        (in_ns(&reordered([0, 1, 2, 4, 3, 5])), 1, "stale-read"),
         // Jitter between threads.
         (early.clone() + &in_ns(&valid), 0, "Linearizable"),
         (early + &in_ns(&stale), 1, "stale-read"),

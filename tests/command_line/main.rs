@@ -35,6 +35,7 @@ mod nights;
 mod object_storage;
 mod objects;
 mod options;
+mod own_logs;
 #[cfg(feature = "parquet")]
 mod parquet;
 mod proofs;

@@ -83,9 +83,9 @@ fn a_run_on_real_nodes_is_checked_in_the_order_of_its_lines() {
     let shell = of_release("dff405d");
     shell.quorate("verify stored/live/maelstrom").ends(0);
     shell.quorate("check stored/live/maelstrom --stream").ends(0);
-    // Without its run, nothing says why its times go back.
+    // Without its run, nothing says why its times go back, so they decide.
     fs::copy(shell.path("stored/live/maelstrom/history.jsonl"), shell.path("alone.jsonl")).unwrap();
-    assert!(shell.quorate("check alone.jsonl").ends(2).out.contains("time goes back"));
+    assert!(shell.quorate("check alone.jsonl").ends(0).out.contains("recorded late"));
 }
 
 #[test]

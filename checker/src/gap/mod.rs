@@ -1,7 +1,9 @@
 //! Gaps in the evidence: what a history lacks for a pass, or what makes even a violation uncertain.
 
-mod clock;
 mod fields;
+mod ignored;
+mod misses;
+mod step;
 mod stored;
 mod times;
 mod unlisted;
@@ -14,14 +16,18 @@ use crate::caveat::Caveat;
 use crate::event::{EventKind, Process};
 use crate::hierarchy::Consistency;
 use crate::plain::Entry;
-use clock::Clock;
 use fields::Fields;
+use ignored::Ignored;
+use misses::Misses;
+pub(crate) use step::{Role, Step};
 pub use stored::StoredGaps;
 use times::OtherTimes;
 use unlisted::Unlisted;
 
 /// The field by which a reader marks a history whose times do not order its operations.
 pub(crate) const COARSE_CLOCK: &str = "coarse-clock";
+/// The field by which a reader marks an operation whose error is known to say nothing about its key.
+pub(crate) const NO_ANSWER: &str = "no-answer";
 
 /// A gap in the evidence, displayed as a clause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +72,30 @@ pub enum Gap {
     },
     /// No write has a value.
     NoValues,
+    /// A read of a key that had been written failed, and may have found that the key is missing.
+    UnclearError {
+        /// The line of the read.
+        line: u64,
+        /// Its error; empty if it has none.
+        error: String,
+    },
+    /// An operation counts as successful, but a field that was ignored may say otherwise.
+    IgnoredOutcome {
+        /// The line of the operation.
+        line: u64,
+        /// Its function.
+        function: String,
+        /// The field.
+        field: String,
+        /// The content of the field; empty if the operation lacks it.
+        content: String,
+    },
+    /// This field was ignored, but may make a write conditional.
+    IgnoredCondition(String),
+    /// This field was ignored, but may be a second part of the key.
+    IgnoredKeyPart(String),
+    /// The history seems to have only some clients of a run, and this file has others.
+    OtherClients(String),
     /// Hardly any operation succeeded.
     MostlyFailed {
         /// The number of successful operations.
@@ -147,7 +177,13 @@ impl Gap {
     pub fn voids_violations(&self) -> bool {
         matches!(
             self,
-            Self::Unordered { is_joined: true, .. } | Self::IgnoredField { .. } | Self::Misread(_)
+            Self::Unordered { is_joined: true, .. }
+                | Self::IgnoredField { .. }
+                | Self::IgnoredOutcome { .. }
+                | Self::IgnoredCondition(_)
+                | Self::IgnoredKeyPart(_)
+                | Self::OtherClients(_)
+                | Self::Misread(_)
         )
     }
 
@@ -169,13 +205,23 @@ impl Gap {
         )
     }
 
+    /// The gap of a history whose times do not order its operations.
+    pub(crate) fn coarse_clock() -> Self {
+        let why = "the clock is too coarse: most operations begin and end at the same time as others; \
+                   record finer times";
+        Self::Untested(why.to_owned())
+    }
+
     /// Gaps with a lower rank are reported first.
     pub(crate) fn rank(&self) -> u8 {
         match self {
             _ if self.voids_violations() => 0,
             Self::PartlyRead => 1,
             Self::Truncated => 2,
-            Self::Unordered { .. } | Self::NoValues => 3,
+            Self::Unordered { .. }
+            | Self::NoValues
+            | Self::UnclearError { .. }
+            | Self::MostlyFailed { ok: 0, .. } => 3,
             _ => 4,
         }
     }
@@ -203,8 +249,8 @@ impl fmt::Display for Gap {
             Self::PartlyRead => Caveat::PARTLY_READ.fmt(f),
             Self::Unordered { line, from, to, .. } => write!(
                 f,
-                "time goes back from {from} to {to} in line {line}, and events must be in chronological \
-                 order: if several logs were concatenated, sort their events by time first"
+                "time goes back from {from} to {to} in line {line}, as if several logs were concatenated: if all \
+                 times come from one clock, check --merge sorts the events by time"
             ),
             Self::IgnoredField { found, expected } => write!(
                 f,
@@ -214,6 +260,18 @@ impl fmt::Display for Gap {
             Self::NoValues => {
                 f.write_str("no write has a value; expected one in the field `value`")
             }
+            Self::UnclearError { line, error } => misses::describe(f, *line, error),
+            Self::IgnoredOutcome { line, function, field, content } => {
+                ignored::describe_outcome(f, *line, function, field, content)
+            }
+            Self::IgnoredCondition(field) => ignored::describe_condition(f, field),
+            Self::IgnoredKeyPart(field) => ignored::describe_key_part(f, field),
+            Self::OtherClients(file) => write!(
+                f,
+                "{file} seems to have other clients of the same run: --merge checks the files together as one \
+                 history, and --separately checks each by itself"
+            ),
+            Self::MostlyFailed { ok: 0, all } => write!(f, "none of {all} operations succeeded"),
             Self::MostlyFailed { ok, all } => write!(f, "only {ok} of {all} operations succeeded"),
             Self::NoSuccess(operation) => write!(f, "no {operation} succeeded"),
             Self::TooFew { operations, ok, least } => {
@@ -271,10 +329,11 @@ impl From<&Caveat> for Gap {
 /// Looks for signs that the events of a history do not mean what they are read as.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Inspector {
-    clock: Clock,
     other_times: OtherTimes,
     fields: Fields,
     unlisted: Unlisted,
+    misses: Misses,
+    ignored: Ignored,
     is_coarse: bool,
     /// The numbers of operations that succeeded, and of those that completed.
     ok: u64,
@@ -287,16 +346,17 @@ const OK_FEW: u64 = 10;
 impl Inspector {
     /// Stops taking a field such as `ts` for the time.
     pub(crate) fn ignore_other_times(&mut self) {
-        self.other_times = OtherTimes::Absent;
+        self.other_times.ignore();
     }
 
     /// Processes the next event.
     #[inline]
     pub(crate) fn see(&mut self, entry: &Entry) {
-        self.clock.see(entry);
         self.other_times.see(entry);
         self.fields.see(entry);
         self.unlisted.see(entry);
+        self.misses.see(entry);
+        self.ignored.see(entry);
         if let Entry::Whole(event) = entry {
             self.is_coarse |= event.extra(COARSE_CLOCK).is_some();
         }
@@ -306,14 +366,25 @@ impl Inspector {
         }
     }
 
-    pub(crate) fn gaps(&self) -> impl Iterator<Item = Gap> + use<> {
+    /// The gaps, and the doubts: these only matter if there is a violation, which they make uncertain.
+    pub(crate) fn findings(&self) -> (Vec<Gap>, Vec<Gap>) {
         let Self { ok, completed: all, .. } = *self;
-        let failed = (1..OK_FEW).contains(&ok) && ok * OK_FEW < all;
-        let fields = self.fields.gap().or_else(|| self.unlisted.gap());
-        let times = self.clock.gap().or_else(|| self.other_times.gap());
-        let coarse = "the clock is too coarse: most operations begin and end at the same time as others; \
-                      record finer times";
-        let times = times.or_else(|| self.is_coarse.then(|| Gap::Untested(coarse.to_owned())));
-        [fields, times, failed.then_some(Gap::MostlyFailed { ok, all })].into_iter().flatten()
+        let failed = ok < OK_FEW && ok.max(1) * OK_FEW < all;
+        let (ignored, doubt) = self.ignored.findings();
+        let fields = self.fields.gap().or_else(|| self.unlisted.gap()).or(ignored);
+        let times = self.other_times.gap().or_else(|| self.is_coarse.then(Gap::coarse_clock));
+        let gaps =
+            [fields, times, self.misses.gap(), failed.then_some(Gap::MostlyFailed { ok, all })];
+        let doubts = [self.other_times.doubt(), doubt];
+        (gaps.into_iter().flatten().collect(), doubts.into_iter().flatten().collect())
     }
+}
+
+/// An argument for a shell.
+fn quoted(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "=:+-_./".contains(c);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', "'\\''"))
 }

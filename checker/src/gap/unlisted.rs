@@ -34,6 +34,12 @@ const HARMLESS: [&str; 14] = [
     "level",
 ];
 
+/// Whether the name of a field says that it is neither a key nor a result.
+pub(super) fn is_harmless(name: &str) -> bool {
+    let lower = name.to_lowercase();
+    LOCATIONS.iter().any(|part| lower.contains(part)) || is_among(name, &HARMLESS)
+}
+
 /// The first reads and writes of registers that have unknown fields.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Unlisted {
@@ -63,11 +69,8 @@ impl Unlisted {
 
     pub(super) fn gap(&self) -> Option<Gap> {
         let names = self.events.iter().flat_map(|event| &event.extra).map(|(name, _)| &**name);
-        let is_location =
-            |name: &str| LOCATIONS.iter().any(|part| name.to_lowercase().contains(part));
         let names: BTreeSet<&str> = names.collect();
-        let mut names =
-            names.into_iter().filter(|name| !is_location(name) && !is_among(name, &HARMLESS));
+        let mut names = names.into_iter().filter(|name| !is_harmless(name));
         names.find_map(|name| {
             let expected = if !self.has_read_value && self.has_results(name) {
                 "value"

@@ -11,6 +11,7 @@
 
 mod binary;
 mod blocks;
+mod client_log;
 mod collection;
 mod decoded;
 mod edn;
@@ -18,6 +19,8 @@ mod exact;
 mod jepsen_log;
 mod json;
 mod keyed;
+mod marks;
+mod merge;
 mod options;
 mod order;
 mod outcomes;
@@ -41,9 +44,11 @@ use crate::plain::Entry;
 use crate::text::Table;
 
 pub use blocks::{Batch, Blocks};
+pub use client_log::ClientLog;
 use collection::Nesting;
 pub use decoded::Decoded;
 use keyed::Keyed;
+pub use merge::MergedLogs;
 pub use options::{FieldName, ReadOptions, Syntax};
 use records::Records;
 use source::{Rejoined, Source};
@@ -109,13 +114,19 @@ impl<R: BufRead> Input<R> {
         let (mut head, sniffed) = sniff::sniff(&mut input, renamed)?;
         match options.syntax.map_or(sniffed, Ok) {
             Ok(Syntax::Format(format)) => {
-                if !renamed.is_empty()
+                let given = [
+                    ("--field", renamed.len()),
+                    ("--not-found", options.not_found.len()),
+                    ("--no-answer", options.no_answer.len()),
+                    ("--rejected", options.rejected.len()),
+                ];
+                if let Some((option, _)) = given.into_iter().find(|(_, count)| *count > 0)
                     && !matches!(format, Format::Jsonl | Format::Json | Format::Edn)
                 {
-                    let problem = format!("--field does not apply to the format {format}");
+                    let problem = format!("{option} does not apply to the format {format}");
                     return Err(ReadError::new(0, problem, "JSON, EDN or CSV; see --format"));
                 }
-                let records = Records::new(renamed, false)?;
+                let records = Records::new(options, false)?;
                 return Ok(Self::Text(
                     Box::new(Source { records, ..Source::new(head, input) }),
                     format,
@@ -128,7 +139,7 @@ impl<R: BufRead> Input<R> {
         }
         match Table::open(Cursor::new(head).chain(input), |cells| table::is_header(cells, renamed))
         {
-            Ok(table) => Ok(Self::Table(Box::new(Cells::new(table, renamed)?))),
+            Ok(table) => Ok(Self::Table(Box::new(Cells::new(table, options)?))),
             Err(error) if error.expected.is_empty() && error.source.is_none() => {
                 let expected =
                     "a header such as process,type,f,key,value, or --field for other names";

@@ -39,11 +39,19 @@ pub struct ReadOptions {
     pub syntax: Option<Syntax>,
     /// Fields that have other names in the file.
     pub fields: Vec<FieldName>,
+    /// Marks of reads that found no key, and are thus successful reads of null. A mark is a part of an error or status,
+    /// or `FIELD=CONTENT`, either perhaps after a function and a colon. The empty mark stands for a failure without an
+    /// error.
+    pub not_found: Vec<String>,
+    /// Marks of operations that got no answer, and may or may not have taken effect.
+    pub no_answer: Vec<String>,
+    /// Marks of writes that the store rejected, and that did not take effect.
+    pub rejected: Vec<String>,
 }
 
 impl From<Option<Format>> for ReadOptions {
     fn from(format: Option<Format>) -> Self {
-        Self { syntax: format.map(Syntax::Format), fields: Vec::new() }
+        Self { syntax: format.map(Syntax::Format), ..Self::default() }
     }
 }
 
@@ -54,9 +62,9 @@ pub struct FieldName {
     pub(super) name: String,
 }
 
-const FIELDS: [&str; 14] = [
+const FIELDS: [&str; 15] = [
     "process", "type", "f", "key", "value", "time", "index", "start", "end", "argument",
-    "expected", "observed", "error", "version",
+    "expected", "observed", "error", "version", "ignore",
 ];
 
 impl FromStr for FieldName {

@@ -10,6 +10,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::times::Moment;
 use crate::datum::Datum;
 use crate::event::{Event, EventKind, Process};
+use crate::gap::COARSE_CLOCK;
 use crate::plain::Entry;
 
 pub(super) struct Operation {
@@ -96,6 +97,7 @@ struct Lanes {
 
 /// Appends the events of all operations. Returns notes on what is unknown about their order.
 pub(super) fn in_order(mut operations: Vec<Operation>, entries: &mut Vec<Entry>) -> Vec<String> {
+    mark_coarse_clock(&mut operations);
     operations.sort_by_key(|it| (it.start.units, it.returned().unwrap_or(i128::MAX)));
     let (places, notes) = assign_processes(&mut operations);
     let mut events = Vec::with_capacity(2 * operations.len());
@@ -117,6 +119,22 @@ pub(super) fn in_order(mut operations: Vec<Operation>, entries: &mut Vec<Entry>)
     events.sort_by_key(|(moment, rank, _)| (*moment, *rank));
     entries.extend(events.into_iter().map(|(.., event)| event));
     notes
+}
+
+/// Notes in the first event if most operations begin and end in a moment in which another one does so, too. Their
+/// order is unknown, so nearly any results would pass.
+fn mark_coarse_clock(operations: &mut [Operation]) {
+    let instant =
+        operations.iter().filter(|it| it.end.is_some_and(|end| end.units == it.start.units));
+    let mut moments: Vec<i128> = instant.map(|operation| operation.start.units).collect();
+    moments.sort_unstable();
+    let tied: usize =
+        moments.chunk_by(PartialEq::eq).map(<[_]>::len).filter(|count| *count > 1).sum();
+    let all = operations.len();
+    let first = operations.iter_mut().find(|it| it.invocation.process != Process::Nemesis);
+    if let Some(first) = first.filter(|_| 2 * tied > all) {
+        first.invocation.extra.push((COARSE_CLOCK.into(), Datum::Bool(true)));
+    }
 }
 
 /// Moves operations to other processes where their own is busy.

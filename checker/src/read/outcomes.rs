@@ -6,21 +6,16 @@ use super::rows::is_one_of;
 use crate::datum::{Datum, brief};
 use crate::error::ReadError;
 use crate::event::{Event, EventKind};
+use crate::failure::{has_word, is_error};
 use crate::field::{self, Fields};
 
 pub(super) const STATUSES: [&str; 6] = ["type", "status", "outcome", "ok", "success", "succeeded"];
 /// Statuses that are true or false, so that 1 means success.
 const BOOLEAN: [&str; 3] = ["ok", "success", "succeeded"];
-/// Words in the names of fields that are only set if an operation went wrong.
-const ERRORS: [&str; 6] = ["error", "err", "errmsg", "errno", "exception", "exc"];
-/// The same, if they are true.
-const FLAGS: [&str; 3] = ["failed", "timeout", "timed_out"];
 /// Words in the names of fields that may be a status in a convention of their own.
 const CODES: [&str; 7] = ["status", "code", "rc", "ack", "acked", "acknowledged", "successful"];
 /// Words for an outcome that do not say whether the operation took effect.
 const UNCERTAIN: [&str; 6] = ["failed", "failure", "error", "err", "exception", "false"];
-/// What programs write where there was no error.
-const NO_ERROR: [&str; 9] = ["", "-", "nan", "n/a", "na", "none", "null", "ok", "<nil>"];
 
 /// What the records so far have said about their outcomes.
 #[derive(Default)]
@@ -65,6 +60,19 @@ impl Outcomes {
                 None => format!("line {line}"),
             };
             self.uncertain.get_or_insert_with(|| (0, first())).0 += 1;
+        }
+        // Only the status tells a read that timed out from one that found no key.
+        let says_why = |status: &Datum| {
+            matches!(status, Datum::Int(202..))
+                || status.as_function().is_some_and(|word| is_one_of(word, &["timeout", "pending"]))
+        };
+        if let Some((_, status)) =
+            status.filter(|(_, status)| says_why(status) && kind != Some(EventKind::Ok))
+            && error.is_none()
+            && is_read(fields)
+        {
+            field::take(fields, "error");
+            fields.push(("error".into(), status));
         }
         Ok(kind.unwrap_or(EventKind::Info))
     }
@@ -122,25 +130,13 @@ impl Outcomes {
     }
 }
 
-/// Whether a name such as `error_message` or `isError` has one of these words.
-fn has_word(name: &str, words: &[&str]) -> bool {
-    let mut parts = name.as_bytes().chunk_by(|before, next| {
-        before.is_ascii_alphabetic() && next.is_ascii_lowercase()
-            || before.is_ascii_uppercase() && next.is_ascii_uppercase()
-    });
-    parts.any(|part| words.iter().any(|word| word.as_bytes().eq_ignore_ascii_case(part)))
-}
+const MISS: &str = "a read that found nothing to be ok, with the value null and no error, or --not-found with this text";
 
-/// Whether a field shows that its operation went wrong.
-fn is_error(name: &str, datum: &Datum) -> bool {
-    let is_set = !matches!(datum, Datum::Nil | Datum::Bool(false) | Datum::Int(0))
-        && !datum.as_name().is_some_and(|text| is_one_of(text.trim(), &NO_ERROR));
-    is_set && has_word(name, &ERRORS)
-        || matches!(datum, Datum::Bool(true) | Datum::Int(1))
-            && FLAGS.iter().any(|flag| field::is_same(flag, name))
+/// Whether a record is of a read.
+pub(super) fn is_read(fields: &Fields<'_>) -> bool {
+    let f = field::find(fields, "f").and_then(|place| fields[place].1.as_function());
+    f.is_some_and(|f| is_one_of(f, &["read", "get"]))
 }
-
-const MISS: &str = "a read that found nothing to be ok, with the value null and no error";
 
 /// A read that found no key has succeeded. Counted as an error, it would hide a lost write.
 fn refuse_miss(line: u64, fields: &Fields<'_>, error: &Datum) -> Result<(), ReadError> {
@@ -151,15 +147,18 @@ fn refuse_miss(line: u64, fields: &Fields<'_>, error: &Datum) -> Result<(), Read
         || ["keynotfound", "nosuchkey", "keydoesnotexist", "keyerror"]
             .iter()
             .any(|it| text.contains(it));
-    let f = field::find(fields, "f").and_then(|place| fields[place].1.as_function());
-    if is_miss && f.is_some_and(|f| is_one_of(f, &["read", "get"])) {
+    if is_miss && is_read(fields) {
         return Err(ReadError::field(line, "error", format!("found {}", error.brief()), MISS));
     }
     Ok(())
 }
 
 /// The outcome that a status names; `None` if it says that something went wrong, but not whether it had an effect.
-fn kind_of(line: u64, name: &'static str, status: &Datum) -> Result<Option<EventKind>, ReadError> {
+pub(super) fn kind_of(
+    line: u64,
+    name: &'static str,
+    status: &Datum,
+) -> Result<Option<EventKind>, ReadError> {
     let word = status.as_function().map_or_else(|| Cow::Owned(status.to_string()), Cow::Borrowed);
     let word = word.trim().to_ascii_lowercase();
     let expected = match (&*word, word.parse::<u16>()) {

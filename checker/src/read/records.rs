@@ -1,12 +1,14 @@
 //! Makes events of records: JSON objects, EDN maps and rows of tables. A record is an event, or a whole operation.
 
-use super::options::FieldName;
+use super::marks::Marks;
+use super::options::{FieldName, ReadOptions};
 use super::processes::Processes;
 use super::rows::{self, Rows};
 use super::times::{Moment, Times};
 use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process, process_of};
+use crate::failure::content;
 use crate::field::{self, Fields};
 use crate::plain::Entry;
 
@@ -28,6 +30,9 @@ pub(super) struct Records {
     renamed: Vec<(FieldName, bool)>,
     /// The names in the first record, if any field has another.
     first_names: Vec<String>,
+    marks: Marks,
+    /// Whether the first record names its process.
+    has_process: Option<bool>,
     layout: Layout,
     /// Whether the records are rows of a table, where a compare-and-set may have two columns.
     is_table: bool,
@@ -35,25 +40,34 @@ pub(super) struct Records {
 }
 
 impl Records {
-    pub(super) fn new(names: &[FieldName], is_table: bool) -> Result<Self, ReadError> {
-        for (place, name) in names.iter().enumerate() {
+    pub(super) fn new(options: &ReadOptions, is_table: bool) -> Result<Self, ReadError> {
+        let names = &options.fields;
+        for (place, name) in names.iter().enumerate().filter(|(_, name)| name.field != "ignore") {
             if let Some(other) = names[..place].iter().find(|other| other.field == name.field) {
                 let problem = format!("--field {other} and --field {name} name the same field");
                 return Err(ReadError::new(0, problem, "one of them"));
             }
         }
         let renamed = names.iter().map(|name| (name.clone(), false)).collect();
-        Ok(Self { renamed, is_table, ..Self::default() })
+        Ok(Self { renamed, marks: Marks::new(options), is_table, ..Self::default() })
     }
 
     /// Whether an event with the usual names and a whole time means what it says, so that the fast path may read it.
     #[inline]
     pub(super) fn are_plain(&self) -> bool {
-        self.renamed.is_empty() && !self.times.are_seconds() && !self.are_operations()
+        self.renamed.is_empty()
+            && self.marks.is_empty()
+            && !self.times.are_seconds()
+            && !self.are_operations()
     }
 
     pub(super) fn are_operations(&self) -> bool {
         matches!(self.layout, Layout::Operations(_))
+    }
+
+    /// Whether the first record does not say which process it is of.
+    pub(super) fn lacks_processes(&self) -> bool {
+        self.has_process == Some(false)
     }
 
     /// Notes an event that the fast path has read.
@@ -97,12 +111,17 @@ impl Records {
     fn interpret(&mut self, line: u64, mut fields: Fields<'_>) -> Result<Option<Event>, ReadError> {
         let argument = self.rename(&mut fields);
         field::respell(&mut fields);
+        self.has_process.get_or_insert_with(|| field::find(&fields, "process").is_some());
         if matches!(self.layout, Layout::Unknown) {
             self.layout = layout(&fields);
         }
+        let marked = self.marks.apply(&mut fields, self.are_operations());
         if let Layout::Operations(rows) = &mut self.layout {
-            rows.push(line, (fields, argument), &mut self.processes, &mut self.times)?;
+            rows.push(line, (fields, argument, marked), &mut self.processes, &mut self.times)?;
             return Ok(None);
+        }
+        if let Some(kind) = marked {
+            fields.push(("type".into(), Datum::text(kind.name())));
         }
         if self.is_table {
             rows::join_cas(&mut fields);
@@ -135,20 +154,28 @@ impl Records {
             self.first_names = fields.iter().map(|(name, _)| name.to_string()).collect();
         }
         // All are looked up first, since two fields may exchange their names.
-        let mut found = Vec::new();
+        let (mut found, mut taken) = (Vec::new(), Vec::new());
         for (renamed, is_used) in &mut self.renamed {
             if let Some(place) = field::find(fields, &renamed.name) {
-                found.push((renamed.field, place, fields[place].1.clone()));
+                found.push((renamed.field, fields[place].1.clone()));
+                taken.push(place);
                 *is_used = true;
+            } else if renamed.field == "key" && renamed.name.contains('+') {
+                let places = renamed.name.split('+').map(|part| field::find(fields, part));
+                let places: Vec<_> = places.collect();
+                let parts = places.iter().map(|place| place.map(|place| &fields[place].1));
+                let has_any = places.iter().any(Option::is_some);
+                found.extend(has_any.then(|| ("key", joined_key(parts))));
+                // A history of one register has no field `key`.
+                let mut parts = renamed.name.split('+').zip(&places);
+                *is_used |= parts.all(|(part, place)| place.is_some() || part == "key");
+                taken.extend(places.into_iter().flatten());
             }
         }
         let mut places = 0..;
-        fields.retain(|_| {
-            let place = places.next();
-            found.iter().all(|(_, taken, _)| Some(*taken) != place)
-        });
+        fields.retain(|_| places.next().is_some_and(|place| !taken.contains(&place)));
         let mut argument = None;
-        for (name, _, datum) in found {
+        for (name, datum) in found.into_iter().filter(|(name, _)| *name != "ignore") {
             match (name, field::take(fields, name)) {
                 ("argument", _) => argument = Some(datum),
                 (_, Some(usual)) if datum == Datum::Nil => fields.push((name.into(), usual)),
@@ -180,6 +207,13 @@ impl Records {
         self.notes = std::mem::take(rows).finish(&mut self.times, entries)?;
         Ok(())
     }
+}
+
+/// One key from several parts, such as `users/7`.
+fn joined_key<'a>(parts: impl Iterator<Item = Option<&'a Datum>>) -> Datum {
+    let escaped = |part: &Datum| content(part).replace('\\', "\\\\").replace('/', "\\/");
+    let parts: Vec<String> = parts.map(|part| part.map(escaped).unwrap_or_default()).collect();
+    Datum::Text(parts.join("/").into())
 }
 
 /// What a record says about the layout of its file.

@@ -11,7 +11,6 @@ use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process};
 use crate::field::{self, Fields};
-use crate::gap::COARSE_CLOCK;
 use crate::plain::Entry;
 
 pub(super) const STARTS: [&str; 3] = ["start", "start_time", "call_ns"];
@@ -41,11 +40,11 @@ pub(super) struct Rows {
 }
 
 impl Rows {
-    /// Adds a record, with its argument if that has a field of its own.
+    /// Adds a record, with its argument if that has a field of its own, and its outcome if a mark gives it.
     pub(super) fn push(
         &mut self,
         line: u64,
-        (mut fields, argument): (Fields<'_>, Option<Datum>),
+        (mut fields, argument, marked): (Fields<'_>, Option<Datum>, Option<EventKind>),
         processes: &mut Processes,
         times: &mut Times,
     ) -> Result<(), ReadError> {
@@ -55,9 +54,18 @@ impl Rows {
         }
         let exact = if self.has_positions { Exact::apply(line, &mut fields)? } else { None };
         let argument = argument.or_else(|| field::take(&mut fields, "argument"));
+        let argument = argument.map(|argument| with_expected(&mut fields, argument));
         join_cas(&mut fields);
         let span = self.span(line, &mut fields, times)?;
-        let kind = self.outcomes.take(line, &mut fields, span.end.is_some())?;
+        let kind = match marked {
+            Some(kind) if span.end.is_some() => kind,
+            Some(EventKind::Ok) => {
+                let expected = "the time at which the read found no key";
+                return Err(ReadError::field(line, "end", "missing", expected));
+            }
+            Some(_) => EventKind::Info,
+            None => self.outcomes.take(line, &mut fields, span.end.is_some())?,
+        };
         let end = match span.end {
             Some(end) if end.units < span.start.units && kind != EventKind::Info => {
                 let expected = "an end from `start` on, by the same clock; none if it never ended";
@@ -180,7 +188,6 @@ impl Rows {
         let mut notes =
             vec!["each row is an operation, so all were held in memory to sort them".into()];
         notes.extend(self.outcomes.note());
-        self.mark_coarse_clock();
         notes.extend(in_order(self.operations, entries));
         Ok(notes)
     }
@@ -239,24 +246,6 @@ impl Rows {
         Ok(())
     }
 
-    /// Notes in the first event if most operations begin and end in a moment in which another one does so, too. Their
-    /// order is unknown, so nearly any results would pass.
-    fn mark_coarse_clock(&mut self) {
-        let instant = self
-            .operations
-            .iter()
-            .filter(|it| it.end.is_some_and(|end| end.units == it.start.units));
-        let mut moments: Vec<i128> = instant.map(|operation| operation.start.units).collect();
-        moments.sort_unstable();
-        let tied: usize =
-            moments.chunk_by(PartialEq::eq).map(<[_]>::len).filter(|count| *count > 1).sum();
-        let all = self.operations.len();
-        let first = self.operations.iter_mut().find(|it| it.invocation.process != Process::Nemesis);
-        if let Some(first) = first.filter(|_| 2 * tied > all) {
-            first.invocation.extra.push((COARSE_CLOCK.into(), Datum::Bool(true)));
-        }
-    }
-
     /// Unknown fields are on completions. Copies those to the invocations that belong there, or that may be keys: gaps
     /// in the evidence tell keys from results by that.
     fn share_fields(&mut self) {
@@ -283,6 +272,19 @@ struct Span {
 
 pub(super) fn is_one_of(word: &str, words: &[&str]) -> bool {
     words.iter().any(|other| other.eq_ignore_ascii_case(word))
+}
+
+/// The argument of an operation whose `value` is its result: for a compare-and-set, the pair with `expected`.
+fn with_expected(fields: &mut Fields<'_>, argument: Datum) -> Datum {
+    let f = field::find(fields, "f").and_then(|place| fields[place].1.as_function());
+    if !f.is_some_and(|f| is_one_of(f, &["cas"])) {
+        return argument;
+    }
+    match field::take(fields, "expected") {
+        Some(Datum::Nil) if argument.as_pair().is_some() => argument,
+        Some(expected) => Datum::List(vec![expected, argument]),
+        None => argument,
+    }
 }
 
 /// Makes the pair of a compare-and-set from the fields `expected` and `value`.

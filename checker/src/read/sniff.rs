@@ -116,6 +116,13 @@ fn look(head: &[u8], start: usize, places: &[usize]) -> Sniffed {
             Some(_) => Sniffed::Not(beginning(&head[at..])),
             None => Sniffed::More,
         },
+        (b'{', Some(b'\''), _) | (b'(' | b'[', Some(b'{'), Some(b'\'')) => {
+            Sniffed::Not(ReadError::new(
+                0,
+                "names are in single quotes, as Python prints a dict",
+                "JSON, with double quotes: write each record with json.dumps",
+            ))
+        }
         (b'^', ..) => Sniffed::Format(Format::Edn),
         (b'{', Some(b'"'), _) => Sniffed::Format(json(&head[at..])),
         (b'(' | b'[', Some(b'{'), Some(b'"')) => Sniffed::Format(Format::Json),

@@ -5,7 +5,7 @@ use std::io::BufRead;
 
 use super::Step;
 use super::json;
-use super::options::FieldName;
+use super::options::{FieldName, ReadOptions};
 use super::outcomes::STATUSES;
 use super::records::Records;
 use super::rows::{ENDS, STARTS};
@@ -44,8 +44,8 @@ struct Column {
 }
 
 impl<R: BufRead> Cells<R> {
-    pub(super) fn new(table: Table<R>, renamed: &[FieldName]) -> Result<Self, ReadError> {
-        let records = Records::new(renamed, true)?;
+    pub(super) fn new(table: Table<R>, options: &ReadOptions) -> Result<Self, ReadError> {
+        let (records, renamed) = (Records::new(options, true)?, &options.fields);
         let header = table.header();
         let is_read = |name: &str| {
             let usual = Event::FIELDS.into_iter().chain(STARTS).chain(ENDS).chain(STATUSES);

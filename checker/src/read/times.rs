@@ -163,12 +163,31 @@ impl Times {
         }
     }
 
+    /// The units from which the times of events count.
+    fn origin(&self) -> i128 {
+        let first = self.first.map(|(first, _)| first.units);
+        first.filter(|first| self.are_seconds && first.abs() >= EPOCH_SECONDS * UNIT).unwrap_or(0)
+    }
+
+    /// The time of an event as it was written, which those of other files can be compared with.
+    pub(super) fn written(&self, time: i64) -> i128 {
+        self.origin() + i128::from(time) * if self.are_seconds { NANOSECOND } else { UNIT }
+    }
+
+    /// A time of this file, given [as it was written](Self::written).
+    pub(super) fn moment(&self, units: i128) -> Moment {
+        let notation = match self.first {
+            Some((first, _)) if first.is_date() => first.notation,
+            _ if self.are_seconds => Notation::Fraction,
+            _ => Notation::Whole,
+        };
+        Moment { units, notation }
+    }
+
     /// The time of an event. Dates and seconds since an epoch count from the first time.
     pub(super) fn nanoseconds(&self, line: u64, moment: Moment) -> Result<i64, ReadError> {
-        let first = self.first.map(|(first, _)| first.units);
-        let origin = first.filter(|first| first.abs() >= EPOCH_SECONDS * UNIT).unwrap_or(0);
         let time = if self.are_seconds {
-            (moment.units - origin).div_euclid(NANOSECOND)
+            (moment.units - self.origin()).div_euclid(NANOSECOND)
         } else {
             moment.units / UNIT
         };

@@ -52,6 +52,8 @@ pub struct LoadedHistory {
     /// The first of its [gaps](Self::gaps), if there is one.
     pub caveat: Option<Caveat>,
     gaps: Vec<Gap>,
+    /// Gaps that do not matter for a pass, but make a violation uncertain.
+    pub(crate) doubts: Vec<Gap>,
     keys: Box<dyn Keys>,
 }
 
@@ -166,6 +168,9 @@ impl LoadedHistory {
 
     /// The overall verdict, given the worst verdict of all keys. Takes [`caveat`](Self::caveat) into account.
     pub fn verdict(&self, worst: Verdict) -> Verdict {
+        if worst == Verdict::Invalid && !self.doubts.is_empty() {
+            return Verdict::Unknown;
+        }
         self.caveat.as_ref().map_or(worst, |caveat| caveat.leaves(worst))
     }
 

@@ -2,7 +2,6 @@
 
 use rustc_hash::FxHashSet;
 
-use super::LoadedHistory;
 use super::initial::InitialByKey;
 use super::keys::Keys;
 use super::log::Logs;
@@ -11,6 +10,9 @@ use super::registers::Registers;
 use super::sniff::Sniffer;
 use super::total_queue::TotalQueues;
 use super::transactions::Transactions;
+use super::{Finding, LoadedHistory};
+use crate::budget::Budget;
+use crate::by_time::{Misplaced, TimeOrder};
 use crate::caveat::Caveat;
 use crate::datum::Datum;
 use crate::error::ReadError;
@@ -22,14 +24,14 @@ use crate::model::{
     CallHistory, HistoryOptions, Kind, Log, Model, MultiRegister, Object, UnorderedQueue, by_log,
     read_calls,
 };
-use crate::plain::{Batches, Entry, for_each};
+use crate::plain::{Batches, Entry, for_each, in_batches};
 use crate::tested::ReadAfterWrite;
 use crate::transactions::{self, TransactionBuilder, Workload};
 use crate::value::Value;
 use crate::vocabulary;
 
-/// Number of events per batch when they come one by one.
-const BATCH_EVENTS: usize = 1 << 12;
+/// Search steps per key to find out whether a wrong time matters.
+const STEPS_TO_CITE: u64 = 200_000;
 
 /// Properties of a history, determined while reading it.
 struct Read {
@@ -72,27 +74,39 @@ fn keys_of_two_types(history: &History) -> Option<String> {
 }
 
 impl LoadedHistory {
-    /// Reads all events from an iterator.
+    /// Reads all events from an iterator, and orders them [by their times](crate::by_time()).
     pub fn read<E: Into<Entry>>(
         events: impl Iterator<Item = Result<E, ReadError>>,
         reading: &HistoryOptions,
     ) -> Result<Self, ReadError> {
-        let mut events = events.map(|event| event.map(E::into));
-        let mut error = None;
-        Self::read_batches(
-            &mut |batch| {
-                batch.clear();
-                let right =
-                    events.by_ref().map_while(|event| event.map_err(|e| error = Some(e)).ok());
-                batch.extend(right.take(BATCH_EVENTS));
-                if batch.is_empty() { error.take().map_or(Ok(()), Err) } else { Ok(()) }
-            },
-            reading,
-        )
+        Self::read_batches(&mut in_batches(events.map(|event| event.map(E::into))), reading)
     }
 
     /// Reads all events in batches, which is faster.
     pub fn read_batches(batches: Batches, reading: &HistoryOptions) -> Result<Self, ReadError> {
+        let mut order = TimeOrder::default();
+        let mut history =
+            Self::read_in_order(&mut |batch| order.next_batch(batches, batch), reading)?;
+        history.add_gaps(order.gap());
+        history.notes.extend(order.note());
+        let misplaced = order.misplaced();
+        if misplaced.gap.is_some() && order.gap().is_none() && history.may_cite(misplaced) {
+            history.doubts.extend(misplaced.gap.clone());
+        }
+        Ok(history)
+    }
+
+    /// Whether a counterexample may rest on one of these operations.
+    fn may_cite(&self, misplaced: &Misplaced) -> bool {
+        let budget = Budget { steps: STEPS_TO_CITE, ..Budget::GENEROUS };
+        self.check(budget).any(|key| match key.finding {
+            Finding::Valid { .. } => false,
+            Finding::Invalid { ops, .. } => ops.iter().any(|op| misplaced.has(op.call)),
+            Finding::Unknown { .. } => true,
+        })
+    }
+
+    fn read_in_order(batches: Batches, reading: &HistoryOptions) -> Result<Self, ReadError> {
         let batches: Batches = &mut |batch| {
             batches(batch)?;
             whole_events(batch).for_each(vocabulary::for_any_object);
@@ -167,8 +181,10 @@ impl LoadedHistory {
         recorded.has_invocations = !only_completions;
         recorded.has_sessions = !overlaps;
         let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";
+        let (gaps, doubts) = inspector.findings();
+        recorded.doubts = doubts;
         recorded
-            .add_gaps(inspector.gaps().chain(has_tokens.then(|| Gap::Untested(tokens.to_owned()))));
+            .add_gaps(gaps.into_iter().chain(has_tokens.then(|| Gap::Untested(tokens.to_owned()))));
         Ok(recorded)
     }
 
@@ -299,6 +315,7 @@ impl LoadedHistory {
             has_sessions: true,
             caveat: gap.as_ref().map(Caveat::from),
             gaps: gap.into_iter().collect(),
+            doubts: Vec::new(),
             keys,
         }
     }

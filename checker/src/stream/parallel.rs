@@ -4,6 +4,7 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::{iter, mem, thread};
 
 use super::{RegisterEvent, StreamRegisters, StreamResult, StreamRouter};
+use crate::by_time::TimeOrder;
 use crate::datum::brief;
 use crate::error::ReadError;
 use crate::linear::RegisterOptions;
@@ -67,9 +68,9 @@ fn route(
 ) -> Result<StreamRouter, ReadError> {
     let mut router = StreamRouter::new(rules.clone());
     let mut waiting: Vec<Vec<RegisterEvent>> = iter::repeat_with(Vec::new).take(count).collect();
-    let mut batch = Vec::new();
+    let (mut order, mut batch) = (TimeOrder::default(), Vec::new());
     loop {
-        batches(&mut batch)?;
+        order.next_batch(batches, &mut batch)?;
         if batch.is_empty() {
             break;
         }
@@ -83,6 +84,7 @@ fn route(
             }
         }
     }
+    router.ordered_by(&order);
     // A register that was checked from the wrong value would be accused falsely.
     if let Some(initials) = InitialByKey::new(&rules.initial)
         && let Some((name, _)) =

@@ -3,10 +3,11 @@
 use std::borrow::Cow;
 
 use super::act::{Effect, RegisterEvent};
+use crate::by_time::TimeOrder;
 use crate::call::Outcome;
 use crate::caveat::Caveat;
 use crate::error::ReadError;
-use crate::event::Event;
+use crate::event::{Event, NO_TIME, Process};
 use crate::function::Function;
 use crate::gap::{Gap, Inspector};
 use crate::linear::{FailedCas, NilRead, RegisterOptions};
@@ -29,6 +30,11 @@ pub struct StreamRouter {
     open: Pairing<Open>,
     op_count: u64,
     inspector: Inspector,
+    /// The gap and the doubt that were found while the events were put in order.
+    of_times: (Option<Gap>, Option<Gap>),
+    /// The latest time, and the first place where time goes back, for events that nobody has put in order.
+    latest: i64,
+    unordered: Option<Gap>,
     /// Whether a read could have missed a write.
     seen: AnyReadAfterWrite,
 }
@@ -84,6 +90,9 @@ impl StreamRouter {
             open: Pairing::forgetful(),
             op_count: 0,
             inspector: Inspector::default(),
+            of_times: (None, None),
+            latest: NO_TIME,
+            unordered: None,
             seen: AnyReadAfterWrite::default(),
         }
     }
@@ -95,6 +104,13 @@ impl StreamRouter {
     /// As [`StreamRouter::push`].
     #[inline]
     pub fn push_entry(&mut self, entry: &Entry) -> Result<Option<RegisterEvent>, ReadError> {
+        if let Some(to) = entry.time().filter(|_| entry.process() != Process::Nemesis) {
+            if to < self.latest && self.unordered.is_none() {
+                let (line, from) = (entry.line(), self.latest);
+                self.unordered = Some(Gap::Unordered { line, from, to, is_joined: true });
+            }
+            self.latest = self.latest.max(to);
+        }
         if let Entry::Whole(event) = entry
             && let Cow::Owned(event) = as_register(event)?
         {
@@ -149,6 +165,11 @@ impl StreamRouter {
         Ok(act)
     }
 
+    /// Takes over what was found while its events were put in this order.
+    pub(super) fn ordered_by(&mut self, order: &TimeOrder) {
+        (self.of_times, self.unordered) = ((order.gap(), order.misplaced().gap.clone()), None);
+    }
+
     /// A reason to distrust a verdict, if there is one.
     pub fn caveat(&self) -> Option<Caveat> {
         self.gaps().first().map(Caveat::from)
@@ -157,10 +178,16 @@ impl StreamRouter {
     /// The gaps in the evidence so far, the most important first.
     pub fn gaps(&self) -> Vec<Gap> {
         let untested = if self.op_count == 0 { Gap::NoOperations } else { Gap::NothingRead };
-        let mut gaps: Vec<Gap> = self.inspector.gaps().collect();
+        let (mut gaps, _) = self.inspector.findings();
+        gaps.extend(self.of_times.0.clone().or_else(|| self.unordered.clone()));
         gaps.extend((!self.seen.is_found()).then_some(untested));
         gaps.sort_by_key(Gap::rank);
         gaps
+    }
+
+    /// Further gaps that do not matter for a pass, but make a violation uncertain.
+    pub fn doubts(&self) -> Vec<Gap> {
+        self.of_times.1.iter().cloned().chain(self.inspector.findings().1).collect()
     }
 
     /// Number of events so far.

@@ -57,7 +57,7 @@ fn unused_fields_may_have_any_value_that_clojure_prints() {
     ] {
         let events = [
             "{:process 0, :type :invoke, :f :write, :value 1}".to_owned(),
-            format!("{{:process 0, :type :ok, :f :write, :error {value}, :value 1}}"),
+            format!("{{:process 0, :type :ok, :f :write, :y {value}, :value 1}}"),
             "{:process 1, :type :invoke, :f :read, :value nil}".to_owned(),
             format!("{{:x {value}, :process 1, :type :ok, :f :read, :value nil}}"),
         ];
@@ -235,11 +235,13 @@ fn histories_whose_times_jump_back_are_unknown() {
     assert!(joined.caveat.is_some_and(|caveat| caveat.to_string().contains(expected)));
     // The unit does not matter, since later events continue from there.
     assert_eq!(verdict(&history([1, 9, 2, 3])), Verdict::Unknown);
-    for times in [[1, 9, 10, 11], [1, 100, 98, 120], [-5, -4, 0, 0]] {
+    for times in [[1, 9, 10, 11], [-5, -4, 0, 0]] {
         assert_eq!(verdict(&history(ms(times))), Verdict::Invalid);
     }
-    // Slightly unordered times of concurrent clients are accepted.
-    assert_eq!(verdict(&history([5, 900, 880, 1800])), Verdict::Invalid);
+    // By these times, the read began before the write ended.
+    for times in [[5, 900, 880, 1800], ms([1, 100, 98, 120])] {
+        assert_eq!(verdict(&history(times)), Verdict::Valid);
+    }
     // By these times, which may be milliseconds, the read ended before the write did.
     assert_eq!(verdict(&history([5, 900, 100, 800])), Verdict::Unknown);
 }

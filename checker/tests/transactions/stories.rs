@@ -469,7 +469,7 @@ fn overlapping_transactions_of_a_process_can_only_show_violations() {
 }
 
 #[test]
-fn an_invocation_that_was_recorded_late_matters_unless_it_fails() {
+fn an_invocation_that_was_recorded_late_counts_at_its_time() {
     for outcome in ["fail", "ok", "info"] {
         let events = [
             ":process 0, :type :invoke, :time 10000000, :value [[:w :a 1]]",
@@ -478,6 +478,7 @@ fn an_invocation_that_was_recorded_late_matters_unless_it_fails() {
             &format!(":process 1, :type :{outcome}, :time 60000000, :value [[:r :a nil]]"),
         ];
         let told = told(&events, Isolation::StrictSerializable, None);
-        assert_eq!(told.starts_with("time goes back"), outcome != "fail", "{told}");
+        let on_time = [events[0], events[2], events[1], events[3]];
+        assert_eq!(told, self::told(&on_time, Isolation::StrictSerializable, None));
     }
 }

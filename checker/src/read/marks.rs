@@ -1,0 +1,156 @@
+//! What the user says about errors and outcomes that Quorate cannot know: `--not-found`, `--no-answer` and `--rejected`.
+
+use super::options::ReadOptions;
+use super::outcomes::{STATUSES, is_read, kind_of};
+use super::rows::{ENDS, STARTS};
+use crate::datum::Datum;
+use crate::event::{Event, EventKind};
+use crate::failure::{content, error_of, is_error};
+use crate::field::{self, Fields};
+use crate::gap::NO_ANSWER;
+use crate::vocabulary::of_register;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Meaning {
+    NotFound,
+    NoAnswer,
+    Rejected,
+}
+
+/// Texts that mark records, with their meanings.
+#[derive(Default)]
+pub(super) struct Marks(Vec<(Meaning, String)>);
+
+/// What a record says about its outcome by itself.
+struct Said {
+    function: String,
+    /// Its status, if it has one, and the outcome that this names.
+    status: Option<(String, Option<EventKind>)>,
+    error: Option<String>,
+}
+
+impl Marks {
+    pub(super) fn new(options: &ReadOptions) -> Self {
+        let all = [
+            (Meaning::NotFound, &options.not_found),
+            (Meaning::NoAnswer, &options.no_answer),
+            (Meaning::Rejected, &options.rejected),
+        ];
+        let marks = all.into_iter().flat_map(|(meaning, texts)| {
+            texts.iter().map(move |text| (meaning, text.to_lowercase()))
+        });
+        Self(marks.collect())
+    }
+
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The outcome of a record that has a mark. Its status is then removed.
+    pub(super) fn apply(&self, fields: &mut Fields<'_>, is_row: bool) -> Option<EventKind> {
+        if self.is_empty() {
+            return None;
+        }
+        let status = STATUSES.iter().find(|name| field::find(fields, name).is_some());
+        let outcome = self.outcome(fields, is_row);
+        // A field that a mark names has been understood, in the other records as well.
+        fields.retain(|(name, datum)| {
+            let mut named = self.0.iter().filter_map(|(_, text)| text.split_once('='));
+            let is_name = |(other, _): (&str, &str)| {
+                other.rsplit(':').take(1).any(|it| field::is_same(name, it))
+            };
+            let mut read =
+                Event::FIELDS.iter().chain(&STARTS).chain(&ENDS).chain(&["expected"]).chain(status);
+            !named.any(is_name) || is_error(name, datum) || read.any(|it| field::is_same(name, it))
+        });
+        outcome
+    }
+
+    fn outcome(&self, fields: &mut Fields<'_>, is_row: bool) -> Option<EventKind> {
+        let names = if is_row { &STATUSES[..] } else { &["type"] };
+        let status = names.iter().find_map(|name| Some((*name, field::find(fields, name)?)));
+        let said = Said::of(fields, status)?;
+        let has_end = !is_row
+            || (ENDS.iter().filter_map(|name| field::find(fields, name)))
+                .any(|place| fields[place].1 != Datum::Nil);
+        let is_read = is_read(fields);
+        let (meaning, _) = self.0.iter().find(|(meaning, text)| {
+            let applies = match meaning {
+                Meaning::NotFound => is_read && (has_end || !text.is_empty()),
+                Meaning::NoAnswer => true,
+                Meaning::Rejected => !is_read,
+            };
+            applies && said.has(*meaning, text, fields)
+        })?;
+        if let Some((_, place)) = status {
+            fields.remove(place);
+        }
+        Some(match meaning {
+            Meaning::NotFound => {
+                fields.retain(|(name, datum)| {
+                    name != "value" && error_of([(&**name, datum)].into_iter()).is_none()
+                });
+
+                EventKind::Ok
+            }
+            Meaning::NoAnswer => {
+                fields.push((NO_ANSWER.into(), Datum::Bool(true)));
+                let has_failed = said.status.is_some_and(|(_, kind)| kind == Some(EventKind::Fail));
+                if is_read || has_failed { EventKind::Fail } else { EventKind::Info }
+            }
+            Meaning::Rejected => EventKind::Fail,
+        })
+    }
+}
+
+impl Said {
+    /// `None` for an invocation.
+    fn of(fields: &Fields<'_>, status: Option<(&'static str, usize)>) -> Option<Self> {
+        let text = |datum: &Datum| content(datum).trim_start_matches(':').to_lowercase();
+        let status = status.map(|(name, place)| (name, &fields[place].1));
+        let status = (status.filter(|(_, datum)| **datum != Datum::Nil))
+            .map(|(name, datum)| (text(datum), kind_of(0, name, datum).ok().flatten()));
+        if status.as_ref().is_some_and(|(word, _)| word == "invoke") {
+            return None;
+        }
+        let function = text(&fields[field::find(fields, "f")?].1);
+        let error = error_of(fields.iter().map(|(name, datum)| (&**name, datum)));
+        Some(Self { function, status, error: error.map(|error| error.to_lowercase()) })
+    }
+
+    /// Whether the record has a mark.
+    fn has(&self, meaning: Meaning, text: &str, fields: &Fields<'_>) -> bool {
+        let is_function = |name: &str| {
+            name == self.function
+                || of_register(name).is_some_and(|it| of_register(&self.function) == Some(it))
+        };
+        let text = text
+            .split_once(':')
+            .filter(|(name, _)| is_function(name))
+            .map_or(text, |(_, rest)| rest);
+        let failure = self.status.as_ref().filter(|(_, kind)| *kind != Some(EventKind::Ok));
+        if text.is_empty() {
+            let says_why = |word: &str| {
+                ["timeout", "pending"].contains(&word)
+                    || word.parse::<u16>().is_ok_and(|code| code > 1)
+            };
+            return self.error.is_none() && failure.is_some_and(|(word, _)| !says_why(word));
+        }
+        if self.error.as_ref().is_some_and(|error| error.contains(text))
+            || failure.is_some_and(|(word, _)| word == text)
+        {
+            return true;
+        }
+        let Some((name, wanted)) = text.split_once('=') else { return false };
+        let found = field::find(fields, name).map(|place| &fields[place].1);
+        let is_same = found.map(content).unwrap_or_default().to_lowercase() == wanted;
+        // After an error, a field such as `swapped` is false because nobody has set it.
+        let is_cause = found.is_some_and(|datum| {
+            is_error(name, datum)
+                || failure.is_some_and(|(word, _)| *word == wanted && STATUSES.contains(&name))
+        });
+        let has_error = fields.iter().any(|(name, datum)| is_error(name, datum));
+        is_same && (meaning == Meaning::NoAnswer || is_cause || failure.is_none() && !has_error)
+    }
+}

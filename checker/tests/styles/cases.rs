@@ -1,0 +1,138 @@
+//! What the generator does not reach: tiny histories, wrong times, and histories that are longer than any window.
+
+use std::fmt::Write;
+
+use quorate_checker::{Gap, ReadOptions, Verdict};
+
+use crate::{Answer, check, check_as_stream, entries, merged};
+
+const VALID: Answer = (Verdict::Valid, None);
+const INVALID: Answer = (Verdict::Invalid, None);
+
+fn checked(text: &str) -> Answer {
+    check(entries(text, &ReadOptions::default()))
+}
+
+/// Process 0 writes and process 1 reads, one after the other, with a round every 100 ms.
+fn rounds(range: std::ops::Range<u64>) -> String {
+    range.fold(String::new(), |mut text, round| {
+        let at = |step: u64| round * 100_000_000 + step * 1_000_000;
+        let (a, b, c, d) = (at(0), at(1), at(2), at(3));
+        let events =
+            format!("0,invoke,write,{round},{a}\n0,ok,write,{round},{b}\n1,invoke,read,,{c}");
+        writeln!(text, "{events}\n1,ok,read,{round},{d}").expect("memory takes it");
+        text
+    })
+}
+
+fn events(lines: &str) -> String {
+    format!("process,type,f,value,time\n{lines}")
+}
+
+#[test]
+fn times_decide_wherever_time_first_goes_back() {
+    for count in [3, 1500] {
+        let late = |ok: u64, read: u64| {
+            let at = |step: u64| count * 100_000_000 + step * 1_000_000;
+            let write = format!("0,invoke,write,-1,{}\n", at(0));
+            let written = format!("0,ok,write,-1,{}\n", at(ok));
+            let call = format!("1,invoke,read,,{}\n", at(read));
+            let (second, third) = if ok < read { (call, written) } else { (written, call) };
+            let found = format!("1,ok,read,{},{}\n", count - 1, at(90));
+            events(
+                &[rounds(0..count), write, second, third, found, rounds(count + 1..count + 3)]
+                    .concat(),
+            )
+        };
+        for (text, expected) in [(late(60, 10), VALID), (late(10, 60), INVALID)] {
+            let entries = entries(&text, &ReadOptions::default());
+            assert_eq!(check_as_stream(entries.clone()), Some(expected.0));
+            assert_eq!(check(entries), expected);
+        }
+    }
+}
+
+#[test]
+fn an_impossible_time_only_voids_a_counterexample_that_rests_on_it() {
+    let stale = "1,invoke,read,,950000000\n1,ok,read,2,951000000\n";
+    let early = |text: String, time: &str| events(&text.replace(time, ",7\n"));
+    for time in [",402000000\n", ",403000000\n"] {
+        assert_eq!(checked(&early(rounds(0..9), time)), VALID);
+        assert_eq!(checked(&early(rounds(0..9) + stale, time)), INVALID);
+    }
+    let (_, gap) = checked(&early(rounds(0..9) + stale, ",950000000\n"));
+    assert!(matches!(gap, Some(Gap::Unordered { to: 7, .. })), "{gap:?}");
+}
+
+#[test]
+fn concatenated_logs_are_only_sorted_on_request() {
+    let of = |process| {
+        rounds(0..9).split_inclusive('\n').filter(|it| it.starts_with(process)).collect::<String>()
+    };
+    let text = events(&(of('0') + &of('1')));
+    assert!(matches!(checked(&text).1, Some(Gap::Unordered { is_joined: true, .. })));
+    assert_eq!(check(merged(&[text], &ReadOptions::default())), VALID);
+}
+
+#[test]
+fn times_in_an_ignored_field_keep_a_violation_from_contradicting_them() {
+    for name in ["ts", "wall"] {
+        let lines =
+            "0,invoke,write,1,1.5\n0,ok,write,1,1.502\n1,invoke,read,,1.501\n1,ok,read,,1.503\n";
+        let gap = Gap::IgnoredField { found: name.into(), expected: "time".into() };
+        assert_eq!(checked(&format!("process,type,f,value,{name}\n{lines}")).1, Some(gap));
+    }
+}
+
+/// Rows of `f,value,FIELD`, one after the other.
+fn rows(field: &str, rows: &[&str]) -> Answer {
+    let row =
+        |(place, row): (usize, &&str)| format!("0,k,{},{},{row}\n", 10 * place, 10 * place + 5);
+    let lines: Vec<String> = rows.iter().enumerate().map(row).collect();
+    checked(&format!("process,key,start,end,f,value,{field}\n{}", lines.concat()))
+}
+
+#[test]
+fn a_tiny_history_is_only_doubted_for_a_field_that_could_explain_it() {
+    for [a, b, c, d] in
+        [["7", "3", "9", "4"], ["a1", "b2", "c3", "d4"], ["true"; 4], ["false"; 4], ["x"; 4]]
+    {
+        let ops = [
+            format!("set,1,{a}"),
+            format!("get,1,{b}"),
+            format!("set,2,{c}"),
+            format!("get,1,{d}"),
+        ];
+        assert_eq!(rows("extra", &ops.each_ref().map(|op| &**op)), INVALID, "{ops:?}");
+    }
+    for ops in [
+        &["set,1,true", "get,1,", "set,2,false", "get,1,"][..],
+        &["set,1,OK", "get,1,", "set,2,", "get,1,"],
+        &["set,1,", "get,1,", "cas,\"[7,2]\",nope", "get,1,"],
+        &["set,1,a", "set,2,b", "get,1,a"],
+        &["set,1,", "get,1,", "get,,broken"],
+        // These would pass.
+        &["set,1,", "get,1,", "cas,\"[1,2]\",false", "get,2,"],
+    ] {
+        let (_, gap) = rows("extra", ops);
+        assert!(gap.is_some_and(|gap| gap.to_string().contains("`extra`")), "{ops:?}");
+    }
+    let mixed_up = ["set,1,a", "set,2,b", "get,2,a"];
+    assert_eq!(rows("table", &mixed_up).1, Some(Gap::IgnoredKeyPart("table".into())));
+    assert_eq!(rows("node", &mixed_up), VALID);
+}
+
+#[test]
+fn a_failed_read_is_suspect_until_something_clears_it() {
+    let with = |first: &str, error: &str| {
+        rows("error", &[first, "set,1,", "get,1,", &format!("get,,{error}")])
+    };
+    let unclear = Gap::UnclearError { line: 5, error: "zonk".into() };
+    for first in ["set,0,", "get,,zonk", "del,,zonk"] {
+        assert_eq!(with(first, "zonk").1, Some(unclear.clone()), "{first}");
+    }
+    assert_eq!(with("get,,", "zonk"), VALID);
+    assert_eq!(with("set,0,zonk", "zonk"), VALID);
+    assert_eq!(with("set,0,", "i/o timeout"), VALID);
+    assert_eq!(rows("error", &["get,,zonk", "set,1,", "get,1,"]), VALID);
+}
