@@ -165,7 +165,8 @@ impl Assessment {
     #[must_use]
     pub fn on(self, history: &LoadedHistory, property: Property) -> Self {
         let may_lack_writes = !(property.is_real_time() && history.has_invocations);
-        Self { may_lack_writes, ..self }.with(property.gaps(history))
+        let doubts = if self.violated > 0 { history.doubts.clone() } else { Vec::new() };
+        Self { may_lack_writes, ..self }.with(property.gaps(history)).with(doubts)
     }
 
     /// Adds gaps, such as those that only the recorder of the history knows.
