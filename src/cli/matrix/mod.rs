@@ -278,8 +278,9 @@ fn no_command_passes_a_broken_store_or_accuses_a_correct_one() {
     let is_whole = env::var("QUORATE_MATRIX").is_ok_and(|size| size == "all");
     let pairs =
         (0..DESIGNS.len()).flat_map(|store| (0..GUARANTEES.len()).map(move |at| (store, at)));
-    let pairs: Vec<_> =
-        pairs.filter(|(store, at)| is_whole || store % 3 == 0 && (store + 9) % GUARANTEES.len() == *at).collect();
+    let pairs: Vec<_> = pairs
+        .filter(|(store, at)| is_whole || store % 3 == 0 && (store + 9) % GUARANTEES.len() == *at)
+        .collect();
     let judged = pairs.par_iter().flat_map(|(store, at)| {
         let dir = tempfile::tempdir().unwrap();
         let mut pair =
