@@ -54,6 +54,9 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
     let mut headline = headline(&compared, &info);
     let build = dir.build()?;
     let mut checked = None;
+    if goes_on_reading(&dir, &info, &build, &compared)? {
+        headline = identical_beginning(&compared);
+    }
     if headline.mark == Mark::Violated && !build.has_this_simulator() {
         if info.status != Status::Running && dir.history_digest()? != info.digest {
             headline = Headline::violated(CHANGED, false);
@@ -140,6 +143,28 @@ pub(super) fn why_not_repeatable(dir: &RunDir) -> Result<Option<String>> {
     let repeats = build.has_this_simulator()
         || repeat(dir, &info, true).is_ok_and(|again| headline(&again, &info).mark == Mark::Holds);
     Ok((!repeats).then(|| other_simulator(&build)))
+}
+
+/// Whether the whole history of another build was repeated, after which this one has further final reads. It waits for
+/// replicas under more guarantees than releases up to 0.2.0 did.
+fn goes_on_reading(
+    dir: &RunDir,
+    info: &RunInfo,
+    build: &Build,
+    compared: &Compared,
+) -> Result<bool> {
+    let has_ended = compared.difference.as_ref().is_some_and(|(recorded, _)| recorded.is_empty());
+    let is_of_another = build.commit.as_deref() != Some(crate::version::COMMIT);
+    Ok(has_ended
+        && is_of_another
+        && info.status == Status::Finished
+        && dir.history_digest()? == info.digest)
+}
+
+#[expect(clippy::disallowed_methods, reason = "this is about the simulator")]
+fn identical_beginning(compared: &Compared) -> Headline {
+    let lines = counted(compared.same, "line");
+    Headline::holds(format!("Identical history: all {lines}, after which this version reads again"))
 }
 
 fn other_simulator(build: &Build) -> String {
