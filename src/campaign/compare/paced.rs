@@ -4,16 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use quorate_checker::{Budget, Cancel, Consistency, Function, Gap, NO_TIME, Op, Outcome};
+use quorate_checker::{Cancel, Consistency, Function, NO_TIME, Op, Outcome};
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use super::missed::missed;
 use super::plan::Trial;
-use super::sample::{Group, Sample};
+use super::sample::{Group, Sample, check};
 use super::{Backend, Benchmark, Point, Times};
 use crate::compat::release::Release;
 use crate::generator::Pace;
-use crate::judge::{Judgement, summarize_with_grounds};
+use crate::judge::Judgement;
 use crate::protocol::NodeId;
 use crate::quorum::Zone;
 use crate::record::{RecordError, Recorder};
@@ -144,11 +144,9 @@ fn sample(workload: &Workload, zones: &[Zone], run: Run, cancel: Cancel) -> Opti
     let behind = reads.map(|(_, missed)| missed.versions).max().unwrap_or(0);
     let of_each = |sum: u64| sum as f64 / all.sent.max(1) as f64;
     let traffic = Some([run.traffic.messages, run.traffic.bytes].map(of_each));
-    let (duration, history) = (run.duration, (run.history.clone(), run.events.clone()));
-    let (summary, assessment, _) =
-        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-    let is_broken = summary.judgement == Judgement::Broken;
-    (is_broken || !cancel.is_requested()).then(|| Sample {
+    let duration = run.duration;
+    let (summary, assessment, history) = check(workload, run, cancel)?;
+    Some(Sample {
         throughput: all.ok as f64 / (duration as f64 / SECOND as f64),
         all,
         zones,
@@ -160,9 +158,8 @@ fn sample(workload: &Workload, zones: &[Zone], run: Run, cancel: Cancel) -> Opti
         was_ready: true,
         judgement: summary.judgement,
         anomalies: summary.anomalies,
-        // A run without final reads may end during a partition, which loses no data.
-        assessment: assessment.excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_))),
-        history: is_broken.then_some(history),
+        assessment,
+        history,
     })
 }
 

@@ -10,7 +10,7 @@ use super::plan::Trial;
 use super::{Scenario, Times};
 use crate::campaign::statistics::Estimate;
 use crate::generator::Arrivals;
-use crate::judge::{Judgement, summarize_with_grounds};
+use crate::judge::{Judgement, Summary, summarize_with_grounds};
 use crate::protocol::{NodeId, Object};
 use crate::run::{Ended, Load, Observed, Run, Served};
 use crate::time::{Nanos, SECOND};
@@ -126,12 +126,8 @@ impl Sample {
         }
         let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
         let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
-        let (history, events) = (run.history.clone(), run.events.clone());
-        let (summary, grounds, _) =
-            summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-        let is_broken = grounds.guarantee.conclusion() == Conclusion::Violation;
-        let history = is_broken.then(|| (history, events, grounds.gaps_of_history));
-        (is_broken || !cancel.is_requested()).then(|| Self {
+        let (summary, assessment, history) = check(workload, run, cancel)?;
+        Some(Self {
             zones: zones.collect(),
             duration: observed.window.end.saturating_sub(observed.window.start),
             throughput: throughput(observed, load, is_behind),
@@ -143,10 +139,7 @@ impl Sample {
             was_ready: observed.was_ready,
             judgement: summary.judgement,
             anomalies: summary.anomalies,
-            // A run without final reads may end during a partition, which loses no data.
-            assessment: grounds
-                .guarantee
-                .excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_))),
+            assessment,
             history,
         })
     }
@@ -159,6 +152,24 @@ impl Sample {
             self.bottleneck = Some(Bottleneck::Client);
         }
     }
+}
+
+/// Checks a run against its guarantee, and keeps its history if that was violated. `None` if the check was cancelled
+/// before it found a violation.
+pub(super) fn check(
+    workload: &Workload,
+    run: Run,
+    cancel: Cancel,
+) -> Option<(Summary, Assessment, Option<Recorded>)> {
+    let (history, events) = (run.history.clone(), run.events.clone());
+    let (summary, grounds, _) =
+        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
+    let is_broken = grounds.guarantee.conclusion() == Conclusion::Violation;
+    // A run without final reads may end during a partition, which loses no data.
+    let assessment =
+        grounds.guarantee.excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_)));
+    let history = is_broken.then_some((history, events, grounds.gaps_of_history));
+    (is_broken || !cancel.is_requested()).then_some((summary, assessment, history))
 }
 
 /// The measured reads whose staleness can be determined, and the most writes that one of them has missed.
