@@ -34,7 +34,11 @@ fn output(command: &str, dir: &Path) -> String {
         .expect("it starts");
     // On a busy machine, a command takes long enough to print its progress.
     let errors = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(errors.lines().find(|line| !line.ends_with('%')), None, "{command}");
+    let is_progress = |line: &str| {
+        let what = line.split_once(": ").map_or("quorate", |(what, _)| what);
+        what != "quorate" && what.chars().all(|it| it.is_ascii_lowercase() || it == ' ')
+    };
+    assert_eq!(errors.lines().find(|line| !is_progress(line)), None, "{command}");
     let text = String::from_utf8(output.stdout).expect("it is text");
     let parts = text.split("store/").enumerate().map(|(place, part)| {
         let is_time = place > 0 && part.get(8..9) == Some("T") && part.len() > BEGAN.len();

@@ -7,5 +7,6 @@ mod promises;
 mod prove;
 mod releases;
 mod scripts;
+mod size;
 mod vocabulary;
 mod workloads;

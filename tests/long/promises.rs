@@ -12,6 +12,8 @@ use quorate::run::simulate;
 use quorate::workload::{File, Workload};
 use quorate_checker::{Budget, Consistency, Verdict};
 
+use crate::size::{all_or_each, full_or};
+
 const NEMESES: [&str; 4] = [
     "",
     "[[nemesis]]\nfault = \"slow-links\"\ntargets = [\"one\", \"minority\"]\nfactor = 30\n\
@@ -207,15 +209,16 @@ fn ordered_clusters(n_max: u16) -> Vec<String> {
 
 #[test]
 fn guarantees_hold_under_every_nemesis() {
-    assert_kept(&[clusters(5), other_clusters()].concat(), FEW, &NEMESES, 4);
+    let all = [all_or_each(clusters(5), 3), other_clusters()].concat();
+    assert_kept(&all, FEW, &NEMESES, full_or(4, 1));
 }
 
 #[test]
 fn guarantees_of_ordered_protocols_hold_under_every_nemesis() {
     let nemeses = [&NEMESES[..], &[LONG_CUTS]].concat();
-    assert_kept(&ordered_clusters(3), MANY, &nemeses, 2);
+    assert_kept(&all_or_each(ordered_clusters(3), 3), MANY, &nemeses, full_or(2, 1));
     let more = ["raft", "primary", "chain"].map(|name| format!("protocol = \"{name}\"\nnodes = 5"));
-    assert_kept(&more, FEW, &nemeses, 8);
+    assert_kept(&more, FEW, &nemeses, full_or(8, 4));
 }
 
 fn assert_kept(clusters: &[String], clients: &str, nemeses: &[&str], seeds: u64) {
@@ -235,7 +238,10 @@ fn assert_kept(clusters: &[String], clients: &str, nemeses: &[&str], seeds: u64)
             }
         }
     }
-    assert!(linearizable > 50, "only {linearizable} runs are guaranteed to be linearizable");
+    assert!(
+        linearizable > full_or(50, 20),
+        "only {linearizable} runs are guaranteed to be linearizable"
+    );
 }
 
 /// Applies the remedy, given as text, to a configuration.
@@ -328,7 +334,7 @@ fn is_hard_to_break(cluster: &str) -> bool {
 #[test]
 fn conditions_above_the_guarantee_can_be_violated() {
     let others = other_clusters().into_iter().filter(|cluster| !is_hard_to_break(cluster));
-    let all = [clusters(4), others.collect()].concat();
+    let all = all_or_each([clusters(4), others.collect()].concat(), 7);
     let nemeses = [&NEMESES[1..], &[BLINKS]].concat();
     assert_violated_above_the_guarantee(&all, FEW, &nemeses);
 }
@@ -336,7 +342,7 @@ fn conditions_above_the_guarantee_can_be_violated() {
 #[test]
 fn conditions_above_the_guarantee_of_ordered_protocols_can_be_violated() {
     let nemeses = [&NEMESES[1..], &[LONG_CUTS]].concat();
-    assert_violated_above_the_guarantee(&ordered_clusters(3), MANY, &nemeses);
+    assert_violated_above_the_guarantee(&all_or_each(ordered_clusters(3), 7), MANY, &nemeses);
 }
 
 fn assert_violated_above_the_guarantee(clusters: &[String], clients: &str, nemeses: &[&str]) {

@@ -13,6 +13,8 @@ use quorate::run::simulate;
 use quorate::workload::{Expectation, File, Workload};
 use quorate_checker::{Anomaly, Budget, Cancel};
 
+use crate::size::full_or;
+
 const QUIET: Bounds = Bounds {
     crashes: 0,
     duplicates: 0,
@@ -167,12 +169,14 @@ fn no_reduction_loses_a_history() {
             protocol.name()
         )
     };
+    // Without reductions, a third node, a crash or a second writer multiplies the states, so a sample has none.
     for protocol in [Protocol::Abd, Protocol::Lww] {
-        questions.push(question(&cluster(protocol, 3, "sync-before-ack"), 1, 1, QUIET));
+        questions.push(question(&cluster(protocol, full_or(3, 2), "sync-before-ack"), 1, 1, QUIET));
     }
     for protocol in [Protocol::Siblings, Protocol::Voting, Protocol::CasPaxos] {
         questions.push(question(&cluster(protocol, 2, "sync-before-ack"), 1, 1, QUIET));
     }
+    let quiet = questions.len();
     for protocol in [Protocol::Lww, Protocol::Voting] {
         let bounds = Bounds { crashes: 1, duplicates: 1, ..QUIET };
         questions.push(question(&cluster(protocol, 2, "ack-before-sync"), 1, 1, bounds));
@@ -180,6 +184,7 @@ fn no_reduction_loses_a_history() {
     let skew = Bounds { skews: 1, ..QUIET };
     questions.push(question("protocol = \"lww\"\nnodes = 2\nr = 2\nw = 2\n", 2, 1, skew));
     questions.push(question("protocol = \"abd\"\nnodes = 2\nr = 2\nw = 2\n", 1, 1, skew));
+    questions.truncate(full_or(usize::MAX, quiet));
     for question in questions {
         let (all, anomaly, states) = histories(&question, Reductions::NONE);
         for reductions in single_reductions() {

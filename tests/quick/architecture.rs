@@ -28,33 +28,89 @@ fn code(src: &Path, module: &str) -> String {
             open.extend(entries.map(|entry| entry.expect("an entry").path()));
         } else if path.exists() && !path.ends_with("tests.rs") {
             let text = fs::read_to_string(&path).expect("it is readable");
-            let tested = text.split("#[cfg(test)]").next().unwrap_or_default();
-            for line in tested.lines().filter(|line| !line.trim_start().starts_with("//")) {
-                code.push_str(line);
-                code.push('\n');
-            }
+            code += &without_tests(&text);
         }
     }
     code
 }
 
-/// The modules that `code` refers to by `crate::`.
-fn used<'a>(code: &str, modules: &[&'a str]) -> Vec<&'a str> {
-    let name = |rest: &str| {
-        let end = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
-        modules.iter().find(|module| **module == &rest[..end]).copied()
+/// A formatted file without its comments, and without the items that only tests have.
+fn without_tests(text: &str) -> String {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let (mut code, mut lines) =
+        (String::new(), text.lines().filter(|it| !it.trim().starts_with("//")));
+    while let Some(line) = lines.next() {
+        if ["#[cfg(test)]", "#[cfg(all(test,"].iter().any(|it| line.trim().starts_with(it)) {
+            // An item ends where it began. A line of a raw string may look like that, but then too much is read.
+            lines.find(|end| indent(end) == indent(line) && end.ends_with([';', '}', ',']));
+        } else {
+            code += line;
+            code.push('\n');
+        }
+    }
+    code
+}
+
+/// The first names of the paths that follow `crate::`: one, or those of a group such as `{a, b::{c, d}}`.
+fn first_names(rest: &str) -> Vec<&str> {
+    fn name(path: &str) -> &str {
+        path.trim_start()
+            .split(|c: char| !c.is_alphanumeric() && c != '_')
+            .next()
+            .unwrap_or_default()
+    }
+    let (mut names, mut depth) = (vec![name(rest)], 0);
+    for (at, letter) in rest.char_indices() {
+        depth += i32::from(letter == '{') - i32::from(letter == '}');
+        match (depth, letter) {
+            (0, _) => break,
+            (1, '{' | ',') => names.push(name(&rest[at + 1..])),
+            _ => {}
+        }
+    }
+    names
+}
+
+/// The modules that `code` refers to by `crate::`, also through the names that `lib` exports from them.
+fn used<'a>(code: &str, modules: &[&'a str], lib: &str) -> Vec<&'a str> {
+    let exports: Vec<(&str, &str)> = lib
+        .split("\npub use ")
+        .skip(1)
+        .filter_map(|rest| rest.split(';').next()?.split_once("::"))
+        .collect();
+    let module = |name: &str| {
+        let has_name = |paths: &str| {
+            paths.split(|c: char| !c.is_alphanumeric() && c != '_').any(|it| it == name)
+        };
+        let home = exports
+            .iter()
+            .find(|(_, paths)| !name.is_empty() && has_name(paths))
+            .map(|(home, _)| *home);
+        let find = |name: &str| modules.iter().find(|module| **module == name).copied();
+        find(name).or_else(|| find(home?))
     };
-    let mut used: Vec<&str> = code.split("crate::").skip(1).filter_map(name).collect();
+    let mut used: Vec<&str> =
+        code.split("crate::").skip(1).flat_map(first_names).filter_map(module).collect();
     used.sort_unstable();
     used.dedup();
     used
 }
 
+#[test]
+fn every_way_to_name_a_module_counts_and_only_tests_do_not() {
+    let text = "use crate::{a, b::{x, f}};\n#[cfg(test)]\nuse crate::f;\nfn one() {\n    crate::exported();\n}\n\
+        #[cfg(test)]\nmod tests {\n    fn two() {\n    }\n    use crate::f;\n}\n// crate::f\nuse crate::d::x;\n";
+    let found =
+        used(&without_tests(text), &["a", "b", "c", "d", "f"], "\npub use c::{exported, y};");
+    assert_eq!(found, ["a", "b", "c", "d"]);
+}
+
 /// The dependency graph of the modules, without [`COMPAT`].
 fn uses<'a>(src: &Path, modules: &[&'a str]) -> DiGraphMap<&'a str, ()> {
     let mut graph = DiGraphMap::new();
+    let lib = fs::read_to_string(src.join("lib.rs")).expect("it is readable");
     for module in modules {
-        for used in used(&code(src, module), modules) {
+        for used in used(&code(src, module), modules, &lib) {
             if used != *module && used != COMPAT && *module != COMPAT {
                 graph.add_edge(*module, used, ());
             }

@@ -14,6 +14,7 @@ use quorate_checker::Budget;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::resolve;
+use crate::size::full_or;
 
 /// Every mutant is caught within this number of seeds.
 const SEEDS: u64 = 1000;
@@ -81,7 +82,7 @@ fn every_mutant_is_caught_by_a_run_that_its_workload_file_repeats() {
 fn correct_protocols_pass() {
     for workload in standard() {
         let sound = mutated(&workload, None);
-        for seed in 1..=20 {
+        for seed in 1..=full_or(20, 3) {
             let row = trial(&sound, seed);
             assert!(!row.is_failure(), "{}, seed {seed}: {row:?}", workload.name);
         }

@@ -5,7 +5,7 @@ use std::path::Path;
 use quorate::judge::{Judged, Judgement};
 use quorate::promise::{Condition, Hazards, data_centre_guarantees, promise};
 use quorate::workload::{File, Workload};
-use quorate_checker::{Anomaly, Consistency, Verdict};
+use quorate_checker::{Anomaly, Consistency, Gap, Verdict};
 
 use super::{judged, parse, seeds};
 
@@ -53,15 +53,29 @@ fn cluster(sizes: &str, read: &str, write: &str, more: &str) -> Workload {
     parse(Path::new("data-centres.toml"), &text)
 }
 
-/// Asserts that a run has tested its guarantees, and that they have held.
+/// Whether a run is inconclusive only because it was not served again between most faults. These are so frequent that
+/// this happens to levels which need several data centres.
+fn is_starved(judged: &Judged) -> bool {
+    let why = &judged.evidence.vacuous;
+    let numbers: Vec<u64> = why.split(' ').filter_map(|word| word.parse().ok()).collect();
+    matches!(numbers[..], [served, faults] if *why == Gap::NoProgress { served, faults }.to_string())
+}
+
+/// Asserts that the guarantees of a run have held, and that it has passed.
+#[track_caller]
+fn assert_passed(workload: &Workload, seed: u64) -> Judged {
+    let judged = assert_kept(workload, seed);
+    assert!(!is_starved(&judged), "{}", described(workload, seed, &judged));
+    judged
+}
+
+/// Asserts that the guarantees of a run have held, and that it has passed unless it [`is_starved`].
 #[track_caller]
 fn assert_kept(workload: &Workload, seed: u64) -> Judged {
     let judged = judged(workload, seed);
     let what = described(workload, seed, &judged);
     assert_ne!(judged.judgement, Judgement::Broken, "{what}");
-    // The faults are so frequent that levels which need several data centres are not served after most of them.
-    let is_starved = judged.evidence.vacuous.contains("succeeded after only");
-    assert_eq!(judged.headline.exit_code(), if is_starved { 2 } else { 0 }, "{what}");
+    assert_eq!(judged.headline.exit_code(), if is_starved(&judged) { 2 } else { 0 }, "{what}");
     judged
 }
 
@@ -78,14 +92,22 @@ fn has_guarantee(workload: &Workload) -> bool {
     conditions.chain([promise(config, hazards).condition]).any(|one| one > Condition::WrittenValues)
 }
 
+/// A starved run has tested little, so most runs must not be.
+#[track_caller]
+fn assert_most_pass(starved: &[bool]) {
+    let count = starved.iter().filter(|is_starved| **is_starved).count();
+    assert!(2 * count < starved.len(), "{count} of {} runs were starved", starved.len());
+}
+
 #[test]
 fn guarantees_hold_at_every_consistency_level() {
     for sizes in SIZES {
+        let mut starved = Vec::new();
         for (read, write) in PLAIN.iter().flat_map(|read| PLAIN.map(|write| (*read, write))) {
             for more in ["read_repair = true", "write_back = true"] {
                 let workload = cluster(sizes, read, write, more);
                 if has_guarantee(&workload) {
-                    assert_kept(&workload, 1);
+                    starved.push(is_starved(&assert_kept(&workload, 1)));
                 } else {
                     let what = described(&workload, 1, &judged(&workload, 1));
                     assert!(what.contains("? Inconclusive: nothing is guaranteed"), "{what}");
@@ -94,9 +116,10 @@ fn guarantees_hold_at_every_consistency_level() {
         }
         for (read, write) in [("SERIAL", "SERIAL"), ("LOCAL_SERIAL", "LOCAL_SERIAL")] {
             for seed in 1..=seeds() {
-                assert_kept(&cluster(sizes, read, write, ""), seed);
+                starved.push(is_starved(&assert_kept(&cluster(sizes, read, write, ""), seed)));
             }
         }
+        assert_most_pass(&starved);
     }
 }
 
@@ -108,7 +131,7 @@ fn local_quorums_are_regular_only_within_a_data_centre() {
     for (workload, across, seed) in (1..=seeds())
         .flat_map(|seed| [(&alone, "nothing", seed), (&converging, "eventually consistent", seed)])
     {
-        let judged = assert_kept(workload, seed);
+        let judged = assert_passed(workload, seed);
         let headline = judged.headline.to_string();
         assert!(headline.starts_with("✓ Regular within each data centre"), "{headline}");
         assert!(headline.contains(across), "{headline}");
@@ -130,14 +153,17 @@ fn local_quorum_reads_find_each_quorum_writes_everywhere() {
     let workload = cluster(SIZES[0], "LOCAL_QUORUM", "EACH_QUORUM", "read_repair = true");
     let promised = promise(&workload.config, workload.hazards()).condition;
     assert_eq!(promised, Condition::Regular);
+    let mut starved = Vec::new();
     for seed in 1..=2 * seeds() {
         let judged = assert_kept(&workload, seed);
+        starved.push(is_starved(&judged));
         assert_eq!(
             judged.hierarchy.verdict(Consistency::Regular),
             Some(Verdict::Valid),
             "seed {seed}"
         );
     }
+    assert_most_pass(&starved);
 }
 
 #[test]

@@ -16,6 +16,8 @@ use quorate::workload::{File, Overrides, Workload};
 use quorate_checker::{Anomaly, Budget, Consistency, Verdict};
 use sha2::{Digest, Sha256};
 
+use crate::size::full_or;
+
 fn files(dir: &Path, found: &mut Vec<PathBuf>) {
     let entries = fs::read_dir(dir).expect("the collection is there");
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
@@ -79,8 +81,8 @@ fn judged(workload: &Workload, seed: u64) -> Judged {
 #[test]
 fn every_workload_ends_as_it_expects() {
     for workload in workloads() {
-        let mut shown = 0;
-        for seed in 1..=seeds() {
+        let (mut shown, seeds) = (0, full_or(seeds(), 1));
+        for seed in 1..=seeds {
             let judged = judged(&workload, seed);
             let what = format!("{}, seed {seed}: {:?}", workload.name, judged.violations);
             assert_ne!(judged.judgement, Judgement::Broken, "{what}");
@@ -91,7 +93,7 @@ fn every_workload_ends_as_it_expects() {
             shown += u64::from(judged.headline.met() == Some(true));
         }
         if workload.expect.is_found() {
-            println!("{}: {} with {shown} of {} seeds", workload.name, workload.expect, seeds());
+            println!("{}: {} with {shown} of {seeds} seeds", workload.name, workload.expect);
         }
     }
 }
@@ -216,7 +218,9 @@ fn settings_without_effect_on_the_protocol_are_rejected() {
 
 #[test]
 fn histories_depend_only_on_the_workload_and_the_seed() {
-    for workload in workloads() {
+    for mut workload in workloads() {
+        // `digests.txt` has the whole histories.
+        workload.clients.ops = workload.clients.ops.min(full_or(u64::MAX, 1000));
         let bytes = recorded(&workload, 1);
         assert!(!bytes.is_empty());
         assert!(bytes == recorded(&workload, 1), "{}: not deterministic", workload.name);
