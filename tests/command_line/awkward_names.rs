@@ -62,6 +62,7 @@ fn paste_all(shell: &Shell, text: &str) -> Vec<i32> {
     let command = |line: &str| {
         let at = line.find("quorate r").or_else(|| line.find("quorate check"))?;
         let called = paste(shell, &line[at..]);
+        // A command that has found its file gives a verdict. The callers know which one.
         assert!(matches!(called.code, Some(0 | 1)), "{line}: {called:#?}");
         called.code
     };

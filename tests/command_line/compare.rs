@@ -17,7 +17,8 @@ const SHORT: &str = "--conditions healthy --rounds 3 --ops 400";
 
 fn cells(shell: &Shell, options: &str) -> Vec<Value> {
     let called = shell.quorate(&format!("compare {options} --save saved.json --quiet"));
-    assert!(matches!(called.code, Some(0 | 2)), "{called:?}");
+    // Quorums of one node do not intersect. Nothing is guaranteed then, so nothing can pass.
+    called.ends(if options.contains("--r 1 --w 1 ") { 2 } else { 0 });
     shell.json("saved.json")["cells"].as_array().expect("there are cells").clone()
 }
 

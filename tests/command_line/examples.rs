@@ -182,6 +182,7 @@ fn every_example_of_every_command_runs() {
             let may_fail = NEEDS.iter().any(|needed| example.contains(needed));
             let is_explained = errors.lines().any(|line| line.starts_with("quorate: "));
             match code {
+                // The examples show passes, violations and inconclusive results; only their options are tested.
                 // An interrupted shell exits by the signal, whatever the exit code of its command.
                 Some(0..=2 | 130) | None => {}
                 Some(254) if may_fail && is_explained => println!("{example}: {errors}"),

@@ -28,6 +28,7 @@ fn a_command_means_the_same_in_capitals_and_with_spaces() {
     for command in COMMANDS {
         let shell = Shell::new();
         let plain = shell.quorate(&command.replace('!', ""));
+        // Any verdict will do, since the other spelling must give the same one. Two equal errors would prove nothing.
         assert!(matches!(plain.code, Some(0..=2)), "{command}: {plain:#?}");
         let words = command.split(' ').map(|word| {
             word.strip_prefix('!').map_or(word.to_owned(), str::to_uppercase).replace(',', " , ")

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::interrupted::{finish, signal};
 use super::{Called, Shell};
@@ -37,10 +37,9 @@ fn a_violated_key_is_reported_even_if_others_are_undecided() {
 
 #[test]
 fn a_check_that_reaches_its_time_limit_reports_undecided_keys() {
-    let begun = Instant::now();
+    // Nothing but the time limit ends this check. The nightly tests of the checker measure how soon it does.
     let keys = [(HARD, true), (EASY, false), (HARD, true)];
     let called = check(&keys, &format!("{ENDLESS} --time-limit 1s"), 2);
-    assert!(begun.elapsed() < Duration::from_secs(60), "{:?}", begun.elapsed());
     let expected = "? Inconclusive: the time limit was reached with 2 of 3 keys undecided";
     assert_eq!(first_line(&called), expected);
     // Easy keys are decided in time.

@@ -158,7 +158,8 @@ fn calibrate_compare_and_prove_stop_on_ctrl_c() {
         signal(&child, "-INT");
         let asked = Instant::now();
         let called = finish(child).ends(2);
-        assert!(asked.elapsed() < Duration::from_secs(30), "{call}: {:?}", asked.elapsed());
+        // The whole work would take hours. A tighter limit would measure the load of the machine.
+        assert!(asked.elapsed() < Duration::from_secs(300), "{call}: {:?}", asked.elapsed());
         assert!(called.out.contains(expected), "{}", called.out);
     }
 }

@@ -36,6 +36,7 @@ fn protocol_selects_any_protocol_and_rejects_inapplicable_quorums() {
             for workload in ["", &file] {
                 let call = format!("{command} {workload} --protocol {protocol} {rest}");
                 let called = shell.quorate(&call);
+                // Only the choice of the protocol is tested. The verdict of so short a run differs between protocols.
                 assert!(matches!(called.code, Some(0..=2)), "{call}: {called:#?}");
                 let label = [
                     format!("{protocol} {label}"),
@@ -48,6 +49,7 @@ fn protocol_selects_any_protocol_and_rejects_inapplicable_quorums() {
             let sized = format!("{command} --protocol {protocol} --r 2 --w 2 {rest} --quiet");
             let called = shell.quorate(&sized);
             if has_quorums {
+                // As above, it only matters that the options are accepted.
                 assert!(matches!(called.code, Some(0..=2)), "{sized}: {called:#?}");
             } else {
                 let problem =

@@ -56,7 +56,9 @@ fn reading_changes_no_stored_file() {
             "merge stored/campaigns/shard-1 stored/campaigns/shard-2 --into all",
         ] {
             let called = shell.quorate(call);
-            assert!(matches!(called.code, Some(0 | 2)), "{release}: {call}: {called:#?}");
+            // Today's simulator cannot repeat the runs of dff405d.
+            let code = if release == "dff405d" && call.starts_with("replay") { 2 } else { 0 };
+            assert_eq!(called.code, Some(code), "{release}: {call}: {called:#?}");
         }
         assert!(files(&shell.path("stored")) == before, "{release}");
     }
@@ -149,7 +151,8 @@ fn old_campaigns_have_a_page_and_can_be_added_to_an_archive() {
         for _ in 0..2 {
             let all = "stored/campaigns/finished stored/campaigns/killed stored/campaigns/merged";
             let called = shell.quorate(&format!("merge {all} --archive nights"));
-            assert!(matches!(called.code, Some(1 | 2)), "{called:?}");
+            // `killed` is incomplete, and `finished` only has the anomaly that it expects.
+            assert_eq!(called.code, Some(2), "{called:?}");
         }
         let stores = super::five_nights::stores(&shell);
         let workloads = stores

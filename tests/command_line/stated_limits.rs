@@ -179,6 +179,7 @@ fn a_value_at_a_limit_is_accepted() {
     let mut wrong = Vec::new();
     for (what, _, probe) in limits() {
         let Some(called) = probe.at.map(|at| probe.with(at)) else { continue };
+        // Only the refusal of the value is tested. Most of these runs are too short for a verdict.
         if !matches!(called.code, Some(0..=2)) {
             wrong.push(format!("{what}: {:?} {:.300}", called.code, called.err));
         }

@@ -23,8 +23,12 @@ const PERCENTILES: [(&str, &str); 4] = [
 fn cells(shell: &Shell, options: &str) -> Vec<Value> {
     let called = shell.quorate(&format!("compare {options} --save saved.json --html page.html"));
     println!("{}", called.out);
+    // These loads are so short, or so far beyond the capacity, that a slow machine may leave too few successful
+    // operations for a pass. That is the only excuse: the comparison must have run to its end.
     assert!(matches!(called.code, Some(0 | 2)), "{called:?}");
-    assert!(shell.path("page.html").exists());
+    let has_ended_early =
+        ["ended early", "interrupted", "stopped before"].iter().any(|it| called.out.contains(it));
+    assert!(!has_ended_early && shell.path("page.html").exists(), "{called:?}");
     shell.json("saved.json")["cells"].as_array().expect("there are cells").clone()
 }
 
@@ -82,11 +86,8 @@ impl Drop for Redis {
     }
 }
 
-#[test]
-fn a_synchronous_commit_waits_for_the_distant_standby_of_postgresql() {
-    if !is_there("postgresql") {
-        return;
-    }
+/// The cells for `synchronous_commit` off and on, with a standby that is 200 ms away.
+fn with_a_distant_standby() -> [Value; 2] {
     let shell = Shell::new();
     shell.write("rtt.csv", "rtt_ms\n200\n");
     let load = "--rounds 1 --duration 2s --warm-up 0s --rate 30 --keys 100 --value-size 2k";
@@ -94,9 +95,26 @@ fn a_synchronous_commit_waits_for_the_distant_standby_of_postgresql() {
         &shell,
         &format!("--system postgresql --n 2 --write off,on --latencies rtt.csv {load}"),
     );
-    let [off, on] = &cells[..] else { panic!("{cells:?}") };
+    cells.try_into().expect("there are two cells")
+}
+
+#[test]
+fn an_asynchronous_commit_does_not_wait_for_the_distant_standby_of_postgresql() {
+    if is_there("postgresql") {
+        let [off, _] = &with_a_distant_standby();
+        assert!(millis(off, "write_ns", "p50") < 200.0, "{off}");
+    }
+}
+
+#[test]
+fn a_synchronous_commit_waits_for_the_distant_standby_of_postgresql() {
+    if !is_there("postgresql") {
+        return;
+    }
+    let [off, on] = &with_a_distant_standby();
     assert_eq!(on["configuration"]["settings"], "synchronous_commit=on");
-    assert!(millis(on, "write_ns", "p50") > 200.0 && millis(off, "write_ns", "p50") < 200.0);
+    // A busy machine can only make it slower.
+    assert!(millis(on, "write_ns", "p50") > 200.0, "{on}");
     assert_eq!(on["errors"].get("read-only"), None, "clients find the primary");
     assert_eq!([&off["failover_can_lose_writes"], &on["failover_can_lose_writes"]], [true, false]);
 }

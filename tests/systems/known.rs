@@ -30,6 +30,7 @@ impl Run {
         let shell = Shell::new();
         let path = project(&format!("workloads/systems/{workload}.toml"));
         let called = shell.quorate(&format!("run {path} --seed 1 {options}"));
+        // Each caller asserts the exact code: with `ends`, or with `shows` if it needs an anomaly.
         assert!(matches!(called.code, Some(0..=2)), "{called:#?}");
         let dir = shell.only_run();
         let verdict = shell.json(&format!("{dir}/verdict.json"));
@@ -406,6 +407,7 @@ fn stale_reads_of_consul_are_stale() {
 fn cassandra_is_not_accused_of_replicas_that_wait_for_a_repair() {
     if is_there("cassandra") {
         let called = Shell::new().quorate("run --system cassandra --seed 2");
+        // Linearizability is expected, but not guaranteed: 1 if the timing shows an anomaly, and 2 if it does not.
         assert!(matches!(called.code, Some(1 | 2)) && !called.out.contains("BUG"), "{called:#?}");
     }
 }

@@ -62,7 +62,12 @@ fn assert_goes_on(intact: &Files, file: &str, damage: Damage, seed: u64) {
     let options =
         format!("{SMALL} --runs 2 --seed-from 9 --archive nights --known list.toml --json");
     let night = shell.quorate(&format!("torture known.toml gone.toml {options}"));
-    if is_lost(&format!("{KILLED}campaign.json")) || is_lost(&format!("{KILLED}workloads/")) {
+    // A workload that has only lost default values is still the same.
+    let is_same = [Damage::LinesLost, Damage::Truncated].contains(&damage)
+        && night.has_new(&finding_of("gone"));
+    if is_lost(&format!("{KILLED}campaign.json"))
+        || is_lost(&format!("{KILLED}workloads/")) && !is_same
+    {
         // Its runs have failed, but nothing says what they tested.
         assert!(night.code == Some(2) && night.advises_on(file), "{what}: {night:#?}");
     } else if has_failed_row(&files) {
