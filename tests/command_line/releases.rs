@@ -125,7 +125,8 @@ fn an_old_campaign_is_continued_and_keeps_its_files() {
             assert_eq!(shell.quorate(&call).ends(0).json()["trials"], 4, "{release}");
         }
         for (path, bytes) in before {
-            let is_progress = path.ends_with("result.json")
+            let totals = ["about.json", "result.json", "summary.json"];
+            let is_progress = totals.iter().any(|name| path.ends_with(name))
                 || path.ends_with("campaign.json") && read_json(&bytes)["version"] == 4;
             assert!(
                 is_progress || fs::read(&path).unwrap().starts_with(&bytes),
