@@ -55,7 +55,7 @@ fn cluster(sizes: &str, read: &str, write: &str, more: &str) -> Workload {
 
 /// Whether a run is inconclusive only because it was not served again between most faults. These are so frequent that
 /// this happens to levels which need several data centres.
-fn is_starved(judged: &Judged) -> bool {
+pub(super) fn is_starved(judged: &Judged) -> bool {
     let why = &judged.evidence.vacuous;
     let numbers: Vec<u64> = why.split(' ').filter_map(|word| word.parse().ok()).collect();
     matches!(numbers[..], [served, faults] if *why == Gap::NoProgress { served, faults }.to_string())
