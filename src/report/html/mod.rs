@@ -13,7 +13,7 @@ use std::fmt::Write as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_checker::{Certificate, Datum, KeyCertificate, Object, Value};
+use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Value};
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
@@ -229,7 +229,9 @@ fn shown_result(result: &VerdictFile, certificate: &Certificate) -> Json {
     result.violation_count = Some(result.violations.len());
     result.violations.truncate(VIOLATIONS_MAX);
     for violation in &mut result.violations {
-        violation.proof = place_of_key(certificate, &violation.key);
+        // The certificate covers only the values, so its proof for this key may be about something else.
+        let proves_it = |place: &usize| matches!(certificate.keys[*place].proof, KeyProof::Invalid { anomaly, .. } if anomaly == violation.anomaly);
+        violation.proof = place_of_key(certificate, &violation.key).filter(proves_it);
     }
     let mut json = json!(result);
     cut(&mut json);
