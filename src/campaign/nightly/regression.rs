@@ -429,7 +429,7 @@ impl Regressions {
             }
             _ if all == 0 => Headline::inconclusive("nothing was run"),
             Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
-                Headline::inconclusive(some("had too few conclusive runs", |test| {
+                Headline::inconclusive(some("had too few runs or no result", |test| {
                     test.why_inconclusive().is_some()
                 }))
             }
