@@ -14,7 +14,8 @@ fn a_counterexample_is_saved_as_a_workload_that_reproduces_it() {
 
     let saved = counterexample["saved"].as_str().expect("a path");
     let run = shell.quorate(&format!("run {saved} --seed 7")).ends(0);
-    assert!(run.out.starts_with("✗ Not linearizable: new-old inversion."), "{}", run.out);
+    let shown = "✗ Not linearizable, as expected: new-old inversion.";
+    assert!(run.out.starts_with(shown), "{}", run.out);
     let run = shell.only_run();
     let replayed = shell.quorate(&format!("replay {run}")).ends(0);
     assert!(replayed.out.starts_with("✓ Identical history: "), "{}", replayed.out);

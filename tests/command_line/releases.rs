@@ -128,8 +128,7 @@ fn an_old_campaign_is_continued_and_keeps_its_files() {
         }
         for (path, bytes) in before {
             let totals = ["about.json", "result.json", "summary.json"];
-            let is_progress = totals.iter().any(|name| path.ends_with(name))
-                || path.ends_with("campaign.json") && read_json(&bytes)["version"] == 4;
+            let is_progress = totals.iter().any(|name| path.ends_with(name));
             assert!(
                 is_progress || fs::read(&path).unwrap().starts_with(&bytes),
                 "{}",

@@ -314,7 +314,7 @@ fn weak_configurations_show_the_expected_anomalies() {
         let workload = project(&format!("workloads/{workload}.toml"));
         let run = format!("run {workload} --world processes --seed 1 {options}");
         let called = until_shown(|| shell.quorate(&run).shows(0));
-        assert!(called.out.starts_with("✗ Not linearizable: "), "{}", called.out);
+        assert!(called.out.starts_with("✗ Not linearizable, as expected: "), "{}", called.out);
     }
 }
 
