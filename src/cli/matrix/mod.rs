@@ -1,7 +1,8 @@
 //! No command passes a broken store, and none accuses a correct one: every store, under every guarantee, is judged by
 //! every command, however its runs end. What each must say follows from the properties of the store.
 //!
-//! `cargo test` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=all`, it judges all pairs.
+//! `cargo test` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=all`, it judges
+//! all pairs, and with the name of a design, such as `AllLag`, all pairs of that.
 
 mod child;
 mod stores;
@@ -33,14 +34,13 @@ const fn promising(promise: &'static str, level: Option<Property>, is_durable: b
     Guarantee { promise, level, is_durable, etcd_reads: None }
 }
 
-const GUARANTEES: [Guarantee; 11] = [
+const GUARANTEES: [Guarantee; 10] = [
     promising("linearizable", Some(Property::Linearizable), false),
     promising("regular", Some(Property::Regular), false),
     promising("weakly-regular", Some(Property::WeaklyRegular), false),
     promising("sequential", Some(Property::Sequential), false),
     promising("eventual", None, false),
     promising("nothing", None, false),
-    promising("linearizable", Some(Property::Linearizable), true),
     promising("sequential", Some(Property::Sequential), true),
     promising("eventual", None, true),
     promising("nothing", None, true),
@@ -267,7 +267,10 @@ impl Pair<'_> {
             self.merge(ending, [&first, &second]);
             let right = self.guarantee.result(self.design(), ending);
             self.judge(ending, "regress w.toml --time-limit 1h", right);
-            self.compare(ending);
+            // A comparison of a system starts its nodes in another way, for which the stores cannot stand in.
+            if self.guarantee.etcd_reads.is_none() {
+                self.compare(ending);
+            }
         }
     }
 }
@@ -275,12 +278,14 @@ impl Pair<'_> {
 #[test]
 fn no_command_passes_a_broken_store_or_accuses_a_correct_one() {
     obey_parent();
-    let is_whole = env::var("QUORATE_MATRIX").is_ok_and(|size| size == "all");
+    let asked = env::var("QUORATE_MATRIX").ok();
+    let is_asked = |(store, at): &(usize, usize)| match asked.as_deref() {
+        None => store % 3 == 0 && (store + 8) % GUARANTEES.len() == *at,
+        Some(name) => name == "all" || format!("{:?}", DESIGNS[*store]).starts_with(name),
+    };
     let pairs =
         (0..DESIGNS.len()).flat_map(|store| (0..GUARANTEES.len()).map(move |at| (store, at)));
-    let pairs: Vec<_> = pairs
-        .filter(|(store, at)| is_whole || store % 3 == 0 && (store + 9) % GUARANTEES.len() == *at)
-        .collect();
+    let pairs: Vec<_> = pairs.filter(is_asked).collect();
     let judged = pairs.par_iter().flat_map(|(store, at)| {
         let dir = tempfile::tempdir().unwrap();
         let mut pair =

@@ -42,7 +42,7 @@ pub(super) enum Design {
     Diverges,
     /// Writes to some registers are acknowledged, but not stored.
     DropsWrites,
-    /// Some registers keep their first value.
+    /// Registers keep their first value.
     DropsOverwrites,
     ForgetsOnRestart,
     /// All data is deleted when the clients first pause.
@@ -60,7 +60,7 @@ pub(super) const DESIGNS: [Design; 16] = [
     Design::Atomic(400 * MILLISECOND),
     Design::Staggered,
     Design::LastArrivalWins,
-    Design::ReplicasLag(200 * MILLISECOND),
+    Design::AllLag(200 * MILLISECOND),
     Design::ReplicasLag(LONG),
     Design::ReplicasLag(TOO_LONG),
     Design::AllLag(LONG),
@@ -158,7 +158,7 @@ impl Store {
             Design::NeverReplicates if node != origin => None,
             Design::Diverges if node == 2 && origin != 2 && is_chosen => None,
             Design::DropsWrites if is_chosen => None,
-            Design::DropsOverwrites if is_chosen && self.replicas[node].contains_key(&key) => None,
+            Design::DropsOverwrites if self.replicas[node].contains_key(&key) => None,
             _ => Some(0),
         }
     }
