@@ -207,8 +207,9 @@ pub fn run_live(
 
 /// The stores that tests put in the place of live clusters.
 #[cfg(test)]
-pub(crate) static STAND_IN: std::sync::OnceLock<fn(&Workload) -> Box<dyn World>> =
-    std::sync::OnceLock::new();
+pub(crate) static STAND_IN: std::sync::OnceLock<StartStore> = std::sync::OnceLock::new();
+#[cfg(test)]
+type StartStore = fn(&Workload) -> Box<dyn World>;
 
 /// Like [`start_live`], for the commands that tests run on stores of their own.
 pub(crate) fn start_world(

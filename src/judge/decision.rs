@@ -95,7 +95,7 @@ impl Case<'_> {
         match (self.expect, self.verdict) {
             (Expectation::Linearizable, Verdict::Invalid) => return decided(false),
             (Expectation::Linearizable, Verdict::Unknown) => {
-                assessment.add_undecided(OUT_OF_BUDGET)
+                assessment.add_undecided(OUT_OF_BUDGET);
             }
             (expect, _) if expect.is_shown(self.anomalies, self.symptoms) => return decided(true),
             (expect, _) if expect.is_found() && self.hiding_gap.is_none() => {

@@ -49,6 +49,7 @@ enum Agreement {
 
 /// The results of the final reads.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the results are independent")]
 pub(super) struct Ending {
     /// The registers that have lost writes.
     pub(super) losses: BTreeMap<String, Loss>,
@@ -111,7 +112,7 @@ impl Ending {
             _ if !is_complete => {}
             Object::Register => ending.add_rounds(workload, &run.history, &rounds(workload, run)),
             Object::Counter | Object::Set if workload.is_real() => {
-                ending.add_growing(run, operations)
+                ending.add_growing(run, operations);
             }
             _ => {}
         }

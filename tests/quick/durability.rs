@@ -11,13 +11,13 @@ use quorate::workload::{File, Workload};
 use quorate_checker::{Anomaly, Budget, Cancel, Isolation};
 
 fn resolved(text: &str) -> Workload {
-    File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve()).unwrap()
+    File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve()).expect("it is valid")
 }
 
 fn judged(workload: &Workload, seed: u64) -> Judged {
     judge(
         workload,
-        simulate(workload, Seed(seed), None, &mut |_| true).unwrap(),
+        simulate(workload, Seed(seed), None, &mut |_| true).expect("there is no file to write"),
         Budget::GENEROUS,
         || {},
     )

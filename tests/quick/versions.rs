@@ -197,7 +197,10 @@ fn workload(read: &str, clients: &str) -> Workload {
         "expect = \"promise\"\nnemesis = []\nsystem = {{ name = \"etcd\", read = \"{read}\" }}\n\
          [clients]\ncount = 6\nops = {OPS}\ntime_limit = \"10m\"\n{clients}"
     );
-    File::parse(Path::new("versions.toml"), &text).unwrap().resolve_to_run().unwrap()
+    File::parse(Path::new("versions.toml"), &text)
+        .expect("it is valid")
+        .resolve_to_run()
+        .expect("it is valid")
 }
 
 /// Few keys with compare-and-sets, or so many keys that the final reads use only two nodes for each.
@@ -206,7 +209,8 @@ const MANY_KEYS: &str = "keys = 20\nops_per_key = 2\nmix = { read = 1, write = 4
 const REPEATED_VALUES: &str = "keys = 2\nvalues = 3\nmix = { read = 2, write = 2, cas = 1 }";
 
 fn run(workload: &Workload, mut store: Store, seed: u64, recorder: Recorder<'_>) -> Run {
-    run_in(&mut store, recorder, workload, Seed(seed), &mut |_| true).unwrap()
+    run_in(&mut store, recorder, workload, Seed(seed), &mut |_| true)
+        .expect("there is no file to write")
 }
 
 /// Judges a store as `run` does, and checks that campaigns come to the same result.

@@ -137,7 +137,9 @@ impl Ignored {
             compare(&mut self.fields, ops, self.totals);
             ops.retain(Op::is_write);
             ops.drain(..ops.len().saturating_sub(CARRIED));
-            ops.iter_mut().for_each(|op| op.is_carried = true);
+            for op in ops.iter_mut() {
+                op.is_carried = true;
+            }
         }
     }
 

@@ -119,7 +119,7 @@ impl Misses {
             // A compare-and-set or a delete may fail because the key is missing, too.
             (_, Role::Read) => self.fail(call, is_written, duration, &entry.whole()),
             (_, Role::Write | Role::Other) if call.value.is_some() => {
-                self.fail(call, false, duration, &entry.whole())
+                self.fail(call, false, duration, &entry.whole());
             }
             _ => {}
         }

@@ -40,6 +40,7 @@ pub(super) struct OtherTimes {
 }
 
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the observations are independent")]
 struct Candidate {
     name: Box<str>,
     /// Whether it is named like a time. Otherwise it must grow from each invocation to its completion.

@@ -17,12 +17,15 @@ use crate::world::World;
 /// The pauses between rounds of reads double up to this length.
 const PAUSE_MOST: Nanos = 2 * SECOND;
 
+/// How each node has answered.
+type Responses = BTreeMap<NodeId, (EventKind, Response)>;
+
 /// One read of an object through each of some nodes.
 struct Round {
     read: Operation,
     /// By worker, the nodes that it has yet to ask, last first.
     left: Vec<Vec<NodeId>>,
-    responses: BTreeMap<NodeId, (EventKind, Response)>,
+    responses: Responses,
 }
 
 impl Phase for Round {
@@ -142,7 +145,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         key: Key,
         nodes: NodeSet,
         watch: Watch<'_>,
-    ) -> Result<Option<BTreeMap<NodeId, (EventKind, Response)>>, RunError> {
+    ) -> Result<Option<Responses>, RunError> {
         if number > 0 {
             let pause = RECONNECT.saturating_mul(2u64.saturating_pow(number));
             self.be_quiet(pause.min(PAUSE_MOST), watch)?;

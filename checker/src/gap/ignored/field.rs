@@ -204,7 +204,7 @@ impl Field {
             }
             None => self.key.foreign += u64::from(!read.sources.is_empty()),
             Some(_) if !read.is_explained(is_own) && read.is_explained(|_| true) => {
-                self.key.foreign += 1
+                self.key.foreign += 1;
             }
             Some(source) => {
                 self.key.own += 1;
