@@ -290,7 +290,7 @@ fn invalid_workload_files() {
     refused(
         "expect = \"peace\"\n",
         &expect![[
-            r#"quorate: bad.toml:1: field `expect`: found "peace"; expected linearizable, promise, violation, unwritten-value, dirty-read, future-read, lost-cas, lost-write, stale-read, new-old-inversion, contradiction, lost-element, lost-update, resurrected-write, split-brain, non-monotonic-read, amnesia, stuck-read, duplicate-delivery or missed-own-add"#
+            r#"quorate: bad.toml:1: field `expect`: found "peace"; expected linearizable, promise, durable, violation, unwritten-value, dirty-read, future-read, lost-cas, lost-write, stale-read, new-old-inversion, contradiction, lost-element, lost-update, resurrected-write, split-brain, non-monotonic-read, amnesia, stuck-read, duplicate-delivery or missed-own-add"#
         ]],
     );
     refused(
@@ -319,7 +319,7 @@ fn invalid_workload_files() {
     refused_options(
         "--expect peace",
         &expect![[
-            r#"quorate: --expect: found "peace"; expected linearizable, promise, violation, unwritten-value, dirty-read, future-read, lost-cas, lost-write, stale-read, new-old-inversion, contradiction, lost-element, lost-update, resurrected-write, split-brain, non-monotonic-read, amnesia, stuck-read, duplicate-delivery or missed-own-add"#
+            r#"quorate: --expect: found "peace"; expected linearizable, promise, durable, violation, unwritten-value, dirty-read, future-read, lost-cas, lost-write, stale-read, new-old-inversion, contradiction, lost-element, lost-update, resurrected-write, split-brain, non-monotonic-read, amnesia, stuck-read, duplicate-delivery or missed-own-add"#
         ]],
     );
     refused_options(

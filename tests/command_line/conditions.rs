@@ -11,10 +11,10 @@ fn condition_all_lists_every_consistency_model() {
     let shell = Shell::new();
     shell.write("stale.edn", STALE);
     let called = shell.quorate("check stale.edn --initial 0 --condition all").ends(1);
-    let at = called.out.find("\nconsistency models\n").expect("there is a hierarchy");
+    let at = called.out.find("\nconsistency models, ").expect("there is a hierarchy");
     let table = called.out[at + 1..].split("\n\n").next();
     expect![[r#"
-        consistency models
+        consistency models, on each key of this history
           linearizable         violated on 1 of 1 key
           regular              violated on 1 of 1 key
           weakly regular       violated on 1 of 1 key

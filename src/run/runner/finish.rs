@@ -211,8 +211,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             let until = self.world.now().saturating_add(limit);
             self.carry_out(&mut reading, until, watch)?;
             reads.read = reads.read.max(reading.count());
-            let for_writes = self.patience_for_writes(&reading, is_last);
-            let for_replicas = self.patience_for_replicas(&reading, is_last);
+            let for_writes = self.wait_for_writes(&reading, is_last);
+            let for_replicas = self.wait_for_replicas(&reading, is_last);
             let has_waited = reads.quiet >= for_writes.max(for_replicas);
             // Replicas that differ are still catching up by themselves, so a simulated run is left alone.
             let probes = can_probe && for_writes > 0 && (self.is_thorough() || !reading.differs());
@@ -234,22 +234,22 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     }
 
     /// How long replicas have to converge.
-    fn patience(&self) -> Nanos {
+    fn longest_wait(&self) -> Nanos {
         let clients = &self.workload.clients;
         let recovery = clients.recovery.filter(|_| self.workload.is_real());
         (clients.restart_timeout / QUIET_SHARE).max(recovery.unwrap_or(0))
     }
 
     /// How long to wait in all for replicas that disagree.
-    fn patience_for_replicas(&self, reading: &Reading, is_last: bool) -> Nanos {
+    fn wait_for_replicas(&self, reading: &Reading, is_last: bool) -> Nanos {
         let condition = self.workload.promise().condition;
         let must_agree = condition.consistencies().contains(&Consistency::Convergence)
             || self.workload.is_real() && condition == Condition::WeaklyRegular;
-        if is_last && must_agree && reading.differs() { self.patience() } else { 0 }
+        if is_last && must_agree && reading.differs() { self.longest_wait() } else { 0 }
     }
 
     /// How long to wait in all for acknowledged writes that no node has returned.
-    fn patience_for_writes(&self, reading: &Reading, is_last: bool) -> Nanos {
+    fn wait_for_writes(&self, reading: &Reading, is_last: bool) -> Nanos {
         let acknowledged = self.acknowledged.as_ref().filter(|_| is_last || self.is_thorough());
         let missed = acknowledged.map(|all| reading.missed(all)).unwrap_or_default();
         if missed.is_empty() {
@@ -261,7 +261,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let fails = test.is_required()
             || is_gone && self.workload.promise().condition.implies(Condition::Eventual);
         if fails && test.allows_stale_reads {
-            self.patience()
+            self.longest_wait()
         } else {
             (clients.restart_timeout / NAMING_SHARE).max(1)
         }
