@@ -335,8 +335,10 @@ fn runs_with_sets_report_elements_instead_of_registers() {
                      that completed before it. Concurrent updates have no order: each of
                      two reads may include one that the other lacks.
         expected     promise
-        holds        weakly regular, read your writes, monotonic reads, convergence
         violated     linearizable
+        not violated weakly regular, read your writes, monotonic reads, convergence.
+                     That is no guarantee: it only covers this run, each key by itself,
+                     and clients that stay with one node.
         evidence     360 operations on 5 sets in 344.05ms: 357 ok, 3 fail, 0 info; 3.7
                      messages per operation
                      119 of 219 ok reads overlapped an add to the same set
