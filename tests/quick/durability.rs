@@ -103,7 +103,7 @@ fn shrinking_keeps_a_loss_and_its_cause() {
 #[test]
 fn a_loss_is_a_bug_where_writes_survive_failovers_and_fails_where_durability_is_expected() {
     let result = |expect: &str, cluster: &str, seed| {
-        let faults = "[[nemesis]]\nfault = \"partition\"\nshapes = [\"leader\"]\nduration = \"2s\"";
+        let faults = "[[nemesis]]\nfault = \"partition\"\nshapes = [\"one\"]\nduration = \"2s\"";
         let clients = "[clients]\nops = 600\nops_per_key = 4\nrate = 100";
         let cluster =
             format!("[cluster]\nprotocol = \"primary\"\nnodes = 3\nreads = \"any\"\n{cluster}");
