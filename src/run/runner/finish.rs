@@ -13,7 +13,9 @@ use super::reading::Reading;
 use super::waiting::Waiting;
 use super::{Recovery, RunError, Runner, Stage, Watch};
 use crate::client::Action;
+use crate::nemesis::FaultKind;
 use crate::object::ReadAtTheEnd;
+use crate::program::{Interface, Program};
 use crate::promise::Condition;
 use crate::protocol::{Key, NodeId, NodeSet, Object};
 use crate::time::{MILLISECOND, Nanos};
@@ -23,7 +25,7 @@ use crate::world::World;
 /// If replicas disagree, the final reads are repeated after pauses that double, until the total pause reaches this
 /// fraction (1/n) of the restart timeout.
 const QUIET_SHARE: Nanos = 2;
-/// The same if all nodes miss a write, and waiting only decides whether the anomaly is a stale read or a lost write.
+/// The same if waiting only decides what the result is called, such as a stale read or a lost write.
 const NAMING_SHARE: Nanos = 15;
 /// The number of new registers that are written through each node, to see whether the nodes lag.
 const PROBES: usize = 2;
@@ -240,12 +242,35 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         (clients.restart_timeout / QUIET_SHARE).max(recovery.unwrap_or(0))
     }
 
+    /// How long to wait if that cannot change whether the run passes.
+    fn shortest_wait(&self) -> Nanos {
+        (self.workload.clients.restart_timeout / NAMING_SHARE).max(1)
+    }
+
     /// How long to wait in all for replicas that disagree.
     fn wait_for_replicas(&self, reading: &Reading, is_last: bool) -> Nanos {
         let condition = self.workload.promise().condition;
         let must_agree = condition.consistencies().contains(&Consistency::Convergence)
             || self.workload.is_real() && condition == Condition::WeaklyRegular;
-        if is_last && must_agree && reading.differs() { self.longest_wait() } else { 0 }
+        if !(is_last && must_agree && reading.differs()) {
+            0
+        } else if self.workload.clients.recovery.is_none() && self.has_idle_partitions() {
+            // The run is inconclusive whether or not the replicas catch up.
+            self.shortest_wait()
+        } else {
+            self.longest_wait()
+        }
+    }
+
+    /// Whether the nodes of a program were partitioned, but sent no message that a partition could block.
+    fn has_idle_partitions(&self) -> bool {
+        let has_network = |program: &Program| match program.interface {
+            Interface::Maelstrom(maelstrom) => !maelstrom.is_local(),
+            Interface::Http => false,
+        };
+        self.workload.program.as_ref().is_some_and(has_network)
+            && self.workload.nemesis.iter().any(|fault| *fault.kind == FaultKind::PARTITION)
+            && self.world.traffic().cut == 0
     }
 
     /// How long to wait in all for acknowledged writes that no node has returned.
@@ -260,11 +285,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let is_gone = clients.registers.object != Object::Register || missed.contains(&None);
         let fails = test.is_required()
             || is_gone && self.workload.promise().condition.implies(Condition::Eventual);
-        if fails && test.allows_stale_reads {
-            self.longest_wait()
-        } else {
-            (clients.restart_timeout / NAMING_SHARE).max(1)
-        }
+        if fails && test.allows_stale_reads { self.longest_wait() } else { self.shortest_wait() }
     }
 
     /// Writes new registers through every node, which the next final reads include.
