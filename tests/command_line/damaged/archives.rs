@@ -142,6 +142,8 @@ fn failures_that_cannot_be_examined_stop_one_night_and_are_kept() {
     let shell = archive().with(&format!("{KILLED}campaign.json"), Damage::Emptied, 1).shell();
     let night =
         format!("torture gone.toml {SMALL} --runs 1 --seed-from 9 --archive nights --max-size 1kB");
+    // Nights of the same second are ordered by their names, and `killed` would come last.
+    std::thread::sleep(std::time::Duration::from_secs(1));
     shell.quorate(&night).ends(2);
     shell.quorate(&night).ends(0);
     assert!(shell.path(&format!("{KILLED}rows.jsonl")).exists());
