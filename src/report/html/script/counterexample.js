@@ -87,9 +87,14 @@ function renderCounterexample(report, ops, proofs, onShow) {
     element("option", { value: i }, `${violation.key ? `key ${violation.key}` : "the only key"}: ${violation.anomaly}`),
   );
   const select = element("select", { id: "violation" }, ...options);
-  const show = () => place.replaceChildren(renderStory(report, ops, proofs, violations[select.value]));
-  select.addEventListener("change", show);
   const button = element("button", { type: "button", id: "show-in-timeline" }, "Show in the timeline");
+  const show = () => {
+    const violation = violations[select.value];
+    place.replaceChildren(renderStory(report, ops, proofs, violation));
+    // A violation that the values alone do not show, such as one of versions, has no proof to step through.
+    button.disabled = !proofs[violation.proof];
+  };
+  select.addEventListener("change", show);
   button.addEventListener("click", () => onShow(violations[select.value].proof));
   const rest = total > violations.length ? element("p", {}, `Only the first ${violations.length} of ${total} are listed.`) : null;
   const label = element("label", { for: "violation" }, "Violation");
