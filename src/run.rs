@@ -188,8 +188,9 @@ pub fn simulate_recording(
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Run, Recording), RunError> {
     let mut run = simulate_with(workload, seed, Recorder::new(None), Detail::Trace, watch)?;
-    let trace = run.trace.take().expect("it was recorded");
-    Ok((run, trace))
+    // The judge needs the trace of a script to tell a loss from a stale read.
+    let trace = if workload.script.is_some() { run.trace.clone() } else { run.trace.take() };
+    Ok((run, trace.expect("it was recorded")))
 }
 
 /// Runs a workload in a live world of this `kind`, or on the system or program that the workload names.

@@ -149,6 +149,15 @@ fn runs_and_workloads_with_a_seed_can_be_shrunk() {
 }
 
 #[test]
+fn a_script_that_loses_a_write_is_shrunk_to_a_loss() {
+    let shell = Shell::new();
+    let shrunk = shell.quorate("shrink x-lost-write").ends(0);
+    assert!(shrunk.out.contains("the acknowledged write of 1 is lost"), "{shrunk:#?}");
+    let again = shell.quorate("run x-lost-write-shrunk.toml").ends(0);
+    assert!(again.out.contains("lost-write on key 0"), "{again:#?}");
+}
+
+#[test]
 fn merged_shards_equal_the_whole_campaign() {
     let shell = Shell::new();
     shell.write("one.toml", STALE);

@@ -172,10 +172,7 @@ fn record(workload: &Workload, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Re
     let mut workload = workload.clone();
     workload.clients.ops = ops;
     let run = simulate_recording(&workload, seed, &mut |_| !cancel.is_requested());
-    let (mut run, recording) = run.expect("no file to write to");
-    // The judge needs the trace of a script to tell a loss from a stale read.
-    run.trace = workload.script.is_some().then(|| recording.clone());
-    (run, recording)
+    run.expect("no file to write to")
 }
 
 /// The run with the fewest operations that shows the anomaly. Runs with the same seed begin with the same operations.

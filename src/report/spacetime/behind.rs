@@ -13,7 +13,7 @@ use crate::report::title;
 use crate::report::trace::Trace;
 use crate::report::verdict::VerdictFile;
 use crate::rng::Seed;
-use crate::run::{simulate, simulate_recording};
+use crate::run::simulate_recording;
 use crate::time::{MILLISECOND, Nanos};
 use crate::workload::Workload;
 use crate::world::trace::{Recording, SpaceTime};
@@ -86,9 +86,7 @@ pub fn behind(
 pub fn script_picture(workload: &Workload) -> Option<String> {
     workload.script.as_ref()?;
     let recorded = simulate_recording(workload, Seed(0), &mut |_| true);
-    let (_, recording) = recorded.expect("nothing is written, and the script was resolved");
-    // A recorded run has given up its trace, which the judge needs to tell a loss from a stale read.
-    let run = simulate(workload, Seed(0), None, &mut |_| true).expect("it has just been simulated");
+    let (run, recording) = recorded.expect("nothing is written, and the script was resolved");
     let ids: BTreeMap<u32, Id> = (run.history.keys.iter().flat_map(|key| &key.ops))
         .map(|op| (op.call, (op.process(), op.call_time as Nanos)))
         .collect();
