@@ -5,6 +5,7 @@
 //! bounded size, so that this also works for a stream. As long as time does not go back, batches pass unchanged.
 
 mod clocks;
+mod ties;
 
 use std::collections::VecDeque;
 use std::{iter, mem};
@@ -15,6 +16,7 @@ use crate::event::{EventKind, Process};
 use crate::gap::Gap;
 use crate::plain::{Batches, Entry, in_batches};
 use clocks::{Clocks, Stamp};
+pub(crate) use ties::Ties;
 
 /// The number of events that are held back while time has not gone back.
 const HELD_IN_ORDER: usize = 1 << 12;

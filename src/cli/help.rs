@@ -39,7 +39,7 @@ const SUBJECTS: [(&str, &str); 18] = [
     (
         "History",
         "model format field initial failed_cas nil_read allow_internal_anomalies version_order key_order \
-         stream not_found no_answer rejected merge separately",
+         stream not_found no_answer rejected answered merge separately",
     ),
     (
         "Clients",

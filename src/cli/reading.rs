@@ -67,6 +67,9 @@ pub(super) struct FileArgs {
     /// Writes with this mark had no effect, such as cas:swapped=false. May be repeated.
     #[arg(long, value_name = "MARK")]
     rejected: Vec<String>,
+    /// Reads with this mark returned their value, although an error or a status says that they failed. May be repeated.
+    #[arg(long, value_name = "MARK")]
+    answered: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -194,6 +197,7 @@ impl FileArgs {
         options.not_found.clone_from(&self.not_found);
         options.no_answer.clone_from(&self.no_answer);
         options.rejected.clone_from(&self.rejected);
+        options.answered.clone_from(&self.answered);
         options.syntax = self.format.map(|format| match format {
             FileFormat::Csv => Syntax::Csv,
             FileFormat::Jsonl => Syntax::Format(Format::Jsonl),
@@ -213,6 +217,7 @@ impl FileArgs {
             ("not-found", &self.not_found),
             ("no-answer", &self.no_answer),
             ("rejected", &self.rejected),
+            ("answered", &self.answered),
         ];
         let marks = marks.into_iter().flat_map(|(option, marks)| {
             marks.iter().map(move |mark| format!("--{option} {}", shell_word(mark)))

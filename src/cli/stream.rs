@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use quorate_checker::{
     Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, LoadedHistory, Object,
-    ReadError, StreamResult, StreamRouter, Value, Verdict, by_time, check_in_parallel,
+    Property, ReadError, StreamResult, StreamRouter, Value, Verdict, by_time, check_in_parallel,
 };
 use serde_json::json;
 
@@ -44,7 +44,7 @@ pub(super) fn check(
         .with_context(in_file)?;
     let cut_short = limits.over();
     let mut keys = Keys::sort(&router, streamed);
-    let mut results = read_again(args, path, &keys.again, limits.budget)?;
+    let (mut results, doubts_of_keys) = read_again(args, path, &keys.again, limits.budget)?;
     let cut_short = cut_short.or_else(|| limits.over().filter(|_| !keys.again.is_empty()));
     if cut_short.is_some() {
         // Perhaps not everything was read again, but what is known to be invalid remains so.
@@ -55,7 +55,10 @@ pub(super) fn check(
     }
     let is_violated =
         !keys.others.is_empty() || results.iter().any(|key| key.verdict() == Verdict::Invalid);
-    let doubts = if is_violated { router.doubts() } else { Vec::new() };
+    let mut doubts = if is_violated { router.doubts() } else { Vec::new() };
+    if doubts.is_empty() {
+        doubts = doubts_of_keys;
+    }
     let truncated = source.truncated().map(|_| Gap::Truncated);
     let gaps: Vec<Gap> =
         of_others.into_iter().chain(router.gaps()).chain(truncated).chain(doubts).collect();
@@ -154,15 +157,16 @@ impl Keys {
     }
 }
 
-/// Reads the file again, and checks the whole histories of some registers.
+/// Reads the file again, and checks the whole histories of some registers. Also returns the doubts about their
+/// counterexamples.
 fn read_again(
     args: &CheckArgs,
     path: &Path,
     keys: &[Option<Value>],
     budget: Budget,
-) -> Result<Vec<KeyResult>> {
+) -> Result<(Vec<KeyResult>, Vec<Gap>)> {
     if keys.is_empty() {
-        return Ok(Vec::new());
+        return Ok(Default::default());
     }
     let mut only = KeyFilter::new(keys.iter().cloned());
     let reading = HistoryOptions { object: Some(Object::Register), ..args.reading.to_reading() };
@@ -171,5 +175,10 @@ fn read_again(
     let recorded = LoadedHistory::read(events, &reading);
     let recorded = recorded.with_context(|| path.display().to_string())?;
     let examined = examine(&recorded, budget, Until::FirstViolation, false, || ());
-    Ok(examined.into_iter().map(|examined| examined.result).collect())
+    let results: Vec<_> = examined.into_iter().map(|examined| examined.result).collect();
+    let assessment = Assessment::of_results(&results).on(&recorded, Property::Specification);
+    // Other gaps may only arise because the remaining keys were left out.
+    let doubts =
+        assessment.gaps().iter().filter(|gap| matches!(gap, Gap::Misread(_))).cloned().collect();
+    Ok((results, doubts))
 }

@@ -190,9 +190,9 @@ impl Ignored {
         let first = |find: fn(&Field, Totals) -> Option<Gap>| {
             fields.iter().find_map(|field| find(field, self.totals))
         };
-        // A key part comes first: without it, writes to other keys seem to have no effect.
-        let doubt = (first(Field::key_part).or_else(|| first(Field::outcome)))
-            .or_else(|| first(Field::condition));
+        // A key part comes before an outcome: without it, writes to other keys seem to have no effect.
+        let doubts = [Field::expiry, Field::key_part, Field::outcome, Field::condition];
+        let doubt = doubts.into_iter().find_map(first);
         (first(Field::gap).map(|gap| doubt.clone().unwrap_or(gap)), doubt)
     }
 }

@@ -1,9 +1,9 @@
 //! Notices reads that found no key, but were recorded as failures. These are just the reads that show a lost write.
 //!
-//! No list has every client's words for a missing key. So each error of a read is suspect until something clears it: a
-//! successful read of null, a write with the same error, the time that it took, or a word such as "timeout".
+//! No list has every client's words for a missing key. So each error of a read is suspect until something clears it: the
+//! time that it took, or a word such as "timeout". A harness has one way to record a missing key, so there a successful
+//! read of null or a write with the same error clears it, too. A script may have several.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -12,7 +12,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::{Gap, NO_ANSWER, Role, Step, quoted};
 use crate::datum::Datum;
 use crate::event::{Event, EventKind};
-use crate::failure::{content, error_of};
+use crate::failure::{content, error_of, shown};
 use crate::plain::Entry;
 
 /// Parts of errors, in lower case and without separators, that say that the store did not answer.
@@ -46,8 +46,6 @@ const NO_ANSWERS: [&str; 24] = [
 const NO_ANSWER_WORDS: [&str; 8] = ["eof", "reset", "408", "429", "500", "502", "503", "504"];
 /// The number of errors that are told apart. Further ones count as one.
 const ERRORS_MAX: usize = 256;
-/// The length of an error in a message.
-const SHOWN_MAX: usize = 80;
 /// A read has waited in vain if it took so many times as long as the mean successful one.
 const SLOW: i64 = 10;
 /// If so many reads of keys that nobody had written have an error, it is the answer to such reads.
@@ -56,7 +54,9 @@ const UNWRITTEN_LEAST: u64 = 3;
 /// The failures of reads and writes so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Misses {
-    /// Whether a read has returned null, which shows how this history records a missing key.
+    /// Whether a script wrote the history, rather than a harness.
+    is_of_script: bool,
+    /// Whether a read has returned null, which shows how a harness records a missing key.
     has_null: bool,
     /// The keys that are known to have had a value.
     written: FxHashSet<u64>,
@@ -82,7 +82,8 @@ struct Failures {
 impl Misses {
     /// Processes the next event.
     #[inline]
-    pub(super) fn see(&mut self, entry: &Entry) {
+    pub(super) fn see(&mut self, entry: &Entry, is_of_script: bool) {
+        self.is_of_script = is_of_script;
         if !self.has_null
             && let Some(step) = Step::of(entry)
         {
@@ -100,7 +101,7 @@ impl Misses {
         let duration = call.time.zip(step.time).map(|(from, to)| to.saturating_sub(from));
         match (step.kind, call.role) {
             (EventKind::Ok, Role::Read) if is_nothing(step, entry) => {
-                self.has_null = error(&entry.whole()).is_none();
+                self.has_null = !self.is_of_script && error(&entry.whole()).is_none();
             }
             (EventKind::Ok, role) => {
                 let has_value = match role {
@@ -148,8 +149,7 @@ impl Misses {
             if call.role == Role::Read { &mut failures.read } else { &mut failures.write };
         *shortest = Some(shortest.unwrap_or(i64::MAX).min(duration.unwrap_or(0)));
         if is_written {
-            let shown = || error.chars().take_while(|c| !c.is_control()).take(SHOWN_MAX).collect();
-            failures.suspect.get_or_insert_with(|| (event.line, shown()));
+            failures.suspect.get_or_insert_with(|| (event.line, shown(&error)));
         } else {
             failures.unwritten += u64::from(call.role == Role::Read);
         }
@@ -161,7 +161,8 @@ impl Misses {
         let is_cleared = |failures: &Failures| {
             let read = failures.read.unwrap_or(0);
             // One word for all errors may stand for writes that timed out, and for reads that were answered at once.
-            let is_like_writes = failures.write.is_some_and(|write| write <= slow);
+            let is_like_writes =
+                !self.is_of_script && failures.write.is_some_and(|write| write <= slow);
             read > slow || is_like_writes && failures.unwritten < UNWRITTEN_LEAST
         };
         let unclear =
@@ -177,11 +178,12 @@ fn is_nothing(step: Step, entry: &Entry) -> bool {
         || matches!(entry, Entry::Whole(event) if event.f == "get" && event.value.as_name() == Some(""))
 }
 
-fn error(event: &Event) -> Option<Cow<'_, str>> {
+fn error(event: &Event) -> Option<String> {
     // Jepsen's older logs have the error in the place of the value.
     let instead = event.value.as_name().filter(|_| event.kind != EventKind::Ok);
-    error_of(event.extra.iter().map(|(name, datum)| (&**name, datum)))
-        .or_else(|| instead.filter(|value| is_no_answer(value)).map(Cow::Borrowed))
+    let fields = event.extra.iter().map(|(name, datum)| (&**name, datum));
+    error_of(fields, event.kind != EventKind::Ok)
+        .or_else(|| instead.filter(|value| is_no_answer(value)).map(str::to_owned))
 }
 
 fn is_no_answer(error: &str) -> bool {
@@ -223,7 +225,7 @@ pub(super) fn describe(f: &mut fmt::Formatter<'_>, line: u64, error: &str) -> fm
     let mark = quoted(error);
     write!(
         f,
-        "the read in line {line} failed {how}, which may mean that its key is missing, since no read returned null: \
+        "the read in line {line} failed {how}, which may mean that its key is missing: \
          if it does, use --not-found {mark}, and otherwise --no-answer {mark}"
     )
 }

@@ -1,5 +1,6 @@
 //! Gaps in the evidence: what a history lacks for a pass, or what makes even a violation uncertain.
 
+mod contradictions;
 mod fields;
 mod ignored;
 mod misses;
@@ -16,6 +17,7 @@ use crate::caveat::Caveat;
 use crate::event::{EventKind, Process};
 use crate::hierarchy::Consistency;
 use crate::plain::Entry;
+use contradictions::Contradictions;
 use fields::Fields;
 use ignored::Ignored;
 use misses::Misses;
@@ -28,6 +30,9 @@ use unlisted::Unlisted;
 pub(crate) const COARSE_CLOCK: &str = "coarse-clock";
 /// The field by which a reader marks an operation whose error is known to say nothing about its key.
 pub(crate) const NO_ANSWER: &str = "no-answer";
+
+/// The field by which a reader marks an operation whose outcome the user has stated.
+pub(crate) const STATED: &str = "outcome-stated";
 
 /// A gap in the evidence, displayed as a clause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -346,7 +351,10 @@ pub(crate) struct Inspector {
     other_times: OtherTimes,
     fields: Fields,
     unlisted: Unlisted,
+    /// Whether a script wrote the history: its events have times, but no index as in Quorate, Jepsen and Maelstrom.
+    is_of_script: Option<bool>,
     misses: Misses,
+    contradictions: Contradictions,
     ignored: Ignored,
     is_coarse: bool,
     /// The numbers of operations that succeeded, and of those that completed.
@@ -369,7 +377,14 @@ impl Inspector {
         self.other_times.see(entry);
         self.fields.see(entry);
         self.unlisted.see(entry);
-        self.misses.see(entry);
+        if self.is_of_script.is_none() && entry.process() != Process::Nemesis {
+            self.is_of_script = Some(entry.time().is_some() && entry.index().is_none());
+        }
+        let is_of_script = self.is_of_script == Some(true);
+        self.misses.see(entry, is_of_script);
+        if is_of_script {
+            self.contradictions.see(entry);
+        }
         self.ignored.see(entry);
         if let Entry::Whole(event) = entry {
             self.is_coarse |= event.extra(COARSE_CLOCK).is_some();
@@ -387,9 +402,9 @@ impl Inspector {
         let (ignored, doubt) = self.ignored.findings();
         let fields = self.fields.gap().or_else(|| self.unlisted.gap()).or(ignored);
         let times = self.other_times.gap().or_else(|| self.is_coarse.then(Gap::coarse_clock));
-        let gaps =
-            [fields, times, self.misses.gap(), failed.then_some(Gap::MostlyFailed { ok, all })];
-        let doubts = [self.other_times.doubt(), doubt];
+        let reads = self.contradictions.gap().or_else(|| self.misses.gap());
+        let gaps = [fields, times, reads, failed.then_some(Gap::MostlyFailed { ok, all })];
+        let doubts = [self.other_times.doubt(), doubt, self.contradictions.doubt()];
         (gaps.into_iter().flatten().collect(), doubts.into_iter().flatten().collect())
     }
 }

@@ -142,7 +142,10 @@ impl HistoryOptions {
     pub(crate) fn no_initial(&self) -> Result<(), ReadError> {
         let Some(initial) = &self.initial else { return Ok(()) };
         let model = self.object.map_or("", Object::name);
-        let expected = format!("none: model {model} always starts in the same state");
+        let mut expected = format!("none: model {model} always starts in the same state");
+        if model == "kv" {
+            expected += "; without appends, --model register takes one";
+        }
         Err(wrong_initial(initial, expected))
     }
 }

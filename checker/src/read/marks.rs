@@ -1,13 +1,14 @@
-//! What the user says about errors and outcomes that Quorate cannot know: `--not-found`, `--no-answer` and `--rejected`.
+//! What the user says about errors and outcomes that Quorate cannot know: `--not-found`, `--no-answer`, `--rejected`
+//! and `--answered`.
 
 use super::options::ReadOptions;
-use super::outcomes::{STATUSES, is_read, kind_of};
+use super::outcomes::{STATUSES, is_delete, is_read, kind_of};
 use super::rows::{ENDS, STARTS};
 use crate::datum::Datum;
 use crate::event::{Event, EventKind};
 use crate::failure::{content, error_of, is_error};
 use crate::field::{self, Fields};
-use crate::gap::NO_ANSWER;
+use crate::gap::{NO_ANSWER, STATED};
 use crate::vocabulary::of_register;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -15,6 +16,7 @@ enum Meaning {
     NotFound,
     NoAnswer,
     Rejected,
+    Answered,
 }
 
 /// Texts that mark records, with their meanings.
@@ -26,7 +28,8 @@ struct Said {
     function: String,
     /// Its status, if it has one, and the outcome that this names.
     status: Option<(String, Option<EventKind>)>,
-    error: Option<String>,
+    /// Its error, if it has one: without its status, and with it.
+    errors: Vec<String>,
 }
 
 impl Marks {
@@ -35,6 +38,7 @@ impl Marks {
             (Meaning::NotFound, &options.not_found),
             (Meaning::NoAnswer, &options.no_answer),
             (Meaning::Rejected, &options.rejected),
+            (Meaning::Answered, &options.answered),
         ];
         let marks = all.into_iter().flat_map(|(meaning, texts)| {
             texts.iter().map(move |text| (meaning, text.to_lowercase()))
@@ -74,10 +78,15 @@ impl Marks {
         let has_end = !is_row
             || (ENDS.iter().filter_map(|name| field::find(fields, name)))
                 .any(|place| fields[place].1 != Datum::Nil);
-        let is_read = is_read(fields);
-        let (meaning, _) = self.0.iter().find(|(meaning, text)| {
+        let (is_read, is_cas) = (is_read(fields), said.function == "cas");
+        let has_value =
+            field::find(fields, "value").is_some_and(|place| fields[place].1 != Datum::Nil);
+        let (meaning, text) = self.0.iter().find(|(meaning, text)| {
             let applies = match meaning {
-                Meaning::NotFound => is_read && (has_end || !text.is_empty()),
+                Meaning::NotFound if is_bare(text) => is_read && has_end,
+                Meaning::NotFound => is_read || is_cas || is_delete(fields),
+                // Without an error, only its value tells a read that was answered from one that was not.
+                Meaning::Answered => is_read && (has_value || !is_bare(text)),
                 Meaning::NoAnswer => true,
                 Meaning::Rejected => !is_read,
             };
@@ -86,28 +95,44 @@ impl Marks {
         if let Some((_, place)) = status {
             fields.remove(place);
         }
-        Some(match meaning {
-            Meaning::NotFound => {
-                fields.retain(|(name, datum)| {
-                    name != "value" && error_of([(&**name, datum)].into_iter()).is_none()
-                });
-
-                EventKind::Ok
+        let kind = match meaning {
+            Meaning::NotFound if is_cas => EventKind::Fail,
+            Meaning::NotFound | Meaning::Answered => EventKind::Ok,
+            // Nothing tells a compare-and-set that found another value from one that got no answer.
+            Meaning::NoAnswer if is_cas && is_bare(text) && said.has_status(EventKind::Fail) => {
+                EventKind::Fail
             }
-            Meaning::NoAnswer => {
-                fields.push((NO_ANSWER.into(), Datum::Bool(true)));
-                let has_failed = said.status.is_some_and(|(_, kind)| kind == Some(EventKind::Fail));
-                if is_read || has_failed { EventKind::Fail } else { EventKind::Info }
-            }
+            Meaning::NoAnswer if is_read => EventKind::Fail,
+            Meaning::NoAnswer => EventKind::Info,
             Meaning::Rejected => EventKind::Fail,
-        })
+        };
+        if kind == EventKind::Ok {
+            fields.retain(|(name, datum)| {
+                (name != "value" || *meaning == Meaning::Answered)
+                    && error_of([(&**name, datum)].into_iter(), false).is_none()
+            });
+        }
+        match meaning {
+            Meaning::NotFound => {}
+            Meaning::NoAnswer => fields.push((NO_ANSWER.into(), Datum::Bool(true))),
+            Meaning::Rejected | Meaning::Answered => {
+                fields.push((STATED.into(), Datum::Bool(true)))
+            }
+        }
+        Some(kind)
     }
+}
+
+/// Whether a mark is empty, apart from a function. It then stands for failures without an error.
+fn is_bare(mark: &str) -> bool {
+    mark.is_empty() || mark.strip_suffix(':').is_some_and(|name| of_register(name).is_some())
 }
 
 impl Said {
     /// `None` for an invocation.
     fn of(fields: &Fields<'_>, status: Option<(&'static str, usize)>) -> Option<Self> {
         let text = |datum: &Datum| content(datum).trim_start_matches(':').to_lowercase();
+        let status_place = status.map(|(_, place)| place);
         let status = status.map(|(name, place)| (name, &fields[place].1));
         let status = (status.filter(|(_, datum)| **datum != Datum::Nil))
             .map(|(name, datum)| (text(datum), kind_of(0, name, datum).ok().flatten()));
@@ -115,8 +140,26 @@ impl Said {
             return None;
         }
         let function = text(&fields[field::find(fields, "f")?].1);
-        let error = error_of(fields.iter().map(|(name, datum)| (&**name, datum)));
-        Some(Self { function, status, error: error.map(|error| error.to_lowercase()) })
+        let has_failed = status.as_ref().is_some_and(|(_, kind)| *kind != Some(EventKind::Ok));
+        let others = fields.iter().enumerate().filter(|(place, _)| Some(*place) != status_place);
+        let others = others.map(|(_, (name, datum))| (&**name, datum));
+        let error = error_of(others.clone(), has_failed);
+        // Messages quote the error of a read together with a status such as 410.
+        let code = status_place.map(|place| ("status", &fields[place].1));
+        let with_status = error_of(others.chain(code), has_failed).filter(|_| error.is_some());
+        Some(Self {
+            function,
+            status,
+            errors: [error, with_status]
+                .into_iter()
+                .flatten()
+                .map(|it| it.to_lowercase())
+                .collect(),
+        })
+    }
+
+    fn has_status(&self, kind: EventKind) -> bool {
+        self.status.as_ref().is_some_and(|(_, named)| *named == Some(kind))
     }
 
     /// Whether the record has a mark.
@@ -135,9 +178,10 @@ impl Said {
                 ["timeout", "pending"].contains(&word)
                     || word.parse::<u16>().is_ok_and(|code| code > 1)
             };
-            return self.error.is_none() && failure.is_some_and(|(word, _)| !says_why(word));
+            return self.errors.is_empty() && failure.is_some_and(|(word, _)| !says_why(word));
         }
-        if self.error.as_ref().is_some_and(|error| error.contains(text))
+        if self.errors.first().is_some_and(|error| error.contains(text))
+            || self.errors.last().is_some_and(|error| error.starts_with(text))
             || failure.is_some_and(|(word, _)| word == text)
         {
             return true;
@@ -150,7 +194,9 @@ impl Said {
             is_error(name, datum)
                 || failure.is_some_and(|(word, _)| *word == wanted && STATUSES.contains(&name))
         });
-        let has_error = fields.iter().any(|(name, datum)| is_error(name, datum));
-        is_same && (meaning == Meaning::NoAnswer || is_cause || failure.is_none() && !has_error)
+        let is_unset = ["", "false", "0", "null"].contains(&wanted);
+        let has_error =
+            failure.is_some() || fields.iter().any(|(name, datum)| is_error(name, datum));
+        is_same && (meaning == Meaning::NoAnswer || is_cause || !(is_unset && has_error))
     }
 }

@@ -28,6 +28,7 @@ mod plume;
 mod porcupine;
 mod processes;
 mod records;
+mod results;
 mod rows;
 mod sniff;
 mod source;
@@ -119,6 +120,7 @@ impl<R: BufRead> Input<R> {
                     ("--not-found", options.not_found.len()),
                     ("--no-answer", options.no_answer.len()),
                     ("--rejected", options.rejected.len()),
+                    ("--answered", options.answered.len()),
                 ];
                 if let Some((option, _)) = given.into_iter().find(|(_, count)| *count > 0)
                     && !matches!(format, Format::Jsonl | Format::Json | Format::Edn)

@@ -47,6 +47,8 @@ pub struct ReadOptions {
     pub no_answer: Vec<String>,
     /// Marks of writes that the store rejected, and that did not take effect.
     pub rejected: Vec<String>,
+    /// Marks of reads that returned their value although they look failed, as after an assertion of the script.
+    pub answered: Vec<String>,
 }
 
 impl From<Option<Format>> for ReadOptions {

@@ -40,7 +40,16 @@ impl Outcomes {
         let status = STATUSES.iter().find_map(|name| Some((*name, field::take(fields, name)?)));
         let status =
             status.filter(|(_, status)| *status != Datum::Nil && status.as_name() != Some(""));
+        let says_miss = |datum: Option<&Datum>| datum.is_some_and(is_miss);
         let error = fields.iter().find(|(name, datum)| is_error(name, datum));
+        // The store has answered, and the key is gone. As an unknown outcome, this could explain a later loss.
+        if is_delete(fields)
+            && has_end
+            && (says_miss(error.map(|it| &it.1)) || says_miss(status.as_ref().map(|it| &it.1)))
+        {
+            fields.retain(|(name, datum)| !is_error(name, datum));
+            return Ok(EventKind::Ok);
+        }
         let kind = match &status {
             Some((name, status)) => kind_of(line, name, status)?,
             None if error.is_some() => None,
@@ -68,11 +77,11 @@ impl Outcomes {
         };
         if let Some((_, status)) =
             status.filter(|(_, status)| says_why(status) && kind != Some(EventKind::Ok))
-            && error.is_none()
             && is_read(fields)
         {
-            field::take(fields, "error");
-            fields.push(("error".into(), status));
+            let name = if error.is_some() { "status" } else { "error" };
+            field::take(fields, name);
+            fields.push((name.into(), status));
         }
         Ok(kind.unwrap_or(EventKind::Info))
     }
@@ -132,22 +141,34 @@ impl Outcomes {
 
 const MISS: &str = "a read that found nothing to be ok, with the value null and no error, or --not-found with this text";
 
+fn has_function(fields: &Fields<'_>, names: &[&str]) -> bool {
+    let f = field::find(fields, "f").and_then(|place| fields[place].1.as_function());
+    f.is_some_and(|f| is_one_of(f, names))
+}
+
 /// Whether a record is of a read.
 pub(super) fn is_read(fields: &Fields<'_>) -> bool {
-    let f = field::find(fields, "f").and_then(|place| fields[place].1.as_function());
-    f.is_some_and(|f| is_one_of(f, &["read", "get"]))
+    has_function(fields, &["read", "get"])
+}
+
+pub(super) fn is_delete(fields: &Fields<'_>) -> bool {
+    has_function(fields, &["delete", "del"])
+}
+
+/// Whether an error or a status certainly says that the key is missing.
+fn is_miss(error: &Datum) -> bool {
+    let text =
+        error.as_name().unwrap_or_default().to_ascii_lowercase().replace([' ', '_', '-'], "");
+    ["notfound", "miss", "404"].contains(&&*text)
+        || *error == Datum::Int(404)
+        || ["keynotfound", "nosuchkey", "keydoesnotexist", "keyerror"]
+            .iter()
+            .any(|it| text.contains(it))
 }
 
 /// A read that found no key has succeeded. Counted as an error, it would hide a lost write.
 fn refuse_miss(line: u64, fields: &Fields<'_>, error: &Datum) -> Result<(), ReadError> {
-    let text =
-        error.as_name().unwrap_or_default().to_ascii_lowercase().replace([' ', '_', '-'], "");
-    let is_miss = ["notfound", "miss", "404"].contains(&&*text)
-        || *error == Datum::Int(404)
-        || ["keynotfound", "nosuchkey", "keydoesnotexist", "keyerror"]
-            .iter()
-            .any(|it| text.contains(it));
-    if is_miss && is_read(fields) {
+    if is_miss(error) && is_read(fields) {
         return Err(ReadError::field(line, "error", format!("found {}", error.brief()), MISS));
     }
     Ok(())

@@ -3,6 +3,7 @@
 use super::marks::Marks;
 use super::options::{FieldName, ReadOptions};
 use super::processes::Processes;
+use super::results::{NamedResults, Results};
 use super::rows::{self, Rows};
 use super::times::{Moment, Times};
 use crate::datum::Datum;
@@ -31,6 +32,8 @@ pub(super) struct Records {
     /// The names in the first record, if any field has another.
     first_names: Vec<String>,
     marks: Marks,
+    results: Results,
+    named_results: NamedResults,
     /// Whether the first record names its process.
     has_process: Option<bool>,
     layout: Layout,
@@ -109,8 +112,16 @@ impl Records {
     }
 
     fn interpret(&mut self, line: u64, mut fields: Fields<'_>) -> Result<Option<Event>, ReadError> {
+        let results = self.renamed.iter().map(|(it, _)| it).find(|it| it.field == "value");
+        let results = results.map(|it| {
+            let place = field::find(&fields, &it.name);
+            (it.name.clone(), place.is_some_and(|place| fields[place].1 != Datum::Nil))
+        });
         let argument = self.rename(&mut fields);
         field::respell(&mut fields);
+        if let Some((name, has_result)) = results {
+            self.named_results.apply(line, &mut fields, (&name, has_result))?;
+        }
         self.has_process.get_or_insert_with(|| field::find(&fields, "process").is_some());
         if matches!(self.layout, Layout::Unknown) {
             self.layout = layout(&fields);
@@ -140,6 +151,9 @@ impl Records {
             Event::with_process(line, fields, |said, kind| processes.process(line, said, kind))?;
         if let (Some(argument), EventKind::Invoke) = (argument, event.kind) {
             event.value = argument;
+        }
+        if event.index.is_none() {
+            self.results.see(&event)?;
         }
         Ok(Some(event))
     }

@@ -6,6 +6,7 @@ use super::exact::Exact;
 use super::order::{Operation, in_order};
 use super::outcomes::Outcomes;
 use super::processes::Processes;
+use super::results::{RESULTS, Results};
 use super::times::{Moment, Times};
 use crate::datum::Datum;
 use crate::error::ReadError;
@@ -16,9 +17,6 @@ use crate::plain::Entry;
 pub(super) const STARTS: [&str; 3] = ["start", "start_time", "call_ns"];
 pub(super) const ENDS: [&str; 3] = ["end", "end_time", "return_ns"];
 
-/// What people call the result of a read.
-const RESULTS: [&str; 7] =
-    ["result", "actual", "got", "returned", "output", "response", "read_value"];
 /// Functions whose value is their result.
 const WITHOUT_ARGUMENT: [&str; 7] = ["read", "get", "dequeue", "pop", "poll", "drain", "generate"];
 /// Functions whose result only says whether they succeeded.
@@ -109,6 +107,8 @@ impl Rows {
         }
         if self.has_positions {
             (invocation.time, completion.time) = span.times;
+            let index = |position: Moment| position.units.try_into().ok();
+            (invocation.index, completion.index) = (index(span.start), end.and_then(index));
         }
         let (invocation, completion) = (Box::new(invocation), Box::new(completion));
         let operation = Operation { start: span.start, end, has_process, invocation, completion };
@@ -209,6 +209,8 @@ impl Rows {
             ));
         }
         self.check_results()?;
+        let mut results = Results::default();
+        self.operations.iter().try_for_each(|operation| results.see(&operation.completion))?;
         // Jepsen's tuples: a read without an argument does not show whether the pair is a key and a value.
         let done = self.operations.iter().map(|operation| &*operation.completion);
         let mut done = done.filter(|event| event.kind == EventKind::Ok);

@@ -16,6 +16,10 @@ pub(super) const NO_REGISTER: &str = "the object is not a register";
 pub(super) trait Keys: Send + Sync {
     /// Stops taking the reads after a `settled` event for final ones.
     fn forget_final_reads(&mut self) {}
+    /// What the model has noted about the history.
+    fn notes(&self) -> &[String] {
+        &[]
+    }
 
     fn name(&self, number: usize) -> Datum;
     fn op_count(&self, number: usize) -> usize;

@@ -12,7 +12,7 @@ use super::total_queue::TotalQueues;
 use super::transactions::Transactions;
 use super::{Finding, LoadedHistory};
 use crate::budget::Budget;
-use crate::by_time::{Misplaced, TimeOrder};
+use crate::by_time::{Misplaced, Ties, TimeOrder};
 use crate::caveat::Caveat;
 use crate::datum::Datum;
 use crate::error::ReadError;
@@ -84,16 +84,35 @@ impl LoadedHistory {
 
     /// Reads all events in batches, which is faster.
     pub fn read_batches(batches: Batches, reading: &HistoryOptions) -> Result<Self, ReadError> {
-        let mut order = TimeOrder::default();
-        let mut history =
-            Self::read_in_order(&mut |batch| order.next_batch(batches, batch), reading)?;
+        let (mut order, mut ties) = (TimeOrder::default(), Ties::default());
+        let in_order: Batches = &mut |batch| {
+            order.next_batch(batches, batch)?;
+            batch.iter().for_each(|entry| ties.see(entry));
+            Ok(())
+        };
+        let mut history = Self::read_in_order(in_order, reading)?;
         history.add_gaps(order.gap());
         history.notes.extend(order.note());
         let misplaced = order.misplaced();
         if misplaced.gap.is_some() && order.gap().is_none() && history.may_cite(misplaced) {
             history.doubts.extend(misplaced.gap.clone());
         }
+        if history.has_invocations && ties.exist() {
+            history.doubts.extend(history.doubt_by(&ties));
+        }
         Ok(history)
+    }
+
+    /// The doubt about the violations, if each of them rests on the order of two lines with the same time.
+    fn doubt_by(&self, ties: &Ties) -> Option<Gap> {
+        let budget = Budget { steps: STEPS_TO_CITE, ..Budget::GENEROUS };
+        let mut first = None;
+        for key in self.check(budget) {
+            if let Finding::Invalid { anomaly, ops, .. } = key.finding {
+                first = first.or(Some(ties.doubt(anomaly, &ops)?));
+            }
+        }
+        first
     }
 
     /// Whether a counterexample may rest on one of these operations.
@@ -232,7 +251,7 @@ impl LoadedHistory {
             Kind::TotalQueues => {
                 reading.no_initial()?;
                 let (read, history) = Self::of_calls(&UnorderedQueue::with_drains(), batches)?;
-                Ok(Self::new(object, read, Box::new(TotalQueues(history.keys))))
+                Ok(Self::new(object, read, Box::new(TotalQueues::new(history.keys))))
             }
             Kind::Logs => {
                 reading.no_initial()?;

@@ -10,30 +10,44 @@ use crate::value::Value;
 use crate::verdict::{Budget, Engine, GaveUp};
 use crate::verify::{Rejection, verify_total_queue};
 
-pub(super) struct TotalQueues(pub(super) Vec<KeyCalls<QueueOp>>);
+pub(super) struct TotalQueues {
+    queues: Vec<KeyCalls<QueueOp>>,
+    /// Whether a queue that was empty in the end may still deliver values.
+    is_open: bool,
+}
+
+impl TotalQueues {
+    pub(super) fn new(queues: Vec<KeyCalls<QueueOp>>) -> Self {
+        Self { queues, is_open: false }
+    }
+}
 
 impl Keys for TotalQueues {
+    fn forget_final_reads(&mut self) {
+        self.is_open = true;
+    }
+
     fn name(&self, number: usize) -> Datum {
-        self.0[number].0.clone().unwrap_or(Datum::Nil)
+        self.queues[number].0.clone().unwrap_or(Datum::Nil)
     }
 
     fn op_count(&self, number: usize) -> usize {
-        self.0[number].1.len()
+        self.queues[number].1.len()
     }
 
     fn check(&self, keys: Vec<usize>, _: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_> {
-        Box::new(keys.into_iter().map(|number| result(&self.0[number])))
+        Box::new(keys.into_iter().map(|number| result(&self.queues[number], self.is_open)))
     }
 
     fn verify(&self, number: usize, certificate: &KeyCertificate) -> Result<(), Rejection> {
-        let calls = &self.0[number].1;
+        let calls = &self.queues[number].1;
         verify_total_queue(calls, &certificate.proof, |at| called_at(calls, at, |op| op.call))
     }
 }
 
-fn result((key, calls): &KeyCalls<QueueOp>) -> KeyResult {
+fn result((key, calls): &KeyCalls<QueueOp>, is_open: bool) -> KeyResult {
     KeyResult {
-        finding: finding(key.as_ref(), calls),
+        finding: finding(key.as_ref(), calls, is_open),
         key: key.clone(),
         op_count: calls.len(),
         engine: Engine::Counting,
@@ -41,8 +55,11 @@ fn result((key, calls): &KeyCalls<QueueOp>) -> KeyResult {
     }
 }
 
-fn finding(key: Option<&Datum>, calls: &[Call<QueueOp>]) -> Finding {
-    let total = Total::of(calls);
+fn finding(key: Option<&Datum>, calls: &[Call<QueueOp>], is_open: bool) -> Finding {
+    let total = match Total::of(calls) {
+        Total::Lost(lost) if is_open => Total::Undecided(lost.enqueues),
+        total => total,
+    };
     let ops = match &total {
         Total::Valid(order) => {
             let order = order.iter().map(|op| calls[*op as usize].call).collect();

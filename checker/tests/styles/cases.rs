@@ -128,11 +128,47 @@ fn a_failed_read_is_suspect_until_something_clears_it() {
         rows("error", &[first, "set,1,", "get,1,", &format!("get,,{error}")])
     };
     let unclear = Gap::UnclearError { line: 5, error: "zonk".into() };
-    for first in ["set,0,", "get,,zonk", "del,,zonk"] {
+    for first in ["set,0,", "get,,zonk", "del,,zonk", "get,,", "set,0,zonk"] {
         assert_eq!(with(first, "zonk").1, Some(unclear.clone()), "{first}");
     }
-    assert_eq!(with("get,,", "zonk"), VALID);
-    assert_eq!(with("set,0,zonk", "zonk"), VALID);
     assert_eq!(with("set,0,", "i/o timeout"), VALID);
     assert_eq!(rows("error", &["get,,zonk", "set,1,", "get,1,"]), VALID);
+}
+
+#[test]
+fn a_delete_that_found_no_key_does_not_explain_a_later_loss() {
+    for error in ["KeyError", "404"] {
+        let delete = format!("del,,{error}");
+        assert_eq!(rows("error", &[&delete, "set,1,", "get,1,", "get,,"]), INVALID);
+        assert_eq!(rows("error", &[&delete, "get,,", "set,1,", "get,1,"]), VALID);
+    }
+    let mut options = ReadOptions::default();
+    options.not_found.push("zonk".to_owned());
+    let log = "f,key,value,start,end,error\ndel,k,,1,2,zonk\nset,k,1,3,4,\nget,k,,5,6,zonk\n";
+    assert_eq!(check(entries(log, &options)), INVALID);
+}
+
+#[test]
+fn a_violation_is_doubted_if_a_value_may_have_expired_or_is_an_error() {
+    for (field, ops, named) in [
+        ("ttl", ["set,1,5", "get,1,", "get,,"], "ignore=ttl"),
+        ("expire_ms", ["set,1,5", "get,1,", "get,,"], "ignore=expire_ms"),
+        ("node", ["set,1,a", "get,1,a", "get,TIMEOUT,a"], "value=TIMEOUT"),
+    ] {
+        let (_, gap) = rows(field, &ops);
+        assert!(gap.is_some_and(|gap| gap.to_string().contains(named)), "{ops:?}");
+    }
+    assert_eq!(rows("ttl", &["set,1,0", "get,1,", "get,,"]), INVALID);
+    assert_eq!(rows("node", &["set,timeout,a", "set,1,a", "get,timeout,a"]), INVALID);
+}
+
+#[test]
+fn the_expected_value_never_stands_in_for_a_result_of_null() {
+    let mut options = ReadOptions::default();
+    options.fields.push("value=got".parse().expect("a field"));
+    let log = "f,key,value,got,start,end\nset,k,1,,1,2\nget,k,1,1,3,4\nget,k,1,,5,6\n";
+    assert_eq!(check(entries(log, &options)), INVALID);
+    let only_for_cas =
+        "f,key,value,got,start,end\nset,k,1,,1,2\ncas,k,\"[1,2]\",true,3,4\nget,k,2,,5,6\n";
+    assert_eq!(check(entries(only_for_cas, &options)), VALID);
 }

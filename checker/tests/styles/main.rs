@@ -14,10 +14,10 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
 use store::{Store, Workload, shows_violation, simulate};
-use style::{Miss, Style};
+use style::{Expectation, Miss, Style};
 
 /// The number of styles, each of which is tried with every store.
-const STYLES: u64 = 120;
+const STYLES: u64 = 200;
 
 /// A verdict, and the gap that prevents one.
 type Answer = (Verdict, Option<Gap>);
@@ -116,12 +116,37 @@ impl Trial {
         }
     }
 
+    /// Whether a file is refused with a message that names the field with the results.
+    fn is_refused(&self, options: &ReadOptions) -> bool {
+        self.style.expectation == Expectation::Logged
+            && self.files.iter().any(|text| {
+                let error = reader(text, options).entries().find_map(Result::err);
+                error.is_some_and(|error| error.to_string().contains("value=actual"))
+            })
+    }
+
+    /// The answer for a user who knows what the log means.
+    fn informed_answer(&self) -> Answer {
+        let options = self.style.all_options();
+        let is_merged = self.style.has_sorted_ties();
+        check(if is_merged { merged(&self.files, &options) } else { self.entries(&options) })
+    }
+
     /// Whether a gap names what this style hides.
     fn is_named_by(&self, gap: &Gap) -> bool {
         let Style { miss, miss_word, outcome_field, key_field, .. } = &self.style;
         match gap {
             Gap::UnclearError { error, .. } if error.is_empty() => *miss == Miss::Failure,
-            Gap::UnclearError { error, .. } => error.contains(miss_word),
+            Gap::UnclearError { error, .. } => {
+                error.contains(miss_word) || self.style.expectation == Expectation::Asserted
+            }
+            Gap::Untested(why) => {
+                self.style.expectation == Expectation::Asserted && why.contains("--answered")
+            }
+            Gap::Misread(why) => {
+                why.contains(&self.style.timeout_word)
+                    || self.style.has_sorted_ties() && why.contains("--merge")
+            }
             Gap::IgnoredOutcome { field, content, .. } => {
                 field == outcome_field || field == miss_word || content.contains(miss_word)
             }
@@ -166,6 +191,14 @@ fn no_style_of_logging_leads_to_a_wrong_verdict() {
             let trial = Trial::new(seed, store);
             let Some(truth) = trial.truth else { continue };
             let options = trial.style.first_options();
+            if !trial.style.is_plain(trial.workload) {
+                let second = trial.informed_answer();
+                not_wrong.add([truth, Verdict::Unknown].contains(&second.0), &trial, &second);
+                informed.add(second.0 == truth, &trial, &second);
+            }
+            if trial.is_refused(&options) {
+                continue;
+            }
             if trial.files.len() > 1 {
                 assert!(!are_of_one_run(&trial.files, &options).contains(&false), "{}", trial.name);
             }
@@ -173,19 +206,15 @@ fn no_style_of_logging_leads_to_a_wrong_verdict() {
             let first = check(entries.clone());
             not_wrong.add([truth, Verdict::Unknown].contains(&first.0), &trial, &first);
             // A stream starts threads, which takes longer than the check.
-            if seed % 4 == 0 {
+            // Only the second pass of the command notices ties.
+            if seed % 4 == 0 && trial.style.resolution() == 1 {
                 assert!(check_as_stream(entries).is_none_or(|it| it == first.0), "{}", trial.name);
             }
             if trial.style.is_plain(trial.workload) {
                 plain.add(first.0 == truth, &trial, &first);
-                continue;
-            }
-            if let Some(gap) = &first.1 {
+            } else if let Some(gap) = &first.1 {
                 named.add(trial.is_named_by(gap), &trial, &first);
             }
-            let second = check(trial.entries(&trial.style.all_options()));
-            not_wrong.add([truth, Verdict::Unknown].contains(&second.0), &trial, &second);
-            informed.add(second.0 == truth, &trial, &second);
         }
     }
     not_wrong.assert(100, "not wrong");
@@ -199,7 +228,7 @@ fn histories_of_independent_runs_are_not_taken_for_one() {
     for seed in 0..30 {
         let rng = &mut Xoshiro256PlusPlus::seed_from_u64(seed);
         let mut style = Style::draw(rng);
-        (style.own_files, style.miss) = (None, Miss::Null);
+        (style.own_files, style.miss, style.expectation) = (None, Miss::Null, Expectation::Nothing);
         let workload =
             Workload { clients: 3, ops_each: 10, keys: (2, 1), has_cas: true, has_timeouts: true };
         let log = |store| style.log(&simulate(store, workload, rng), rng).concat();

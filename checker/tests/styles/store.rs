@@ -34,6 +34,8 @@ pub(crate) struct Op {
     pub(crate) start: u64,
     pub(crate) end: u64,
     pub(crate) has_timed_out: bool,
+    /// The value of the last write to the key that has taken effect, which a read should return.
+    pub(crate) expected: Option<u32>,
 }
 
 /// What the clients do.
@@ -69,14 +71,17 @@ pub(crate) fn simulate(store: Store, workload: Workload, rng: &mut Xoshiro256Plu
             let duration = rng.random_range(500..2500);
             let end = now + if has_timed_out { TIMEOUT } else { duration };
             let key = (rng.random_range(0..workload.keys.0), rng.random_range(0..workload.keys.1));
-            let op = Op { client, key, action: Action::Read(None), start: now, end, has_timed_out };
+            let action = Action::Read(None);
+            let op = Op { client, key, action, start: now, end, has_timed_out, expected: None };
             planned.push((now + rng.random_range(1..duration), op));
             now = end + rng.random_range(200..1500);
         }
     }
     planned.sort_by_key(|(moment, _)| *moment);
     let mut versions: BTreeMap<(u32, u32), Vec<u32>> = BTreeMap::new();
+    let mut last_written = BTreeMap::new();
     for (new, (_, op)) in (100..).zip(&mut planned) {
+        op.expected = last_written.get(&op.key).copied();
         let versions = versions.entry(op.key).or_default();
         if store == Store::Lossy && rng.random_bool(0.1) {
             versions.clear();
@@ -93,7 +98,10 @@ pub(crate) fn simulate(store: Store, workload: Workload, rng: &mut Xoshiro256Plu
                 Action::Read(stale.or(latest.copied()))
             }
         };
-        versions.extend(op.written().filter(|_| !op.has_timed_out || rng.random()));
+        if let Some(new) = op.written().filter(|_| !op.has_timed_out || rng.random()) {
+            versions.push(new);
+            last_written.insert(op.key, new);
+        }
     }
     planned.into_iter().map(|(_, op)| op).collect()
 }

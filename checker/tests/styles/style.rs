@@ -20,6 +20,18 @@ pub(crate) enum Lines {
     Delayed,
     /// Both after the call.
     Pairs,
+    /// One before the call and one after it, sorted afterwards by their times and then by client.
+    Sorted,
+}
+
+/// What a script that knows which value a read should return does with that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Expectation {
+    Nothing,
+    /// A read of another value is logged as a failure.
+    Asserted,
+    /// It is logged as the value, and the result in another field.
+    Logged,
 }
 
 /// How a read that found no key is logged.
@@ -28,6 +40,8 @@ pub(crate) enum Miss {
     Null,
     /// As a failure with an error of its own.
     Error,
+    /// As a failure with the error that timeouts have, too. Another field has the details.
+    Class,
     /// As a failure without an error.
     Failure,
     /// As a success with an error.
@@ -65,6 +79,9 @@ pub(crate) struct Style {
     pub(crate) lines: Lines,
     pub(crate) miss: Miss,
     pub(crate) rejection: Rejection,
+    pub(crate) expectation: Expectation,
+    /// The status of an operation that timed out.
+    timeout_status: &'static str,
     /// Whether the second part of the key has a field of its own.
     pub(crate) splits_key: bool,
     /// If each client has a file of its own, whether all of them call themselves process 0.
@@ -79,8 +96,8 @@ pub(crate) struct Style {
     pub(crate) miss_word: String,
     pub(crate) outcome_field: String,
     pub(crate) key_field: String,
-    timeout_word: String,
-    other_words: [String; 5],
+    pub(crate) timeout_word: String,
+    other_words: [String; 7],
 }
 
 type Record = Vec<(String, Value)>;
@@ -96,7 +113,7 @@ fn word(rng: &mut Xoshiro256PlusPlus) -> String {
 impl Style {
     /// About half of the styles have no field or error that needs an option.
     pub(crate) fn draw(rng: &mut Xoshiro256PlusPlus) -> Self {
-        let misses = [Miss::Error, Miss::Error, Miss::Failure, Miss::OkWithError, Miss::Zero];
+        let misses = [Miss::Error, Miss::Class, Miss::Failure, Miss::OkWithError, Miss::Zero];
         let clocks = [
             Clock::Nanoseconds,
             Clock::Microseconds,
@@ -104,8 +121,18 @@ impl Style {
             Clock::EpochSeconds,
             Clock::Dates,
         ];
+        let timeout_status = if rng.random_bool(0.15) { "fail" } else { "info" };
         Self {
-            lines: pick(rng, &[Lines::Rows, Lines::Events, Lines::Delayed, Lines::Pairs]),
+            lines: pick(
+                rng,
+                &[Lines::Rows, Lines::Events, Lines::Delayed, Lines::Pairs, Lines::Sorted],
+            ),
+            expectation: match rng.random_range(0..12) {
+                0 => Expectation::Asserted,
+                1 => Expectation::Logged,
+                _ => Expectation::Nothing,
+            },
+            timeout_status,
             miss: if rng.random_bool(0.35) { pick(rng, &misses) } else { Miss::Null },
             rejection: match rng.random_range(0..12) {
                 way @ 0..4 => Rejection::Field(way),
@@ -121,8 +148,9 @@ impl Style {
             miss_word: word(rng),
             outcome_field: word(rng),
             key_field: word(rng),
-            timeout_word: word(rng),
-            other_words: [(); 5].map(|()| word(rng)),
+            // Only its error can tell that `fail` does not mean what it says.
+            timeout_word: word(rng) + if timeout_status == "fail" { " timed out" } else { "" },
+            other_words: [(); 7].map(|()| word(rng)),
         }
     }
 
@@ -137,6 +165,14 @@ impl Style {
             && (self.rejection == Rejection::Status || !workload.has_cas)
             && (!self.splits_key || workload.keys.1 == 1)
             && self.own_files.is_none()
+            && self.expectation == Expectation::Nothing
+            && (self.timeout_status == "info" || !workload.has_timeouts)
+            && !self.has_sorted_ties()
+    }
+
+    /// Whether lines with the same time are in an order that means nothing.
+    pub(crate) fn has_sorted_ties(&self) -> bool {
+        self.lines == Lines::Sorted && self.clock == Clock::Milliseconds
     }
 
     /// The options without which the files are refused.
@@ -164,7 +200,7 @@ impl Style {
         let mut options = self.first_options();
         options.not_found.extend(match self.miss {
             Miss::Null => None,
-            Miss::Error | Miss::OkWithError => Some(self.miss_word.clone()),
+            Miss::Error | Miss::Class | Miss::OkWithError => Some(self.miss_word.clone()),
             Miss::Failure => Some(String::new()),
             Miss::Zero => Some(format!("{}=false", self.miss_word)),
         });
@@ -172,6 +208,15 @@ impl Style {
         if let Rejection::Field(way) = self.rejection {
             let content = self.outcomes(way)[0].to_string().replace('"', "");
             options.rejected.push(format!("cas:{}={content}", self.outcome_field));
+        }
+        match self.expectation {
+            Expectation::Nothing => {}
+            Expectation::Asserted => options.answered.push(self.other_words[5].clone()),
+            Expectation::Logged => {
+                options.fields.extend(
+                    ["argument=value", "value=actual"].map(|it| it.parse().expect("a field")),
+                );
+            }
         }
         if self.splits_key {
             options.fields.push(format!("key=key+{}", self.key_field).parse().expect("a field"));
@@ -223,10 +268,19 @@ impl Style {
         let missing = error(format!("{} k{}", self.miss_word, op.key.0));
         let flag = |is_found: bool| (self.miss_word.clone(), json!(is_found));
         let (status, value, field) = match (op.action, self.miss, self.rejection) {
-            _ if op.has_timed_out => ("info", argument(op), Some(error(self.timeout_word.clone()))),
+            _ if op.has_timed_out => {
+                (self.timeout_status, argument(op), Some(error(self.timeout_word.clone())))
+            }
+            (Action::Read(found), ..)
+                if self.expectation == Expectation::Asserted && found != op.expected =>
+            {
+                ("fail", json!(found), Some(error(self.other_words[5].clone())))
+            }
             (Action::Read(Some(found)), Miss::Zero, _) => ("ok", json!(found), Some(flag(true))),
             (Action::Read(None), Miss::Zero, _) => ("ok", json!(0), Some(flag(false))),
-            (Action::Read(None), Miss::Error, _) => ("fail", Value::Null, Some(missing)),
+            (Action::Read(None), Miss::Error | Miss::Class, _) => {
+                ("fail", Value::Null, Some(missing))
+            }
             (Action::Read(None), Miss::OkWithError, _) => ("ok", Value::Null, Some(missing)),
             (Action::Read(None), Miss::Failure, _) => ("fail", Value::Null, None),
             (Action::Read(found), ..) => ("ok", json!(found), None),
@@ -239,7 +293,20 @@ impl Style {
         };
         let latency =
             self.has_harmless_fields.then(|| ("latency".into(), json!(op.end - op.start)));
-        (status, [("value".into(), value)].into_iter().chain(field).chain(latency).collect())
+        let mut record: Record =
+            [("value".into(), value)].into_iter().chain(field).chain(latency).collect();
+        if self.expectation == Expectation::Logged {
+            record.push(("actual".into(), record[0].1.clone()));
+            if matches!(op.action, Action::Read(_)) && status == "ok" {
+                record[0].1 = json!(op.expected);
+            }
+        }
+        let error = record.iter_mut().find(|(name, _)| name == "error");
+        if let Some((name, _)) = error.filter(|_| self.miss == Miss::Class) {
+            "detail".clone_into(name);
+            record.push(("error".into(), json!(self.other_words[6])));
+        }
+        (status, record)
     }
 
     /// The records of an operation, each with the moment at which it is written.
@@ -260,6 +327,10 @@ impl Style {
             Lines::Pairs => (op.end + delay, op.end + delay),
             Lines::Delayed => (op.start, op.end + delay),
             Lines::Events | Lines::Rows => (op.start, op.end),
+            Lines::Sorted => {
+                let place = |time: u64| time / self.resolution() * 100 + op.client as u64;
+                (place(op.start), place(op.end))
+            }
         };
         vec![
             (called, [request.clone(), call].concat()),

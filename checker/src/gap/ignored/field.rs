@@ -1,11 +1,11 @@
 //! The evidence for and against each meaning of one ignored field.
 
 use super::{Op, Read, Totals, names};
-use crate::datum::Datum;
+use crate::datum::{Datum, brief};
 use crate::event::{Event, EventKind};
 use crate::failure::{content, is_error};
 use crate::gap::step::hash;
-use crate::gap::{Gap, Role};
+use crate::gap::{Gap, Role, quoted};
 
 /// An outcome has at most so many different contents.
 const CONTENTS_MAX: usize = 8;
@@ -272,6 +272,18 @@ impl Field {
     pub(super) fn condition(&self, _: Totals) -> Option<Gap> {
         let is_condition = self.is_set_in_write && names::is_condition(&self.name);
         is_condition.then(|| Gap::IgnoredCondition(self.name.to_string()))
+    }
+
+    /// The field, if it may let the value of a write expire.
+    pub(super) fn expiry(&self, _: Totals) -> Option<Gap> {
+        (self.is_set_in_write && names::is_expiry(&self.name)).then(|| {
+            Gap::Misread(format!(
+                "the field `{}` was ignored, but may let a value expire, which a register does not do: if no value \
+                 expired during the test, use --field {}",
+                brief(&self.name),
+                quoted(&format!("ignore={}", self.name))
+            ))
+        })
     }
 
     /// The field, if a pass may rest on it: a read returned what a rejected write wrote, or the value of another key.

@@ -1,8 +1,8 @@
 //! What the name of an ignored field suggests. Fields of other names are judged by the reads alone.
 
-use crate::failure::has_word;
+use crate::failure::{has_word, is_for_errors};
 use crate::gap::fields::is_among;
-use crate::gap::{COARSE_CLOCK, NO_ANSWER, unlisted};
+use crate::gap::{COARSE_CLOCK, NO_ANSWER, STATED, unlisted};
 
 /// Words for measurements, retries, and what a store derives from a value.
 const MEASUREMENTS: [&str; 24] = [
@@ -32,7 +32,8 @@ const MEASUREMENTS: [&str; 24] = [
     "checksum",
 ];
 /// Fields that Quorate itself reads or adds.
-const OWN: [&str; 5] = ["overlaps", COARSE_CLOCK, NO_ANSWER, "final?", "seek-to-beginning?"];
+const OWN: [&str; 6] =
+    ["overlaps", COARSE_CLOCK, NO_ANSWER, STATED, "final?", "seek-to-beginning?"];
 const KEY_PARTS: [&str; 16] = [
     "table",
     "tablename",
@@ -77,11 +78,14 @@ const REJECTIONS: [&str; 7] =
     ["conflict", "rejected", "aborted", "mismatch", "refused", "fail", "failed"];
 const CONDITIONS: [&str; 9] =
     ["nx", "xx", "if", "unless", "condition", "cond", "expected", "expect", "precondition"];
+const EXPIRIES: [&str; 8] =
+    ["ttl", "expire", "expires", "expiry", "expiration", "exptime", "ex", "px"];
 /// Words for a field that is true if a read found its key.
 const FOUND: [&str; 6] = ["found", "hit", "exists", "present", "miss", "missing"];
 
 pub(super) fn is_harmless(name: &str) -> bool {
-    OWN.contains(&name) || unlisted::is_harmless(name) || has_word(name, &MEASUREMENTS)
+    let is_known = OWN.contains(&name) || unlisted::is_harmless(name) || is_for_errors(name);
+    !is_expiry(name) && (is_known || has_word(name, &MEASUREMENTS))
 }
 
 pub(super) fn is_key_part(name: &str) -> bool {
@@ -98,6 +102,10 @@ pub(super) fn is_rejection(text: &str) -> bool {
 
 pub(super) fn is_condition(name: &str) -> bool {
     has_word(name, &CONDITIONS)
+}
+
+pub(super) fn is_expiry(name: &str) -> bool {
+    has_word(name, &EXPIRIES)
 }
 
 pub(super) fn is_found(name: &str) -> bool {

@@ -1,0 +1,120 @@
+//! Notices records of scripts whose outcome and content disagree, so that either may be what happened.
+
+use std::mem::{Discriminant, discriminant};
+
+use super::{Gap, NO_ANSWER, Role, STATED, quoted};
+use crate::datum::Datum;
+use crate::event::{Event, EventKind, Process};
+use crate::failure::{error_of, is_cut_off, shown};
+use crate::function::Function;
+use crate::plain::Entry;
+
+/// The first record with each kind of contradiction.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Contradictions {
+    /// The types of the values that were written.
+    written: Vec<Discriminant<Datum>>,
+    /// Whether a write has a text such as `timeout` as its value.
+    writes_errors: bool,
+    /// For each type of value, a read that counts as failed although it has such a value.
+    failed_reads: Vec<(Discriminant<Datum>, Gap)>,
+    /// A write that counts as failed, although its client only gave up.
+    failed_write: Option<Gap>,
+    /// A read that counts as successful, although its value is an error.
+    error_as_value: Option<Gap>,
+}
+
+impl Contradictions {
+    /// Processes the next event.
+    #[inline]
+    pub(super) fn see(&mut self, entry: &Entry) {
+        match entry {
+            Entry::Transaction(_) => {}
+            // A compact event has no error and no text.
+            Entry::Plain(event) if !self.written.is_empty() => {
+                let has_failed = matches!(event.kind, EventKind::Fail | EventKind::Info);
+                if has_failed && event.function == Function::Read {
+                    self.look(&entry.whole());
+                }
+            }
+            _ => self.look(&entry.whole()),
+        }
+    }
+
+    fn look(&mut self, event: &Event) {
+        let is_settled = [NO_ANSWER, STATED].iter().any(|mark| event.extra(mark).is_some());
+        if event.process == Process::Nemesis || is_settled {
+            return;
+        }
+        let is_error = || event.value.as_name().is_some_and(is_cut_off);
+        match (event.kind, Role::named(&event.f)) {
+            (EventKind::Invoke, Role::Write) if event.value != Datum::Nil => {
+                if !self.written.contains(&discriminant(&event.value)) {
+                    self.written.push(discriminant(&event.value));
+                }
+                self.writes_errors |= is_error();
+            }
+            (EventKind::Fail, Role::Write | Role::Cas) if self.failed_write.is_none() => {
+                let error = error(event);
+                self.failed_write = is_cut_off(&error).then(|| failed_write(event, &error));
+            }
+            (EventKind::Ok, Role::Read) if self.error_as_value.is_none() && is_error() => {
+                self.error_as_value = Some(error_as_value(event));
+            }
+            (EventKind::Fail | EventKind::Info, Role::Read) if !is_error() => {
+                // Clients in typed languages return these beside an error.
+                let is_blank = matches!(event.value, Datum::Nil | Datum::Int(0 | -1))
+                    || event.value.as_name() == Some("");
+                let kind = discriminant(&event.value);
+                if !is_blank && self.failed_reads.iter().all(|(other, _)| *other != kind) {
+                    self.failed_reads.push((kind, failed_read(event)));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A read that was dropped, but may show a violation.
+    pub(super) fn gap(&self) -> Option<Gap> {
+        let has_result = self.failed_reads.iter().find(|(kind, _)| self.written.contains(kind));
+        has_result.map(|(_, gap)| gap.clone())
+    }
+
+    /// A record that may have caused a violation.
+    pub(super) fn doubt(&self) -> Option<Gap> {
+        let error_as_value = self.error_as_value.clone().filter(|_| !self.writes_errors);
+        self.failed_write.clone().or(error_as_value)
+    }
+}
+
+fn error(event: &Event) -> String {
+    let fields = event.extra.iter().map(|(name, datum)| (&**name, datum));
+    shown(&error_of(fields, true).unwrap_or_default())
+}
+
+fn failed_read(event: &Event) -> Gap {
+    let (line, value) = (event.line, event.value.brief());
+    let mark = quoted(&format!("read:{}", error(event)));
+    Gap::Untested(format!(
+        "the read in line {line} counts as failed, but has the value {value}: if the store returned that, use \
+         --answered {mark}, and otherwise --no-answer {mark}"
+    ))
+}
+
+fn failed_write(event: &Event, error: &str) -> Gap {
+    let (line, function, mark) = (event.line, &event.f, quoted(error));
+    Gap::Misread(format!(
+        "the {function} in line {line} has the status `fail`, which means that it had no effect, but its error is \
+         `{error}`: if it may have taken effect, use --no-answer {mark}, and otherwise --rejected {mark}"
+    ))
+}
+
+fn error_as_value(event: &Event) -> Gap {
+    let (line, text) = (event.line, event.value.as_name().unwrap_or_default());
+    let mark = quoted(&format!("value={}", shown(text)));
+    Gap::Misread(format!(
+        "the read in line {line} returned {}, which looks like an error: if it got no answer, use --no-answer {mark}, \
+         and otherwise --answered {mark}",
+        event.value.brief()
+    ))
+}
