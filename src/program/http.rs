@@ -81,7 +81,7 @@ impl HttpClient {
             _ => return Ok(Response::Unavailable),
         };
         let answer = self.http.send(address, request, body.to_string()).await?;
-        Ok(parse_response(operation.action, &answer))
+        Ok(parse_response(operation.action, &answer, self.may_have_tags))
     }
 
     /// The tag for `If-Match`: the expected value, or the tag that comes with it. A register that cannot be read or has
@@ -111,7 +111,7 @@ impl HttpClient {
         path: &str,
     ) -> Result<(Response, Option<String>), NoAnswer> {
         let answer = self.http.send(address, HttpRequest::get(path), String::new()).await?;
-        let response = parse_response(Action::Read, &answer);
+        let response = parse_response(Action::Read, &answer, false);
         if matches!(response, Response::Value(Some(_))) {
             self.may_have_tags = answer.tag.is_some();
         }
@@ -139,8 +139,8 @@ pub async fn answers(address: SocketAddr) -> Result<(), String> {
     answer.map(drop).map_err(|error| format!("{address}: {error}"))
 }
 
-/// Interprets the response to an operation.
-fn parse_response(action: Action, answer: &Answer) -> Response {
+/// Interprets the response to an operation. `is_tagged` says whether the node compares entity tags instead of values.
+fn parse_response(action: Action, answer: &Answer, is_tagged: bool) -> Response {
     let number = || std::str::from_utf8(&answer.body).ok()?.trim().parse::<Value>().ok();
     match (action, answer.status) {
         (Action::Read, 404) => Response::Value(None),
@@ -148,7 +148,12 @@ fn parse_response(action: Action, answer: &Answer) -> Response {
             number().map_or(Response::Error(&NO_NUMBER), |value| Response::Value(Some(value)))
         }
         (Action::Write(_) | Action::Cas { .. }, 200 | 201 | 204) => Response::Written,
-        (Action::Cas { .. }, 412) if number().is_some() => Response::Differs(number()),
+        // If the value is the expected one, it was written again and has another entity tag.
+        (Action::Cas { expected, .. }, 412)
+            if number().is_some() && !(is_tagged && number() == expected) =>
+        {
+            Response::Differs(number())
+        }
         (_, status) => {
             let known = STATUSES.iter().find(|row| row.code == status);
             Response::Error(known.map_or(&KnownError::UNKNOWN, |row| &row.error))
@@ -161,7 +166,7 @@ mod tests {
     use super::*;
 
     fn answered(action: Action, status: u16, body: &'static str) -> Response {
-        parse_response(action, &Answer::of(status, body))
+        parse_response(action, &Answer::of(status, body), false)
     }
 
     const WRITE: Action = Action::Write(1);
@@ -176,6 +181,15 @@ mod tests {
         assert_eq!(answered(CAS, 201, ""), Response::Written);
         assert_eq!(answered(CAS, 412, "7"), Response::Differs(Some(7)));
         assert!(matches!(answered(CAS, 412, ""), Response::Error(error) if error.is_definite));
+    }
+
+    #[test]
+    fn a_new_tag_of_the_expected_value_is_no_other_value() {
+        let answer = Answer::of(412, "1");
+        assert!(
+            matches!(parse_response(CAS, &answer, true), Response::Error(error) if error.is_definite)
+        );
+        assert_eq!(parse_response(CAS, &answer, false), Response::Differs(Some(1)));
     }
 
     #[test]
