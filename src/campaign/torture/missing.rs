@@ -36,7 +36,7 @@ impl CampaignManifest {
         };
         match stop {
             Some(Stop::Interrupted) => Some(format!("interrupted after {so_far}")),
-            Some(Stop::OutOfTime) if done < wanted => {
+            Some(Stop::OutOfTime) if done < wanted || tally.trials == 0 => {
                 Some(format!("time limit reached after {so_far}"))
             }
             _ if !short.is_empty() => {
