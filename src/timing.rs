@@ -14,7 +14,7 @@ use serde::ser::{SerializeMap as _, Serializer};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use service::Service;
-pub(crate) use store::{Absence, BrokenRule, Contradiction, Disagreement, VersionedOp};
+pub(crate) use store::{Absence, BrokenRule, Contradiction, Disagreement, Remains, VersionedOp};
 
 use crate::client::Action;
 use crate::time::{Nanos, show_duration};

@@ -19,6 +19,7 @@ use super::last_reads::{ByNode, Writes, during, is_ok_read};
 use crate::protocol::{Key, NodeId, NodeSet, Object};
 use crate::run::{ObjectOp, Run};
 use crate::time::show_duration;
+use crate::timing::Remains;
 use crate::workload::{Expectation, Workload};
 use crate::world::scheduler::Scheduler;
 
@@ -28,7 +29,7 @@ const BEHIND: &str = "a replica had not caught up";
 /// The acknowledged writes to one register that are gone.
 #[derive(Debug, Clone)]
 pub(super) struct Loss {
-    /// The positions of their invocations.
+    /// The positions of their invocations; for transactions, their values.
     writes: BTreeSet<u32>,
     /// Whether the register is as if it had never been written.
     pub(super) is_emptied: bool,
@@ -67,6 +68,7 @@ pub(super) struct Ending {
     /// Why replicas may differ although they converge; `None` if they had their chance.
     unsettled: Option<&'static str>,
     is_real: bool,
+    has_silent_nodes: bool,
     /// Whether a replica that is behind may still catch up, for all that is known.
     may_lag: bool,
 }
@@ -116,13 +118,17 @@ impl Ending {
             }
             _ => {}
         }
+        if is_complete {
+            ending.add_lagging(workload, run);
+        }
         let is_tested = |key: &&KeyHistory| {
             let mut writes = Writes::before(&key.ops, u32::MAX, None).acknowledged();
             writes.any(|op| op.call_time <= run.timing.service.ended_at as i64)
         };
         let is_emptied = |key| ending.losses.get(&name_of(key)).is_some_and(|loss| loss.is_emptied);
-        ending.is_all_gone =
-            !ending.losses.is_empty() && run.history.keys.iter().filter(is_tested).all(is_emptied);
+        ending.is_all_gone = !ending.losses.is_empty()
+            && run.history.keys.iter().filter(is_tested).all(is_emptied)
+            && run.timing.service.store.remains.values().all(|remains| remains.is_empty);
         ending
     }
 
@@ -250,6 +256,38 @@ impl Ending {
                 self.agreements.insert(key.to_string(), Agreement::Behind);
             }
         }
+    }
+
+    /// Notes what the runner found of other objects than registers: which may still get a write, and which lists and
+    /// registers of transactions have lost one.
+    fn add_lagging(&mut self, workload: &Workload, run: &Run) {
+        let store = &run.timing.service.store;
+        let is_lagging = |key: &Key| self.may_lag && store.lagging.contains(key);
+        // A node that does not respond may have what the others lack.
+        self.has_silent_nodes =
+            run.final_reads.as_ref().is_some_and(|reads| !reads.silent_nodes.is_empty());
+        let lagging: Vec<Key> = store.lagging.iter().copied().filter(is_lagging).collect();
+        for (key, Remains { missing, is_empty }) in
+            store.remains.iter().filter(|_| !self.has_silent_nodes)
+        {
+            let Some(last) = missing.last().filter(|_| !is_lagging(key)) else { continue };
+            let story = format!(
+                "All faults were healed, and clients paused. No read of key {key} then returned {last}, so that \
+                 acknowledged write is lost."
+            );
+            let writes = missing.iter().map(|value| *value as u32).collect();
+            self.losses.insert(key.to_string(), Loss { writes, is_emptied: *is_empty, story });
+        }
+        self.tested += store.remains.len() as u64;
+        for key in lagging {
+            (self.behind, self.has_unproven_loss) = ((0..workload.config.n).collect(), true);
+            self.agreements.insert(key.to_string(), Agreement::Behind);
+        }
+    }
+
+    /// Whether a real store may still return the elements that its queues or logs lacked in the end.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_real && (!self.is_complete || self.has_unproven_loss || self.has_silent_nodes)
     }
 
     /// Keeps the checker from calling a write lost where the final reads do not prove that.

@@ -108,7 +108,8 @@ impl Findings<'_> {
             test.promise == DurabilityPromise::Unstated && workload.system.is_none();
         self.expect.is_of_guarantee()
             && !test.is_required()
-            && condition.implies(Condition::Eventual)
+            && (condition.implies(Condition::Eventual)
+                || matches!(condition, Condition::Isolated(_)))
             && (is_unexplained && ending.losses.values().any(|loss| loss.is_emptied)
                 || workload.is_real() && ending.is_all_gone
                 || self.end.has_vanished)
@@ -117,8 +118,10 @@ impl Findings<'_> {
     /// The gaps of the run, and the nodes that were behind if the guarantee depends on them.
     fn gaps(&self, workload: &Workload, condition: Condition) -> Vec<Gap> {
         let End { ending, behind, .. } = self.end;
-        let is_growing = workload.clients.registers.object != Object::Register;
+        let object = workload.clients.registers.object;
+        let is_growing = matches!(object, Object::Counter | Object::Set);
         let matters = needs_convergence(workload, condition)
+            || object != Object::Register && !is_growing && condition > Condition::WrittenValues
             || workload.durability().needs_final_reads()
                 && (ending.has_unproven_loss || is_growing);
         self.gaps.iter().chain(behind.iter().filter(|_| matters)).cloned().collect()

@@ -334,7 +334,13 @@ impl Prechecked {
                 end.ending.unmark_unproven(&mut run.history);
                 LoadedHistory::of_registers(run.history, RegisterOptions::default())
             }
-            _ => objects::recorded(object, &mut run),
+            _ => {
+                let mut recorded = objects::recorded(object, &mut run);
+                if matches!(object, Object::Queue | Object::Log) && end.ending.is_open() {
+                    recorded.forget_final_reads();
+                }
+                recorded
+            }
         };
         gaps.extend(recorded.gaps());
         Self {

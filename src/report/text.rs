@@ -146,7 +146,9 @@ fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) ->
     let is_tested =
         workload.durability().needs_final_reads() || workload.expect == Expectation::DURABLE;
     (is_tested && found.registers_tested > 0 && result.headline.as_expected).then(|| {
-        let registers = counted(found.registers_tested, "register");
+        let noun =
+            if workload.clients.registers.object == Object::List { "list" } else { "register" };
+        let registers = counted(found.registers_tested, noun);
         format!("the final reads found the last acknowledged write to {registers}{promise}")
     })
 }

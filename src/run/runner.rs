@@ -1,6 +1,7 @@
 //! The main loop of a run.
 
 mod acknowledged;
+mod awaited;
 mod comparing;
 mod durability;
 mod ending;
@@ -27,6 +28,7 @@ use std::ops::{ControlFlow, DerefMut};
 use quorate_checker::{EventKind, Verdict};
 
 use self::acknowledged::Acknowledged;
+use self::awaited::Awaited;
 use self::durability::WrittenOnce;
 use self::locks::Locks;
 use self::outages::{AFTERMATH, Outages};
@@ -96,6 +98,7 @@ pub(super) struct Runner<'w, 'f, W> {
     outages: Option<Outages>,
     written_once: Option<WrittenOnce>,
     acknowledged: Option<Acknowledged>,
+    awaited: Option<Awaited>,
     ops: u64,
     /// The run stops after this many messages.
     messages_most: u64,
@@ -166,6 +169,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             outages: workload.system.map(|_| Outages::default()),
             written_once: WrittenOnce::new(workload),
             acknowledged: Acknowledged::new(workload),
+            awaited: Awaited::new(workload),
             ops: 0,
             messages_most: u64::MAX,
             timing,
@@ -565,6 +569,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         }
         if let Some(acknowledged) = &mut self.acknowledged {
             acknowledged.add(operation, kind, begun, now);
+        }
+        if let Some(awaited) = &mut self.awaited {
+            awaited.add(operation, kind, response, begun..now);
         }
     }
 

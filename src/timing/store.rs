@@ -1,5 +1,7 @@
-//! What the responses of a store showed besides values: its versions, and errors that say that the test data does not
-//! exist. The history in memory has neither.
+//! What the responses of a store showed besides values: its versions, errors that say that the test data does not exist,
+//! and whether it was still catching up at the end. The history in memory has none of these.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::client::{Action, Version};
 use crate::protocol::{Key, NodeId, Value};
@@ -14,6 +16,19 @@ pub(crate) struct StoreEvidence {
     pub(crate) disagreement: Option<Disagreement>,
     /// `None` unless a node still denied at the end that the test data exists.
     pub(crate) absence: Option<Absence>,
+    /// The objects, other than registers, that lacked an acknowledged write at the end while the store showed no later
+    /// one either.
+    pub(crate) lagging: BTreeSet<Key>,
+    /// For the lists and registers of transactions that were written and read at the end, what they lacked then.
+    pub(crate) remains: BTreeMap<Key, Remains>,
+}
+
+/// What the final reads found of a list or a register of transactions.
+#[derive(Debug, Clone)]
+pub(crate) struct Remains {
+    /// The acknowledged values that no read returned.
+    pub(crate) missing: Vec<Value>,
+    pub(crate) is_empty: bool,
 }
 
 /// A successful operation that returned the version of the value that it read or wrote.

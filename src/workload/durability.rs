@@ -1,6 +1,6 @@
 //! Durability, a guarantee beside the consistency level: no acknowledged write is lost.
 
-use quorate_checker::Anomaly;
+use quorate_checker::{Anomaly, Isolation};
 
 use super::file::File;
 use super::{Expectation, Workload, WorkloadError};
@@ -48,14 +48,22 @@ impl Workload {
         DurabilityTest {
             promise: self.durability_promise(condition),
             is_expected: self.expect == Expectation::DURABLE,
-            allows_stale_reads: !condition.forbids(Anomaly::StaleRead),
+            allows_stale_reads: !condition.forbids(Anomaly::StaleRead)
+                || self.may_read_old_versions(condition),
         }
+    }
+
+    /// Whether transactions on lists or registers have an isolation level that ignores real time.
+    fn may_read_old_versions(&self, condition: Condition) -> bool {
+        let real_time = [Isolation::StrictSerializable, Isolation::StrongSnapshotIsolation];
+        matches!(self.clients.registers.object, Object::List | Object::RwRegister)
+            && matches!(condition, Condition::Isolated(level) if !real_time.contains(&level))
     }
 
     fn durability_promise(&self, condition: Condition) -> DurabilityPromise {
         let includes_it = matches!(condition, Condition::StrongEventual | Condition::AtLeastOnce)
             || condition.forbids(Anomaly::LostWrite);
-        if includes_it {
+        if includes_it && !self.may_read_old_versions(condition) {
             return DurabilityPromise::Guaranteed;
         }
         if self.program.is_some() {
@@ -126,15 +134,17 @@ pub(super) fn check(file: &File, workload: &Workload) -> Result<(), WorkloadErro
     };
     let problem = match workload.clients.registers.object {
         Object::Queue | Object::Log => return Ok(()),
-        Object::Register | Object::Counter | Object::Set if workload.clients.final_reads => {
+        Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister
+            if workload.clients.final_reads =>
+        {
             return Ok(());
         }
-        Object::Register | Object::Counter | Object::Set => {
+        Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister => {
             "only final reads can show a lost write; expected final_reads = true in [clients]"
                 .to_owned()
         }
         object => format!(
-            "durability is not checked for object = \"{}\"; expected a register, counter, set, queue or log",
+            "durability is not checked for object = \"{}\"; expected a register, counter, set, queue, log, list or rw-register",
             object.name()
         ),
     };

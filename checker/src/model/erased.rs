@@ -25,6 +25,8 @@ pub(crate) struct ModelHistory {
     pub(crate) settled: Option<u32>,
     /// Notes on how the history was read, one clause each.
     pub(crate) notes: Vec<String>,
+    /// Whether a write that the last reads missed may still arrive.
+    pub(crate) is_open: bool,
     objects: Box<dyn Objects>,
 }
 
@@ -44,7 +46,14 @@ impl ModelHistory {
     {
         let CallHistory { keys, event_count, settled } = history;
         let (keys, calls) = keys.into_iter().unzip();
-        Self { keys, event_count, settled, notes, objects: Box::new(TypedObjects { model, calls }) }
+        Self {
+            keys,
+            event_count,
+            settled,
+            notes,
+            is_open: false,
+            objects: Box::new(TypedObjects { model, calls }),
+        }
     }
 
     /// The operations on the object with this key, given by its index.

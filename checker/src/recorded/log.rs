@@ -16,6 +16,10 @@ pub(super) struct Logs {
 }
 
 impl Keys for Logs {
+    fn forget_final_reads(&mut self) {
+        self.settled = None;
+    }
+
     fn name(&self, number: usize) -> Datum {
         self.logs[number].0.clone().unwrap_or(Datum::Nil)
     }

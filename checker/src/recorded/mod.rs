@@ -291,9 +291,13 @@ impl LoadedHistory {
     }
 
     /// Stops taking the reads after a `settled` event for final ones, as after a run that did not wait for its replicas.
-    /// A write that they miss is then a stale read, and not lost.
+    /// A write that they miss is then not lost: it is a stale read, or leaves a queue or a log undecided.
     pub fn forget_final_reads(&mut self) {
         self.keys.forget_final_reads();
+        if self.object == Object::Set {
+            // The note of a set counts its lost elements.
+            self.notes.retain(|note| !self.keys.notes().contains(note));
+        }
     }
 
     /// A certificate for this history, without proofs.

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use super::keys::{Keys, NO_REGISTER, called_at, cite};
 use super::{Decision, Finding, KeyResult};
+use crate::anomaly::Anomaly;
 use crate::certificate::{KeyCertificate, KeyProof};
 use crate::datum::Datum;
 use crate::explain::{explain_calls, explain_growing, explain_stop};
@@ -13,14 +14,23 @@ use crate::value::Value;
 use crate::verdict::{Budget, Verdict};
 use crate::verify::{Rejection, verify_part};
 
-fn finding(part: &dyn Part, key: Option<&Datum>, proof: CallProof, budget: Budget) -> Finding {
+fn finding(
+    part: &dyn Part,
+    key: Option<&Datum>,
+    proof: CallProof,
+    budget: Budget,
+    is_open: bool,
+) -> Finding {
     let calls = part.calls();
     match proof {
         CallProof::Linearization(order) => {
             Finding::Valid { order: order.iter().map(|op| calls[*op as usize].call).collect() }
         }
         CallProof::Counterexample(found) => {
-            let anomaly = part.anomaly(budget);
+            let anomaly = match part.anomaly(budget) {
+                Anomaly::LostWrite if is_open => Anomaly::StaleRead,
+                anomaly => anomaly,
+            };
             Finding::Invalid {
                 anomaly,
                 explanation: explain_calls(part, key, (anomaly, &found)),
@@ -46,6 +56,14 @@ fn elements(part: &dyn Part, named: &[Datum]) -> BTreeSet<Value> {
 }
 
 impl Keys for ModelHistory {
+    fn forget_final_reads(&mut self) {
+        self.is_open = true;
+    }
+
+    fn notes(&self) -> &[String] {
+        &self.notes
+    }
+
     fn name(&self, number: usize) -> Datum {
         self.keys[number].clone().unwrap_or(Datum::Nil)
     }
@@ -70,7 +88,7 @@ impl Keys for ModelHistory {
             let (key, part) = (&self.keys[number], self.part(number));
             let CallReport { engine, proof } = check(&*part, budget);
             KeyResult {
-                finding: finding(&*part, key.as_ref(), proof, budget),
+                finding: finding(&*part, key.as_ref(), proof, budget, self.is_open),
                 key: key.clone(),
                 op_count: part.calls().len(),
                 engine,

@@ -9,9 +9,11 @@ use std::{env, fs, thread};
 use clap::FromArgMatches as _;
 use rustix::process::{Signal, getpid, kill_process};
 
+use super::objects::Journal;
 use super::stores::{DESIGNS, Moment, Store};
 use crate::campaign::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
 use crate::cli::{Cli, Exit, help, interrupt, print, run_command};
+use crate::protocol::Object;
 use crate::report::Compared;
 use crate::run::STAND_IN;
 use crate::workload::{File, Workload};
@@ -88,7 +90,7 @@ fn compare(path: &Path) -> anyhow::Result<Exit> {
 
 /// The store whose number is the description of this workload.
 fn store(workload: &Workload) -> Box<dyn World> {
-    let number = workload.about.parse::<usize>();
+    let number = workload.about.parse::<usize>().expect("the workload names a store");
     let is = |ending: Ending| env::var(ENDING).is_ok_and(|name| name == format!("{ending:?}"));
     let stop: Option<(Moment, fn())> = if is(Ending::TimeLimit) {
         Some((Moment::During(150), interrupt::reach_time_limit))
@@ -97,7 +99,10 @@ fn store(workload: &Workload) -> Box<dyn World> {
     } else {
         None
     };
-    Box::new(Store::new(DESIGNS[number.expect("the workload names a store")], stop))
+    match workload.clients.registers.object {
+        Object::Register => Box::new(Store::new(DESIGNS[number], stop)),
+        object => Box::new(Journal::new(number, object, stop.map(|(_, stop)| stop))),
+    }
 }
 
 fn press_ctrl_c() {

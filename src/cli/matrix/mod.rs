@@ -5,6 +5,7 @@
 //! all pairs, and with the name of a design, such as `AllLag`, all pairs of that.
 
 mod child;
+mod objects;
 mod stores;
 
 use std::fs::Permissions;
@@ -209,6 +210,10 @@ impl Pair<'_> {
             (true, Ending::Normal) if !design.has(Property::Converges) => NO_ACCUSATION,
             (true, Ending::Normal) => PASS,
             (true, _) => INCONCLUSIVE,
+            // A dropped overwrite only contradicts the order of a client that reads the register afterwards.
+            (false, _) if (design, property) == (Design::DropsOverwrites, Property::Sequential) => {
+                NO_PASS
+            }
             (false, Ending::Normal) if level.is_some() => FAIL,
             (false, _) => NO_PASS,
         };
@@ -245,7 +250,9 @@ impl Pair<'_> {
         let right = match (self.guarantee.is_kept_by(design), self.guarantee.result(design, ending))
         {
             (false, _) => NO_PASS,
-            (true, PASS) if self.guarantee.needs_convergence() => PASS,
+            (true, PASS) if self.guarantee.needs_convergence() && design.has(Property::Durable) => {
+                PASS
+            }
             (true, _) if ending == Ending::Normal && !design.outlasts_clients() => NO_ACCUSATION,
             (true, _) => INCONCLUSIVE,
         };

@@ -80,18 +80,18 @@ impl Acknowledged {
     }
 }
 
-/// Writes to new registers. A node that shows such a write, but not an earlier one, does not merely lag.
+/// Writes after the last fault. A node that shows such a write, but not an earlier one, does not merely lag.
 pub(super) struct Probing {
     /// For each client, the writes that it has left.
-    left: Vec<Vec<(NodeId, Key)>>,
+    left: Vec<Vec<(NodeId, Operation)>>,
 }
 
 impl Probing {
     /// Distributes the writes, each with its node, among this many clients.
-    pub(super) fn new(writes: impl Iterator<Item = (NodeId, Key)>, clients: usize) -> Self {
+    pub(super) fn new(writes: impl Iterator<Item = (NodeId, Operation)>, clients: usize) -> Self {
         let mut left = vec![Vec::new(); clients];
-        for (node, key) in writes {
-            left[usize::from(node) % clients].push((node, key));
+        for (node, write) in writes {
+            left[usize::from(node) % clients].push((node, write));
         }
         Self { left }
     }
@@ -99,8 +99,7 @@ impl Probing {
 
 impl Phase for Probing {
     fn next(&mut self, worker: u32) -> Option<(NodeId, Operation)> {
-        let (node, key) = self.left[worker as usize].pop()?;
-        Some((node, Operation { key, action: Action::Write(1) }))
+        self.left[worker as usize].pop()
     }
 
     fn learn(&mut self, _worker: u32, _now: Nanos, _kind: EventKind, _response: Response) {}

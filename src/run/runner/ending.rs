@@ -56,9 +56,9 @@ impl Ending {
         Self { object, nodes, readers: (0..clients).map(reader).collect(), ended: BTreeSet::new() }
     }
 
-    /// Number of objects whose end at least one client has found.
-    pub(super) fn count(&self) -> u64 {
-        self.ended.len() as u64
+    /// The objects whose end at least one client has found.
+    pub(super) fn into_ended(self) -> BTreeSet<Key> {
+        self.ended
     }
 }
 

@@ -1,24 +1,26 @@
 //! The end of a run, after the last fault has been healed: waits for the nodes, reads every object before clients
 //! write again, and checks that the cluster recovers, if the workload asks for that.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::ops::DerefMut;
 
 use quorate_checker::Consistency;
 use serde::Serialize;
 
 use super::acknowledged::Probing;
+use super::awaited::Awaited;
 use super::ending::Ending;
 use super::reading::Reading;
 use super::waiting::Waiting;
 use super::{Recovery, RunError, Runner, Stage, Watch};
-use crate::client::Action;
+use crate::client::{Action, Operation};
 use crate::nemesis::FaultKind;
 use crate::object::ReadAtTheEnd;
 use crate::program::{Interface, Program};
 use crate::promise::Condition;
 use crate::protocol::{Key, NodeId, NodeSet, Object};
 use crate::time::{MILLISECOND, Nanos};
+use crate::timing::Remains;
 use crate::workload::Expectation;
 use crate::world::World;
 
@@ -75,6 +77,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             silent = self.wait_for_nodes(watch)?;
         }
         self.stage = Stage::FinalReads;
+        // After a load, the store belongs to the next run, so clients write no more.
+        self.awaited.take_if(|_| self.final_nodes.is_some());
         let waited = self.world.now() - begun;
         let mut reads = FinalReads {
             keys: self.keys.len() as u64,
@@ -97,7 +101,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             _ => None,
         };
         if has_end {
-            self.read_to_the_end(&mut reads, watch)?;
+            self.read_to_the_end(&mut reads, silent, watch)?;
         } else if is_read && is_read_again {
             // The recovery check may have used new objects.
             reads.keys = self.keys.len() as u64;
@@ -136,6 +140,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let now = self.world.now();
         self.timing.service.split(now);
         self.timing.service.settled_at = Some(now);
+        self.awaited.iter_mut().for_each(Awaited::settle);
         Ok(self.recorder.settled(now)?)
     }
 
@@ -186,13 +191,15 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let counts = (clients.count as usize, usize::from(n));
         // A write is only lost if no node has it.
         let is_by_all = object.kind().final_reads == ReadAtTheEnd::ThroughEveryNode
-            || self.acknowledged.is_some() && self.is_thorough();
+            || self.acknowledged.is_some() && self.is_thorough()
+            || self.awaited.is_some();
         let is_left_out = |node: &NodeId| {
             silent.contains(*node) || self.final_nodes.is_some_and(|nodes| !nodes.contains(*node))
         };
         let silent: NodeSet = (0..n).filter(is_left_out).collect();
         // After a load, the further keys belong to the next run.
-        let mut can_probe = object == Object::Register && self.final_nodes.is_none();
+        let mut can_probe =
+            object == Object::Register && self.final_nodes.is_none() || self.awaited.is_some();
         reads.quiet = 0;
         loop {
             let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
@@ -220,10 +227,12 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             let probes = can_probe && for_writes > 0 && (self.is_thorough() || !reading.differs());
             if probes && self.stopped_at.is_none() {
                 can_probe = false;
-                self.probe_for_lag(silent, limit, watch)?;
+                self.probe_for_lag(&self.missing(&reading), silent, limit, watch)?;
                 reads.keys = self.keys.len() as u64;
             } else if has_waited {
                 self.timing.service.final_rounds.push(from..self.recorder.position());
+                self.note_lag(&self.missing(&reading));
+                self.note_remains(&reading);
                 return Ok(());
             }
         }
@@ -277,36 +286,82 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     fn wait_for_writes(&self, reading: &Reading, is_last: bool) -> Nanos {
         let acknowledged = self.acknowledged.as_ref().filter(|_| is_last || self.is_thorough());
         let missed = acknowledged.map(|all| reading.missed(all)).unwrap_or_default();
+        if self.acknowledged.is_none() && !self.missing(reading).is_empty() {
+            return if is_last { self.longest_wait() } else { 0 };
+        }
         if missed.is_empty() {
             return 0;
         }
         let (test, clients) = (self.workload.durability(), &self.workload.clients);
         // Eventual consistency lets an older write win, but not a register be empty or a set lack an element.
-        let is_gone = clients.registers.object != Object::Register || missed.contains(&None);
+        let is_gone =
+            clients.registers.object != Object::Register || missed.values().any(Option::is_none);
         let fails = test.is_required()
             || is_gone && self.workload.promise().condition.implies(Condition::Eventual);
         if fails && test.allows_stale_reads { self.longest_wait() } else { self.shortest_wait() }
     }
 
-    /// Writes new registers through every node, which the next final reads include.
+    /// The objects of which no final read has returned all acknowledged writes.
+    fn missing(&self, reading: &Reading) -> Vec<Key> {
+        match (&self.acknowledged, &self.awaited) {
+            (Some(acknowledged), _) => reading.missed(acknowledged).into_keys().collect(),
+            (None, Some(awaited)) => {
+                awaited.missing().into_keys().filter(|key| reading.has_read(*key)).collect()
+            }
+            (None, None) => Vec::new(),
+        }
+    }
+
+    /// Writes once more through every node: to new objects, or to those that are `missing` a write. The next final
+    /// reads include these probes.
     fn probe_for_lag(
         &mut self,
+        missing: &[Key],
         silent: NodeSet,
         limit: Nanos,
         watch: Watch<'_>,
     ) -> Result<(), RunError> {
-        let nodes = (0..self.workload.config.n).filter(|node| !silent.contains(*node));
-        let writes = nodes.flat_map(|node| [node; PROBES]);
-        let writes = writes.map(|node| (node, self.generator.take_key()));
-        let mut probing = Probing::new(writes, self.workers.len());
+        let mut writes = Vec::new();
+        for node in (0..self.workload.config.n).filter(|node| !silent.contains(*node)) {
+            let keys = match &self.awaited {
+                Some(awaited) if awaited.probes_in_place() => missing.to_vec(),
+                _ => (0..PROBES).map(|_| self.generator.take_key()).collect(),
+            };
+            writes.extend(keys.into_iter().map(|key| match &mut self.awaited {
+                Some(awaited) => (node, awaited.probe(key)),
+                None => (node, Operation { key, action: Action::Write(1) }),
+            }));
+        }
+        let mut probing = Probing::new(writes.into_iter(), self.workers.len());
         let until = self.world.now().saturating_add(limit);
         self.carry_out(&mut probing, until, watch)
     }
 
-    /// Drains all queues, or reads all logs, after a pause and for `time_limit` at most.
+    /// Notes which of the objects that are `missing` a write may still get it.
+    fn note_lag(&mut self, missing: &[Key]) {
+        let Some(awaited) = &self.awaited else { return };
+        let lagging = missing.iter().copied().filter(|key| !awaited.has_passed(*key));
+        self.timing.service.store.lagging = lagging.collect();
+    }
+
+    /// Notes what transactions have left of their writes. An isolation level may allow reads to miss them.
+    fn note_remains(&mut self, reading: &Reading) {
+        let has_transactions = self.workload.clients.registers.object.has_transactions();
+        let Some(awaited) = self.awaited.as_ref().filter(|_| has_transactions) else { return };
+        let mut missing = awaited.missing();
+        let remains =
+            awaited.tested().filter(|(key, _)| reading.has_read(*key)).map(|(key, is_empty)| {
+                (key, Remains { missing: missing.remove(&key).unwrap_or_default(), is_empty })
+            });
+        self.timing.service.store.remains = remains.collect();
+    }
+
+    /// Drains all queues, or reads all logs, after a pause. Those that lack an acknowledged element are read again after
+    /// longer ones.
     fn read_to_the_end(
         &mut self,
         reads: &mut FinalReads,
+        silent: NodeSet,
         watch: Watch<'_>,
     ) -> Result<(), RunError> {
         let clients = &self.workload.clients;
@@ -316,13 +371,41 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             return Ok(());
         }
         self.settle()?;
-        let keys: Vec<Key> = self.keys.iter().copied().collect();
+        let ended = self.read_each_to_its_end(&Vec::from_iter(self.keys.iter().copied()), watch)?;
+        reads.read = ended.len() as u64;
+        let mut has_probed = false;
+        while let Some(awaited) = self.awaited.as_ref().filter(|_| self.stopped_at.is_none()) {
+            let missing =
+                Vec::from_iter(awaited.missing().into_keys().filter(|key| ended.contains(key)));
+            let has_passed = missing.iter().all(|key| awaited.has_passed(*key));
+            let wait = if has_passed { self.shortest_wait() } else { self.longest_wait() };
+            if missing.is_empty() || has_probed && reads.quiet >= wait {
+                self.note_lag(&missing);
+                break;
+            }
+            if !std::mem::replace(&mut has_probed, true) {
+                self.probe_for_lag(&missing, silent, clients.time_limit, watch)?;
+            }
+            let quiet = reads.quiet.clamp(MILLISECOND, wait.max(MILLISECOND));
+            self.be_quiet(quiet, watch)?;
+            reads.quiet += quiet;
+            self.read_each_to_its_end(&missing, watch)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the objects whose end a client has found within `time_limit`.
+    fn read_each_to_its_end(
+        &mut self,
+        keys: &[Key],
+        watch: Watch<'_>,
+    ) -> Result<BTreeSet<Key>, RunError> {
+        let clients = &self.workload.clients;
         let (object, n) = (clients.registers.object, self.workload.config.n);
         let readers = self.final_nodes.map_or(clients.count, |_| clients.count.min(n.into()));
-        let mut ending = Ending::new(object, &keys, readers, n);
+        let mut ending = Ending::new(object, keys, readers, n);
         let until = self.world.now().saturating_add(clients.time_limit);
         self.carry_out(&mut ending, until, watch)?;
-        reads.read = ending.count();
-        Ok(())
+        Ok(ending.into_ended())
     }
 }

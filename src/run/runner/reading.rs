@@ -88,19 +88,28 @@ impl Reading {
         self.found.len() as u64
     }
 
+    /// Whether a read of this object succeeded. The keys are in order.
+    pub(super) fn has_read(&self, key: Key) -> bool {
+        self.keys.binary_search(&key).is_ok_and(|object| self.found.contains_key(&object))
+    }
+
     /// Whether two reads of an object returned different values.
     pub(super) fn differs(&self) -> bool {
         !self.others.is_empty()
     }
 
     /// For each object of which no read returned all acknowledged writes, the first value read.
-    pub(super) fn missed(&self, acknowledged: &Acknowledged) -> Vec<Option<Value>> {
+    pub(super) fn missed(&self, acknowledged: &Acknowledged) -> BTreeMap<Key, Option<Value>> {
         let is_missed_by_all = |(object, first): &(&usize, &Option<Value>)| {
             let others = self.others.range((**object, None)..(**object + 1, None));
             let mut values = others.map(|(_, value)| value).chain([*first]);
             values.all(|value| acknowledged.is_missed(self.keys[**object], *value))
         };
-        self.found.iter().filter(is_missed_by_all).map(|(_, first)| *first).collect()
+        self.found
+            .iter()
+            .filter(is_missed_by_all)
+            .map(|(object, first)| (self.keys[*object], *first))
+            .collect()
     }
 
     fn object(&self, place: Place) -> usize {
