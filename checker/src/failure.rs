@@ -10,7 +10,22 @@ const ERRORS: [&str; 6] = ["error", "err", "errmsg", "errno", "exception", "exc"
 /// The same, if they are true.
 const FLAGS: [&str; 3] = ["failed", "timeout", "timed_out"];
 /// What programs write where there was no error.
-const NO_ERROR: [&str; 9] = ["", "-", "nan", "n/a", "na", "none", "null", "ok", "<nil>"];
+const NO_ERROR: [&str; 14] = [
+    "",
+    "-",
+    "nan",
+    "n/a",
+    "na",
+    "none",
+    "null",
+    "ok",
+    "<nil>",
+    "nil",
+    "undefined",
+    "success",
+    "false",
+    "no error",
+];
 /// Words in the names of fields that give the reason, if something else says that an operation went wrong.
 const REASONS: [&str; 7] = ["reason", "message", "msg", "cause", "detail", "details", "why"];
 /// The same for a code.

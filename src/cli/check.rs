@@ -225,7 +225,13 @@ impl Results {
             _ => of_files(&self.grounds, unreadable, over),
         };
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
-        args.output.print(|| self.documents, || summary.unwrap_or_default() + &self.texts)?;
+        let may_be_parts = self.grounds.len() > 1
+            && !args.separately
+            && args.files.iter().all(|path| run_of(path).is_none());
+        let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
+        let text =
+            || summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
+        args.output.print(|| self.documents, text)?;
         Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
             Some(Exit::NotAsExpected) => Exit::NotAsExpected,
             _ if unreadable > 0 => Exit::BadInput,

@@ -2,12 +2,31 @@
 
 use std::mem::{Discriminant, discriminant};
 
+use super::fields::is_among;
 use super::{Gap, NO_ANSWER, Role, STATED, quoted};
-use crate::datum::Datum;
+use crate::datum::{Datum, brief};
 use crate::event::{Event, EventKind, Process};
-use crate::failure::{error_of, is_cut_off, shown};
+use crate::failure::{error_of, has_word, is_cut_off, shown};
 use crate::function::Function;
 use crate::plain::Entry;
+
+/// Words for a field that is true if a read returned what the script expected, and names of one that is true if not.
+const CONFIRMATIONS: [&str; 13] = [
+    "found",
+    "exists",
+    "present",
+    "hit",
+    "match",
+    "matches",
+    "matched",
+    "passed",
+    "verified",
+    "correct",
+    "valid",
+    "consistent",
+    "equal",
+];
+const DENIALS: [&str; 7] = ["stale", "mismatch", "wrong", "miss", "missing", "lost", "notfound"];
 
 /// The first record with each kind of contradiction.
 #[derive(Debug, Clone, Default)]
@@ -18,6 +37,8 @@ pub(super) struct Contradictions {
     writes_errors: bool,
     /// For each type of value, a read that counts as failed although it has such a value.
     failed_reads: Vec<(Discriminant<Datum>, Gap)>,
+    /// A successful read with a value, of which the script says that it did not find that.
+    disowned_read: Option<Gap>,
     /// A write that counts as failed, although its client only gave up.
     failed_write: Option<Gap>,
     /// A read that counts as successful, although its value is an error.
@@ -61,12 +82,22 @@ impl Contradictions {
             (EventKind::Ok, Role::Read) if self.error_as_value.is_none() && is_error() => {
                 self.error_as_value = Some(error_as_value(event));
             }
+            (EventKind::Ok, Role::Read)
+                if self.disowned_read.is_none() && !is_blank(&event.value) =>
+            {
+                let denial = event.extra.iter().find(|(name, datum)| match datum {
+                    Datum::Bool(false) | Datum::Int(0) => has_word(name, &CONFIRMATIONS),
+                    Datum::Bool(true) | Datum::Int(1) => is_among(name, &DENIALS),
+                    _ => false,
+                });
+                let denial = denial.filter(|(name, _)| !has_word(name, &["cache", "not"]));
+                self.disowned_read = denial.map(|(name, datum)| disowned_read(event, name, datum));
+            }
             (EventKind::Fail | EventKind::Info, Role::Read) if !is_error() => {
-                // Clients in typed languages return these beside an error.
-                let is_blank = matches!(event.value, Datum::Nil | Datum::Int(0 | -1))
-                    || event.value.as_name() == Some("");
                 let kind = discriminant(&event.value);
-                if !is_blank && self.failed_reads.iter().all(|(other, _)| *other != kind) {
+                if !is_blank(&event.value)
+                    && self.failed_reads.iter().all(|(other, _)| *other != kind)
+                {
                     self.failed_reads.push((kind, failed_read(event)));
                 }
             }
@@ -74,10 +105,10 @@ impl Contradictions {
         }
     }
 
-    /// A read that was dropped, but may show a violation.
+    /// A read that may show a violation, but was dropped, or has the value that the script expected.
     pub(super) fn gap(&self) -> Option<Gap> {
         let has_result = self.failed_reads.iter().find(|(kind, _)| self.written.contains(kind));
-        has_result.map(|(_, gap)| gap.clone())
+        has_result.map(|(_, gap)| gap.clone()).or_else(|| self.disowned_read.clone())
     }
 
     /// A record that may have caused a violation.
@@ -85,6 +116,22 @@ impl Contradictions {
         let error_as_value = self.error_as_value.clone().filter(|_| !self.writes_errors);
         self.failed_write.clone().or(error_as_value)
     }
+}
+
+/// Whether clients in typed languages return this value when they have none.
+fn is_blank(value: &Datum) -> bool {
+    matches!(value, Datum::Nil | Datum::Int(0 | -1)) || value.as_name() == Some("")
+}
+
+fn disowned_read(event: &Event, name: &str, datum: &Datum) -> Gap {
+    let (line, value) = (event.line, event.value.brief());
+    Gap::Untested(format!(
+        "the read in line {line} has the value {value}, but its field `{}` is {datum}, so that may only be the \
+         expected value: if it found no key, use --not-found {}; if it returned {value}, use --field {}",
+        brief(name),
+        quoted(&format!("{name}={datum}")),
+        quoted(&format!("ignore={name}"))
+    ))
 }
 
 fn error(event: &Event) -> String {

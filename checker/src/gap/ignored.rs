@@ -13,7 +13,7 @@ use rustc_hash::FxHashMap;
 use super::{Gap, Role, Step, quoted};
 use crate::datum::{Datum, brief};
 use crate::event::{Event, EventKind, Process};
-use crate::failure::is_error;
+use crate::failure::{is_error, is_for_errors};
 use crate::plain::Entry;
 use field::Field;
 
@@ -179,6 +179,13 @@ impl Ignored {
         is_harmless
     }
 
+    /// The names of the fields, for a message. Errors are left out, since they are read.
+    pub(super) fn names(&self) -> Vec<String> {
+        let all = self.fields.iter().map(|field| &field.name).chain(&self.harmless);
+        let all = all.filter(|name| !names::is_own(name) && !is_for_errors(name));
+        all.map(|name| format!("`{}`", brief(name))).collect()
+    }
+
     /// A field that puts any verdict in doubt, and one that only puts a violation in doubt.
     pub(super) fn findings(&self) -> (Option<Gap>, Option<Gap>) {
         let mut fields = self.fields.clone();
@@ -282,9 +289,11 @@ pub(super) fn describe_condition(f: &mut fmt::Formatter<'_>, field: &str) -> fmt
 pub(super) fn describe_key_part(f: &mut fmt::Formatter<'_>, field: &str) -> fmt::Result {
     write!(
         f,
-        "the field `{}` was ignored, but may be a part of the key: if it is, use --field {}, and otherwise --field {}",
+        "the field `{}` was ignored, but may be a part of the key: if it is, use --field {}; if it tells an outcome, \
+         --no-answer or --not-found with {}; and otherwise --field {}",
         brief(field),
         quoted(&format!("key=key+{field}")),
+        quoted(&format!("{field}=CONTENT")),
         quoted(&format!("ignore={field}"))
     )
 }

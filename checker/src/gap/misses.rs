@@ -9,7 +9,7 @@ use std::fmt;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Gap, NO_ANSWER, Role, Step, quoted};
+use super::{Author, Gap, NO_ANSWER, Role, Step, quoted};
 use crate::datum::Datum;
 use crate::event::{Event, EventKind};
 use crate::failure::{content, error_of, shown};
@@ -54,8 +54,7 @@ const UNWRITTEN_LEAST: u64 = 3;
 /// The failures of reads and writes so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Misses {
-    /// Whether a script wrote the history, rather than a harness.
-    is_of_script: bool,
+    author: Author,
     /// Whether a read has returned null, which shows how a harness records a missing key.
     has_null: bool,
     /// The keys that are known to have had a value.
@@ -82,9 +81,9 @@ struct Failures {
 impl Misses {
     /// Processes the next event.
     #[inline]
-    pub(super) fn see(&mut self, entry: &Entry, is_of_script: bool) {
-        self.is_of_script = is_of_script;
-        if !self.has_null
+    pub(super) fn see(&mut self, entry: &Entry, author: Author) {
+        self.author = author;
+        if !(self.has_null && author == Author::Harness)
             && let Some(step) = Step::of(entry)
         {
             self.look(step, entry);
@@ -101,7 +100,7 @@ impl Misses {
         let duration = call.time.zip(step.time).map(|(from, to)| to.saturating_sub(from));
         match (step.kind, call.role) {
             (EventKind::Ok, Role::Read) if is_nothing(step, entry) => {
-                self.has_null = !self.is_of_script && error(&entry.whole()).is_none();
+                self.has_null = self.has_null || error(&entry.whole()).is_none();
             }
             (EventKind::Ok, role) => {
                 let has_value = match role {
@@ -158,16 +157,18 @@ impl Misses {
     pub(super) fn gap(&self) -> Option<Gap> {
         let (sum, count, longest) = self.durations;
         let slow = longest.max(sum.saturating_mul(SLOW) / count.max(1)).max(1);
-        let is_cleared = |failures: &Failures| {
-            let read = failures.read.unwrap_or(0);
+        let is_cleared = |pattern: &str, failures: &Failures| {
             // One word for all errors may stand for writes that timed out, and for reads that were answered at once.
-            let is_like_writes =
-                !self.is_of_script && failures.write.is_some_and(|write| write <= slow);
-            read > slow || is_like_writes && failures.unwritten < UNWRITTEN_LEAST
+            let is_like_writes = failures.write.is_some_and(|write| write <= slow)
+                && failures.unwritten < UNWRITTEN_LEAST;
+            // Without times, nothing else could clear a failure that has no error.
+            let has_one_way = self.author == Author::Harness
+                || self.author == Author::Unknown && pattern.is_empty();
+            failures.read.unwrap_or(0) > slow || has_one_way && (self.has_null || is_like_writes)
         };
         let unclear =
-            self.errors.values().filter(|failures| !self.has_null && !is_cleared(failures));
-        let (line, error) = unclear.filter_map(|failures| failures.suspect.clone()).min()?;
+            self.errors.iter().filter(|(pattern, failures)| !is_cleared(pattern, failures));
+        let (line, error) = unclear.filter_map(|(_, failures)| failures.suspect.clone()).min()?;
         Some(Gap::UnclearError { line, error })
     }
 }
@@ -195,7 +196,8 @@ fn is_no_answer(error: &str) -> bool {
         || words().any(|word| word == "404");
     !is_miss
         && (NO_ANSWERS.iter().any(|part| letters.contains(part))
-            || words().take(3).any(|word| NO_ANSWER_WORDS.contains(&word)))
+            || words().take(3).any(|word| NO_ANSWER_WORDS.contains(&word))
+                && !letters.contains("expect"))
 }
 
 /// Whether the event is written as Quorate's recorder does. Its clients return a missing key as null.

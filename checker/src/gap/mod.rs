@@ -351,8 +351,8 @@ pub(crate) struct Inspector {
     other_times: OtherTimes,
     fields: Fields,
     unlisted: Unlisted,
-    /// Whether a script wrote the history: its events have times, but no index as in Quorate, Jepsen and Maelstrom.
-    is_of_script: Option<bool>,
+    /// `None` before the first event of a client.
+    author: Option<Author>,
     misses: Misses,
     contradictions: Contradictions,
     ignored: Ignored,
@@ -361,6 +361,32 @@ pub(crate) struct Inspector {
     ok: u64,
     completed: u64,
 }
+
+/// Who has written a history, to judge by its first event.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Author {
+    /// Events have an index, as in Quorate, Jepsen and Maelstrom.
+    #[default]
+    Harness,
+    /// Events have times, but no index.
+    Script,
+    /// Events have neither.
+    Unknown,
+}
+
+impl Author {
+    fn of(entry: &Entry) -> Self {
+        match (entry.index(), entry.time()) {
+            (Some(_), _) => Self::Harness,
+            (None, Some(_)) => Self::Script,
+            (None, None) => Self::Unknown,
+        }
+    }
+}
+
+/// What no log of a script can show, and every verdict on its keys relies on.
+const ASSUMED: &str = "the verdict assumes one clock for all times, one run that began without keys (see --initial), and \
+                       only stored values in `value` (see --not-found value=TEXT and --no-answer value=TEXT)";
 
 /// So few successful operations are a gap if they are less than one in as many.
 const OK_FEW: u64 = 10;
@@ -377,12 +403,12 @@ impl Inspector {
         self.other_times.see(entry);
         self.fields.see(entry);
         self.unlisted.see(entry);
-        if self.is_of_script.is_none() && entry.process() != Process::Nemesis {
-            self.is_of_script = Some(entry.time().is_some() && entry.index().is_none());
+        if self.author.is_none() && entry.process() != Process::Nemesis {
+            self.author = Some(Author::of(entry));
         }
-        let is_of_script = self.is_of_script == Some(true);
-        self.misses.see(entry, is_of_script);
-        if is_of_script {
+        let author = self.author.unwrap_or_default();
+        self.misses.see(entry, author);
+        if author == Author::Script {
             self.contradictions.see(entry);
         }
         self.ignored.see(entry);
@@ -393,6 +419,25 @@ impl Inspector {
             self.ok += u64::from(entry.kind() == EventKind::Ok);
             self.completed += u64::from(entry.kind() != EventKind::Invoke);
         }
+    }
+
+    /// Notes on what a verdict on a script's log assumes. No rule finds every field and value that has a meaning of its
+    /// own, so the user is told which were passed over. `has_values` says whether keys hold what was last written.
+    pub(crate) fn assumptions(&self, has_values: bool) -> Vec<String> {
+        if self.author.unwrap_or_default() == Author::Harness {
+            return Vec::new();
+        }
+        let ignored = self.ignored.names();
+        let ignored = (!ignored.is_empty()).then(|| {
+            format!(
+                "the verdict ignores {}: if such a field tells an outcome, use --no-answer, --not-found or --rejected \
+                 with FIELD=CONTENT",
+                ignored.join(", ")
+            )
+        });
+        let assumed =
+            (has_values && self.author == Some(Author::Script)).then(|| ASSUMED.to_owned());
+        ignored.into_iter().chain(assumed).collect()
     }
 
     /// The gaps, and the doubts: these only matter if there is a violation, which they make uncertain.

@@ -197,6 +197,9 @@ impl LoadedHistory {
             notes.push(note.to_owned());
         }
         recorded.notes.append(&mut notes);
+        recorded
+            .notes
+            .extend(inspector.assumptions(matches!(object, Object::Register | Object::Kv)));
         recorded.has_invocations = !only_completions;
         recorded.has_sessions = !overlaps;
         let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";

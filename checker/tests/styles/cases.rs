@@ -172,3 +172,27 @@ fn the_expected_value_never_stands_in_for_a_result_of_null() {
         "f,key,value,got,start,end\nset,k,1,,1,2\ncas,k,\"[1,2]\",true,3,4\nget,k,2,,5,6\n";
     assert_eq!(check(entries(only_for_cas, &options)), VALID);
 }
+
+#[test]
+fn a_read_that_its_script_disowns_keeps_a_history_from_passing() {
+    for (field, [yes, no]) in
+        [("found", ["true", "false"]), ("is_match", ["1", "0"]), ("stale", ["false", "true"])]
+    {
+        let with = |last: &str| {
+            rows(field, &["set,1,", &format!("get,1,{yes}"), "set,2,", &format!("get,2,{last}")])
+        };
+        assert_eq!(with(yes), VALID, "{field}");
+        assert!(with(no).1.is_some_and(|gap| gap.to_string().contains(field)), "{field}");
+    }
+}
+
+#[test]
+fn an_error_is_suspect_without_times_too() {
+    let log = "process,type,f,value,error\n0,invoke,read,,\n0,ok,read,,\n0,invoke,write,1,\n0,ok,write,1,\n\
+               0,invoke,read,,\n0,ok,read,1,\n0,invoke,read,,\n0,fail,read,,";
+    assert_eq!(checked(log), VALID);
+    assert_eq!(
+        checked(&format!("{log}zonk\n")).1,
+        Some(Gap::UnclearError { line: 9, error: "zonk".into() })
+    );
+}

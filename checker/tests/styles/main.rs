@@ -224,6 +224,26 @@ fn no_style_of_logging_leads_to_a_wrong_verdict() {
 }
 
 #[test]
+fn every_verdict_names_the_fields_that_it_ignores() {
+    for seed in 0..STYLES {
+        let trial = Trial::new(seed, Store::Correct);
+        let options = trial.style.first_options();
+        if trial.is_refused(&options) {
+            continue;
+        }
+        let events = trial.entries(&options).into_iter().map(Ok);
+        let notes = LoadedHistory::read(events, &HistoryOptions::default())
+            .expect("a history")
+            .notes
+            .concat();
+        for field in trial.style.unknown_fields() {
+            assert!(notes.contains(&format!("`{field}`")), "{field} in {notes}: {}", trial.name);
+        }
+        assert!(notes.contains("one clock"), "{notes}: {}", trial.name);
+    }
+}
+
+#[test]
 fn histories_of_independent_runs_are_not_taken_for_one() {
     for seed in 0..30 {
         let rng = &mut Xoshiro256PlusPlus::seed_from_u64(seed);

@@ -175,6 +175,12 @@ impl Style {
         self.lines == Lines::Sorted && self.clock == Clock::Milliseconds
     }
 
+    /// The fields that every record has, and that mean nothing to the checker.
+    pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
+        let harmless = self.other_words[..3].iter().filter(|_| self.has_harmless_fields);
+        harmless.chain(self.splits_key.then_some(&self.key_field)).map(String::as_str)
+    }
+
     /// The options without which the files are refused.
     pub(crate) fn first_options(&self) -> ReadOptions {
         let mut options = ReadOptions::default();

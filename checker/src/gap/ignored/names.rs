@@ -53,7 +53,11 @@ const KEY_PARTS: [&str; 16] = [
     "rangekey",
 ];
 /// Words for a field that is true, or counts rows, if a write took effect.
-const EFFECTS: [&str; 18] = [
+const EFFECTS: [&str; 22] = [
+    "completed",
+    "complete",
+    "finished",
+    "done",
     "applied",
     "swapped",
     "succeeded",
@@ -83,8 +87,12 @@ const EXPIRIES: [&str; 8] =
 /// Words for a field that is true if a read found its key.
 const FOUND: [&str; 6] = ["found", "hit", "exists", "present", "miss", "missing"];
 
+pub(super) fn is_own(name: &str) -> bool {
+    OWN.contains(&name)
+}
+
 pub(super) fn is_harmless(name: &str) -> bool {
-    let is_known = OWN.contains(&name) || unlisted::is_harmless(name) || is_for_errors(name);
+    let is_known = is_own(name) || unlisted::is_harmless(name) || is_for_errors(name);
     !is_expiry(name) && (is_known || has_word(name, &MEASUREMENTS))
 }
 
