@@ -15,7 +15,7 @@ use crate::campaign::torture::live::NODE_FAILURE;
 use crate::judge::Headline;
 use crate::rng::Seed;
 use crate::text::warn_once;
-use crate::workload::{File, Workload, slug};
+use crate::workload::{Expectation, File, Workload, slug};
 
 /// What a user can do about a damaged test, besides restoring it.
 const WAY_OUT: &str = "delete it to stop testing it";
@@ -79,6 +79,16 @@ fn was_finding(path: &Path, text: &str) -> bool {
         && (text.starts_with("seed = ") || folder.and_then(Path::parent).is_some_and(has_nights))
 }
 
+/// Today's workload for a finding that failed with this expectation. `promise` may allow a loss, so a finding under
+/// `durable` could never fail with it.
+fn asking_for(current: &Workload, expect: &str) -> Workload {
+    let mut current = current.clone();
+    if expect == Expectation::DURABLE.name() && current.expect == Expectation::Promise {
+        (current.expect, current.clients.final_reads) = (Expectation::DURABLE, true);
+    }
+    current
+}
+
 impl RegressionTest {
     /// Reads a file, or the files in a folder. A finding of one of these `workloads` gets that one's cluster. One bad
     /// file in a folder does not keep the others from running.
@@ -140,6 +150,9 @@ impl RegressionTest {
         let record = saved.as_ref().map(|saved| &saved.finding);
         let current =
             record.and_then(|it| workloads.iter().find(|one| one.name == it.signature.workload));
+        let current =
+            current.zip(record).map(|(current, record)| asking_for(current, &record.expect));
+        let current = current.as_ref();
         let mut exact: Table = text.parse()?;
         // That a simulated cluster passes says nothing about a program of the same name.
         let current = current.filter(|current| {
