@@ -227,7 +227,7 @@ impl Results {
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.grounds.len() > 1
             && !args.separately
-            && args.files.iter().all(|path| run_of(path).is_none());
+            && args.files.iter().all(|path| super::input::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
         let text =
             || summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };

@@ -79,6 +79,8 @@ struct Round {
     from: u32,
     /// By register, in the order of the history.
     reads: Vec<ByNode>,
+    /// By register, the nodes of a real store that returned more than one value. `reads` only has the last.
+    wavering: Vec<NodeSet>,
     /// Whether its reads are late enough to prove a loss at all.
     is_late: bool,
     /// Whether a loss also needs a later write that the nodes return.
@@ -151,6 +153,7 @@ impl Ending {
         let round = Round {
             from: u32::MAX,
             reads: all.last().cloned().unwrap_or_default(),
+            wavering: Vec::new(),
             is_late: after.has_caught_up,
             needs_later_write: false,
             when: "After the script, all nodes were started and all messages delivered".to_owned(),
@@ -200,7 +203,9 @@ impl Ending {
                 if is_lost {
                     self.add_loss(workload, history, (key, reads), &missed, round);
                 }
-                let differs = reads.values().any(|value| Some(value) != reads.values().next());
+                let wavering = round.wavering.get(index).copied().unwrap_or_default();
+                let differs = !wavering.is_empty()
+                    || reads.values().any(|value| Some(value) != reads.values().next());
                 let is_unproven = is_missed && !is_lost;
                 if is_last && !reads.is_empty() {
                     self.has_unproven_loss |= is_unproven;
@@ -210,7 +215,8 @@ impl Ending {
                         (false, false) => Agreement::Partial,
                     };
                     if agreement == Agreement::Behind {
-                        writes.behind(reads).iter().for_each(|node| self.behind.insert(node));
+                        let nodes = writes.behind(reads).iter().chain(wavering.iter());
+                        nodes.for_each(|node| self.behind.insert(node));
                     }
                     self.agreements.insert(name_of(key), agreement);
                 }
@@ -244,13 +250,13 @@ impl Ending {
 
     /// Notes the nodes whose counters or sets have less than those of another node.
     fn add_growing(&mut self, run: &Run, operations: &[ObjectOp<'_>]) {
-        for (key, reads) in super::final_values::last_of_others(run, operations) {
-            let size = |value: &&&Datum| match value {
+        for (key, reads) in super::final_values::final_reads_of_others(run, operations) {
+            let size = |value: &&Datum| match value {
                 Datum::Int(count) => *count,
                 Datum::List(elements) => elements.len() as i64,
                 _ => 0,
             };
-            let most = reads.values().max_by_key(size);
+            let most = reads.iter().map(|(_, value)| *value).max_by_key(size);
             for (node, _) in reads.iter().filter(|(_, value)| Some(*value) != most) {
                 self.behind.insert(*node);
                 self.agreements.insert(key.to_string(), Agreement::Behind);
@@ -427,9 +433,16 @@ fn rounds(workload: &Workload, run: &Run) -> Vec<Round> {
             let reads = during(&key.ops, positions).iter().filter(|op| is_ok_read(op));
             reads.filter_map(|op| Some((run.asked.node(op)?, op.a))).collect()
         };
+        let wavering = |(key, last): (&KeyHistory, &ByNode)| -> NodeSet {
+            let reads = during(&key.ops, positions).iter().filter(|op| is_ok_read(op));
+            reads.filter_map(|op| run.asked.node(op).filter(|node| last[node] != op.a)).collect()
+        };
+        let reads: Vec<ByNode> = run.history.keys.iter().map(by_node).collect();
+        let of_real = run.history.keys.iter().zip(&reads).filter(|_| workload.is_real());
         Round {
             from: positions.start,
-            reads: run.history.keys.iter().map(by_node).collect(),
+            wavering: of_real.map(wavering).collect(),
+            reads,
             // A simulated cluster may have no leader yet before the check of its recovery.
             is_late: has_all_nodes && (is_thorough || !waits_at_the_end || number == all.len()),
             needs_later_write: is_thorough || waits_at_the_end,

@@ -24,11 +24,11 @@ impl FinalValues {
         let last = match workload.clients.registers.object {
             Object::Register => of_registers(run),
             _ => {
-                let shown = |(key, values): (i64, BTreeMap<NodeId, &Datum>)| {
+                let shown = |(key, values): (i64, Vec<(NodeId, &Datum)>)| {
                     let values = values.into_iter().map(|(node, value)| (node, value.to_string()));
                     (key.to_string(), values.collect())
                 };
-                last_of_others(run, done).into_iter().map(shown).collect()
+                final_reads_of_others(run, done).into_iter().map(shown).collect()
             }
         };
         let quiet = show_duration(reads.quiet);
@@ -76,20 +76,20 @@ fn of_registers(run: &Run) -> Last {
     last
 }
 
-/// By object and node, the last value read of a counter or a set after the cluster had settled.
-pub(super) fn last_of_others<'r>(
+/// By counter or set, the reads after the cluster had settled, each with its node, in the order of their completions.
+pub(super) fn final_reads_of_others<'r>(
     run: &Run,
     done: &[ObjectOp<'r>],
-) -> BTreeMap<i64, BTreeMap<NodeId, &'r Datum>> {
+) -> BTreeMap<i64, Vec<(NodeId, &'r Datum)>> {
     let settled = run.timing.service.settled_at;
-    let mut last: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+    let mut last: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for done in done {
         if done.function == Action::Read.name()
             && done.outcome == Outcome::Ok
             && settled.is_some_and(|settled| done.from >= settled as i64)
             && let Some(node) = run.asked.node_of(done.process)
         {
-            last.entry(done.key).or_default().insert(node, done.answer);
+            last.entry(done.key).or_default().push((node, done.answer));
         }
     }
     last

@@ -106,7 +106,12 @@ pub(crate) fn summarize_with_grounds(
         |found: &Violation| matches!(found.anomaly, Anomaly::LostWrite | Anomaly::LostElement);
     // Each object has one anomaly, which may be another one than its loss.
     if let Some(explanation) = grounds.loss.clone().filter(|_| !found.iter().any(is_loss)) {
-        found.push(Violation { key: String::new(), anomaly: Anomaly::LostWrite, explanation });
+        // The anomaly of transactions may be one that their isolation level allows.
+        let place = if object.has_transactions() { 0 } else { found.len() };
+        found.insert(
+            place,
+            Violation { key: String::new(), anomaly: Anomaly::LostWrite, explanation },
+        );
     }
     let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
     let (keys, explanations): (Vec<_>, _) =

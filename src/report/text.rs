@@ -173,6 +173,19 @@ fn untested(out: &mut String, workload: &Workload, timing: &Timing, result: &Jud
         let nodes = nodes.join(", ");
         entry(out, "not tested", &format!("{nodes}: no operation succeeded there"));
     }
+    let unknown_adds =
+        result.evidence.outcomes.get(Action::Add(0).name()).map_or(0, |adds| adds.info);
+    if workload.expect == Expectation::DURABLE
+        && result.object == Object::Counter
+        && unknown_adds > 0
+    {
+        let adds = counted(unknown_adds, "add");
+        entry(
+            out,
+            "not tested",
+            &format!("losses that {adds} of unknown outcome could make up for"),
+        );
+    }
     if let count @ 1.. = result.evidence.unexplained {
         let rejected = counted(count, "compare-and-set");
         let untested = format!(

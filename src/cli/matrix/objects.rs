@@ -19,16 +19,19 @@ const TEST: &str = "cli::matrix::objects::a_write_is_lost_only_if_the_store_retu
 enum Design {
     /// Each write appears so long after it was acknowledged.
     Lags(Nanos),
+    /// The same, but only for the first client, whose node serves others as well.
+    LagsForOne(Nanos),
     /// All data is deleted when the clients first pause.
     Vanishes,
     /// The same, but the first writes stay.
     Reverts,
 }
 
-const DESIGNS: [Design; 5] = [
+const DESIGNS: [Design; 6] = [
     Design::Lags(0),
     Design::Lags(10 * SECOND),
     Design::Lags(TOO_LONG),
+    Design::LagsForOne(TOO_LONG),
     Design::Vanishes,
     Design::Reverts,
 ];
@@ -54,6 +57,8 @@ impl Design {
             (Self::Lags(0), Ending::CtrlC) => &[0, 2],
             (Self::Lags(TOO_LONG), _) | (_, Ending::CtrlC | Ending::TimeLimit) => &[2],
             (Self::Lags(_), Ending::Normal) => &[0],
+            // Only sets and counters promise that all clients see the same.
+            (Self::LagsForOne(_), Ending::Normal) => &[0, 2],
             (Self::Vanishes | Self::Reverts, Ending::Normal) => &[1],
         }
     }
@@ -66,6 +71,8 @@ pub(super) struct Journal {
     now: Nanos,
     last_invoked_at: Option<Nanos>,
     has_paused: bool,
+    /// The time up to which writes have appeared for the client that is being served.
+    horizon: Nanos,
     /// By key, the values with the times at which they appear. Deleted ones never do.
     writes: BTreeMap<Key, Vec<(Nanos, Value)>>,
     completions: VecDeque<(Nanos, Completion)>,
@@ -81,6 +88,7 @@ impl Journal {
             now: 0,
             last_invoked_at: None,
             has_paused: false,
+            horizon: 0,
             writes: BTreeMap::new(),
             completions: VecDeque::new(),
             stop,
@@ -89,7 +97,7 @@ impl Journal {
 
     fn write(&mut self, key: Key, value: Value) -> Version {
         let lag = match self.design {
-            Design::Lags(lag) if self.now >= EARLY => lag,
+            Design::Lags(lag) | Design::LagsForOne(lag) if self.now >= EARLY => lag,
             _ => 0,
         };
         let writes = self.writes.entry(key).or_default();
@@ -100,7 +108,9 @@ impl Journal {
     /// The values that have appeared, with their offsets.
     fn shown(&self, key: Key) -> impl Iterator<Item = (Version, Value)> {
         let writes = (0..).zip(self.writes.get(&key).into_iter().flatten());
-        writes.filter(|(_, (at, _))| *at <= self.now).map(|(offset, (_, value))| (offset, *value))
+        writes
+            .filter(|(_, (at, _))| *at <= self.horizon)
+            .map(|(offset, (_, value))| (offset, *value))
     }
 
     fn transact(&mut self, key: Key, Transaction { first, others }: Transaction) -> Datum {
@@ -115,7 +125,8 @@ impl Journal {
                 // A transaction that appends to a list and then reads it sees all appends before its own.
                 let is_own = own.iter().any(|(other, _)| *other == key);
                 let all = self.writes.get(&key).into_iter().flatten();
-                let before = all.filter(|(at, _)| *at <= self.now || is_own && *at < Nanos::MAX);
+                let before =
+                    all.filter(|(at, _)| *at <= self.horizon || is_own && *at < Nanos::MAX);
                 let values = before.map(|(_, value)| *value);
                 let values = values.chain(own.iter().filter(|it| it.0 == key).map(|it| it.1));
                 let mut values: Vec<Datum> = values.map(Datum::Int).collect();
@@ -157,6 +168,10 @@ impl World for Journal {
 
     fn invoke(&mut self, process: u32, _: NodeId, Operation { key, action }: Operation) {
         self.note_pause();
+        self.horizon = match self.design {
+            Design::LagsForOne(lag) if process > 0 => self.now + lag,
+            _ => self.now,
+        };
         let response = match action {
             Action::Send(value) => Response::WrittenAt(self.write(key, value)),
             Action::Add(value) | Action::Insert(value) => {
@@ -205,16 +220,17 @@ fn wrong_results(store: usize, (workload, promise): (&str, &str)) -> Vec<String>
     let (dir, design) = (tempfile::tempdir().unwrap(), DESIGNS[store]);
     let text = format!(
         "about = \"{store}\"\nexpect = \"durable\"\n[maelstrom]\nstart = \"store\"\nworkload = \"{workload}\"\n\
-         promise = \"{promise}\"\n[cluster]\nnodes = 3\n[clients]\ncount = 3\nops = 200\ntimeout = \"1s\"\n"
+         promise = \"{promise}\"\n[cluster]\nnodes = 3\n[clients]\ncount = 6\nops = 300\ntimeout = \"1s\"\n"
     );
-    fs::write(dir.path().join("w.toml"), text).unwrap();
+    fs::write(dir.path().join("w.toml"), &text).unwrap();
     let mut wrong = Vec::new();
     let mut judge = |ending: Ending, command: &str, right: &[i32]| {
         let (code, output) = quorate(TEST, dir.path(), ending, command);
         let claims = ["lost-write", "lost write", " is lost", "writes were lost", " lost, "];
         let said = output.replace(" 0 lost, ", "").replace("No lost, ", "");
         let is_accused = claims.iter().any(|claim| said.contains(claim));
-        let is_proven = !matches!(design, Design::Lags(_)) && !command.contains("CtrlC");
+        let is_proven =
+            matches!(design, Design::Vanishes | Design::Reverts) && !command.contains("CtrlC");
         if !right.contains(&code) || is_accused && !is_proven {
             wrong.push(format!(
                 "{design:?}, {workload}, {ending:?}: `{command}` exits with {code}: {output}"
@@ -233,6 +249,15 @@ fn wrong_results(store: usize, (workload, promise): (&str, &str)) -> Vec<String>
         for run in run {
             judge(Ending::Normal, &format!("check {}", run.path().display()), &[0, 1, 2]);
         }
+    }
+    // A saved loss must fail against a workload that does not ask for durability, too.
+    if design == Design::Reverts {
+        fs::write(
+            dir.path().join("w.toml"),
+            text.replace("expect = \"durable\"", "expect = \"promise\""),
+        )
+        .unwrap();
+        judge(Ending::Normal, "regress t-Normal/findings --against w.toml", &[1]);
     }
     wrong
 }

@@ -1,7 +1,7 @@
 //! A direct test of durability: some writes go to registers that are never written again. If the final reads miss one,
 //! it is lost. On other registers, a later write may hide that.
 
-use crate::client::Action;
+use crate::client::{Action, Transaction};
 use crate::protocol::Object;
 use crate::time::{MILLISECOND, Nanos};
 use crate::workload::{Expectation, Workload};
@@ -31,18 +31,21 @@ impl WrittenOnce {
     /// `None` unless clients read their registers at the end, and the system is real or expected to be durable.
     pub(super) fn new(workload: &Workload) -> Option<Self> {
         let clients = &workload.clients;
+        let object = clients.registers.object;
         let (interval, writes_least) = match workload.system {
-            _ if clients.registers.object != Object::Register || !clients.final_reads => {
+            _ if !matches!(object, Object::Register | Object::RwRegister)
+                || !clients.final_reads =>
+            {
                 return None;
             }
             _ if workload.expect == Expectation::DURABLE => {
                 let most = REGISTERS_MOST_IF_EXPECTED;
                 ((clients.time_limit / most, clients.ops / most), 2)
             }
-            Some(_) => {
+            Some(_) if object == Object::Register => {
                 ((INTERVAL_LEAST.max(clients.time_limit / REGISTERS_MOST), u64::MAX), WRITES_LEAST)
             }
-            None => return None,
+            _ => return None,
         };
         let can_write = vec![false; clients.count as usize];
         Some(Self { interval, next_at: (0, 0), writes_least, acknowledged: 0, can_write })
@@ -52,7 +55,7 @@ impl WrittenOnce {
     pub(super) fn takes(&mut self, worker: u32, action: Action, now: Nanos, ops: u64) -> bool {
         let is_due = (now >= self.next_at.0 || ops >= self.next_at.1)
             && self.acknowledged >= self.writes_least;
-        let takes = is_due && matches!(action, Action::Write(_)) && self.can_write[worker as usize];
+        let takes = is_due && writes_its_key(action) && self.can_write[worker as usize];
         if takes {
             self.next_at = (now + self.interval.0, ops.saturating_add(self.interval.1));
             self.acknowledged = 0;
@@ -62,9 +65,14 @@ impl WrittenOnce {
 
     /// Notes the completion of an operation.
     pub(super) fn complete(&mut self, worker: u32, action: Action, is_ok: bool) {
-        if let Action::Write(_) = action {
+        if writes_its_key(action) {
             self.can_write[worker as usize] = is_ok;
             self.acknowledged = self.acknowledged.saturating_add(is_ok.into());
         }
     }
+}
+
+/// Whether an operation writes to its own key, whatever that holds.
+fn writes_its_key(action: Action) -> bool {
+    matches!(action, Action::Write(_) | Action::Transact(Transaction { first: Some(_), .. }))
 }
