@@ -81,7 +81,7 @@ pub(crate) fn error_of<'a>(
         **datum == Datum::Bool(true) || FLAGS.iter().any(|flag| field::is_same(flag, name))
     };
     let errors = fields.clone().filter(|(name, datum)| is_error(name, datum));
-    let named = |words: &'static [&str]| {
+    let named = move |words: &'static [&str]| {
         fields.clone().filter(move |(name, datum)| {
             has_word(name, words) && is_error("error", datum) && !is_error(name, datum)
         })

@@ -90,7 +90,9 @@ proptest! {
     #[test]
     fn a_table_gives_back_its_events_and_has_no_formula(operations in prop::collection::vec(operation(), 1..4)) {
         let mut events = operations.concat();
-        (0..).zip(&mut events).for_each(|(time, event)| event.time = Some(time));
+        for (place, event) in (0_u64..).zip(&mut events) {
+            (event.index, event.time) = (Some(place), Some(place.cast_signed()));
+        }
         for is_raw in [false, true] {
             let again = read(&csv(&events, is_raw)).into_iter().map(|event| Event { line: 0, ..event });
             prop_assert_eq!(&again.collect::<Vec<_>>(), &events);

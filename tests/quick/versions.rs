@@ -110,12 +110,16 @@ impl Store {
         self.keys.get(&key)?.iter().rfind(is_applied).copied()
     }
 
-    /// Reads miss the last commit to their key, as read committed allows.
+    /// For a second, reads miss the last commit to their key, as read committed allows.
     fn transact(&mut self, key: Key, Transaction { first, others }: Transaction) -> Response {
         let (mut own, mut done) = (BTreeMap::new(), Vec::new());
         for (key, written) in [(key, first)].into_iter().chain(others.into_iter().flatten()) {
             own.extend(written.map(|value| (key, Value::from(value.get()))));
-            let old = || Some(self.keys.get(&key)?.iter().rev().nth(1)?.value);
+            let old = || {
+                let entries = self.keys.get(&key)?;
+                let is_fresh = self.now - entries.last()?.at < SECOND;
+                Some(entries.iter().rev().nth(is_fresh.into())?.value)
+            };
             let value = own.get(&key).copied().or_else(old).map_or(Datum::Nil, Datum::Int);
             let function = Datum::text(if written.is_some() { "w" } else { "r" });
             done.push(Datum::List(vec![function, Datum::Int(key.into()), value]));

@@ -116,7 +116,7 @@ impl Marks {
             Meaning::NotFound => {}
             Meaning::NoAnswer => fields.push((NO_ANSWER.into(), Datum::Bool(true))),
             Meaning::Rejected | Meaning::Answered => {
-                fields.push((STATED.into(), Datum::Bool(true)))
+                fields.push((STATED.into(), Datum::Bool(true)));
             }
         }
         Some(kind)

@@ -107,8 +107,6 @@ impl Rows {
         }
         if self.has_positions {
             (invocation.time, completion.time) = span.times;
-            let index = |position: Moment| position.units.try_into().ok();
-            (invocation.index, completion.index) = (index(span.start), end.and_then(index));
         }
         let (invocation, completion) = (Box::new(invocation), Box::new(completion));
         let operation = Operation { start: span.start, end, has_process, invocation, completion };
@@ -188,7 +186,14 @@ impl Rows {
         let mut notes =
             vec!["each row is an operation, so all were held in memory to sort them".into()];
         notes.extend(self.outcomes.note());
+        let before = entries.len();
         notes.extend(in_order(self.operations, entries));
+        // An index says that the order of the events is known, whatever their times are.
+        for (index, entry) in (0..).zip(&mut entries[before..]).filter(|_| self.has_positions) {
+            if let Entry::Whole(event) = entry {
+                event.index = Some(index);
+            }
+        }
         Ok(notes)
     }
 

@@ -87,7 +87,9 @@ impl LoadedHistory {
         let (mut order, mut ties) = (TimeOrder::default(), Ties::default());
         let in_order: Batches = &mut |batch| {
             order.next_batch(batches, batch)?;
-            batch.iter().for_each(|entry| ties.see(entry));
+            for entry in &*batch {
+                ties.see(entry);
+            }
             Ok(())
         };
         let mut history = Self::read_in_order(in_order, reading)?;

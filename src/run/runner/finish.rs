@@ -371,12 +371,13 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             return Ok(());
         }
         self.settle()?;
-        let ended = self.read_each_to_its_end(&Vec::from_iter(self.keys.iter().copied()), watch)?;
+        let keys: Vec<Key> = self.keys.iter().copied().collect();
+        let ended = self.read_each_to_its_end(&keys, watch)?;
         reads.read = ended.len() as u64;
         let mut has_probed = false;
         while let Some(awaited) = self.awaited.as_ref().filter(|_| self.stopped_at.is_none()) {
-            let missing =
-                Vec::from_iter(awaited.missing().into_keys().filter(|key| ended.contains(key)));
+            let missing: Vec<Key> =
+                awaited.missing().into_keys().filter(|key| ended.contains(key)).collect();
             let has_passed = missing.iter().all(|key| awaited.has_passed(*key));
             let wait = if has_passed { self.shortest_wait() } else { self.longest_wait() };
             if missing.is_empty() || has_probed && reads.quiet >= wait {

@@ -176,13 +176,15 @@ pub(in crate::model) fn hierarchy<M: Growing>(
             return MODELS.map(|consistency| (consistency, ModelResult::Undecided(why))).to_vec();
         }
     };
+    // This takes little work, so the other models must not use up the budget first.
+    let converges = parts.converges();
     let stands = |consistency| match consistency {
         Consistency::WeaklyRegular => parts.each_read(|read, add| add.ret < read.call),
         Consistency::ReadYourWrites => {
             parts.each_read(|read, add| add.ret < read.call && add.process == read.process)
         }
         Consistency::MonotonicReads => parts.monotonic(),
-        _ => parts.converges(),
+        _ => converges.clone(),
     };
     MODELS.map(|consistency| (consistency, stands(consistency))).to_vec()
 }

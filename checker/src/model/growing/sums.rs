@@ -23,7 +23,9 @@ pub(crate) fn fit(seen: i128, required: &[i128], optional: &[i128], effort: &Eff
         optional.iter().map(|amount| amount.unsigned_abs()).filter(|size| *size > 0).collect();
     sizes.sort_unstable();
     // Relative to the lowest sum, leaving out a negative amount is an addition too.
-    let wanted = (wanted - below).unsigned_abs();
+    let Some(wanted) = take_forced(&mut sizes, (wanted - below).unsigned_abs()) else {
+        return Fit::Differs;
+    };
     if is_complete(&sizes) || wanted == 0 {
         return Fit::Fits;
     }
@@ -35,6 +37,17 @@ pub(crate) fn fit(seen: i128, required: &[i128], optional: &[i128], effort: &Eff
         return Fit::Unclear;
     }
     if comes_to(&sizes, wanted as usize) { Fit::Fits } else { Fit::Differs }
+}
+
+/// Removes the largest of these ascending amounts, as long as the sum `wanted` leaves no choice about them. Returns what
+/// the others must add up to; `None` if they are too small for that.
+fn take_forced(rising: &mut Vec<u128>, mut wanted: u128) -> Option<u128> {
+    let mut total: u128 = rising.iter().sum();
+    while let Some(largest) = rising.pop_if(|size| *size > wanted || total - *size < wanted) {
+        total -= largest;
+        wanted = wanted.checked_sub(largest).unwrap_or(wanted);
+    }
+    (wanted <= total).then_some(wanted)
 }
 
 /// Whether subsets of these ascending amounts reach every sum up to their total: each is at most one more than the
@@ -59,4 +72,37 @@ fn comes_to(sizes: &[u128], wanted: usize) -> bool {
         }
     }
     reached[wanted]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::budget::Budget;
+
+    #[test]
+    fn a_count_fits_exactly_if_a_subset_of_the_amounts_has_that_sum() {
+        const AMOUNTS: [i128; 7] = [-40, -3, 2, 2, 7, 25, 90];
+        let subsets = |amounts: &[i128]| -> Vec<Vec<i128>> {
+            let pick = |mask: u32| {
+                let chosen = amounts.iter().enumerate().filter(|(bit, _)| mask >> bit & 1 == 1);
+                chosen.map(|(_, amount)| *amount).collect()
+            };
+            (0..1 << amounts.len()).map(pick).collect()
+        };
+        for optional in subsets(&AMOUNTS) {
+            let sums: Vec<i128> = subsets(&optional).iter().map(|it| it.iter().sum()).collect();
+            for seen in -50..130 {
+                let right = if sums.contains(&seen) { Fit::Fits } else { Fit::Differs };
+                let found = fit(seen, &[], &optional, &Effort::of(Budget::GENEROUS));
+                assert_eq!(found, right, "{seen} from {optional:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn amounts_that_dwarf_all_others_need_no_search() {
+        let (huge, effort) = (1 << 60, Effort::of(Budget::GENEROUS));
+        assert_eq!(fit(2 * huge + 3, &[], &[1, 2, huge, huge], &effort), Fit::Fits);
+        assert_eq!(fit(2 * huge - 1, &[], &[1, 2, huge, huge], &effort), Fit::Differs);
+    }
 }
