@@ -114,6 +114,10 @@ impl<W: Write> OperationsTable<W> {
         if let Some(position) = self.settled.pop_front() {
             exact.add("settled", Datum::Int(position as i64));
         }
+        // The checker trusts the log of a script less than the history of a harness, which has an index.
+        if self.written == 0 && row.call.index.is_none() {
+            exact.add("indexed", Datum::Bool(false));
+        }
         let cells = [
             row.process.to_string(),
             f,

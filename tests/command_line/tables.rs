@@ -88,10 +88,10 @@ proptest! {
     })]
 
     #[test]
-    fn a_table_gives_back_its_events_and_has_no_formula(operations in prop::collection::vec(operation(), 1..4)) {
+    fn a_table_gives_back_its_events_and_has_no_formula(operations in prop::collection::vec(operation(), 1..4), is_indexed: bool) {
         let mut events = operations.concat();
         for (place, event) in (0_u64..).zip(&mut events) {
-            (event.index, event.time) = (Some(place), Some(place.cast_signed()));
+            (event.index, event.time) = (is_indexed.then_some(place), Some(place.cast_signed()));
         }
         for is_raw in [false, true] {
             let again = read(&csv(&events, is_raw)).into_iter().map(|event| Event { line: 0, ..event });
@@ -132,6 +132,25 @@ fn the_sample_histories_keep_their_verdicts_as_tables() {
     for path in paths {
         let events = read(&std::fs::read(&path).unwrap());
         assert_eq!(verdicts(read(&csv(&events, false))), verdicts(events), "{}", path.display());
+    }
+}
+
+#[test]
+fn converting_the_log_of_a_script_does_not_settle_what_it_leaves_open() {
+    let shell = Shell::new();
+    let begin =
+        "process,f,key,value,start,end,status,error\n0,set,k,a,1,2,ok,\n0,get,k,a,3,4,ok,\n";
+    for rest in [
+        "0,set,k,b,5,6,ok,\n0,get,k,a,7,8,fail,timeout\n",
+        "0,set,k,b,5,6,fail,EOF\n1,get,k,b,7,8,ok,\n",
+    ] {
+        shell.write("log.csv", &format!("{begin}{rest}"));
+        shell.quorate("check log.csv").ends(2);
+        for suffix in ["csv", "jsonl", "edn"] {
+            let file = format!("{}.{suffix}", rest.len());
+            shell.quorate(&format!("convert log.csv {file}")).ends(0);
+            shell.quorate(&format!("check {file}")).ends(2);
+        }
     }
 }
 

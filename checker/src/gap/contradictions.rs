@@ -134,7 +134,7 @@ fn disowned_read(event: &Event, name: &str, datum: &Datum) -> Gap {
     ))
 }
 
-fn error(event: &Event) -> String {
+pub(super) fn error(event: &Event) -> String {
     let fields = event.extra.iter().map(|(name, datum)| (&**name, datum));
     shown(&error_of(fields, true).unwrap_or_default())
 }
@@ -148,7 +148,7 @@ fn failed_read(event: &Event) -> Gap {
     ))
 }
 
-fn failed_write(event: &Event, error: &str) -> Gap {
+pub(super) fn failed_write(event: &Event, error: &str) -> Gap {
     let (line, function, mark) = (event.line, &event.f, quoted(error));
     Gap::Misread(format!(
         "the {function} in line {line} has the status `fail`, which means that it had no effect, but its error is \

@@ -2,12 +2,13 @@
 //!
 //! No list has every client's words for a missing key. So each error of a read is suspect until something clears it: the
 //! time that it took, or a word such as "timeout". A harness has one way to record a missing key, so there a successful
-//! read of null or a write with the same error clears it, too. A script may have several.
+//! read of null or a write with the same error clears it, too. A script may have several. In its log, a word does not clear an
+//! error that acts like a missing key: only reads have it, several times, and the value that they missed never returns.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 
 use super::{Author, Gap, NO_ANSWER, Role, Step, quoted};
 use crate::datum::Datum;
@@ -50,6 +51,8 @@ const ERRORS_MAX: usize = 256;
 const SLOW: i64 = 10;
 /// If so many reads of keys that nobody had written have an error, it is the answer to such reads.
 const UNWRITTEN_LEAST: u64 = 3;
+/// Fewer reads with an error do not show how it acts.
+const REPEATED_LEAST: u64 = 3;
 
 /// The failures of reads and writes so far.
 #[derive(Debug, Clone, Default)]
@@ -57,22 +60,33 @@ pub(super) struct Misses {
     author: Author,
     /// Whether a read has returned null, which shows how a harness records a missing key.
     has_null: bool,
-    /// The keys that are known to have had a value.
-    written: FxHashSet<u64>,
-    /// By process, its open invocation, and whether its key had had a value by then.
-    open: FxHashMap<u32, (Step, bool)>,
+    /// The keys that are known to have had a value, each with the latest.
+    written: FxHashMap<u64, Held>,
+    /// By process, its open invocation. A read has what its key was last known to hold by then.
+    open: FxHashMap<u32, (Step, Option<Held>)>,
+    /// By key, the error of the last read that failed, and the value that it missed.
+    missed: FxHashMap<u64, (String, Held)>,
     /// The durations of successful reads and writes: their sum, their number and the longest.
     durations: (i64, i64, i64),
     errors: BTreeMap<String, Failures>,
 }
+
+/// The hash of a value, if the operation has one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Held(Option<u64>);
 
 /// The operations with one error.
 #[derive(Debug, Clone, Default)]
 struct Failures {
     /// The line and the error of the first read of a key that had had a value.
     suspect: Option<(u64, String)>,
-    /// The number of other reads.
+    /// The number of all reads, and of those of other keys.
+    reads: u64,
     unwritten: u64,
+    /// Whether an error lacks a word such as "timeout".
+    lacks_word: bool,
+    /// Whether a value that a read missed was returned later.
+    has_passed: bool,
     /// The shortest duration of a read and of a write; 0 without times.
     read: Option<i64>,
     write: Option<i64>,
@@ -92,11 +106,11 @@ impl Misses {
 
     fn look(&mut self, step: Step, entry: &Entry) {
         if step.kind == EventKind::Invoke {
-            let is_written = step.role == Role::Read && self.written.contains(&step.key);
-            self.open.insert(step.process, (step, is_written));
+            let held = self.written.get(&step.key).copied().filter(|_| step.role == Role::Read);
+            self.open.insert(step.process, (step, held));
             return;
         }
-        let Some((call, is_written)) = self.open.remove(&step.process) else { return };
+        let Some((call, held)) = self.open.remove(&step.process) else { return };
         let duration = call.time.zip(step.time).map(|(from, to)| to.saturating_sub(from));
         match (step.kind, call.role) {
             (EventKind::Ok, Role::Read) if is_nothing(step, entry) => {
@@ -110,22 +124,29 @@ impl Misses {
                     // Jepsen's clients, whose events have an index, return an empty set for a missing one.
                     Role::Other => entry.index().is_none(),
                 };
+                let value = Held(if role == Role::Read { step.value } else { call.value });
                 if has_value {
-                    self.written.insert(call.key);
+                    self.written.insert(call.key, value);
+                }
+                if let Some((pattern, missed)) = self.missed.get(&call.key)
+                    && (role, value) == (Role::Read, *missed)
+                    && let Some(failures) = self.errors.get_mut(pattern)
+                {
+                    failures.has_passed = true;
                 }
                 let ((sum, count, longest), duration) = (self.durations, duration.unwrap_or(0));
                 self.durations = (sum.saturating_add(duration), count + 1, longest.max(duration));
             }
             // A compare-and-set or a delete may fail because the key is missing, too.
-            (_, Role::Read) => self.fail(call, is_written, duration, &entry.whole()),
+            (_, Role::Read) => self.fail(call, held, duration, &entry.whole()),
             (_, Role::Write | Role::Other) if call.value.is_some() => {
-                self.fail(call, false, duration, &entry.whole());
+                self.fail(call, None, duration, &entry.whole());
             }
             _ => {}
         }
     }
 
-    fn fail(&mut self, call: Step, is_written: bool, duration: Option<i64>, event: &Event) {
+    fn fail(&mut self, call: Step, held: Option<Held>, duration: Option<i64>, event: &Event) {
         let error = error(event).unwrap_or_default();
         let never_ended = call.time.is_some() && duration.is_none() && error.is_empty();
         if never_ended || event.is_crash() || event.extra(NO_ANSWER).is_some() {
@@ -133,7 +154,9 @@ impl Misses {
         }
         // Without an error, a failed write says nothing about a failed read.
         let is_silent_write = error.is_empty() && call.role != Role::Read;
-        if is_silent_write || is_no_answer(&error) || is_classified(event, &error) {
+        let has_word = is_no_answer(&error);
+        let is_cleared = has_word && self.author != Author::Script || is_classified(event, &error);
+        if is_silent_write || is_cleared {
             return;
         }
         let mut pattern = pattern(&error, event.key.as_ref());
@@ -143,11 +166,14 @@ impl Misses {
             }
             "\n".clone_into(&mut pattern);
         }
+        self.missed.extend(held.map(|held| (call.key, (pattern.clone(), held))));
         let failures = self.errors.entry(pattern).or_default();
+        failures.lacks_word |= !has_word;
+        failures.reads += u64::from(call.role == Role::Read);
         let shortest =
             if call.role == Role::Read { &mut failures.read } else { &mut failures.write };
         *shortest = Some(shortest.unwrap_or(i64::MAX).min(duration.unwrap_or(0)));
-        if is_written {
+        if held.is_some() {
             failures.suspect.get_or_insert_with(|| (event.line, shown(&error)));
         } else {
             failures.unwritten += u64::from(call.role == Role::Read);
@@ -164,7 +190,12 @@ impl Misses {
             // Without times, nothing else could clear a failure that has no error.
             let has_one_way = self.author == Author::Harness
                 || self.author == Author::Unknown && pattern.is_empty();
-            failures.read.unwrap_or(0) > slow || has_one_way && (self.has_null || is_like_writes)
+            let acts_like_miss = failures.reads >= REPEATED_LEAST
+                && failures.write.is_none()
+                && !(failures.has_passed || self.has_null);
+            failures.read.unwrap_or(0) > slow
+                || !(failures.lacks_word || acts_like_miss)
+                || has_one_way && (self.has_null || is_like_writes)
         };
         let unclear =
             self.errors.iter().filter(|(pattern, failures)| !is_cleared(pattern, failures));
@@ -193,7 +224,7 @@ fn is_no_answer(error: &str) -> bool {
     // An error about a key may name its connection or port, too.
     let letters: String = words().collect();
     let is_miss = ["notfound", "nosuch", "notexist"].iter().any(|part| letters.contains(part))
-        || words().any(|word| word == "404");
+        || words().any(|word| matches!(word, "404" | "missing" | "nil"));
     !is_miss
         && (NO_ANSWERS.iter().any(|part| letters.contains(part))
             || words().take(3).any(|word| NO_ANSWER_WORDS.contains(&word))

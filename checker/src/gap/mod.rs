@@ -8,6 +8,7 @@ mod step;
 mod stored;
 mod times;
 mod unlisted;
+mod writes;
 
 use std::fmt;
 
@@ -25,6 +26,7 @@ pub(crate) use step::{Role, Step};
 pub use stored::StoredGaps;
 use times::OtherTimes;
 use unlisted::Unlisted;
+use writes::Writes;
 
 /// The field by which a reader marks a history whose times do not order its operations.
 pub(crate) const COARSE_CLOCK: &str = "coarse-clock";
@@ -355,6 +357,7 @@ pub(crate) struct Inspector {
     author: Option<Author>,
     misses: Misses,
     contradictions: Contradictions,
+    writes: Writes,
     ignored: Ignored,
     is_coarse: bool,
     /// The numbers of operations that succeeded, and of those that completed.
@@ -385,8 +388,9 @@ impl Author {
 }
 
 /// What no log of a script can show, and every verdict on its keys relies on.
-const ASSUMED: &str = "the verdict assumes one clock for all times, one run that began without keys (see --initial), and \
-                       only stored values in `value` (see --not-found value=TEXT and --no-answer value=TEXT)";
+const ASSUMED: &str = "the verdict assumes one clock for all times, one run that began without keys (see --initial), only \
+                       stored values in `value`, and no missing key behind an error such as a timeout (see --not-found and \
+                       --no-answer)";
 
 /// So few successful operations are a gap if they are less than one in as many.
 const OK_FEW: u64 = 10;
@@ -410,6 +414,7 @@ impl Inspector {
         self.misses.see(entry, author);
         if author == Author::Script {
             self.contradictions.see(entry);
+            self.writes.see(entry);
         }
         self.ignored.see(entry);
         if let Entry::Whole(event) = entry {
@@ -449,7 +454,8 @@ impl Inspector {
         let times = self.other_times.gap().or_else(|| self.is_coarse.then(Gap::coarse_clock));
         let reads = self.contradictions.gap().or_else(|| self.misses.gap());
         let gaps = [fields, times, reads, failed.then_some(Gap::MostlyFailed { ok, all })];
-        let doubts = [self.other_times.doubt(), doubt, self.contradictions.doubt()];
+        let of_writes = self.contradictions.doubt().or_else(|| self.writes.doubt());
+        let doubts = [self.other_times.doubt(), doubt, of_writes];
         (gaps.into_iter().flatten().collect(), doubts.into_iter().flatten().collect())
     }
 }

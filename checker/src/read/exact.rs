@@ -7,6 +7,7 @@
 //! | `result` | the value of the completion, unless that is `value` |
 //! | `call`, `return` | other fields of the invocation and of the completion |
 //! | `settled` | the position of a `settled` event |
+//! | `indexed` | false in the first row if the events have no index, as in the log of a script |
 
 use super::rows::is_one_of;
 use crate::datum::Datum;
@@ -24,6 +25,7 @@ pub(super) struct Exact {
     call: Vec<(Box<str>, Datum)>,
     ret: Vec<(Box<str>, Datum)>,
     settled: Option<i64>,
+    pub(super) lacks_index: bool,
 }
 
 impl Exact {
@@ -47,6 +49,7 @@ impl Exact {
                 ("call", Datum::Map(entries)) => exact.call = named(entries),
                 ("return", Datum::Map(entries)) => exact.ret = named(entries),
                 ("settled", Datum::Int(position)) => exact.settled = Some(position),
+                ("indexed", Datum::Bool(is_indexed)) => exact.lacks_index = !is_indexed,
                 (other, datum) => {
                     let cell = CELLS.into_iter().find(|cell| *cell == other);
                     replace(line, fields, cell.ok_or_else(|| wrong(&name))?, datum)?;

@@ -35,6 +35,8 @@ pub(super) struct Rows {
     outcomes: Outcomes,
     /// Whether positions give the order, as in the tables of `quorate convert`.
     has_positions: bool,
+    /// Whether such a table was made from events without an index.
+    lacks_index: bool,
 }
 
 impl Rows {
@@ -51,6 +53,7 @@ impl Rows {
             self.has_positions = field::find(&fields, "call_index").is_some();
         }
         let exact = if self.has_positions { Exact::apply(line, &mut fields)? } else { None };
+        self.lacks_index |= exact.as_ref().is_some_and(|exact| exact.lacks_index);
         let argument = argument.or_else(|| field::take(&mut fields, "argument"));
         let argument = argument.map(|argument| with_expected(&mut fields, argument));
         join_cas(&mut fields);
@@ -189,7 +192,8 @@ impl Rows {
         let before = entries.len();
         notes.extend(in_order(self.operations, entries));
         // An index says that the order of the events is known, whatever their times are.
-        for (index, entry) in (0..).zip(&mut entries[before..]).filter(|_| self.has_positions) {
+        let is_indexed = self.has_positions && !self.lacks_index;
+        for (index, entry) in (0..).zip(&mut entries[before..]).filter(|_| is_indexed) {
             if let Entry::Whole(event) = entry {
                 event.index = Some(index);
             }

@@ -196,3 +196,46 @@ fn an_error_is_suspect_without_times_too() {
         Some(Gap::UnclearError { line: 9, error: "zonk".into() })
     );
 }
+
+#[test]
+fn a_failed_write_whose_value_is_read_accuses_only_if_the_store_refused_it() {
+    let log = |error: &str, found: u8, end: u8| {
+        checked(&format!(
+            "process,f,value,start,end,status,error\n0,set,1,1,2,ok,\n0,get,1,3,4,ok,\n0,set,2,5,6,ok,\n\
+             0,set,3,7,{end},fail,{error}\n1,get,{found},10,11,ok,\n"
+        ))
+    };
+    // The write fails before the read, or after it.
+    for end in [8, 12] {
+        for error in ["zonk", "EOF", "leader changed", "HTTP 500"] {
+            let (_, gap) = log(error, 3, end);
+            assert!(gap.is_some_and(|gap| gap.to_string().contains(error)), "{error}");
+            assert_eq!(log(error, 2, end), VALID, "{error}");
+            assert_eq!(log(error, 1, end), INVALID, "{error}");
+        }
+        for error in ["", "conflict", "READONLY replica"] {
+            assert_eq!(log(error, 3, end), INVALID, "{error}");
+        }
+    }
+}
+
+#[test]
+fn a_reply_that_is_taken_for_the_written_value_accuses_nobody() {
+    let (_, gap) = rows("sent", &["set,OK,a", "get,a,", "set,OK,b", "get,b,"]);
+    assert!(gap.is_some_and(|gap| gap.to_string().contains("--field argument=sent")));
+    assert_eq!(rows("sent", &["set,1,a", "get,1,", "set,2,b", "get,b,"]), INVALID);
+}
+
+#[test]
+fn an_error_that_acts_like_a_missing_key_is_suspect_whatever_its_words() {
+    for error in ["key unavailable", "500 zonk", "no reply on connection 3"] {
+        let failed = format!("get,,{error}");
+        let log = |last: &[&str]| {
+            rows("error", &[&["set,1,", "get,1,", &failed, &failed, &failed], last].concat())
+        };
+        assert!(matches!(log(&[]).1, Some(Gap::UnclearError { .. })), "{error}");
+        assert!(matches!(log(&["set,2,", "get,2,"]).1, Some(Gap::UnclearError { .. })), "{error}");
+        assert_eq!(log(&["get,1,"]), VALID, "{error}");
+        assert_eq!(log(&[&format!("set,2,{error}")]), VALID, "{error}");
+    }
+}

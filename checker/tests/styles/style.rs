@@ -148,8 +148,8 @@ impl Style {
             miss_word: word(rng),
             outcome_field: word(rng),
             key_field: word(rng),
-            // Only its error can tell that `fail` does not mean what it says.
-            timeout_word: word(rng) + if timeout_status == "fail" { " timed out" } else { "" },
+            timeout_word: word(rng)
+                + if timeout_status == "fail" && rng.random() { " timed out" } else { "" },
             other_words: [(); 7].map(|()| word(rng)),
         }
     }

@@ -1,0 +1,141 @@
+//! Notices reads that return what a script's log says was never stored, where the log itself may be misread.
+
+use rustc_hash::FxHashMap;
+
+use super::contradictions::{error, failed_write};
+use super::step::hash;
+use super::{Gap, Role, STATED, Step, quoted};
+use crate::datum::{Datum, brief};
+use crate::event::{Event, EventKind};
+use crate::plain::Entry;
+
+/// Parts of errors, in lower case and without separators, by which a store says that it did not apply a write. After
+/// any other error, the write may have taken effect.
+const REFUSALS: [&str; 18] = [
+    "refus",
+    "reject",
+    "abort",
+    "conflict",
+    "denied",
+    "invalid",
+    "readonly",
+    "notleader",
+    "rollback",
+    "rolledback",
+    "precondition",
+    "forbidden",
+    "unauthori",
+    "duplicate",
+    "mismatch",
+    "differ",
+    "compare",
+    "casfail",
+];
+/// The number of contents of ignored fields that are kept.
+const CONTENTS_MAX: usize = 1024;
+
+/// The writes so far, as far as they could explain a read that no successful write explains.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Writes {
+    /// By process, its open invocation, and whether a read has returned the value of that write.
+    open: FxHashMap<u32, (Step, bool)>,
+    /// By key and value, the writes that failed with an error that leaves their outcome open.
+    failed: FxHashMap<(u64, Option<u64>), Gap>,
+    /// The first such write whose value was read.
+    seen: Option<Gap>,
+    values: Values,
+    /// By their hashes, the contents of the ignored fields of writes, each with the name of its field.
+    contents: FxHashMap<u64, Box<str>>,
+    /// The first of these fields whose content a read has returned, with the line of that read.
+    argument: Option<(Box<str>, u64)>,
+}
+
+/// The values of all writes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Values {
+    #[default]
+    None,
+    /// If all have the same, it may be the store's reply, such as `OK`.
+    Same(Option<u64>),
+    Several,
+}
+
+impl Writes {
+    /// Processes the next event.
+    pub(super) fn see(&mut self, entry: &Entry) {
+        let Some(step) = Step::of(entry) else { return };
+        if step.kind == EventKind::Invoke {
+            self.open.insert(step.process, (step, false));
+            return;
+        }
+        let Some((call, is_read)) = self.open.remove(&step.process) else { return };
+        match call.role {
+            Role::Read if step.kind == EventKind::Ok => self.read(call.key, step.value, entry),
+            Role::Write | Role::Cas => {
+                // A compare-and-set that succeeds has found the value that it expected.
+                if (call.role, step.kind) == (Role::Cas, EventKind::Ok)
+                    && let Some((expected, _)) = entry.whole().value.as_pair()
+                {
+                    self.read(call.key, (*expected != Datum::Nil).then(|| hash(expected)), entry);
+                }
+                self.values = match self.values {
+                    Values::None => Values::Same(call.value),
+                    same if same == Values::Same(call.value) => same,
+                    _ => Values::Several,
+                };
+                if let Entry::Whole(event) = entry {
+                    self.write(call, is_read, event);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn read(&mut self, key: u64, value: Option<u64>, entry: &Entry) {
+        if self.seen.is_none() {
+            self.seen = self.failed.remove(&(key, value));
+        }
+        for (call, is_read) in self.open.values_mut() {
+            *is_read |= (call.key, call.value) == (key, value);
+        }
+        if self.argument.is_none() && self.values != Values::Same(value) {
+            let field = value.and_then(|value| self.contents.get(&value));
+            self.argument = field.map(|field| (field.clone(), entry.line()));
+        }
+    }
+
+    fn write(&mut self, call: Step, is_read: bool, event: &Event) {
+        if self.values != Values::Several && self.contents.len() < CONTENTS_MAX {
+            self.contents.extend(event.extra.iter().map(|(name, it)| (hash(it), name.clone())));
+        }
+        if event.kind != EventKind::Fail || self.seen.is_some() || event.extra(STATED).is_some() {
+            return;
+        }
+        let error = error(event);
+        let letters = error.to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "");
+        if error.is_empty() || REFUSALS.iter().any(|part| letters.contains(part)) {
+            return;
+        }
+        let doubt = failed_write(event, &error);
+        if is_read {
+            self.seen = Some(doubt);
+        } else {
+            self.failed.insert((call.key, call.value), doubt);
+        }
+    }
+
+    /// A write that may have caused a violation.
+    pub(super) fn doubt(&self) -> Option<Gap> {
+        let argument = self.argument.as_ref().filter(|_| self.values != Values::Several);
+        let argument = argument.map(|(field, line)| {
+            Gap::Misread(format!(
+                "all writes have the same value, and the read in line {line} returned what one has in the field `{}`: \
+                 if that field has the written values, use --field {}, and otherwise --field {}",
+                brief(field),
+                quoted(&format!("argument={field}")),
+                quoted(&format!("ignore={field}"))
+            ))
+        });
+        argument.or_else(|| self.seen.clone())
+    }
+}
