@@ -180,7 +180,8 @@ impl Ending {
             let is_last = number == rounds.len();
             let writes = |key| writes_before(key, round, initial);
             let serving: NodeSet = round.reads.iter().flat_map(ByNode::keys).copied().collect();
-            let caught_up = caught_up_to(history, round, initial);
+            let [with_writes, with_overwrites] =
+                [false, self.is_real].map(|only| caught_up_to(history, round, initial, only));
             for (index, (key, reads)) in history.keys.iter().zip(&round.reads).enumerate() {
                 let writes = writes(key);
                 if !reads.is_empty() && writes.acknowledged().next().is_some() {
@@ -192,6 +193,9 @@ impl Ending {
                 let is_missed = !missed.is_empty();
                 missed
                     .retain(|(_, value)| !later.iter().any(|op| is_ok_read(op) && op.a == *value));
+                // A real store may be quicker with new registers than with changes to old ones.
+                let is_empty = reads.values().all(|value| Some(*value) == initial);
+                let caught_up = if is_empty { &with_writes } else { &with_overwrites };
                 let has_passed = |write: &Op| {
                     reads.keys().all(|node| caught_up.get(node).is_some_and(|to| *to > write.ret))
                 };
@@ -410,11 +414,14 @@ fn caught_up_to(
     history: &History,
     round: &Round,
     initial: Option<ValueId>,
+    only_overwrites: bool,
 ) -> BTreeMap<NodeId, u32> {
     let mut latest = BTreeMap::new();
     for (key, reads) in history.keys.iter().zip(&round.reads).filter(|_| round.needs_later_write) {
         let writes = writes_before(key, round, initial);
-        for (node, value) in reads {
+        for (node, value) in
+            reads.iter().filter(|it| !only_overwrites || writes.is_overwrite(*it.1))
+        {
             let position = latest.entry(*node).or_default();
             *position = writes.written_after(*value).max(*position);
         }

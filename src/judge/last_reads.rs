@@ -63,6 +63,12 @@ impl<'h> Writes<'h> {
         self.writers(value).next().map_or(0, |op| op.call)
     }
 
+    /// Whether this value was written over an acknowledged one.
+    pub(super) fn is_overwrite(&self, value: ValueId) -> bool {
+        let begun = self.written_after(value);
+        self.acknowledged().any(|op| op.ret < begun)
+    }
+
     /// The acknowledged writes that are newer than all these values, each with the value that it wrote.
     pub(super) fn missed_by(
         &self,

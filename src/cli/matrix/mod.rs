@@ -83,10 +83,16 @@ impl Guarantee {
         let can_be_disproved = self.level.is_some_and(|level| !design.has(level))
             || self.has_wrong_versions(design)
             || !is_kept && !design.has(Property::Durable);
-        let hides_writes = matches!(design, Design::AllLag(_));
+        let hides_writes = matches!(design, Design::AllLag(_) | Design::OverwritesLag(_));
         let is_behind = design.outlasts_clients() && (self.needs_convergence() || hides_writes);
         match ending {
             Ending::Normal if can_be_disproved => FAIL,
+            // If the very last writes are dropped, nothing shows that they are not just late.
+            Ending::Normal
+                if is_kept && design == Design::DropsOverwrites && self.needs_convergence() =>
+            {
+                NO_ACCUSATION
+            }
             Ending::Normal
                 if is_kept && !is_behind && (self.needs_convergence() || self.is_durable) =>
             {
@@ -250,6 +256,12 @@ impl Pair<'_> {
         let right = match (self.guarantee.is_kept_by(design), self.guarantee.result(design, ending))
         {
             (false, _) => NO_PASS,
+            // It only waits long for an overwrite if its loss would fail the run.
+            (true, PASS)
+                if matches!(design, Design::OverwritesLag(_)) && !self.guarantee.is_durable =>
+            {
+                NO_ACCUSATION
+            }
             (true, PASS) if self.guarantee.needs_convergence() && design.has(Property::Durable) => {
                 PASS
             }

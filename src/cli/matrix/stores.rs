@@ -35,6 +35,10 @@ pub(super) enum Design {
     ReplicasLag(Nanos),
     /// Even the node that accepts a write shows it only so much later.
     AllLag(Nanos),
+    /// A new register shows at once, but a change to it only so much later.
+    OverwritesLag(Nanos),
+    /// The third node says now and then that the first register is empty, for ever.
+    Wavers,
     /// All values are right, but the third node has skipped a write, and returns lower versions from then on.
     Miscounts,
     NeverReplicates,
@@ -42,7 +46,7 @@ pub(super) enum Design {
     Diverges,
     /// Writes to some registers are acknowledged, but not stored.
     DropsWrites,
-    /// Registers keep their first value.
+    /// Most registers keep their first value.
     DropsOverwrites,
     ForgetsOnRestart,
     /// All data is deleted when the clients first pause.
@@ -55,7 +59,7 @@ const LONG: Nanos = 10 * SECOND;
 const TOO_LONG: Nanos = 3600 * SECOND;
 const LATENCY: Nanos = 20 * MILLISECOND;
 
-pub(super) const DESIGNS: [Design; 16] = [
+pub(super) const DESIGNS: [Design; 19] = [
     Design::Atomic(LATENCY),
     Design::Atomic(400 * MILLISECOND),
     Design::Staggered,
@@ -72,6 +76,9 @@ pub(super) const DESIGNS: [Design; 16] = [
     Design::DropsOverwrites,
     Design::ForgetsOnRestart,
     Design::Vanishes,
+    Design::OverwritesLag(LONG),
+    Design::OverwritesLag(TOO_LONG),
+    Design::Wavers,
 ];
 
 impl Design {
@@ -83,7 +90,8 @@ impl Design {
             Self::Staggered => &[Regular, WeaklyRegular, Sequential, Converges, Durable],
             Self::LastArrivalWins => &[WeaklyRegular, Durable],
             Self::ReplicasLag(_) => &[Sequential, Converges, Durable],
-            Self::AllLag(_) => &[Converges, Durable],
+            Self::AllLag(_) | Self::OverwritesLag(_) => &[Converges, Durable],
+            Self::Wavers => &[Durable],
             Self::NeverReplicates | Self::Diverges => &[Sequential, Durable],
             Self::DropsOverwrites => &[Converges],
             Self::DropsWrites | Self::ForgetsOnRestart | Self::Vanishes => &[],
@@ -93,7 +101,10 @@ impl Design {
 
     /// Whether replicas are still behind when clients give up waiting.
     pub(super) fn outlasts_clients(self) -> bool {
-        matches!(self, Self::ReplicasLag(TOO_LONG) | Self::AllLag(TOO_LONG))
+        matches!(
+            self,
+            Self::ReplicasLag(TOO_LONG) | Self::AllLag(TOO_LONG) | Self::OverwritesLag(TOO_LONG)
+        )
     }
 }
 
@@ -126,6 +137,8 @@ pub(super) struct Store {
     completions: BTreeMap<(Nanos, u64), Completion>,
     down: BTreeSet<NodeId>,
     has_paused: bool,
+    /// The number of reads that may waver, since the start or the first pause.
+    wavering: u64,
     /// What ends the run early, and when.
     stop: Option<(Moment, fn())>,
 }
@@ -142,13 +155,14 @@ impl Store {
             completions: BTreeMap::new(),
             down: BTreeSet::new(),
             has_paused: false,
+            wavering: 0,
             stop,
         }
     }
 
     /// How long a write through `origin` takes to reach `node`; `None` if it never does.
     fn delay(&self, origin: usize, node: usize, key: Key) -> Option<Nanos> {
-        let is_chosen = key % 3 == 1;
+        let (is_chosen, is_overwrite) = (key % 3 == 1, self.replicas[node].contains_key(&key));
         match self.design {
             Design::Staggered | Design::LastArrivalWins => {
                 Some((node + 3 - origin) as u64 % 3 * 3 * LATENCY)
@@ -158,7 +172,8 @@ impl Store {
             Design::NeverReplicates if node != origin => None,
             Design::Diverges if node == 2 && origin != 2 && is_chosen => None,
             Design::DropsWrites if is_chosen => None,
-            Design::DropsOverwrites if self.replicas[node].contains_key(&key) => None,
+            Design::OverwritesLag(lag) if is_overwrite => Some(lag),
+            Design::DropsOverwrites if is_overwrite && key % 3 != 2 => None,
             _ => Some(0),
         }
     }
@@ -206,6 +221,12 @@ impl Store {
         }
     }
 
+    /// The first final read wavers, but then so few that a whole round of them may agree.
+    fn wavers(&mut self) -> bool {
+        self.wavering += 1;
+        self.wavering % 13 == 1
+    }
+
     fn erase(&mut self) {
         self.replicas = Default::default();
         self.updates.clear();
@@ -217,6 +238,9 @@ impl Store {
         let has_paused = self.ops > 100 && self.now - self.last_invoked_at >= SECOND;
         if has_paused && !self.has_paused && self.design == Design::Vanishes {
             self.erase();
+        }
+        if has_paused && !self.has_paused {
+            self.wavering = 0;
         }
         self.has_paused |= has_paused;
         (self.ops, self.last_invoked_at) = (self.ops + 1, self.now);
@@ -245,6 +269,9 @@ impl World for Store {
                 self.write(replica, key, value);
                 let is_staggered = matches!(design, Design::Staggered | Design::LastArrivalWins);
                 (Response::Written, if is_staggered { 7 * LATENCY } else { LATENCY })
+            }
+            (_, Design::Wavers) if (replica, key) == (2, 0) && self.wavers() => {
+                (Response::Value(None), LATENCY)
             }
             _ => (
                 Response::Value(self.replicas[replica].get(&key).map(|(_, value)| *value)),

@@ -87,7 +87,7 @@ pub(super) struct Probing {
 }
 
 impl Probing {
-    /// Distributes the writes, each with its node, among this many clients.
+    /// Distributes the writes, each with its node, among this many clients. A client begins with its last one.
     pub(super) fn new(writes: impl Iterator<Item = (NodeId, Operation)>, clients: usize) -> Self {
         let mut left = vec![Vec::new(); clients];
         for (node, write) in writes {

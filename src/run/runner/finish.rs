@@ -31,6 +31,9 @@ const QUIET_SHARE: Nanos = 2;
 const NAMING_SHARE: Nanos = 15;
 /// The number of new registers that are written through each node, to see whether the nodes lag.
 const PROBES: usize = 2;
+/// Nodes that have disagreed may agree by chance. So this many of the objects are read so many more times.
+const CONFIRMED_KEYS: usize = 8;
+const CONFIRMATIONS: usize = 20;
 /// Fraction (1/n) of the timeout to wait for nodes that return errors while others serve reads.
 const ERRORS_SHARE: Nanos = 12;
 
@@ -87,8 +90,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             ..FinalReads::default()
         };
         let is_read_again = clients.recovery.is_some() && recovered.is_none();
+        let mut disputed = BTreeSet::new();
         if is_read && !has_end {
-            self.read_everything(&mut reads, silent, !is_read_again, watch)?;
+            self.read_everything(&mut reads, &mut disputed, silent, !is_read_again, watch)?;
         }
         let recovery = match clients.recovery {
             _ if recovered.is_some() => recovered,
@@ -105,7 +109,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         } else if is_read && is_read_again {
             // The recovery check may have used new objects.
             reads.keys = self.keys.len() as u64;
-            self.read_everything(&mut reads, silent, true, watch)?;
+            self.read_everything(&mut reads, &mut disputed, silent, true, watch)?;
         }
         if is_read && !has_end {
             self.compare_nodes(begun, silent, watch)?;
@@ -174,10 +178,12 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         !self.timing.is_empty()
     }
 
-    /// Reads every object after a pause, and again after longer ones while replicas may still catch up.
+    /// Reads every object after a pause, and again after longer ones while replicas may still catch up. `disputed`
+    /// collects the objects on which final reads have disagreed.
     fn read_everything(
         &mut self,
         reads: &mut FinalReads,
+        disputed: &mut BTreeSet<Key>,
         silent: NodeSet,
         is_last: bool,
         watch: Watch<'_>,
@@ -200,6 +206,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         // After a load, the further keys belong to the next run.
         let mut can_probe =
             object == Object::Register && self.final_nodes.is_none() || self.awaited.is_some();
+        let mut probed = Vec::new();
         reads.quiet = 0;
         loop {
             let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
@@ -220,14 +227,18 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             let until = self.world.now().saturating_add(limit);
             self.carry_out(&mut reading, until, watch)?;
             reads.read = reads.read.max(reading.count());
-            let for_writes = self.wait_for_writes(&reading, is_last);
-            let for_replicas = self.wait_for_replicas(&reading, is_last);
+            disputed.extend(reading.disputed());
+            let must_agree = is_last && self.must_converge();
+            let differs = must_agree
+                && (reading.differs() || self.disagree_again(disputed, silent, limit, watch)?);
+            let for_writes = self.wait_for_writes(&reading, &probed, is_last);
+            let for_replicas = if differs { self.wait_for_replicas() } else { 0 };
             let has_waited = reads.quiet >= for_writes.max(for_replicas);
             // Replicas that differ are still catching up by themselves, so a simulated run is left alone.
             let probes = can_probe && for_writes > 0 && (self.is_thorough() || !reading.differs());
             if probes && self.stopped_at.is_none() {
                 can_probe = false;
-                self.probe_for_lag(&self.missing(&reading), silent, limit, watch)?;
+                probed = self.probe_for_lag(&self.missing(&reading), silent, limit, watch)?;
                 reads.keys = self.keys.len() as u64;
             } else if has_waited {
                 self.timing.service.final_rounds.push(from..self.recorder.position());
@@ -256,14 +267,45 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         (self.workload.clients.restart_timeout / NAMING_SHARE).max(1)
     }
 
-    /// How long to wait in all for replicas that disagree.
-    fn wait_for_replicas(&self, reading: &Reading, is_last: bool) -> Nanos {
+    /// Whether the guarantee says that replicas agree in the end.
+    fn must_converge(&self) -> bool {
         let condition = self.workload.promise().condition;
-        let must_agree = condition.consistencies().contains(&Consistency::Convergence)
-            || self.workload.is_real() && condition == Condition::WeaklyRegular;
-        if !(is_last && must_agree && reading.differs()) {
-            0
-        } else if self.workload.clients.recovery.is_none() && self.has_idle_partitions() {
+        condition.consistencies().contains(&Consistency::Convergence)
+            || self.workload.is_real() && condition == Condition::WeaklyRegular
+    }
+
+    /// Reads some `disputed` objects of a real store again and again. Returns whether nodes disagree on one.
+    fn disagree_again(
+        &mut self,
+        disputed: &BTreeSet<Key>,
+        silent: NodeSet,
+        limit: Nanos,
+        watch: Watch<'_>,
+    ) -> Result<bool, RunError> {
+        if disputed.is_empty() || !self.workload.is_real() {
+            return Ok(false);
+        }
+        let clients = &self.workload.clients;
+        let counts = (clients.count as usize, usize::from(self.workload.config.n));
+        let keys: Vec<Key> = disputed.iter().copied().take(CONFIRMED_KEYS).collect();
+        let (look, ops) = (Action::read_of(clients.registers.object), keys.len() * counts.1);
+        let until = self.world.now().saturating_add(limit);
+        for _ in 0..CONFIRMATIONS {
+            if self.stopped_at.is_some() || self.world.now() >= until {
+                break;
+            }
+            let mut reading = Reading::new(look, keys.clone(), counts, silent, ops as u64);
+            self.carry_out(&mut reading, until, watch)?;
+            if reading.differs() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// How long to wait in all for replicas that disagree.
+    fn wait_for_replicas(&self) -> Nanos {
+        if self.workload.clients.recovery.is_none() && self.has_idle_partitions() {
             // The run is inconclusive whether or not the replicas catch up.
             self.shortest_wait()
         } else {
@@ -283,7 +325,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     }
 
     /// How long to wait in all for acknowledged writes that no node has returned.
-    fn wait_for_writes(&self, reading: &Reading, is_last: bool) -> Nanos {
+    fn wait_for_writes(&self, reading: &Reading, probed: &[Key], is_last: bool) -> Nanos {
         let acknowledged = self.acknowledged.as_ref().filter(|_| is_last || self.is_thorough());
         let missed = acknowledged.map(|all| reading.missed(all)).unwrap_or_default();
         if self.acknowledged.is_none() && !self.missing(reading).is_empty() {
@@ -298,7 +340,13 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             clients.registers.object != Object::Register || missed.values().any(Option::is_none);
         let fails = test.is_required()
             || is_gone && self.workload.promise().condition.implies(Condition::Eventual);
-        if fails && test.allows_stale_reads { self.longest_wait() } else { self.shortest_wait() }
+        // A store that has yet to show a probe is still catching up.
+        let lags = self.workload.is_real() && probed.iter().any(|key| missed.contains_key(key));
+        if (fails || lags) && test.allows_stale_reads {
+            self.longest_wait()
+        } else {
+            self.shortest_wait()
+        }
     }
 
     /// The objects of which no final read has returned all acknowledged writes.
@@ -313,28 +361,35 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     }
 
     /// Writes once more through every node: to new objects, or to those that are `missing` a write. The next final
-    /// reads include these probes.
+    /// reads include these probes. Returns their keys.
     fn probe_for_lag(
         &mut self,
         missing: &[Key],
         silent: NodeSet,
         limit: Nanos,
         watch: Watch<'_>,
-    ) -> Result<(), RunError> {
+    ) -> Result<Vec<Key>, RunError> {
+        // A real store may show a new register at once, and a change to one much later.
+        let values = if self.workload.is_real() { 1..=2 } else { 1..=1 };
         let mut writes = Vec::new();
         for node in (0..self.workload.config.n).filter(|node| !silent.contains(*node)) {
             let keys = match &self.awaited {
                 Some(awaited) if awaited.probes_in_place() => missing.to_vec(),
                 _ => (0..PROBES).map(|_| self.generator.take_key()).collect(),
             };
-            writes.extend(keys.into_iter().map(|key| match &mut self.awaited {
-                Some(awaited) => (node, awaited.probe(key)),
-                None => (node, Operation { key, action: Action::Write(1) }),
-            }));
+            for key in keys {
+                let write = |value| (node, Operation { key, action: Action::Write(value) });
+                match &mut self.awaited {
+                    Some(awaited) => writes.push((node, awaited.probe(key))),
+                    None => writes.extend(values.clone().rev().map(write)),
+                }
+            }
         }
+        let keys = writes.iter().map(|(_, write)| write.key).collect();
         let mut probing = Probing::new(writes.into_iter(), self.workers.len());
         let until = self.world.now().saturating_add(limit);
-        self.carry_out(&mut probing, until, watch)
+        self.carry_out(&mut probing, until, watch)?;
+        Ok(keys)
     }
 
     /// Notes which of the objects that are `missing` a write may still get it.

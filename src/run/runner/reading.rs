@@ -98,6 +98,11 @@ impl Reading {
         !self.others.is_empty()
     }
 
+    /// The objects of which two reads returned different values.
+    pub(super) fn disputed(&self) -> impl Iterator<Item = Key> {
+        self.others.iter().map(|(object, _)| self.keys[*object])
+    }
+
     /// For each object of which no read returned all acknowledged writes, the first value read.
     pub(super) fn missed(&self, acknowledged: &Acknowledged) -> BTreeMap<Key, Option<Value>> {
         let is_missed_by_all = |(object, first): &(&usize, &Option<Value>)| {
