@@ -13,6 +13,7 @@ mod pacing;
 mod phase;
 mod reading;
 mod recovery;
+mod rounds;
 mod simulated;
 mod versions;
 mod waiting;

@@ -1,5 +1,7 @@
 //! Notices reads that return what a script's log says was never stored, where the log itself may be misread.
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
 
 use super::contradictions::{error, failed_write};
@@ -38,7 +40,7 @@ const CONTENTS_MAX: usize = 1024;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Writes {
     /// By process, its open invocation, and whether a read has returned the value of that write.
-    open: FxHashMap<u32, (Step, bool)>,
+    open: BTreeMap<u32, (Step, bool)>,
     /// By key and value, the writes that failed with an error that leaves their outcome open.
     failed: FxHashMap<(u64, Option<u64>), Gap>,
     /// The first such write whose value was read.
