@@ -15,7 +15,9 @@ venv=target/ci/venv
 bin=target/ci/bin
 optimised=target/ci/optimised
 quorate=$optimised/debug/quorate
-clone='' lane='' is_lane_idle=false
+clone=''
+# The process of each lane of steps in the background, with `true` if the lane is idle.
+declare -A lanes=()
 
 ## Running steps
 
@@ -37,12 +39,12 @@ begin() {
 }
 
 end() {
-    local status=$?
-    if [ -n "$lane" ]; then
+    local status=$? lane
+    for lane in "${!lanes[@]}"; do
         # An interrupted apt-get would leave the machine broken.
-        if $is_lane_idle; then kill -- "-$lane" 2> /dev/null || true; fi
+        if "${lanes[$lane]}"; then kill -- "-$lane" 2> /dev/null || true; fi
         wait "$lane" || true
-    fi
+    done
     [ -z "$clone" ] || rm -rf "$clone"
     [ "$status" = 0 ] || printf '\nfailed after %s s\n' "$SECONDS"
 }
@@ -62,10 +64,10 @@ step() {
 }
 
 steps() {
-    local one
+    local one lane
     for one; do
         # A failure in the background need not wait for all the rest.
-        [ -z "$lane" ] || kill -0 "$lane" 2> /dev/null || join
+        for lane in "${!lanes[@]}"; do kill -0 "$lane" 2> /dev/null || join_lane "$lane"; done
         step "$one"
     done
 }
@@ -73,30 +75,35 @@ steps() {
 # Runs steps in the background, until `join`. With `--idle`, they only get the processor time that nothing else wants,
 # so they must not depend on timing.
 background() {
-    is_lane_idle=false
-    [ "$1" != --idle ] || { is_lane_idle=true; shift; }
+    local is_idle=false
+    [ "$1" != --idle ] || { is_idle=true; shift; }
     # A process group of its own, which can be killed.
     set -m
     (
         set +m
-        lane=''
-        if $is_lane_idle; then
+        lanes=()
+        exec > "$logs/lane-$BASHPID" 2>&1
+        if $is_idle; then
             chrt --idle --pid 0 "$BASHPID"
             ionice --class idle --pid "$BASHPID"
         fi
         steps "$@"
-    ) < /dev/null > "$logs/background" 2>&1 &
-    lane=$!
+    ) < /dev/null &
+    lanes[$!]=$is_idle
     set +m
 }
 
-join() {
+join_lane() {
     local status=0
-    [ -n "$lane" ] || return 0
-    wait "$lane" || status=$?
-    lane=''
-    cat "$logs/background"
+    wait "$1" || status=$?
+    unset "lanes[$1]"
+    cat "$logs/lane-$1"
     return "$status"
+}
+
+join() {
+    local lane
+    for lane in "${!lanes[@]}"; do join_lane "$lane"; done
 }
 
 # Prints the times of all steps, and the number of tests that cargo, pytest, Go and Maven have reported.
@@ -179,11 +186,12 @@ test_optimised() {
         cargo test --config .ci/optimised.toml --target-dir "$optimised" --workspace "$@"
 }
 
-# Dependencies are not optimised, so those that are built already can be copied.
+# Dependencies are not optimised, so those that are built already can be copied to another target directory.
 step_seed() {
-    [ -d target/debug/deps ] && [ ! -e "$optimised" ] || return 0
-    mkdir -p "$optimised/debug"
-    cp -a target/debug/{.fingerprint,build,deps} "$optimised/debug"
+    local target=target/ci/${1-optimised}
+    [ -d target/debug/deps ] && [ ! -e "$target" ] || return 0
+    mkdir -p "$target/debug"
+    cp -a target/debug/{.fingerprint,build,deps} "$target/debug"
 }
 
 # Builds the optimised program and its integration tests.
@@ -204,7 +212,7 @@ run_units() {
 
 # Runs a command that builds a crate outside the workspace, and lets it use the dependencies that are there.
 in_shared_target() {
-    CARGO_TARGET_DIR=$PWD/target CARGO_PROFILE_DEV_DEBUG=false "$@"
+    CARGO_TARGET_DIR=${CARGO_TARGET_DIR-$PWD/target} CARGO_PROFILE_DEV_DEBUG=false "$@"
 }
 
 step_module() {

@@ -25,7 +25,9 @@ def polars(rows: list[Row]) -> Any:
 
 
 def arrow(rows: list[Row]) -> Any:
-    return library("pyarrow").Table.from_pylist(rows)
+    # `from_pylist` would drop the columns that the first row lacks, such as `error`.
+    names = {name: None for row in rows for name in row}
+    return library("pyarrow").table({name: [row.get(name) for row in rows] for name in names})
 
 
 Make = Callable[[list[Row]], Any]

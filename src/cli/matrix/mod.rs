@@ -1,8 +1,8 @@
 //! No command passes a broken store, and none accuses a correct one: every store, under every guarantee, is judged by
 //! every command, however its runs end. What each must say follows from the properties of the store.
 //!
-//! `cargo test` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=all`, it judges
-//! all pairs, and with the name of a design, such as `AllLag`, all pairs of that.
+//! `cargo test` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=each`, it judges every store under
+//! one; with `all`, all pairs; and with the name of a design, such as `AllLag`, all pairs of that.
 
 mod child;
 mod objects;
@@ -300,6 +300,8 @@ fn no_command_passes_a_broken_store_or_accuses_a_correct_one() {
     let asked = env::var("QUORATE_MATRIX").ok();
     let is_asked = |(store, at): &(usize, usize)| match asked.as_deref() {
         None => store % 3 == 0 && (store + 8) % GUARANTEES.len() == *at,
+        // This guarantee allows stale reads, but no loss, no divergence and no wrong version.
+        Some("each") => GUARANTEES[*at].etcd_reads.is_some(),
         Some(name) => name == "all" || format!("{:?}", DESIGNS[*store]).starts_with(name),
     };
     let pairs =
