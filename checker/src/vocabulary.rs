@@ -8,6 +8,7 @@ use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process};
 use crate::function::Function;
+use crate::gap::DELETE_RETURNED_FALSE;
 
 /// The function of a register with this name in a key-value store. A delete is a write of null.
 pub(crate) fn of_register(f: &str) -> Option<Function> {
@@ -62,6 +63,9 @@ pub(crate) fn for_register(event: &mut Event) -> Result<(), ReadError> {
             let problem = format!("found {} for `{}`", event.value.brief(), event.f);
             let expected = "null, with the key in `key`; a conditional delete is a cas to null";
             return Err(ReadError::field(event.line, "value", problem, expected));
+        }
+        if event.value == Datum::Bool(false) {
+            event.extra.push((DELETE_RETURNED_FALSE.into(), Datum::Bool(true)));
         }
         // Stores return the number of deleted keys, or the old value.
         event.value = Datum::Nil;

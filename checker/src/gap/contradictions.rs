@@ -39,8 +39,6 @@ pub(super) struct Contradictions {
     failed_reads: Vec<(Discriminant<Datum>, Gap)>,
     /// A successful read with a value, of which the script says that it did not find that.
     disowned_read: Option<Gap>,
-    /// A write that counts as failed, although its client only gave up.
-    failed_write: Option<Gap>,
     /// A read that counts as successful, although its value is an error.
     error_as_value: Option<Gap>,
 }
@@ -74,10 +72,6 @@ impl Contradictions {
                     self.written.push(discriminant(&event.value));
                 }
                 self.writes_errors |= is_error();
-            }
-            (EventKind::Fail, Role::Write | Role::Cas) if self.failed_write.is_none() => {
-                let error = error(event);
-                self.failed_write = is_cut_off(&error).then(|| failed_write(event, &error));
             }
             (EventKind::Ok, Role::Read) if self.error_as_value.is_none() && is_error() => {
                 self.error_as_value = Some(error_as_value(event));
@@ -113,8 +107,7 @@ impl Contradictions {
 
     /// A record that may have caused a violation.
     pub(super) fn doubt(&self) -> Option<Gap> {
-        let error_as_value = self.error_as_value.clone().filter(|_| !self.writes_errors);
-        self.failed_write.clone().or(error_as_value)
+        self.error_as_value.clone().filter(|_| !self.writes_errors)
     }
 }
 
@@ -145,14 +138,6 @@ fn failed_read(event: &Event) -> Gap {
     Gap::Untested(format!(
         "the read in line {line} counts as failed, but has the value {value}: if the store returned that, use \
          --answered {mark}, and otherwise --no-answer {mark}"
-    ))
-}
-
-pub(super) fn failed_write(event: &Event, error: &str) -> Gap {
-    let (line, function, mark) = (event.line, &event.f, quoted(error));
-    Gap::Misread(format!(
-        "the {function} in line {line} has the status `fail`, which means that it had no effect, but its error is \
-         `{error}`: if it may have taken effect, use --no-answer {mark}, and otherwise --rejected {mark}"
     ))
 }
 

@@ -1,5 +1,6 @@
 //! Gaps in the evidence: what a history lacks for a pass, or what makes even a violation uncertain.
 
+mod attempts;
 mod contradictions;
 mod fields;
 mod ignored;
@@ -18,6 +19,7 @@ use crate::caveat::Caveat;
 use crate::event::{EventKind, Process};
 use crate::hierarchy::Consistency;
 use crate::plain::Entry;
+use attempts::Attempts;
 use contradictions::Contradictions;
 use fields::Fields;
 use ignored::Ignored;
@@ -35,6 +37,8 @@ pub(crate) const NO_ANSWER: &str = "no-answer";
 
 /// The field by which a reader marks an operation whose outcome the user has stated.
 pub(crate) const STATED: &str = "outcome-stated";
+/// The field that keeps the result false of a delete, which becomes a write of null.
+pub(crate) const DELETE_RETURNED_FALSE: &str = "delete-returned-false";
 
 /// A gap in the evidence, displayed as a clause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -358,6 +362,7 @@ pub(crate) struct Inspector {
     misses: Misses,
     contradictions: Contradictions,
     writes: Writes,
+    attempts: Attempts,
     ignored: Ignored,
     is_coarse: bool,
     /// The numbers of operations that succeeded, and of those that completed.
@@ -416,6 +421,9 @@ impl Inspector {
             self.contradictions.see(entry);
             self.writes.see(entry);
         }
+        if author != Author::Harness {
+            self.attempts.see(entry);
+        }
         self.ignored.see(entry);
         if let Entry::Whole(event) = entry {
             self.is_coarse |= event.extra(COARSE_CLOCK).is_some();
@@ -453,9 +461,10 @@ impl Inspector {
         let fields = self.fields.gap().or_else(|| self.unlisted.gap()).or(ignored);
         let times = self.other_times.gap().or_else(|| self.is_coarse.then(Gap::coarse_clock));
         let reads = self.contradictions.gap().or_else(|| self.misses.gap());
-        let gaps = [fields, times, reads, failed.then_some(Gap::MostlyFailed { ok, all })];
-        let of_writes = self.contradictions.doubt().or_else(|| self.writes.doubt());
-        let doubts = [self.other_times.doubt(), doubt, of_writes];
+        let failed = failed.then_some(Gap::MostlyFailed { ok, all });
+        let gaps = [fields, times, reads, self.attempts.gap(), failed];
+        let of_writes = self.writes.doubt().or_else(|| self.contradictions.doubt());
+        let doubts = [self.other_times.doubt(), doubt, of_writes, self.attempts.doubt()];
         (gaps.into_iter().flatten().collect(), doubts.into_iter().flatten().collect())
     }
 }

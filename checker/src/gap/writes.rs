@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
-use super::contradictions::{error, failed_write};
+use super::contradictions::error;
 use super::step::hash;
-use super::{Gap, Role, STATED, Step, quoted};
+use super::{Gap, NO_ANSWER, Role, STATED, Step, quoted};
 use crate::datum::{Datum, brief};
 use crate::event::{Event, EventKind};
+use crate::failure::is_cut_off;
 use crate::plain::Entry;
 
 /// Parts of errors, in lower case and without separators, by which a store says that it did not apply a write. After
@@ -45,6 +46,8 @@ pub(super) struct Writes {
     failed: FxHashMap<(u64, Option<u64>), Gap>,
     /// The first such write whose value was read.
     seen: Option<Gap>,
+    /// The first write that counts as failed, although its client only gave up.
+    given_up: Option<Gap>,
     values: Values,
     /// By their hashes, the contents of the ignored fields of writes, each with the name of its field.
     contents: FxHashMap<u64, Box<str>>,
@@ -110,10 +113,17 @@ impl Writes {
         if self.values != Values::Several && self.contents.len() < CONTENTS_MAX {
             self.contents.extend(event.extra.iter().map(|(name, it)| (hash(it), name.clone())));
         }
-        if event.kind != EventKind::Fail || self.seen.is_some() || event.extra(STATED).is_some() {
+        let is_settled = [NO_ANSWER, STATED].iter().any(|mark| event.extra(mark).is_some());
+        if event.kind != EventKind::Fail || self.given_up.is_some() || is_settled {
             return;
         }
         let error = error(event);
+        if is_cut_off(&error) {
+            self.given_up = Some(failed_write(event, &error));
+        }
+        if self.seen.is_some() {
+            return;
+        }
         let letters = error.to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "");
         if error.is_empty() || REFUSALS.iter().any(|part| letters.contains(part)) {
             return;
@@ -138,6 +148,14 @@ impl Writes {
                 quoted(&format!("ignore={field}"))
             ))
         });
-        argument.or_else(|| self.seen.clone())
+        self.given_up.clone().or(argument).or_else(|| self.seen.clone())
     }
+}
+
+fn failed_write(event: &Event, error: &str) -> Gap {
+    let (line, function, mark) = (event.line, &event.f, quoted(error));
+    Gap::Misread(format!(
+        "the {function} in line {line} has the status `fail`, which means that it had no effect, but its error is \
+         `{error}`: if it may have taken effect, use --no-answer {mark}, and otherwise --rejected {mark}"
+    ))
 }

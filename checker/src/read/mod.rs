@@ -32,6 +32,7 @@ mod results;
 mod rows;
 mod sniff;
 mod source;
+mod spaces;
 mod table;
 mod times;
 

@@ -9,6 +9,7 @@ use super::options::{FieldName, ReadOptions};
 use super::outcomes::STATUSES;
 use super::records::Records;
 use super::rows::{ENDS, STARTS};
+use super::spaces::Spaces;
 use crate::datum::{Datum, brief};
 use crate::error::ReadError;
 use crate::event::Event;
@@ -17,6 +18,8 @@ use crate::text::Table;
 
 /// Columns whose empty cells are null. Those of the others are absent.
 const NULLABLE: [&str; 3] = ["value", "expected", "exact"];
+/// Columns with keys and values.
+const DATA: [&str; 4] = ["key", "value", "expected", "argument"];
 
 /// Whether a row names at least two fields of a history.
 pub(super) fn is_header(cells: &[String], renamed: &[FieldName]) -> bool {
@@ -34,6 +37,7 @@ pub(super) struct Cells<R> {
     columns: Vec<Column>,
     /// The decimal mark of the times so far, and its first line.
     mark: Option<(char, u64)>,
+    spaces: Spaces,
     pub(super) records: Records,
 }
 
@@ -41,6 +45,17 @@ struct Column {
     name: String,
     is_time: bool,
     is_nullable: bool,
+    content: Content,
+}
+
+/// What the spaces around the cells of a column mean.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Content {
+    /// Keys or values, which may begin or end with spaces.
+    Data,
+    /// Functions, processes, statuses or times. Spaces around them show that the table is padded.
+    Words,
+    Other,
 }
 
 impl<R: BufRead> Cells<R> {
@@ -60,14 +75,32 @@ impl<R: BufRead> Cells<R> {
             }
             read.push(name);
         }
+        let is_data = |name: &str| {
+            DATA.iter().any(|other| is_same(other, name))
+                || renamed.iter().any(|it| is_same(&it.name, name) && DATA.contains(&it.field))
+        };
+        let is_error = |name: &str| {
+            is_same("error", name)
+                || renamed.iter().any(|it| is_same(&it.name, name) && it.field == "error")
+        };
         let column = |name: &String| Column {
+            content: match name {
+                _ if is_data(name) => Content::Data,
+                _ if is_read(name) && !is_error(name) => Content::Words,
+                _ => Content::Other,
+            },
             name: name.clone(),
             is_time: records.is_time(name),
             is_nullable: NULLABLE.iter().any(|other| is_same(other, name))
                 || renamed.iter().any(|it| is_same(&it.name, name) && NULLABLE.contains(&it.field)),
         };
         let columns = header.iter().map(column).collect();
-        Ok(Self { table, columns, mark: None, records })
+        let mut spaces = Spaces::default();
+        // Quorate's own tables have a text with spaces in this column.
+        if header.iter().any(|name| is_same("exact", name)) {
+            spaces.ignore();
+        }
+        Ok(Self { table, columns, mark: None, spaces, records })
     }
 
     pub(super) fn next(&mut self) -> Result<Step<Option<Event>>, ReadError> {
@@ -86,14 +119,28 @@ impl<R: BufRead> Cells<R> {
             ));
         }
 
+        let is_padded = |(column, cell): (&Column, &String)| {
+            column.content == Content::Words && cell.trim().len() < cell.len()
+        };
+        if self.columns.iter().zip(&row.cells).any(is_padded) {
+            self.spaces.ignore();
+        }
+
         let mut fields = Vec::with_capacity(wanted);
-        for (place, Column { name, is_time, is_nullable }) in self.columns.iter().enumerate() {
+        for (place, column) in self.columns.iter().enumerate() {
+            let Column { name, is_time, is_nullable, content } = column;
             let cell = row.cell(place);
             // A column without a name has the numbers of the rows.
             if name.is_empty() || cell.is_empty() && !is_nullable {
                 continue;
             }
-            let datum = match Datum::from_cell(cell) {
+            let datum = match row.cells.get(place) {
+                Some(whole) if *content == Content::Data => {
+                    self.spaces.datum(row.line, name, whole, self.table.is_quoted(place))?
+                }
+                _ => Datum::from_cell(cell),
+            };
+            let datum = match datum {
                 Datum::Text(_) | Datum::Float(_) if *is_time => {
                     time(row.line, cell, self.table.delimiter(), &mut self.mark)?
                 }

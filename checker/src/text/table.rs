@@ -47,6 +47,8 @@ pub struct Table<R> {
     /// Number of lines read.
     line: u64,
     is_cut: bool,
+    /// The columns whose cells are in quotes in the row read last.
+    quoted: Vec<usize>,
 }
 
 impl<R: BufRead> Table<R> {
@@ -77,7 +79,8 @@ impl<R: BufRead> Table<R> {
             }
             let header = Row { line, cells };
             let parser = parser(delimiter);
-            return Ok(Self { input, parser, delimiter, header, line, is_cut: false });
+            let quoted = Vec::new();
+            return Ok(Self { input, parser, delimiter, header, line, is_cut: false, quoted });
         }
         let (line, text) = above.first().map_or((1, ""), |(line, text)| (*line, text.trim()));
         Err(ReadError::new(line, format!("found `{}`", brief(&text.replace('\t', " "))), ""))
@@ -103,6 +106,11 @@ impl<R: BufRead> Table<R> {
         self.is_cut
     }
 
+    /// Whether a cell of the row read last is in quotes.
+    pub(crate) fn is_quoted(&self, column: usize) -> bool {
+        self.quoted.contains(&column)
+    }
+
     /// The next row. Empty rows, comments and repetitions of the header are skipped.
     ///
     /// # Errors
@@ -123,6 +131,7 @@ impl<R: BufRead> Table<R> {
     fn any_row(&mut self) -> Result<Option<Row>, ReadError> {
         let (mut cells, mut cell, mut bytes) = (Vec::new(), Vec::new(), 0);
         let mut first = None;
+        self.quoted.clear();
         loop {
             self.line += 1;
             let Some(mut text) = read_line(&mut self.input, self.line)? else {
@@ -140,7 +149,7 @@ impl<R: BufRead> Table<R> {
             if self.is_cut {
                 text.push('\n');
             }
-            if parse(&mut self.parser, &text, &mut cell, &mut cells) {
+            if parse(&mut self.parser, &text, &mut cell, &mut cells, &mut self.quoted) {
                 return Ok(Some(Row { line, cells }));
             }
         }
@@ -189,12 +198,16 @@ fn parse(
     line: &str,
     cell: &mut Vec<u8>,
     cells: &mut Vec<String>,
+    quoted: &mut Vec<usize>,
 ) -> bool {
     // The line end is fed by itself, since it belongs to the cell if a quote is open.
     let (content, end) = line.split_at(line.trim_end_matches(['\r', '\n']).len());
     let mut output = [0; 256];
     for (mut rest, is_end) in [(content.as_bytes(), false), (b"\n", true)] {
         while !rest.is_empty() {
+            if cell.is_empty() && rest[0] == b'"' {
+                quoted.push(cells.len());
+            }
             let (result, read, written) = parser.read_field(rest, &mut output);
             rest = &rest[read..];
             cell.extend_from_slice(if is_end && written > 0 {
@@ -216,7 +229,7 @@ fn parse(
 /// The trimmed cells of a single line.
 fn split(line: &str, delimiter: u8) -> Vec<String> {
     let (mut cell, mut cells) = (Vec::new(), Vec::new());
-    if !parse(&mut parser(delimiter), line, &mut cell, &mut cells) {
+    if !parse(&mut parser(delimiter), line, &mut cell, &mut cells, &mut Vec::new()) {
         cells.push(text_of(cell));
     }
     cells.iter().map(|cell| cell.trim().to_owned()).collect()

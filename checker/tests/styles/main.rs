@@ -1,7 +1,9 @@
 //! Logging styles, crossed with a correct, a stale and a lossy store: no style leads to a wrong verdict, and with the
 //! options that the messages name, every style leads to the right one.
 
+mod attempts;
 mod cases;
+mod spaces;
 mod store;
 mod style;
 
@@ -39,7 +41,11 @@ fn entries(text: &str, options: &ReadOptions) -> Vec<Entry> {
 }
 
 fn check(entries: Vec<Entry>) -> Answer {
-    let history = LoadedHistory::read(entries.into_iter().map(Ok), &HistoryOptions::default());
+    check_with(entries, &HistoryOptions::default())
+}
+
+fn check_with(entries: Vec<Entry>, options: &HistoryOptions) -> Answer {
+    let history = LoadedHistory::read(entries.into_iter().map(Ok), options);
     let history = history.expect("a history");
     let results: Vec<_> = history.check(Budget::GENEROUS).collect();
     answer(&Assessment::of_results(&results).on(&history, Property::Specification))

@@ -2,7 +2,7 @@
 
 use crate::failure::{has_word, is_for_errors};
 use crate::gap::fields::is_among;
-use crate::gap::{COARSE_CLOCK, NO_ANSWER, STATED, unlisted};
+use crate::gap::{COARSE_CLOCK, DELETE_RETURNED_FALSE, NO_ANSWER, STATED, unlisted};
 
 /// Words for measurements, retries, and what a store derives from a value.
 const MEASUREMENTS: [&str; 24] = [
@@ -32,8 +32,15 @@ const MEASUREMENTS: [&str; 24] = [
     "checksum",
 ];
 /// Fields that Quorate itself reads or adds.
-const OWN: [&str; 6] =
-    ["overlaps", COARSE_CLOCK, NO_ANSWER, STATED, "final?", "seek-to-beginning?"];
+const OWN: [&str; 7] = [
+    "overlaps",
+    COARSE_CLOCK,
+    DELETE_RETURNED_FALSE,
+    NO_ANSWER,
+    STATED,
+    "final?",
+    "seek-to-beginning?",
+];
 const KEY_PARTS: [&str; 16] = [
     "table",
     "tablename",
