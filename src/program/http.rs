@@ -148,6 +148,7 @@ fn parse_response(action: Action, answer: &Answer, is_tagged: bool) -> Response 
             number().map_or(Response::Error(&NO_NUMBER), |value| Response::Value(Some(value)))
         }
         (Action::Write(_) | Action::Cas { .. }, 200 | 201 | 204) => Response::Written,
+        (Action::Cas { expected: Some(_), .. }, 404) => Response::Differs(None),
         // If the value is the expected one, it was written again and has another entity tag.
         (Action::Cas { expected, .. }, 412)
             if number().is_some() && !(is_tagged && number() == expected) =>
@@ -180,6 +181,7 @@ mod tests {
         assert_eq!(answered(WRITE, 204, ""), Response::Written);
         assert_eq!(answered(CAS, 201, ""), Response::Written);
         assert_eq!(answered(CAS, 412, "7"), Response::Differs(Some(7)));
+        assert_eq!(answered(CAS, 404, ""), Response::Differs(None));
         assert!(matches!(answered(CAS, 412, ""), Response::Error(error) if error.is_definite));
     }
 
