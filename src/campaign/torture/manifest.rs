@@ -1,6 +1,6 @@
 //! The parameters of a campaign, which decide whether two stores belong together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -144,11 +144,36 @@ fn software(workload: &Workload) -> Option<String> {
             own.map_or(version.clone(), |bytes| format!("{version}+{}", &hex(bytes)[..12])),
         );
     }
+    Some(digest_of_files(&workload.program.as_ref()?.start, Path::new("")))
+}
+
+/// A SHA-256 of the files and Python modules that a command names, in `base` or in a directory that it names.
+fn digest_of_files(command: &str, base: &Path) -> String {
     // Files after `>` are output.
-    let words = workload.program.as_ref()?.start.split('>').next()?.split([' ', '\'', '"']);
-    let files =
-        words.filter(|word| Path::new(word).is_file()).filter_map(|word| fs::read(word).ok());
-    Some(hex(files.map(hex).collect::<String>()))
+    let command = command.split('>').next().unwrap_or_default();
+    // Stored campaigns have a digest of just these files, in this order. It stays valid unless there are more.
+    let mut files: Vec<_> = command.split([' ', '\'', '"']).map(|word| base.join(word)).collect();
+    files.retain(|file| file.is_file());
+    let mut known: BTreeSet<_> = files.iter().filter_map(|file| file.canonicalize().ok()).collect();
+
+    let words = command.split(|c: char| c.is_whitespace() || "'\";&|()".contains(c));
+    let words: Vec<_> = words.filter(|word| !word.is_empty()).collect();
+    let mut directories = vec![base.to_owned()];
+    // As in `PYTHONPATH=lib:src`. After `cd`, a directory may be within an earlier one.
+    for name in words.iter().flat_map(|word| word.split(['=', ':'])) {
+        for directory in directories.clone() {
+            let found = directory.join(name).canonicalize().ok();
+            directories.extend(found.filter(|it| it.is_dir() && !directories.contains(it)));
+        }
+    }
+    let modules = words.windows(2).filter(|pair| pair[0] == "-m").flat_map(|pair| {
+        [".py", "/__init__.py", "/__main__.py"].map(|end| pair[1].replace('.', "/") + end)
+    });
+    for name in words.iter().map(|word| (*word).to_owned()).chain(modules) {
+        let found = directories.iter().filter_map(|it| it.join(&name).canonicalize().ok());
+        files.extend(found.filter(|file| file.is_file() && known.insert(file.clone())));
+    }
+    hex(files.iter().filter_map(|file| fs::read(file).ok()).map(hex).collect::<String>())
 }
 
 pub(in crate::campaign) fn hex(bytes: impl AsRef<[u8]>) -> String {
@@ -180,4 +205,57 @@ pub(super) fn difference(found: &CampaignManifest, now: &CampaignManifest) -> St
     ];
     let differs = fields.iter().find(|(_, found, now)| found != now);
     differs.map_or(String::new(), |(name, found, now)| format!("its {name} is {found}, not {now}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn write(base: &Path, name: &str, content: &str) {
+        let path = base.join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+
+    #[test]
+    fn the_digest_follows_a_program_wherever_its_command_finds_it() {
+        let places = [
+            ("", ""),
+            ("cd sub && exec ", "sub/"),
+            ("cd 'sub'; ", "sub/"),
+            ("cd sub&&cd deep&&", "sub/deep/"),
+            ("env --chdir=sub ", "sub/"),
+        ];
+        let programs = [
+            ("python3 node.py", "node.py"),
+            ("./node", "node"),
+            ("python3 -m node", "node.py"),
+            ("python3 -m store.node", "store/node.py"),
+            ("python3 -m store", "store/__main__.py"),
+        ];
+        for (prefix, directory) in places {
+            for (program, file) in programs {
+                let base = tempfile::tempdir().unwrap();
+                let command = format!("{prefix}{program} > log");
+                let digest_with = |name: &str, content| {
+                    write(base.path(), &format!("{directory}{name}"), content);
+                    digest_of_files(&command, base.path())
+                };
+                let first = digest_with(file, "one");
+                assert_eq!(digest_with("log", "output"), first, "{command}");
+                assert_ne!(digest_with(file, "two"), first, "{command}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_command_that_names_its_files_directly_has_the_digest_of_stored_campaigns() {
+        let base = tempfile::tempdir().unwrap();
+        write(base.path(), "node.py", "one");
+        write(base.path(), "data/state", "two");
+        let absolute = format!("cd data && python3 {}/node.py", base.path().display());
+        for command in ["python3 node.py --dir data", "cd . && python3 ./node.py", &absolute] {
+            assert_eq!(digest_of_files(command, base.path()), hex(hex("one")), "{command}");
+        }
+    }
 }
