@@ -49,6 +49,9 @@ impl Property {
             gaps.extend((!self.is_real_time() && !history.has_sessions).then_some(Gap::NoSessions));
             gaps.extend((!history.could_violate(model)).then_some(Gap::Unconstrained(model)));
             gaps.extend(
+                history.needs_reordered_writes(model).then(|| Gap::reordered_writes(model)),
+            );
+            gaps.extend(
                 (!model.is_local() && history.key_count > 1).then_some(Gap::AcrossKeys(model)),
             );
         }

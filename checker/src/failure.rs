@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use crate::datum::Datum;
+use crate::event::Event;
 use crate::field;
 
 /// Words in the names of fields that are only set if an operation went wrong.
@@ -102,6 +103,11 @@ pub(crate) fn is_cut_off(error: &str) -> bool {
     let letters = error.chars().filter(char::is_ascii_alphanumeric).take(4 * SHOWN_MAX);
     let letters: String = letters.map(|letter| letter.to_ascii_lowercase()).collect();
     CUT_OFF.iter().any(|part| letters.contains(part))
+}
+
+/// Whether a failed dequeue found the queue empty.
+pub(crate) fn found_empty(completion: &Event) -> bool {
+    matches!(completion.extra("error").and_then(Datum::as_function), Some("empty" | "exhausted"))
 }
 
 /// The beginning of an error, for a message or a mark.

@@ -20,6 +20,9 @@ pub(crate) fn of_register(f: &str) -> Option<Function> {
     }
 }
 
+/// The functions that take elements out of a queue or a stack, and may find it empty.
+pub(crate) const TAKES: [&str; 4] = ["dequeue", "pop", "poll", "drain"];
+
 /// Spells the function in lower case, and takes the result out of a whole reply of Maelstrom.
 pub(crate) fn for_any_object(event: &mut Event) {
     if event.process == Process::Nemesis {

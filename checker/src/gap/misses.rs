@@ -210,7 +210,7 @@ fn is_nothing(step: Step, entry: &Entry) -> bool {
         || matches!(entry, Entry::Whole(event) if event.f == "get" && event.value.as_name() == Some(""))
 }
 
-fn error(event: &Event) -> Option<String> {
+pub(super) fn error(event: &Event) -> Option<String> {
     // Jepsen's older logs have the error in the place of the value.
     let instead = event.value.as_name().filter(|_| event.kind != EventKind::Ok);
     let fields = event.extra.iter().map(|(name, datum)| (&**name, datum));
@@ -218,7 +218,7 @@ fn error(event: &Event) -> Option<String> {
         .or_else(|| instead.filter(|value| is_no_answer(value)).map(str::to_owned))
 }
 
-fn is_no_answer(error: &str) -> bool {
+pub(super) fn is_no_answer(error: &str) -> bool {
     let lower = error.to_ascii_lowercase();
     let words = || lower.split(|c: char| !c.is_ascii_alphanumeric());
     // An error about a key may name its connection or port, too.

@@ -5,8 +5,10 @@ mod contradictions;
 mod fields;
 mod ignored;
 mod misses;
+mod objects;
 mod step;
 mod stored;
+mod takes;
 mod times;
 mod unlisted;
 mod writes;
@@ -24,8 +26,10 @@ use contradictions::Contradictions;
 use fields::Fields;
 use ignored::Ignored;
 use misses::Misses;
+use objects::Objects;
 pub(crate) use step::{Role, Step};
 pub use stored::StoredGaps;
+use takes::Takes;
 use times::OtherTimes;
 use unlisted::Unlisted;
 use writes::Writes;
@@ -232,6 +236,19 @@ impl Gap {
         Self::Untested(why.to_owned())
     }
 
+    /// The gap of a session guarantee that holds only if the writes of a client took effect out of order.
+    pub(crate) fn reordered_writes(model: Consistency) -> Self {
+        let why = match model {
+            Consistency::MonotonicWrites => {
+                "a client saw two writes of one client in reverse order, so either they took effect out of order or \
+                 its read was stale"
+                    .to_owned()
+            }
+            _ => format!("`{model}` holds only if the writes of one client took effect out of order"),
+        };
+        Self::Untested(format!("{why}: if that is not allowed, use --condition sequential"))
+    }
+
     /// Gaps with a lower rank are reported first.
     pub(crate) fn rank(&self) -> u8 {
         match self {
@@ -362,7 +379,9 @@ pub(crate) struct Inspector {
     misses: Misses,
     contradictions: Contradictions,
     writes: Writes,
+    takes: Takes,
     attempts: Attempts,
+    objects: Objects,
     ignored: Ignored,
     is_coarse: bool,
     /// The numbers of operations that succeeded, and of those that completed.
@@ -420,9 +439,11 @@ impl Inspector {
         if author == Author::Script {
             self.contradictions.see(entry);
             self.writes.see(entry);
+            self.takes.see(entry);
         }
         if author != Author::Harness {
             self.attempts.see(entry);
+            self.objects.see(entry);
         }
         self.ignored.see(entry);
         if let Entry::Whole(event) = entry {
@@ -462,10 +483,29 @@ impl Inspector {
         let times = self.other_times.gap().or_else(|| self.is_coarse.then(Gap::coarse_clock));
         let reads = self.contradictions.gap().or_else(|| self.misses.gap());
         let failed = failed.then_some(Gap::MostlyFailed { ok, all });
-        let gaps = [fields, times, reads, self.attempts.gap(), failed];
+        let gaps = [
+            fields,
+            self.objects.gap(),
+            times,
+            reads,
+            self.takes.gap(),
+            self.attempts.gap(),
+            failed,
+        ];
         let of_writes = self.writes.doubt().or_else(|| self.contradictions.doubt());
-        let doubts = [self.other_times.doubt(), doubt, of_writes, self.attempts.doubt()];
+        let doubts = [
+            self.other_times.doubt(),
+            self.objects.doubt(),
+            doubt,
+            of_writes,
+            self.attempts.doubt(),
+        ];
         (gaps.into_iter().flatten().collect(), doubts.into_iter().flatten().collect())
+    }
+
+    /// A further doubt for a lock whose model ignores values. Other locks have their tokens there.
+    pub(crate) fn doubt_of_plain_lock(&self) -> Option<Gap> {
+        self.objects.doubt_by_values()
     }
 }
 

@@ -46,7 +46,7 @@ pub(super) struct Writes {
     failed: FxHashMap<(u64, Option<u64>), Gap>,
     /// The first such write whose value was read.
     seen: Option<Gap>,
-    /// The first write that counts as failed, although its client only gave up.
+    /// The first change of any object that counts as failed, although its client only gave up.
     given_up: Option<Gap>,
     values: Values,
     /// By their hashes, the contents of the ignored fields of writes, each with the name of its field.
@@ -92,8 +92,26 @@ impl Writes {
                     self.write(call, is_read, event);
                 }
             }
-            _ => {}
+            Role::Other => {
+                if let Entry::Whole(event) = entry
+                    && self.is_open_failure(event)
+                    && may_change(event)
+                {
+                    self.give_up(event, &error(event));
+                }
+            }
+            Role::Read => {}
         }
+    }
+
+    /// Whether an operation failed, and its error may still matter.
+    fn is_open_failure(&self, event: &Event) -> bool {
+        let is_settled = || [NO_ANSWER, STATED].iter().any(|mark| event.extra(mark).is_some());
+        event.kind == EventKind::Fail && self.given_up.is_none() && !is_settled()
+    }
+
+    fn give_up(&mut self, event: &Event, error: &str) {
+        self.given_up = is_cut_off(error).then(|| failed_write(event, error));
     }
 
     fn read(&mut self, key: u64, value: Option<u64>, entry: &Entry) {
@@ -113,14 +131,11 @@ impl Writes {
         if self.values != Values::Several && self.contents.len() < CONTENTS_MAX {
             self.contents.extend(event.extra.iter().map(|(name, it)| (hash(it), name.clone())));
         }
-        let is_settled = [NO_ANSWER, STATED].iter().any(|mark| event.extra(mark).is_some());
-        if event.kind != EventKind::Fail || self.given_up.is_some() || is_settled {
+        if !self.is_open_failure(event) {
             return;
         }
         let error = error(event);
-        if is_cut_off(&error) {
-            self.given_up = Some(failed_write(event, &error));
-        }
+        self.give_up(event, &error);
         if self.seen.is_some() {
             return;
         }
@@ -149,6 +164,16 @@ impl Writes {
             ))
         });
         self.given_up.clone().or(argument).or_else(|| self.seen.clone())
+    }
+}
+
+/// Whether an operation on another object than a register may have an effect that others can see.
+fn may_change(event: &Event) -> bool {
+    let is_read = |step: &Datum| matches!(step, Datum::List(parts) if parts.first().and_then(Datum::as_function) == Some("r"));
+    match (&*event.f, &event.value) {
+        ("contains" | "echo" | "generate", _) => false,
+        ("txn", Datum::List(steps)) => !steps.iter().all(is_read),
+        _ => true,
     }
 }
 

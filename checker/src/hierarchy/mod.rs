@@ -41,6 +41,7 @@ use crate::linear::{InternedRules, RegisterOptions};
 use crate::named::{converted_by_name, named};
 use crate::value::{ValueId, Values};
 use crate::verdict::{Budget, Verdict};
+pub(crate) use sessions::needs_reordered_writes;
 use steps::Sessions;
 pub(crate) use tested::could_violate;
 

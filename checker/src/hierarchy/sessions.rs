@@ -9,6 +9,8 @@ use super::cycle::{Before, Edge, Reason};
 use super::steps::{Sessions, Step};
 use super::{Consistency, Link, ModelResult, Violation};
 use crate::clusters::Clusters;
+use crate::history::Op;
+use crate::linear::InternedRules;
 
 const MODELS: [Consistency; 5] = [
     Consistency::Sequential,
@@ -22,13 +24,53 @@ pub(super) fn check(sessions: &Sessions) -> Vec<(Consistency, ModelResult)> {
     MODELS.into_iter().map(|consistency| (consistency, check_one(consistency, sessions))).collect()
 }
 
+/// Whether a session guarantee holds, but only if the writes of a process took effect out of order. Each guarantee
+/// chooses its own order of the writes, so its definition allows that, but nobody who asks for it would.
+pub(crate) fn needs_reordered_writes(
+    consistency: Consistency,
+    ops: &[Op],
+    interned: InternedRules,
+) -> bool {
+    if !MODELS[1..].contains(&consistency) {
+        return false;
+    }
+    let Ok(clusters) = Clusters::new(ops, interned) else { return false };
+    let sessions = Sessions::new(ops, &clusters);
+    let is_reordered = if consistency == Consistency::MonotonicWrites {
+        // This guarantee says nothing about reads, so its own order is always that of the processes.
+        sessions.all.iter().any(|steps| sees_writes_backwards(steps, &sessions))
+    } else {
+        let mut graph = precedence(consistency, &sessions);
+        for steps in &sessions.all {
+            add_neighbours(&mut graph, steps.iter().filter(|s| s.is_write));
+        }
+        graph.cycle().is_some()
+    };
+    is_reordered && check_one(consistency, &sessions) == ModelResult::Holds
+}
+
+/// Whether a process meets a write after a later write of the same writer.
+fn sees_writes_backwards(steps: &[Step], sessions: &Sessions) -> bool {
+    let mut latest = BTreeMap::new();
+    let mut writes = steps.iter().filter_map(|step| sessions.written[step.cluster as usize]);
+    writes.any(|write| latest.insert(write.session, write.before) > Some(write.before))
+}
+
 fn check_one(consistency: Consistency, sessions: &Sessions) -> ModelResult {
-    let clusters = sessions.clusters;
     if matches!(consistency, Consistency::Sequential | Consistency::WritesFollowReads)
         && let Some(violation) = sessions.before_own_write()
     {
         return ModelResult::Violated(violation);
     }
+    match precedence(consistency, sessions).cycle() {
+        None => ModelResult::Holds,
+        Some(cycle) => ModelResult::Violated(Violation::Cycle(links(&cycle, sessions.clusters))),
+    }
+}
+
+/// Which values must precede which under a model.
+fn precedence(consistency: Consistency, sessions: &Sessions) -> Before {
+    let clusters = sessions.clusters;
     let mut graph = Before::default();
     graph.add_nodes(clusters.all.len() as u32);
     for number in 1..clusters.all.len() as u32 {
@@ -47,10 +89,7 @@ fn check_one(consistency: Consistency, sessions: &Sessions) -> ModelResult {
             _ => add_neighbours(&mut graph, steps.iter()),
         }
     }
-    match graph.cycle() {
-        None => ModelResult::Holds,
-        Some(cycle) => ModelResult::Violated(Violation::Cycle(links(&cycle, clusters))),
-    }
+    graph
 }
 
 /// Each step precedes the next, and thereby all later ones.

@@ -15,9 +15,9 @@ use super::sequence::{BYTES, Bag, List};
 use super::{Call, Hints, Model, Object, Operation, VersionOrder};
 use crate::budget::Budget;
 use crate::call::Outcome;
-use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::Event;
+use crate::failure::found_empty;
 use crate::value::Value;
 use crate::verdict::Engine;
 use intervals::{order, removal_order};
@@ -241,11 +241,6 @@ impl QueueOp {
     }
 }
 
-/// Whether a failed dequeue found the queue empty.
-fn is_empty(completion: &Event) -> bool {
-    matches!(completion.extra("error").and_then(Datum::as_function), Some("empty" | "exhausted"))
-}
-
 /// The functions that add and remove a value.
 fn functions<S: Storage>() -> [&'static str; 2] {
     let functions = S::OBJECT.functions();
@@ -284,7 +279,7 @@ impl<S: Storage> Model for QueueOf<S> {
                 Value::Nil => QueueOp::Empty,
                 value => QueueOp::Dequeue(ordered::<S>(completion, value)?),
             },
-            (f, None) if f == take && failed.is_some_and(is_empty) => {
+            (f, None) if f == take && failed.is_some_and(found_empty) => {
                 return Ok(Some(QueueOp::Empty));
             }
             (f, None) if f == take => QueueOp::DequeueUnknown,

@@ -2,14 +2,14 @@
 //! and `--answered`.
 
 use super::options::ReadOptions;
-use super::outcomes::{STATUSES, is_delete, is_read, kind_of};
+use super::outcomes::{STATUSES, is_delete, is_read, is_take, kind_of};
 use super::rows::{ENDS, STARTS};
 use crate::datum::Datum;
-use crate::event::{Event, EventKind};
+use crate::event::{Event, EventKind, is_transaction};
 use crate::failure::{content, error_of, is_error};
 use crate::field::{self, Fields};
 use crate::gap::{NO_ANSWER, STATED};
-use crate::vocabulary::of_register;
+use crate::vocabulary::{TAKES, of_register};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Meaning {
@@ -83,8 +83,8 @@ impl Marks {
             field::find(fields, "value").is_some_and(|place| fields[place].1 != Datum::Nil);
         let (meaning, text) = self.0.iter().find(|(meaning, text)| {
             let applies = match meaning {
-                Meaning::NotFound if is_bare(text) => is_read && has_end,
-                Meaning::NotFound => is_read || is_cas || is_delete(fields),
+                Meaning::NotFound if is_bare(text) => (is_read || is_take(fields)) && has_end,
+                Meaning::NotFound => is_read || is_cas || is_delete(fields) || is_take(fields),
                 // Without an error, only its value tells a read that was answered from one that was not.
                 Meaning::Answered => is_read && (has_value || !is_bare(text)),
                 Meaning::NoAnswer => true,
@@ -113,6 +113,9 @@ impl Marks {
             });
         }
         match meaning {
+            Meaning::NotFound if said.function == "drain" => {
+                fields.push(("value".into(), Datum::List(Vec::new())));
+            }
             Meaning::NotFound => {}
             Meaning::NoAnswer => fields.push((NO_ANSWER.into(), Datum::Bool(true))),
             Meaning::Rejected | Meaning::Answered => {
@@ -125,7 +128,8 @@ impl Marks {
 
 /// Whether a mark is empty, apart from a function. It then stands for failures without an error.
 fn is_bare(mark: &str) -> bool {
-    mark.is_empty() || mark.strip_suffix(':').is_some_and(|name| of_register(name).is_some())
+    let is_function = |name: &str| of_register(name).is_some() || TAKES.contains(&name);
+    mark.is_empty() || mark.strip_suffix(':').is_some_and(is_function)
 }
 
 impl Said {
@@ -139,7 +143,12 @@ impl Said {
         if status.as_ref().is_some_and(|(word, _)| word == "invoke") {
             return None;
         }
-        let function = text(&fields[field::find(fields, "f")?].1);
+        let function = match field::find(fields, "f") {
+            Some(place) => text(&fields[place].1),
+            // Transactions in Elle's format need no function.
+            None if is_transaction(&fields[field::find(fields, "value")?].1) => "txn".to_owned(),
+            None => return None,
+        };
         let has_failed = status.as_ref().is_some_and(|(_, kind)| *kind != Some(EventKind::Ok));
         let others = fields.iter().enumerate().filter(|(place, _)| Some(*place) != status_place);
         let others = others.map(|(_, (name, datum))| (&**name, datum));

@@ -39,9 +39,9 @@ pub struct ReadOptions {
     pub syntax: Option<Syntax>,
     /// Fields that have other names in the file.
     pub fields: Vec<FieldName>,
-    /// Marks of reads that found no key, and are thus successful reads of null. A mark is a part of an error or status,
-    /// or `FIELD=CONTENT`, either perhaps after a function and a colon. The empty mark stands for a failure without an
-    /// error.
+    /// Marks of reads that found no key, and are thus successful reads of null, and of dequeues that found no element.
+    /// A mark is a part of an error or status, or `FIELD=CONTENT`, either perhaps after a function and a colon. The empty
+    /// mark stands for a failure without an error.
     pub not_found: Vec<String>,
     /// Marks of operations that got no answer, and may or may not have taken effect.
     pub no_answer: Vec<String>,

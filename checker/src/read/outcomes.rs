@@ -8,6 +8,7 @@ use crate::error::ReadError;
 use crate::event::{Event, EventKind};
 use crate::failure::{has_word, is_error};
 use crate::field::{self, Fields};
+use crate::vocabulary::TAKES;
 
 pub(super) const STATUSES: [&str; 6] = ["type", "status", "outcome", "ok", "success", "succeeded"];
 /// Statuses that are true or false, so that 1 means success.
@@ -70,14 +71,14 @@ impl Outcomes {
             };
             self.uncertain.get_or_insert_with(|| (0, first())).0 += 1;
         }
-        // Only the status tells a read that timed out from one that found no key.
+        // Only the status tells a read that timed out from one that found no key, or no element.
         let says_why = |status: &Datum| {
             matches!(status, Datum::Int(202..))
                 || status.as_function().is_some_and(|word| is_one_of(word, &["timeout", "pending"]))
         };
         if let Some((_, status)) =
             status.filter(|(_, status)| says_why(status) && kind != Some(EventKind::Ok))
-            && is_read(fields)
+            && (is_read(fields) || is_take(fields))
         {
             let name = if error.is_some() { "status" } else { "error" };
             field::take(fields, name);
@@ -149,6 +150,11 @@ fn has_function(fields: &Fields<'_>, names: &[&str]) -> bool {
 /// Whether a record is of a read.
 pub(super) fn is_read(fields: &Fields<'_>) -> bool {
     has_function(fields, &["read", "get"])
+}
+
+/// Whether a record is of a dequeue or the like.
+pub(super) fn is_take(fields: &Fields<'_>) -> bool {
+    has_function(fields, &TAKES)
 }
 
 pub(super) fn is_delete(fields: &Fields<'_>) -> bool {

@@ -31,6 +31,10 @@ pub(super) trait Keys: Send + Sync {
     fn could_violate(&self, _: Consistency) -> bool {
         true
     }
+    /// Whether a session guarantee holds on some key only if the writes of a process took effect out of order.
+    fn needs_reordered_writes(&self, _: Consistency) -> bool {
+        false
+    }
     fn check(&self, keys: Vec<usize>, budget: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_>;
     /// Checks the consistency models weaker than linearizability that are defined for the object, at least the wanted.
     fn hierarchy(

@@ -185,6 +185,11 @@ impl LoadedHistory {
         self.keys.could_violate(consistency)
     }
 
+    /// Whether a session guarantee holds on some key only if the writes of a process took effect out of order.
+    pub(crate) fn needs_reordered_writes(&self, consistency: Consistency) -> bool {
+        self.keys.needs_reordered_writes(consistency)
+    }
+
     /// Lazily checks all keys in order.
     pub fn check(&self, budget: Budget) -> impl Iterator<Item = KeyResult> + '_ {
         self.check_keys(0..self.key_count, budget)

@@ -207,6 +207,7 @@ impl LoadedHistory {
         let tokens = "acquires have numbers: use --model fenced-mutex if these are tokens, otherwise --model mutex";
         let (gaps, doubts) = inspector.findings();
         recorded.doubts = doubts;
+        recorded.doubts.extend(inspector.doubt_of_plain_lock().filter(|_| object == Object::Mutex));
         recorded
             .add_gaps(gaps.into_iter().chain(has_tokens.then(|| Gap::Untested(tokens.to_owned()))));
         Ok(recorded)

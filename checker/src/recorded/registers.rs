@@ -9,7 +9,9 @@ use crate::call::Call;
 use crate::certificate::{CitedCall, KeyCertificate, KeyProof};
 use crate::datum::Datum;
 use crate::explain::{describe_op, explain, explain_stop, explain_violation};
-use crate::hierarchy::{Consistency, ModelResult, could_violate, hierarchy_among};
+use crate::hierarchy::{
+    Consistency, ModelResult, could_violate, hierarchy_among, needs_reordered_writes,
+};
 use crate::history::{History, KeyHistory, Op};
 use crate::linear::{Action, InternedRules, RegisterOptions, check_each};
 use crate::staleness::{Staleness, staleness};
@@ -104,6 +106,13 @@ impl Keys for Registers {
     fn could_violate(&self, consistency: Consistency) -> bool {
         let mut keys = self.history.keys.iter().enumerate();
         keys.any(|(number, key)| could_violate(consistency, &key.ops, self.interned(number)))
+    }
+
+    fn needs_reordered_writes(&self, consistency: Consistency) -> bool {
+        let mut keys = self.history.keys.iter().enumerate();
+        keys.any(|(number, key)| {
+            needs_reordered_writes(consistency, &key.ops, self.interned(number))
+        })
     }
 
     fn check(&self, keys: Vec<usize>, budget: Budget) -> Box<dyn Iterator<Item = KeyResult> + '_> {

@@ -3,6 +3,8 @@
 
 mod attempts;
 mod cases;
+mod objects;
+mod sessions;
 mod spaces;
 mod store;
 mod style;
