@@ -5,7 +5,7 @@ use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
 use quorate_checker::{Budget, Cancel};
 
 use super::room::limit_reading;
-use crate::memory::Memory;
+use crate::support::memory::Memory;
 
 #[derive(Debug, Clone, Args)]
 struct Given {

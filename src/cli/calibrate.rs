@@ -12,14 +12,14 @@ use super::output::{OutputArgs, replace_file};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, find_named};
-use crate::campaign::calibrate::{self, CalibrationPlan, DetectionRate, Power};
-use crate::campaign::torture::live::LiveCampaign;
-use crate::campaign::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
-use crate::protocol::Mutant;
-use crate::report::{calibrated, calibrated_json};
-use crate::rng::Seed;
-use crate::time::{Nanos, SECOND, parse_duration};
-use crate::workload::{File, Workload};
+use crate::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
+use crate::campaigns::torture::live::LiveCampaign;
+use crate::campaigns::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
+use crate::model::protocol::Mutant;
+use crate::output::report::{calibrated, calibrated_json};
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, SECOND, parse_duration};
+use crate::workloads::{File, Workload};
 
 /// The workloads calibrated by default, all of which guarantee linearizability.
 const STANDARD: &[(&str, &str)] = &[

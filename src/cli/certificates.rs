@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::{Exit, print};
-use crate::node::tls::issue;
+use crate::worlds::node::tls::issue;
 
 const EXAMPLES: &str = "Examples:
   quorate certificates three.toml certificates

@@ -25,13 +25,13 @@ use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::source::{Loaded, load};
 use super::stream;
-use crate::judge::{CheckedProperty, Examined, Headline, Until, combined, examine, of_files};
-use crate::report::{
+use crate::output::report::{
     self, StalenessResult, conditions, counted, explanation, isolation_levels,
     not_linearizable_either, wrap,
 };
-use crate::store::RunDir;
-use crate::time::{Nanos, parse_duration};
+use crate::runs::judge::{CheckedProperty, Examined, Headline, Until, combined, examine, of_files};
+use crate::runs::store::RunDir;
+use crate::support::time::{Nanos, parse_duration};
 
 const EXAMPLES: &str = "Examples:
   quorate check store/*/history.jsonl

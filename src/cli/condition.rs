@@ -9,8 +9,8 @@ use quorate_checker::{Assessment, Consistency, Decision, Finding, Isolation, Key
 use serde_json::{Value, json};
 
 use super::check::{COUNTEREXAMPLES_MAX, keys_text};
-use crate::judge::Examined;
-use crate::report::{counted, explanation, key_of_consistency};
+use crate::output::report::{counted, explanation, key_of_consistency};
+use crate::runs::judge::Examined;
 
 /// Maximum number of other violated keys listed.
 const LISTED_MAX: usize = 10;

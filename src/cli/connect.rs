@@ -6,10 +6,10 @@ use anyhow::{Result, anyhow, bail};
 use clap::Args;
 
 use super::reach::announce_members;
-use crate::endpoint::TlsFiles;
-use crate::systems::{Existing, HOSTNAME};
-use crate::workload::{File, Overrides};
-use crate::world::live::{Members, discover};
+use crate::cluster::endpoint::TlsFiles;
+use crate::databases::live::{Existing, HOSTNAME};
+use crate::workloads::{File, Overrides};
+use crate::worlds::live::{Members, discover};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct TlsArgs {

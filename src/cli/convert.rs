@@ -11,9 +11,9 @@ use quorate_checker::{BinaryWriter, Event, write_edn, write_jsonl};
 use super::reading::FileArgs;
 use super::source::Source;
 use super::{Exit, print};
-use crate::export::{OperationsTable, write_trace_events};
-use crate::feature::MissingFeature;
-use crate::report::{Trace, counted, wrap};
+use crate::output::export::{OperationsTable, write_trace_events};
+use crate::output::report::{Trace, counted, wrap};
+use crate::support::feature::MissingFeature;
 
 const EXAMPLES: &str = "Examples:
   quorate convert history.jsonl history.bin
@@ -141,7 +141,7 @@ fn write(
         }
         #[cfg(feature = "parquet")]
         Target::Parquet => {
-            let mut table = crate::export::ParquetTable::new(&mut out)?;
+            let mut table = crate::output::export::ParquetTable::new(&mut out)?;
             each(&mut |event| Ok(table.push(event)?))?;
             operations = Some(table.finish()?);
         }

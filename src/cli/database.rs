@@ -11,11 +11,15 @@ use std::sync::OnceLock;
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 
-use crate::deployment::{Deployment, Options};
-use crate::promise::Hazards;
-use crate::report::{assumed, wrap};
-use crate::systems::Existing;
-use crate::workload::{DatabaseConfig, File, Replication, SYSTEMS, System};
+use crate::cluster::Deployment;
+use crate::cluster::Replication;
+use crate::databases::MODELLED_SYSTEMS;
+use crate::databases::live::Existing;
+use crate::databases::settings::{DatabaseConfig, System};
+use crate::explain::Options;
+use crate::model::promise::Hazards;
+use crate::output::report::{assumed, wrap};
+use crate::workloads::File;
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
@@ -88,11 +92,12 @@ fn read(path: &Path) -> Result<(String, String)> {
     let text = if name == "-" {
         // A list of settings makes a deployment of the same files several times.
         static INPUT: OnceLock<String> = OnceLock::new();
-        let read =
-            || crate::text::read_from(std::io::stdin()).map(|text| INPUT.get_or_init(|| text));
+        let read = || {
+            crate::support::text::read_from(std::io::stdin()).map(|text| INPUT.get_or_init(|| text))
+        };
         INPUT.get().map_or_else(read, Ok).cloned()
     } else {
-        crate::text::read(path)
+        crate::support::text::read(path)
     };
     let text = text.with_context(|| format!("cannot read {name}"))?;
     Ok((name, text))
@@ -101,7 +106,7 @@ fn read(path: &Path) -> Result<(String, String)> {
 /// Help on the settings of all supported databases.
 pub(super) fn all_settings() -> String {
     let mut text = "Databases and their settings:\n".to_owned();
-    for system in SYSTEMS {
+    for system in MODELLED_SYSTEMS {
         let help = format!("{:<12}{}", system.name, system.help(Replication::default().total()));
         text += &wrap(&help, 2, 14);
     }
@@ -286,8 +291,8 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::promise::{Hazards, keeps_acknowledged};
-    use crate::workload::DatabaseSettings;
+    use crate::databases::settings::DatabaseSettings;
+    use crate::model::promise::{Hazards, keeps_acknowledged};
 
     #[derive(Parser)]
     struct Command {
@@ -322,7 +327,7 @@ mod tests {
     /// Checks the remedies of all configurations that differ from the defaults in one setting at most.
     fn assert_remedies_of_all(clock_skew: bool) {
         let hazards = Hazards { clock_skew, ..Hazards::default() };
-        for system in SYSTEMS {
+        for system in MODELLED_SYSTEMS {
             let replicas = Replication::default();
             let defaults = system.settings.iter().map(|setting| (setting.default)(3)).collect();
             let usual = DatabaseSettings { system, replicas: &replicas, values: defaults };

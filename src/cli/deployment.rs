@@ -10,10 +10,11 @@ use super::database::assignment;
 use super::interrupt::Interrupt;
 use super::output::{OutputArgs, append_file};
 use super::requirements::{RequirementArgs, share, simulate};
-use crate::campaign::recommend::{Candidate, rank};
-use crate::deployment::{Deployment, Question, Review, Unmet};
-use crate::report::{Explained, measured_requirements, required, unmet_in_simulation};
-use crate::workload::DatabaseConfig;
+use crate::campaigns::recommend::{Candidate, rank};
+use crate::cluster::Deployment;
+use crate::databases::settings::DatabaseConfig;
+use crate::explain::{Question, Review, Unmet};
+use crate::output::report::{Explained, measured_requirements, required, unmet_in_simulation};
 
 /// The questions about a database beyond what holds.
 #[derive(Debug, Clone, Args)]

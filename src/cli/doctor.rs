@@ -9,9 +9,9 @@ use serde_json::json;
 use super::Exit;
 use super::connect::TlsArgs;
 use super::output::OutputArgs;
-use crate::report::entry_at;
-use crate::world::live::{remove_left_behind, remove_registers};
-use crate::world::machine::{features, syncs_per_second};
+use crate::output::report::entry_at;
+use crate::worlds::live::{remove_left_behind, remove_registers};
+use crate::worlds::machine::{features, syncs_per_second};
 
 const EXAMPLES: &str = "Examples:
   quorate doctor

@@ -14,22 +14,24 @@ use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::output::{OutputArgs, write_file};
 use super::workloads::load;
+use crate::cluster::Deployment;
 use crate::compat::release::before_0_2;
-use crate::deployment::{Deployment, is_deployment};
-use crate::promise::weaknesses;
-use crate::protocol::{Configuration, Protocol};
-use crate::quorum::{
+use crate::databases::settings::{DatabaseConfig, System};
+use crate::explain::is_deployment;
+use crate::model::promise::weaknesses;
+use crate::model::protocol::{Configuration, Protocol};
+use crate::model::quorum::{
     Explanation, Failures, Goal, Limits, NODES_MAX, Names, NodeProperties, NodeSet, Outcome,
     ReadFraction, ReadWriteSystem, Search, StrategyRequirements, Subject, Weaknesses, Zone,
     quorum_size, search,
 };
-use crate::report::{
+use crate::output::report::{
     drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
     survival,
 };
-use crate::time::{Nanos, parse_duration};
-use crate::workload::{BuiltIn, DatabaseConfig, File, Overrides, System, Workload};
-use crate::world::live::{Members, discover};
+use crate::support::time::{Nanos, parse_duration};
+use crate::workloads::{BuiltIn, File, Overrides, Workload};
+use crate::worlds::live::{Members, discover};
 
 const EXAMPLES: &str = "Examples:
   quorate explain cassandra --rf 3 --read ONE --write QUORUM \\
@@ -417,7 +419,7 @@ fn zones(given: &[String], names: &Names) -> Result<Vec<Zone>> {
         Ok(Zone { name: name.to_owned(), nodes })
     };
     let zones: Vec<Zone> = given.iter().map(zone).collect::<Result<_>>()?;
-    crate::text::warn_of_near_duplicates(zones.iter().map(|zone| zone.name.as_str()));
+    crate::support::text::warn_of_near_duplicates(zones.iter().map(|zone| zone.name.as_str()));
     Ok(zones)
 }
 
@@ -489,7 +491,8 @@ impl ExplainArgs {
         if System::named(name).is_some() || !is_file {
             return self.deployment(Some(name), &self.database);
         }
-        if path.is_file() && crate::text::read(path).is_ok_and(|text| is_deployment(&text)) {
+        if path.is_file() && crate::support::text::read(path).is_ok_and(|text| is_deployment(&text))
+        {
             let mut database = self.database.clone();
             database.from.push(path.to_owned());
             return self.deployment(None, &database);

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use serde_json::json;
 
 use super::{Exit, print_aside, print_json};
-use crate::escape;
+use crate::support::escape;
 
 /// Whether `--json` was given, even if the arguments could not be parsed.
 fn is_for_programs() -> bool {

@@ -5,7 +5,7 @@ use clap::{Arg, Command, CommandFactory as _};
 
 use super::Cli;
 use super::terminal::columns;
-use crate::report::entry_at;
+use crate::output::report::entry_at;
 
 const TASKS: [(&str, &[&str]); 5] = [
     (

@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::store::RunDir;
+use crate::runs::store::RunDir;
 
 /// Names of histories in run directories of Quorate and Jepsen, by preference.
 const NAMES: [&str; 6] =

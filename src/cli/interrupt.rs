@@ -10,7 +10,7 @@ use quorate_checker::Cancel;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::Exit;
-use crate::memory::{MIB, Memory, show_bytes};
+use crate::support::memory::{MIB, Memory, show_bytes};
 
 /// Whether a signal was received, or memory ran short.
 static SIGNALLED: AtomicBool = AtomicBool::new(false);

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
 
-use crate::latency::LatencyMatrix;
-use crate::protocol::NodeId;
-use crate::quorum::{NodeSet, Zone};
-use crate::text::{self, warn_once};
-use crate::topology::some_of;
-use crate::workload::Workload;
+use crate::model::latency::LatencyMatrix;
+use crate::model::protocol::NodeId;
+use crate::model::quorum::{NodeSet, Zone};
+use crate::model::topology::some_of;
+use crate::support::text::{self, warn_once};
+use crate::workloads::Workload;
 
 /// Reads a file of round-trip times.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {

@@ -8,12 +8,12 @@ use quorate_checker::Cancel;
 use super::progress::Progress;
 use super::run::this_program;
 use super::worlds::{reject_unsupported, world_of};
-use crate::campaign::torture::live::{LiveCampaign, can_run_in_parallel};
-use crate::campaign::torture::{CampaignStore, Plan, Row, Tally};
-use crate::report::counted;
-use crate::time::Nanos;
-use crate::workload::Workload;
-use crate::world::live::enter_own_mounts;
+use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
+use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
+use crate::output::report::counted;
+use crate::support::time::Nanos;
+use crate::workloads::Workload;
+use crate::worlds::live::enter_own_mounts;
 
 /// Options, and whether each was given.
 type Given<'a> = &'a [(&'a str, bool)];

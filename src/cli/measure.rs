@@ -16,13 +16,13 @@ use super::number::number_in;
 use super::output::OutputArgs;
 use super::progress::Progress;
 use super::run::this_program;
-use crate::escape;
-use crate::judge::quantile;
-use crate::leftovers::TempDir;
-use crate::systems::{Existing, Mode, Modes, SystemWithModes};
-use crate::time::{MILLISECOND, Nanos};
-use crate::workload::{self, Overrides};
-use crate::world::live::{NodeLatencies, RunPaths, measure as measure_nodes};
+use crate::databases::live::{Existing, Mode, Modes, SystemWithModes};
+use crate::runs::judge::quantile;
+use crate::support::escape;
+use crate::support::leftovers::TempDir;
+use crate::support::time::{MILLISECOND, Nanos};
+use crate::workloads::{self, Overrides};
+use crate::worlds::live::{NodeLatencies, RunPaths, measure as measure_nodes};
 
 const EXAMPLES: &str = "Examples:
   quorate measure --connect etcd://10.0.0.1,10.0.0.2,10.0.0.3
@@ -143,8 +143,11 @@ impl MeasureArgs {
 fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -> Result<()> {
     const HEADER: &str = "from,to,rtt_ms";
     let in_file = || path.display().to_string();
-    let old =
-        if path.exists() { crate::text::read(path).with_context(in_file)? } else { String::new() };
+    let old = if path.exists() {
+        crate::support::text::read(path).with_context(in_file)?
+    } else {
+        String::new()
+    };
     let header = old.lines().next().unwrap_or(HEADER);
     if !header.replace(' ', "").eq_ignore_ascii_case(HEADER) {
         bail!("{}: expected a file that starts with {HEADER}", path.display());
@@ -190,7 +193,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     let existing = discover_for_test(&existing, false)?;
     let choice = args.choice(&existing)?;
     let (from, zones) = args.zones(&existing)?;
-    let mut file = workload::File::default();
+    let mut file = workloads::File::default();
     file.apply_overrides(Overrides { connect: Some(args.connect.clone()), ..Overrides::default() });
     args.tls.set_up(&mut file);
     file.set_discovered(existing.clone());
@@ -219,7 +222,10 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
             let [p50, p99] = quantiles(times);
             json!({ "count": times.len(), "p50": p50, "p99": p99 })
         };
-        let node = |((node, zone), seen): ((&crate::systems::Address, &String), &NodeLatencies)| {
+        let node = |((node, zone), seen): (
+            (&crate::databases::live::Address, &String),
+            &NodeLatencies,
+        )| {
             json!({
                 "node": node.name,
                 "zone": zone,

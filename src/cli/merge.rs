@@ -11,14 +11,14 @@ use super::interrupt::Interrupt;
 use super::nights::Nights;
 use super::outcome::{Outcome, OutcomeArgs, Reported, Unsaved};
 use super::shard::Shard;
-use crate::campaign::nightly::{
+use crate::campaigns::nightly::{
     About, Campaign, Regressions, copy_tree, ensure_manifest, with_way_out,
 };
-use crate::campaign::torture::{
+use crate::campaigns::torture::{
     CampaignManifest, CampaignStore, Stop, Tally, failures, merge_salvaged, read_manifest,
     read_workloads,
 };
-use crate::leftovers::TempDir;
+use crate::support::leftovers::TempDir;
 
 const EXAMPLES: &str = "Examples:
   quorate merge shard-1 shard-2 shard-3 --into night --junit torture.xml

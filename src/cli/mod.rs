@@ -70,9 +70,10 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 
 use self::names::find_named;
-use crate::judge::Headline;
-use crate::report::set_columns;
-use crate::{compat, escape, version};
+use crate::compat;
+use crate::output::report::set_columns;
+use crate::runs::judge::Headline;
+use crate::support::{escape, version};
 
 /// Does this quorum configuration really give the consistency it promises?
 ///
@@ -293,7 +294,7 @@ fn print(text: &str) -> io::Result<()> {
 }
 
 fn print_json(value: &impl Serialize) -> io::Result<()> {
-    print(&escape::json(&compat::output::to_json(value)?))
+    print(&escape::json(&crate::output::earlier::json::to_json(value)?))
 }
 
 /// Prints a line on standard error, with hidden characters spelled out.

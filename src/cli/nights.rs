@@ -8,12 +8,12 @@ use anyhow::{Context, Error, Result, anyhow};
 use clap::Args;
 
 use super::interrupt::Interrupt;
-use crate::campaign::nightly::{
+use crate::campaigns::nightly::{
     About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
 };
-use crate::report::trend_page;
-use crate::store::replace;
-use crate::time::{Nanos, parse_duration};
+use crate::output::report::trend_page;
+use crate::runs::store::replace;
+use crate::support::time::{Nanos, parse_duration};
 
 /// The page of an archive.
 const PAGE: &str = "index.html";

@@ -9,12 +9,12 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 
 use super::Exit;
-use crate::latency::Latency;
-use crate::node::{self, DiskSettings, NodeSettings};
-use crate::process::die_with;
-use crate::protocol::NodeId;
-use crate::rng::Seed;
-use crate::workload::Workload;
+use crate::model::latency::Latency;
+use crate::model::protocol::NodeId;
+use crate::support::process::die_with;
+use crate::support::rng::Seed;
+use crate::workloads::Workload;
+use crate::worlds::node::{self, DiskSettings, NodeSettings};
 
 const EXAMPLES: &str = "Examples:
   quorate node three.toml --node n1 --listen 127.0.0.1:7001 --data data/n1 \\

@@ -13,19 +13,19 @@ use super::interrupt::Interrupt;
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
-use crate::campaign::nightly::{
+use crate::campaigns::nightly::{
     Campaign, Concluded, FINDINGS, Night, OfWorkload, shrink_to_script,
 };
-use crate::campaign::shrink;
-use crate::campaign::torture::{
+use crate::campaigns::shrink;
+use crate::campaigns::torture::{
     self, CampaignStore, FLOOD, Group, Search, StoredRows, UNAVAILABLE, live,
 };
-use crate::report::{
+use crate::output::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
 };
-use crate::time::show_duration;
-use crate::workload::Workload;
-use crate::{compat, escape};
+use crate::support::escape;
+use crate::support::time::show_duration;
+use crate::workloads::Workload;
 
 /// Time limit for shrinking a run in which a client stays unavailable.
 const SHRINKING_MOST: Duration = Duration::from_secs(30);
@@ -115,7 +115,7 @@ impl Outcome {
             findings: dir.join(FINDINGS),
             place: None,
         };
-        let result = compat::output::to_json(&reported.json())?;
+        let result = crate::output::earlier::json::to_json(&reported.json())?;
         let Outcome { store, unsaved, .. } = &mut reported.outcome;
         unsaved.note(store.save("result.json", &result));
         // A campaign that was interrupted or not saved has no summary, so that it is continued, or concluded by the
@@ -283,8 +283,11 @@ fn saved(
     };
     // It may exist from an earlier session of the campaign.
     let earlier = |name: &String| {
-        compat::campaign::finding_names(finding).into_iter().find_map(|finding| {
-            compat::campaign::file(&store.file(""), &format!("{name}-{finding}-{seed}-shrunk.toml"))
+        crate::campaigns::earlier::finding_names(finding).into_iter().find_map(|finding| {
+            crate::campaigns::earlier::file(
+                &store.file(""),
+                &format!("{name}-{finding}-{seed}-shrunk.toml"),
+            )
         })
     };
     if let Some(path) = earlier(&name).or_else(|| earlier(&group.workload))

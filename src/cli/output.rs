@@ -9,7 +9,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{print, print_json};
-use crate::store::replace;
+use crate::runs::store::replace;
 
 /// What is printed on standard output.
 #[derive(Debug, Clone, Copy, Args)]

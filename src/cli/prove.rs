@@ -16,13 +16,13 @@ use super::progress::Progress;
 use super::script::{Saved, save, script_text};
 use super::target::ClusterArgs;
 use super::workloads::load;
-use crate::campaign::prove::{
+use crate::campaigns::prove::{
     self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
 };
-use crate::judge::{Headline, in_words};
-use crate::promise::Condition;
-use crate::report::{configuration, counted, entry, wrap};
-use crate::workload::{Expectation, File, Overrides, Workload, slug};
+use crate::model::promise::Condition;
+use crate::output::report::{configuration, counted, entry, wrap};
+use crate::runs::judge::{Headline, in_words};
+use crate::workloads::{Expectation, File, Overrides, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate prove
@@ -113,7 +113,7 @@ impl ProveArgs {
                 ExplorationPlan::OPS_MAX
             );
         }
-        let room = crate::memory::Memory::now().room_at_once().unwrap_or(u64::MAX);
+        let room = crate::support::memory::Memory::now().room_at_once().unwrap_or(u64::MAX);
         let bounds = Bounds {
             crashes: self.crashes,
             duplicates: self.duplicates,

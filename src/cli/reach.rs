@@ -1,9 +1,9 @@
 //! Names the nodes that faults can reach, before the first one. Others may depend on these nodes.
 
-use crate::report::counted;
-use crate::systems::{Address, Existing};
-use crate::text::warn_once;
-use crate::workload::Workload;
+use crate::databases::live::{Address, Existing};
+use crate::output::report::counted;
+use crate::support::text::warn_once;
+use crate::workloads::Workload;
 
 /// Names the nodes of a cluster that already runs, and marks those that only discovery has found.
 pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {

@@ -12,8 +12,8 @@ use quorate_checker::{
 use super::find_named;
 use super::input::run_of;
 use super::workloads::load;
-use crate::escape::shell_word;
-use crate::judge::read_as;
+use crate::runs::judge::read_as;
+use crate::support::escape::shell_word;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct ReadingArgs {

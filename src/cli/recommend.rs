@@ -10,11 +10,11 @@ use super::database::{DatabaseArgs, all_settings};
 use super::interrupt::Interrupt;
 use super::output::{OutputArgs, write_file};
 use super::requirements::{RequirementArgs, share, simulate};
-use crate::campaign::compare::{Comparison, ComparisonPlan, FaultScenario};
-use crate::campaign::recommend::{Candidate, Ranked, Requirements, candidates_of, rank};
-use crate::promise::Condition;
-use crate::report::{Background, Compared, PageAnswer, Recommendation};
-use crate::topology::Domain;
+use crate::campaigns::compare::{Comparison, ComparisonPlan, FaultScenario};
+use crate::campaigns::recommend::{Candidate, Ranked, Requirements, candidates_of, rank};
+use crate::model::promise::Condition;
+use crate::model::topology::Domain;
+use crate::output::report::{Background, Compared, PageAnswer, Recommendation};
 
 const EXAMPLES: &str = "Examples:
   quorate recommend cassandra --rf 3 --consistency weakly-regular

@@ -18,15 +18,15 @@ use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, live};
-use crate::campaign::nightly::{
+use crate::campaigns::nightly::{
     FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
     warn_of_deleted_findings,
 };
-use crate::campaign::torture::Plan;
-use crate::campaign::torture::live::{LiveCampaign, can_run_in_parallel};
-use crate::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
-use crate::time::{Nanos, parse_duration};
-use crate::workload::{File, Workload};
+use crate::campaigns::torture::Plan;
+use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
+use crate::output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
+use crate::support::time::{Nanos, parse_duration};
+use crate::workloads::{File, Workload};
 
 const EXAMPLES: &str = "Examples:
   quorate regress findings

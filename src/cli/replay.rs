@@ -12,12 +12,12 @@ use super::Exit;
 use super::check::{Checked, check_run};
 use super::output::OutputArgs;
 use super::progress::Progress;
-use crate::judge::{Headline, Mark};
-use crate::record::Recorder;
-use crate::report::{counted, wrap};
-use crate::run::simulate_with;
-use crate::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
-use crate::world::{WorldKind, sim};
+use crate::output::report::{counted, wrap};
+use crate::runs::judge::{Headline, Mark};
+use crate::runs::record::Recorder;
+use crate::runs::run::simulate_with;
+use crate::runs::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
+use crate::worlds::{WorldKind, sim};
 
 const EXAMPLES: &str = "Examples:
   quorate replay store/20261123T201500-majority-abd-42
@@ -154,7 +154,7 @@ fn goes_on_reading(
     compared: &Compared,
 ) -> Result<bool> {
     let has_ended = compared.difference.as_ref().is_some_and(|(recorded, _)| recorded.is_empty());
-    let is_of_another = build.commit.as_deref() != Some(crate::version::COMMIT);
+    let is_of_another = build.commit.as_deref() != Some(crate::support::version::COMMIT);
     Ok(has_ended
         && is_of_another
         && info.status == Status::Finished

@@ -17,16 +17,16 @@ use super::replay::why_not_repeatable;
 use super::source::{Source, load};
 use super::writable::try_file;
 use super::{Exit, print};
-use crate::campaign::nightly::{FINDINGS, Trend, has_nights};
-use crate::escape::shell_path;
-use crate::judge::{CheckedProperty, Headline, Until, combined, examine};
-use crate::report::{
+use crate::campaigns::nightly::{FINDINGS, Trend, has_nights};
+use crate::output::report::{
     ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions,
     diagram_count, fit, isolation_levels, junit, markdown, one_line, page, plots, runs_junit,
     runs_page, trend_page,
 };
-use crate::store::{RunDir, RunInfo};
-use crate::world::WorldKind;
+use crate::runs::judge::{CheckedProperty, Headline, Until, combined, examine};
+use crate::runs::store::{RunDir, RunInfo};
+use crate::support::escape::shell_path;
+use crate::worlds::WorldKind;
 
 const EXAMPLES: &str = "Examples:
   quorate report store/20261123T201500-majority-abd-42
@@ -202,7 +202,10 @@ pub(super) fn write_into(
         }
     }
     #[cfg(not(feature = "png"))]
-    tracing::info!("plots are only saved as SVG: {}", crate::feature::MissingFeature("png"));
+    tracing::info!(
+        "plots are only saved as SVG: {}",
+        crate::support::feature::MissingFeature("png")
+    );
     Ok(())
 }
 
@@ -302,7 +305,7 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
         ("object", recorded.object.name().to_owned()),
         ("initial", reading.initial.as_ref().map(ToString::to_string).unwrap_or_default()),
         ("reproduce", format!("quorate check {}", shell_path(path))),
-        ("version", format!("quorate {}", crate::version::FULL)),
+        ("version", format!("quorate {}", crate::support::version::FULL)),
     ];
     if let Some(line) = loaded.truncated {
         origin.push(("truncated", format!("the file ends in the middle of line {line}")));

@@ -12,15 +12,16 @@ use super::latencies::{apply, measured};
 use super::number::{number, number_in};
 use super::output::OutputArgs;
 use super::progress::Progress;
-use crate::campaign::compare::{self, Backend, Comparison, ComparisonPlan, FaultScenario};
-use crate::campaign::recommend::{self, Candidate};
-use crate::deployment::{Deployment, Question, Requirements};
-use crate::generator::Mix;
-use crate::promise::Condition;
-use crate::rng::Seed;
-use crate::time::{Nanos, parse_duration};
-use crate::topology::Domain;
-use crate::workload::{File, Overrides, Workload};
+use crate::campaigns::compare::{self, Backend, Comparison, ComparisonPlan, FaultScenario};
+use crate::campaigns::recommend::{self, Candidate};
+use crate::cluster::Deployment;
+use crate::explain::{Question, Requirements};
+use crate::model::generator::Mix;
+use crate::model::promise::Condition;
+use crate::model::topology::Domain;
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, parse_duration};
+use crate::workloads::{File, Overrides, Workload};
 
 /// The weakest guarantees that can be required.
 const CONDITIONS: [(Condition, &str); 6] = [

@@ -7,12 +7,12 @@ use std::thread::available_parallelism;
 
 use anyhow::{Result, bail};
 
-use crate::memory::{MIB, Memory, show_bytes};
-use crate::report::counted;
-use crate::rng::Seed;
-use crate::run::Extent;
-use crate::workload::Workload;
-use crate::world::WorldKind;
+use crate::output::report::counted;
+use crate::runs::run::Extent;
+use crate::support::memory::{MIB, Memory, show_bytes};
+use crate::support::rng::Seed;
+use crate::workloads::Workload;
+use crate::worlds::WorldKind;
 
 /// The memory that reading a history may take.
 static READING_BYTES_MAX: AtomicU64 = AtomicU64::new(u64::MAX);

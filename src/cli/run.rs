@@ -17,23 +17,25 @@ use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, reject_unsupported, world_of};
 use super::{Exit, print};
-use crate::escape::{shell_path, shell_word};
-use crate::judge::{Headline, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed};
-use crate::memory::{Limit, Memory};
-use crate::nemesis::FaultKind;
-use crate::protocol::Object;
-use crate::record::Recorder;
-use crate::report::{
+use crate::model::nemesis::FaultKind;
+use crate::model::protocol::Object;
+use crate::output::report::{
     TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
 };
-use crate::rng::Seed;
-use crate::run::{self, Bounds, Cut, GRACE, Run, RunError, Stage, run_live, simulate_with};
-use crate::store::{HistoryFile, RunDir, RunInfo, Status};
-use crate::time::{Nanos, parse_duration, show_duration};
-use crate::workload::{Overrides, Workload};
-use crate::world::WorldKind;
-use crate::world::live::{RemoteSettings, RunPaths, enter_own_mounts};
-use crate::world::sim::Detail;
+use crate::runs::judge::{
+    Headline, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
+};
+use crate::runs::record::Recorder;
+use crate::runs::run::{self, Bounds, Cut, GRACE, Run, RunError, Stage, run_live, simulate_with};
+use crate::runs::store::{HistoryFile, RunDir, RunInfo, Status};
+use crate::support::escape::{shell_path, shell_word};
+use crate::support::memory::{Limit, Memory};
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, parse_duration, show_duration};
+use crate::workloads::{Overrides, Workload};
+use crate::worlds::WorldKind;
+use crate::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
+use crate::worlds::sim::Detail;
 
 const EXAMPLES: &str = "Examples:
   quorate run

@@ -7,12 +7,12 @@ use quorate_checker::Budget;
 use serde::Serialize;
 
 use super::output::replace_file;
-use crate::escape;
-use crate::judge::judge;
-use crate::report::{entry, explanation, script_picture};
-use crate::rng::Seed;
-use crate::run::simulate;
-use crate::workload::Workload;
+use crate::output::report::{entry, explanation, script_picture};
+use crate::runs::judge::judge;
+use crate::runs::run::simulate;
+use crate::support::escape;
+use crate::support::rng::Seed;
+use crate::workloads::Workload;
 
 /// The files of a saved script.
 #[derive(Debug, Serialize)]

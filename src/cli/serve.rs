@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::output::OutputArgs;
-use crate::serve::Serving;
+use crate::output::serve::Serving;
 
 const EXAMPLES: &str = "Examples:
   quorate serve

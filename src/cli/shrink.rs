@@ -14,16 +14,16 @@ use super::progress::Progress;
 use super::script::{Saved, save, script_text};
 use super::workloads::load;
 use super::{Exit, find_named, print};
-use crate::campaign::shrink::{self, Shrunk, Size, Unshrinkable};
-use crate::campaign::torture::UNAVAILABLE;
-use crate::escape;
-use crate::judge::{Headline, most_telling};
-use crate::promise::{Condition, promise};
-use crate::report::{VerdictFile, configuration, counted, entry, wrap};
-use crate::rng::Seed;
-use crate::store::RunDir;
-use crate::time::{Nanos, parse_duration};
-use crate::workload::{Clients, Workload, slug};
+use crate::campaigns::shrink::{self, Shrunk, Size, Unshrinkable};
+use crate::campaigns::torture::UNAVAILABLE;
+use crate::model::promise::{Condition, promise};
+use crate::output::report::{VerdictFile, configuration, counted, entry, wrap};
+use crate::runs::judge::{Headline, most_telling};
+use crate::runs::store::RunDir;
+use crate::support::escape;
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, parse_duration};
+use crate::workloads::{Clients, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate shrink store/20261123T201500-stale-read-7
@@ -187,7 +187,8 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     let time = Duration::from_nanos(args.time);
     let mut progress = Progress::begin("shrinking", None, args.output.hides_progress());
     // The time limit is only looked at between runs, and a single run may take days.
-    let limit = interrupt.limit(Some(time.saturating_add(Duration::from_nanos(crate::run::GRACE))));
+    let limit =
+        interrupt.limit(Some(time.saturating_add(Duration::from_nanos(crate::runs::run::GRACE))));
     let shrunk = shrink::shrink(&workload, seed, args.anomaly, limit.cancel(), &mut |size| {
         progress.describe(|| sized(size));
         begun.elapsed() < time

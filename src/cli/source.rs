@@ -17,9 +17,9 @@ use super::input::{File, open, run_of};
 use super::interrupt::is_over;
 use super::progress::Progress;
 use super::room::{Guard, Guarded};
-use crate::compat::run::InOrder;
-use crate::record::gaps_beside;
-use crate::report::gaps_of_run;
+use crate::output::earlier::run::InOrder;
+use crate::output::report::gaps_of_run;
+use crate::runs::record::gaps_beside;
 
 /// Files of at least this size are parsed in parallel.
 const LARGE_BYTES: u64 = 8 << 20;

@@ -14,9 +14,9 @@ use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest,
 use super::input::{ensure_readable_twice, run_of};
 use super::interrupt::while_reading;
 use super::source::Source;
-use crate::judge::{CheckedProperty, Until, examine};
-use crate::record::gaps_beside;
-use crate::report::{counted, gaps_of_run};
+use crate::output::report::{counted, gaps_of_run};
+use crate::runs::judge::{CheckedProperty, Until, examine};
+use crate::runs::record::gaps_beside;
 
 /// Checks a file in one pass. Undecided registers, and the first violated ones, are read a second time.
 pub(super) fn check(

@@ -8,8 +8,8 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use super::Exit;
-use crate::process::{OnParentDeath, supervise as until_its_end};
-use crate::time::{Nanos, parse_duration};
+use crate::support::process::{OnParentDeath, supervise as until_its_end};
+use crate::support::time::{Nanos, parse_duration};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct SuperviseArgs {

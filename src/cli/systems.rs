@@ -8,11 +8,13 @@ use serde_json::{Value, json};
 
 use super::Exit;
 use super::output::OutputArgs;
-use crate::protocol::{NODE_COUNT_MAX, list};
-use crate::report::entry;
-use crate::systems::{
-    BuildError, Mode, Modes, Release, SYSTEMS, System, SystemInfo, SystemWithModes, named,
+use crate::databases::SERVER_SYSTEMS;
+use crate::databases::live::{
+    BuildError, Mode, Modes, Release, System, SystemInfo, SystemWithModes, named,
 };
+use crate::model::protocol::NODE_COUNT_MAX;
+use crate::output::report::entry;
+use crate::support::wording::list;
 
 const EXAMPLES: &str = "Examples:
   quorate systems
@@ -59,7 +61,7 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
     let chosen = |system: &&dyn System| {
         args.system.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(system.facts().name))
     };
-    let chosen: Vec<&dyn System> = SYSTEMS.iter().copied().filter(chosen).collect();
+    let chosen: Vec<&dyn System> = SERVER_SYSTEMS.iter().copied().filter(chosen).collect();
     if chosen.is_empty() {
         return Err(unknown(args.system.as_deref().unwrap_or_default()));
     }
@@ -70,7 +72,7 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
 }
 
 fn unknown(name: &str) -> anyhow::Error {
-    let names: Vec<&str> = SYSTEMS.iter().map(|system| system.facts().name).collect();
+    let names: Vec<&str> = SERVER_SYSTEMS.iter().map(|system| system.facts().name).collect();
     anyhow::anyhow!("no system `{name}`; expected one of {}", names.join(", "))
 }
 
@@ -84,7 +86,7 @@ fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
     };
     let mut chosen = names.iter().map(found).collect::<Result<Vec<_>>>()?;
     if chosen.is_empty() {
-        let all = SYSTEMS.iter().map(|system| system.facts());
+        let all = SERVER_SYSTEMS.iter().map(|system| system.facts());
         chosen.extend(all.filter(|facts| facts.find().is_err()).map(Package::Usual));
     }
     let (mut exit, mut all) = (Exit::AsExpected, Vec::new());

@@ -12,13 +12,13 @@ use super::number::{number, rate};
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
-use crate::generator::Pace;
-use crate::report::entry;
-use crate::rng::Seed;
-use crate::systems::{COMMANDS, Modes};
-use crate::time::{Nanos, SECOND, parse_duration, show_duration};
-use crate::workload::{File, Overrides, Workload};
-use crate::world::WorldKind;
+use crate::databases::live::{COMMANDS, Modes};
+use crate::model::generator::Pace;
+use crate::output::report::entry;
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, SECOND, parse_duration, show_duration};
+use crate::workloads::{File, Overrides, Workload};
+use crate::worlds::WorldKind;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct TargetArgs {

@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write};
 
-use crate::escape;
+use crate::support::escape;
 
 /// Minimum width of text, even on a narrower terminal.
 const LEAST: usize = 60;

@@ -16,16 +16,16 @@ use super::progress::Progress;
 use super::regress::Suite;
 use super::target::{self, TargetArgs};
 use super::{Exit, live};
-use crate::campaign::calibrate::Power;
-use crate::campaign::nightly::{About, Campaign, Lock, Night, ensure_manifest};
-use crate::campaign::torture::live::LiveCampaign;
-use crate::campaign::torture::{
+use crate::campaigns::calibrate::Power;
+use crate::campaigns::nightly::{About, Campaign, Lock, Night, ensure_manifest};
+use crate::campaigns::torture::live::LiveCampaign;
+use crate::campaigns::torture::{
     self, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
 };
-use crate::report::{counted, detection_power};
-use crate::rng::Seed;
-use crate::time::{Nanos, parse_duration};
-use crate::workload::{Overrides, Workload, slug};
+use crate::output::report::{counted, detection_power};
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, parse_duration};
+use crate::workloads::{Overrides, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate torture --runs 1000
@@ -214,7 +214,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     let interrupt = Interrupt::listen()?;
     nights.make_room(args.store.as_slice())?;
     let (dir, _lock) = args.store(&mut plan, nights)?;
-    crate::compat::campaign::keep_variants(&dir, &mut plan.workloads);
+    crate::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
     let about = About::of(&dir)?;
     if let Some(label) =
         nights.label().filter(|label| !about.label.is_empty() && *label != about.label)

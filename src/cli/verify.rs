@@ -16,8 +16,8 @@ use super::Exit;
 use super::output::OutputArgs;
 use super::reading::FileArgs;
 use super::source::{load, load_by_lines};
-use crate::judge::{Headline, Mark};
-use crate::report::wrap;
+use crate::output::report::wrap;
+use crate::runs::judge::{Headline, Mark};
 
 const EXAMPLES: &str = "Examples:
   quorate verify store/20261123T201500-majority-abd-42
@@ -59,7 +59,7 @@ impl VerifyArgs {
             None => bail!(
                 "{0}: no certificate; expected `quorate verify {1} CERTIFICATE`, or a run directory",
                 self.history.display(),
-                crate::escape::shell_path(&self.history)
+                crate::support::escape::shell_path(&self.history)
             ),
         }
     }

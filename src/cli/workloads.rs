@@ -9,9 +9,9 @@ use serde_json::json;
 
 use super::Exit;
 use super::output::{OutputArgs, write_file};
-use crate::protocol::list;
-use crate::report::{counted, entry_at};
-use crate::workload::{BuiltIn, File};
+use crate::output::report::{counted, entry_at};
+use crate::support::wording::list;
+use crate::workloads::{BuiltIn, File};
 
 const EXAMPLES: &str = "Examples:
   quorate workloads
@@ -127,7 +127,7 @@ pub(super) fn load(path: &Path) -> Result<File> {
         }
         return Ok(one.parse()?);
     }
-    let text = crate::text::read(path).map_err(|error| {
+    let text = crate::support::text::read(path).map_err(|error| {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let hint = match BuiltIn::named(&stem).first() {
             _ if path.exists() => String::new(),

@@ -2,13 +2,13 @@
 
 use anyhow::{Result, bail};
 
-use crate::feature::MissingFeature;
-use crate::nemesis::Part;
-use crate::program::Interface;
-use crate::workload::Workload;
-use crate::world::WorldKind;
-use crate::world::live::LiveSettings;
-use crate::world::machine::missing_for_namespaces;
+use crate::model::nemesis::Part;
+use crate::support::feature::MissingFeature;
+use crate::workloads::Workload;
+use crate::worlds::WorldKind;
+use crate::worlds::live::LiveSettings;
+use crate::worlds::machine::missing_for_namespaces;
+use crate::worlds::program::Interface;
 
 /// The world in which a workload runs.
 pub(super) fn world_of(asked: Option<WorldKind>, workload: &Workload) -> Result<WorldKind> {
@@ -109,7 +109,7 @@ pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &Workloa
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::File;
+    use crate::workloads::File;
 
     #[test]
     fn only_what_a_world_lacks_is_blamed() {

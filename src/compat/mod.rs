@@ -1,12 +1,10 @@
-//! What earlier releases stored and offered. No other module spells an old name or knows an old format.
+//! What earlier releases offered.
+//!
+//! `api` has the public paths, and sits on top of all other modules. The other files map old names and formats to
+//! today's. They only use `support`, so any module may use them.
 
 pub mod api;
-pub(crate) mod campaign;
 pub(crate) mod database;
-pub(crate) mod format;
 pub(crate) mod names;
-pub(crate) mod output;
 pub(crate) mod release;
 pub(crate) mod run;
-pub(crate) mod verdict;
-pub(crate) mod workload;

@@ -115,14 +115,14 @@ pub(crate) fn in_fault_commands(system: &str) -> &str {
 }
 
 /// The name that a value had in release dff405d.
-pub(super) fn old_value(name: &str) -> &str {
+pub(crate) fn old_value(name: &str) -> &str {
     VALUES.iter().find(|(_, new)| *new == name).map_or(name, |(old, _)| old)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::Mutant;
+    use crate::model::protocol::Mutant;
 
     #[test]
     fn no_old_name_is_taken_again() {

@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use crate::protocol::list;
+use crate::support::wording::list;
 
 const VARIABLE: &str = "QUORATE_COMPAT";
 

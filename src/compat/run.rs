@@ -3,13 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::Result;
-use quorate_checker::{Entry, Event, Gap};
 use serde_json::Value as Json;
 
-use super::format::Migration;
-use crate::report::VerdictFile;
-use crate::store::{RunDir, Status};
+use crate::support::format::Migration;
 
 /// The migrations of `run.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, |info, dir| {
@@ -43,38 +39,11 @@ fn add_revision(info: &mut Json, dir: &Path) {
     info["simulator"] = if is_later { 2 } else { 1 }.into();
 }
 
-/// Moves the times of a history forward to the order of its lines, as the recorder does. On real nodes, release dff405d
-/// gave a completion the time of its arrival, although it might record a later invocation first. Its lines have the
-/// order that counts, so it must not be taken for several concatenated logs.
-#[derive(Debug, Default)]
-pub(crate) struct InOrder {
-    latest: i64,
-}
-
-impl InOrder {
-    /// `None` unless that release recorded the history of this run.
-    pub(crate) fn of(run: &RunDir) -> Option<Self> {
-        run.build().is_ok_and(|build| build.simulator == 1).then(Self::default)
+/// The revision of the simulator that made the run in a directory; `None` if that is no run.
+pub(crate) fn simulator_of(dir: &Path) -> Option<u64> {
+    let mut info: Json = serde_json::from_slice(&fs::read(dir.join("run.json")).ok()?).ok()?;
+    if info.get("version")? == 1 {
+        add_revision(&mut info, dir);
     }
-
-    pub(crate) fn apply(&mut self, entry: Entry) -> Entry {
-        let mut event = Event::from(entry);
-        if let Some(time) = &mut event.time {
-            self.latest = self.latest.max(*time);
-            *time = self.latest;
-        }
-        event.into()
-    }
-}
-
-/// The gaps of a run without `evidence.json`. Version 1 has the first one in its verdict, and none if it was only recorded.
-pub(crate) fn gaps(dir: &RunDir) -> Result<Vec<Gap>> {
-    let (info, verdict) = (dir.info()?, dir.file("verdict.json"));
-    let gap = if verdict.exists() {
-        let why = VerdictFile::read(&verdict)?.evidence.vacuous;
-        (!why.is_empty()).then_some(Gap::Untested(why))
-    } else {
-        (info.status == Status::Running || info.version > 1).then_some(Gap::Unfinished)
-    };
-    Ok(gap.into_iter().collect())
+    info["simulator"].as_u64()
 }

@@ -1,6 +1,5 @@
-//! Dependencies between modules: each uses only modules above it in the table of `lib.rs`.
+//! Dependencies between modules: each uses only those above it in the table of `ARCHITECTURE.md`.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -8,14 +7,21 @@ use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use quorate::nemesis::FaultKind;
 
-/// The module with the names and formats of earlier releases. An old name stands at its old path and leads to today's
-/// item, so this module and any other may use each other. In return, no other may have the old words.
+/// The module with the names and formats of earlier releases.
 const COMPAT: &str = "compat";
 
-/// The modules in the order of the table in `lib.rs`.
-fn table(lib: &str) -> Vec<&str> {
-    let module = |row| str::trim_start_matches(row, '[').strip_prefix('`')?.split('`').next();
-    lib.lines().filter_map(|line| module(line.strip_prefix("//! | ")?)).collect()
+/// Modules that only group others. Their members must not use each other in a cycle either.
+const GROUPS: [&str; 5] = ["cluster", "model", "output", "runs", "support"];
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// The modules in the order of the table in `ARCHITECTURE.md`.
+fn table() -> Vec<String> {
+    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("it is readable");
+    let module = |line: &str| Some(line.strip_prefix("| `src/")?.split_once("/` |")?.0.to_owned());
+    page.lines().filter_map(module).collect()
 }
 
 /// The code of a module, without comments and tests.
@@ -51,73 +57,91 @@ fn without_tests(text: &str) -> String {
     code
 }
 
-/// The first names of the paths that follow `crate::`: one, or those of a group such as `{a, b::{c, d}}`.
-fn first_names(rest: &str) -> Vec<&str> {
-    fn name(path: &str) -> &str {
-        path.trim_start()
-            .split(|c: char| !c.is_alphanumeric() && c != '_')
-            .next()
-            .unwrap_or_default()
-    }
-    let (mut names, mut depth) = (vec![name(rest)], 0);
-    for (at, letter) in rest.char_indices() {
-        depth += i32::from(letter == '{') - i32::from(letter == '}');
-        match (depth, letter) {
-            (0, _) => break,
-            (1, '{' | ',') => names.push(name(&rest[at + 1..])),
-            _ => {}
+/// The paths in a tree such as `a::{b, c::{d, e}}` at the start of `text`, and the text after the tree.
+fn paths(text: &str) -> (Vec<Vec<&str>>, &str) {
+    let text = text.trim_start();
+    if let Some(mut rest) = text.strip_prefix('{') {
+        let mut all = Vec::new();
+        loop {
+            let (some, after) = paths(rest);
+            all.extend(some.into_iter().filter(|path| !path.is_empty()));
+            // A name may be followed by `as other`.
+            let end = after.find([',', '}']).expect("the group is closed");
+            rest = &after[end + 1..];
+            if after[end..].starts_with('}') {
+                return (all, rest);
+            }
         }
     }
-    names
+    let end = text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len());
+    let (name, rest) = text.split_at(end);
+    match rest.strip_prefix("::") {
+        _ if name.is_empty() => (vec![Vec::new()], rest),
+        Some(rest) => {
+            let (tails, rest) = paths(rest);
+            (tails.into_iter().map(|tail| [vec![name], tail].concat()).collect(), rest)
+        }
+        None => (vec![vec![name]], rest),
+    }
 }
 
-/// The modules that `code` refers to by `crate::`, also through the names that `lib` exports from them.
-fn used<'a>(code: &str, modules: &[&'a str], lib: &str) -> Vec<&'a str> {
-    let exports: Vec<(&str, &str)> = lib
-        .split("\npub use ")
-        .skip(1)
-        .filter_map(|rest| rest.split(';').next()?.split_once("::"))
-        .collect();
-    let module = |name: &str| {
-        let has_name = |paths: &str| {
-            paths.split(|c: char| !c.is_alphanumeric() && c != '_').any(|it| it == name)
+/// What the code of a module names by `crate::` or `super::`, as paths from the root of the crate.
+fn named<'a>(module: &[&'a str], code: &'a str) -> Vec<Vec<&'a str>> {
+    let starts = code.match_indices("crate::").chain(code.match_indices("super::"));
+    let is_inside =
+        |at: usize| code[..at].ends_with(|c: char| c.is_alphanumeric() || "_:".contains(c));
+    let absolute =
+        |path: Vec<&'a str>| match path.iter().take_while(|name| **name == "super").count() {
+            0 => path[1..].to_vec(),
+            up => [&module[..module.len().saturating_sub(up)], &path[up..]].concat(),
         };
-        let home = exports
-            .iter()
-            .find(|(_, paths)| !name.is_empty() && has_name(paths))
-            .map(|(home, _)| *home);
-        let find = |name: &str| modules.iter().find(|module| **module == name).copied();
-        find(name).or_else(|| find(home?))
-    };
-    let mut used: Vec<&str> =
-        code.split("crate::").skip(1).flat_map(first_names).filter_map(module).collect();
-    used.sort_unstable();
-    used.dedup();
-    used
+    starts
+        .filter(|(at, _)| !is_inside(*at))
+        .flat_map(|(at, _)| paths(&code[at..]).0)
+        .map(absolute)
+        .collect()
 }
 
 #[test]
 fn every_way_to_name_a_module_counts_and_only_tests_do_not() {
-    let text = "use crate::{a, b::{x, f}};\n#[cfg(test)]\nuse crate::f;\nfn one() {\n    crate::exported();\n}\n\
-        #[cfg(test)]\nmod tests {\n    fn two() {\n    }\n    use crate::f;\n}\n// crate::f\nuse crate::d::x;\n";
-    let found =
-        used(&without_tests(text), &["a", "b", "c", "d", "f"], "\npub use c::{exported, y};");
-    assert_eq!(found, ["a", "b", "c", "d"]);
+    let text = "use crate::{a, b::{x as y, z::*}};\n#[cfg(test)]\nuse crate::f;\nfn one() {\n    $crate::c::f();\n}\n\
+        #[cfg(test)]\nmod tests {\n    fn two() {\n    }\n    use crate::f;\n}\n// crate::f\nuse super::super::d::x;\n\
+        use super::{e, super::g};\nuse other_crate::h;\n";
+    let code = without_tests(text);
+    let found: Vec<String> = named(&["m", "n"], &code).iter().map(|path| path.join("::")).collect();
+    assert_eq!(found, ["a", "b::x", "b::z", "c::f", "d::x", "m::e", "g", "m::g"]);
 }
 
-/// The dependency graph of the modules, without [`COMPAT`].
-fn uses<'a>(src: &Path, modules: &[&'a str]) -> DiGraphMap<&'a str, ()> {
-    let mut graph = DiGraphMap::new();
-    let lib = fs::read_to_string(src.join("lib.rs")).expect("it is readable");
-    for module in modules {
-        for used in used(&code(src, module), modules, &lib) {
-            if used != *module && used != COMPAT && *module != COMPAT {
-                graph.add_edge(*module, used, ());
-            }
+/// A module, and a path that its code names.
+type Import = (Vec<String>, Vec<String>);
+
+/// All imports of the crate whose source is in this folder.
+fn imports(src: &Path) -> Vec<Import> {
+    let owned = |path: &[&str]| path.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
+    let mut imports = Vec::new();
+    for (path, text) in files(src) {
+        let file = path.strip_prefix(src).expect("it is inside").to_string_lossy();
+        let Some(file) = file.strip_suffix(".rs") else { continue };
+        let module: Vec<&str> = file.split('/').filter(|name| *name != "mod").collect();
+        let is_other =
+            |name: &&str| ["build", "facades", "lib", "main", "matrix", "tests"].contains(name);
+        if !module.iter().any(is_other) {
+            let code = without_tests(&text);
+            imports.extend(named(&module, &code).iter().map(|path| (owned(&module), owned(path))));
         }
     }
-    assert!(graph.edge_count() > modules.len(), "too few dependencies found");
-    graph
+    assert!(imports.len() > 500, "too few imports found");
+    imports
+}
+
+/// The dependencies between the members of a module. `prefix` is its path.
+fn graph<'a>(imports: &'a [Import], prefix: &[&str]) -> DiGraphMap<&'a str, ()> {
+    let member = |path: &'a [String]| {
+        let name = path.get(prefix.len()).filter(|_| path[..prefix.len()] == *prefix)?;
+        Some(if name == "promise" { "protocol" } else { name.as_str() })
+    };
+    let edges = imports.iter().filter_map(|(from, to)| member(from).zip(member(to)));
+    edges.filter(|(from, to)| from != to).collect()
 }
 
 fn assert_acyclic(graph: &DiGraphMap<&str, ()>) {
@@ -133,44 +157,72 @@ fn declared(lib: &str) -> Vec<&str> {
 
 #[test]
 fn modules_use_only_what_is_above_them() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let (src, layers) = (root().join("src"), table());
     let lib = fs::read_to_string(src.join("lib.rs")).expect("it is readable");
-    let modules = table(&lib);
-    let (mut listed, mut declared) = (modules.clone(), declared(&lib));
+    let (mut listed, mut declared) = (layers.clone(), declared(&lib));
     listed.sort_unstable();
     declared.sort_unstable();
     assert_eq!(listed, declared, "the table has every module once");
+    assert!(fs::read_dir(&src).expect("it is readable").count() <= 20);
 
-    let place: BTreeMap<&str, usize> = modules.iter().copied().zip(0..).collect();
-    let graph = uses(&src, &modules);
-    assert_acyclic(&graph);
-    let upwards: Vec<_> = graph.all_edges().filter(|(a, b, ())| place[a] < place[b]).collect();
-    assert!(upwards.is_empty(), "modules use what is below them: {upwards:?}");
+    // The public modules at the root of the crate have no layer. They belong to `compat::api`.
+    let layer = |path: &[String]| match path {
+        [module, file, ..] if module == COMPAT && file == "api" => Some(2 * layers.len()),
+        [module, ..] if module == COMPAT => Some(1),
+        _ => layers.iter().position(|layer| Some(layer) == path.first()).map(|place| 2 * place),
+    };
+    let imports = imports(&src);
+    let upwards: Vec<String> = (imports.iter())
+        .filter(|(from, to)| layer(to).is_none() || layer(to) > layer(from))
+        .map(|(from, to)| format!("{} uses {}", from.join("::"), to.join("::")))
+        .collect();
+    assert!(upwards.is_empty(), "{}", upwards.join("\n"));
+    for group in GROUPS {
+        assert_acyclic(&graph(&imports, &[group]));
+    }
 }
 
 #[test]
 fn the_checker_has_no_cyclic_dependencies() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("checker/src");
-    let lib = fs::read_to_string(src.join("lib.rs")).expect("it is readable");
-    assert_acyclic(&uses(&src, &declared(&lib)));
+    let imports = imports(&root().join("checker/src"));
+    let mut graph = graph(&imports, &[]);
+    graph.remove_node(COMPAT);
+    assert_acyclic(&graph);
+}
+
+#[test]
+fn only_its_folder_and_its_row_know_a_database() {
+    let src = root().join("src");
+    let homes = [src.join("databases/mongodb"), src.join(COMPAT)];
+    let others = files(&src).into_iter().filter(|(path, _)| {
+        !homes.iter().any(|home| path.starts_with(home)) && !path.ends_with("tests.rs")
+    });
+    let naming = others.filter(|(_, text)| without_tests(text).to_lowercase().contains("mongo"));
+    // Besides the row, these are examples in the help and the sources of a protocol.
+    let mut naming: Vec<PathBuf> = naming.map(|(path, _)| path).collect();
+    naming.retain(|path| *path != src.join("databases/mod.rs"));
+    assert!(naming.len() <= 2, "{naming:?}");
 }
 
 #[test]
 fn protocols_perform_no_io() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let code = code(&src, "protocol");
-    for word in ["std::net", "std::thread", "std::time", "std::fs", "tokio", "rand::", "crate::rng"]
-    {
-        assert!(!code.contains(word), "src/protocol names {word}");
+    let code = code(&src, "model/protocol");
+    for word in ["std::net", "std::thread", "std::time", "std::fs", "tokio", "rand::", "::rng"] {
+        assert!(!code.contains(word), "src/model/protocol names {word}");
     }
 }
 
 #[test]
 fn a_fault_is_one_file_and_one_row() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let files = fs::read_dir(src.join("nemesis/faults")).expect("it is readable").count();
-    assert_eq!(files - 1, FaultKind::every().count(), "src/nemesis/faults has files without a row");
-    assert!(!code(&src, "world").contains("FaultKind"), "worlds know only actions");
+    let files = fs::read_dir(src.join("model/nemesis/faults")).expect("it is readable").count();
+    assert_eq!(
+        files - 1,
+        FaultKind::every().count(),
+        "src/model/nemesis/faults has files without a row"
+    );
+    assert!(!code(&src, "worlds").contains("FaultKind"), "worlds know only actions");
 }
 
 /// The Rust and Markdown files in a folder, with their text.
@@ -198,7 +250,7 @@ fn only_a_protocol_knows_its_own_settings() {
             let end = place.find(|c: char| !c.is_alphanumeric() && c != '_' && c != '.');
             let (used, rest) = place.split_at(end.unwrap_or(place.len()));
             let protocol = used.split('.').next().unwrap_or_default();
-            let own = src.join("protocol").join(protocol);
+            let own = src.join("model/protocol").join(protocol);
             let is_protocol = own.exists() || own.with_extension("rs").exists();
             if path.starts_with(&own) || path == own.with_extension("rs") {
                 known += 1;
@@ -223,7 +275,8 @@ fn replaced_terms_are_not_used() {
     let homes = [&sources[0], &sources[1], &root.join("docs/upgrading.md")];
     let (mut found, mut read) = (Vec::new(), 0);
     for (path, text) in folders.into_iter().flatten() {
-        if homes.iter().any(|home| path.starts_with(home)) {
+        let is_earlier = path.iter().any(|part| part == "earlier" || part == "earlier.rs");
+        if is_earlier || homes.iter().any(|home| path.starts_with(home)) {
             continue;
         }
         let text = text.to_lowercase();

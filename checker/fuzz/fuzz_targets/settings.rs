@@ -5,13 +5,16 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/latency/table.rs"]
+#[path = "../../../src/model/latency/table.rs"]
 mod table;
 #[expect(dead_code, reason = "the rest of it reads files")]
-#[path = "../../../src/text.rs"]
+#[path = "../../../src/support/text.rs"]
 mod text;
-mod time {
-    pub type Nanos = u64;
+mod support {
+    pub(crate) use crate::text;
+    pub(crate) mod time {
+        pub(crate) type Nanos = u64;
+    }
 }
 
 fuzz_target!(|text: &str| {

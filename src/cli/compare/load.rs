@@ -3,14 +3,15 @@
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 
-use crate::campaign::compare::{Benchmark, Length, Objective, Rates, Row};
+use crate::campaigns::compare::{Benchmark, Length, Objective, Rates, Row};
 use crate::cli::number::{number, number_in, rate};
 use crate::cli::requirements::share;
-use crate::generator::{KeyDistribution, Mix, Shape};
-use crate::protocol::{Object, list};
-use crate::systems::{Existing, VALUE_SIZE_MAX};
-use crate::time::{Nanos, parse_duration};
-use crate::workload::{File, Overrides};
+use crate::databases::live::{Existing, VALUE_SIZE_MAX};
+use crate::model::generator::{KeyDistribution, Mix, Shape};
+use crate::model::protocol::Object;
+use crate::support::time::{Nanos, parse_duration};
+use crate::support::wording::list;
+use crate::workloads::{File, Overrides};
 
 const RATES: std::ops::RangeInclusive<f64> = 0.001..=10_000_000.0;
 /// The sum of the weights of reads and writes. A workload file, as a violation is saved with, allows no larger weight.

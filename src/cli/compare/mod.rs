@@ -25,14 +25,14 @@ use super::requirements::share;
 use super::run::this_program;
 use super::workloads::load;
 use super::{Exit, find_named, print, reach};
-use crate::campaign::compare::{Backend, Benchmark, Length, NodeModel, Scenario};
+use crate::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Scenario};
 use crate::compat::release::before_0_2;
-use crate::leftovers::TempDir;
-use crate::report::entry;
-use crate::rng::Seed;
-use crate::time::{MILLISECOND, Nanos, parse_duration};
-use crate::workload::File;
-use crate::world::sim::ServiceTimes;
+use crate::output::report::entry;
+use crate::support::leftovers::TempDir;
+use crate::support::rng::Seed;
+use crate::support::time::{MILLISECOND, Nanos, parse_duration};
+use crate::workloads::File;
+use crate::worlds::sim::ServiceTimes;
 
 const EXAMPLES: &str = "Examples:
   quorate compare --n 3 --r all --w all

@@ -7,15 +7,16 @@ use anyhow::{Error, Result, bail};
 use super::load::LoadArgs;
 use super::simulated::{place, resolve, with_limits};
 use super::{CompareArgs, World};
-use crate::campaign::compare::{Row, Scenario};
+use crate::campaigns::compare::{Row, Scenario};
 use crate::cli::connect::discover_for_test;
 use crate::cli::database::{DatabaseArgs, Vocabulary};
 use crate::cli::worlds::{reject_unsupported, world_of};
-use crate::latency::LatencyMatrix;
-use crate::protocol::Object;
-use crate::systems::{Existing, SystemWithModes, UnderLoad, configured};
-use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::workload::{File, Overrides, System, Workload};
+use crate::databases::live::{Existing, SystemWithModes, UnderLoad, configured};
+use crate::databases::settings::System;
+use crate::model::latency::LatencyMatrix;
+use crate::model::protocol::Object;
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::workloads::{File, Overrides, Workload};
 
 /// Long enough that a pause of a second shows as latency, not as errors.
 const TIMEOUT: Nanos = 2 * SECOND;
@@ -115,7 +116,7 @@ fn label(real: SystemWithModes, is_given: [bool; 2]) -> String {
     let mut parts: Vec<String> = modes
         .map(|((option, mode, _), _)| {
             let setting = vocabulary.and_then(|system| system.setting(option));
-            let is_native = |setting: &&crate::workload::DatabaseSetting| {
+            let is_native = |setting: &&crate::databases::settings::DatabaseSetting| {
                 setting.written.ends_with('=')
                     && setting.values(u16::MAX).any(|value| value.to_string() == mode)
             };
@@ -228,7 +229,7 @@ impl CompareArgs {
                 nemesis: Some(vec![fault.to_owned()]),
                 ..Overrides::default()
             });
-            let problem = |error: crate::workload::WorkloadError| {
+            let problem = |error: crate::workloads::WorkloadError| {
                 error.to_string().replacen("--nemesis: ", "", 1)
             };
             file.resolve_to_run().map_err(|error| {

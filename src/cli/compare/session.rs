@@ -8,19 +8,19 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Error, Result};
 
 use super::CompareArgs;
-use crate::campaign::compare::{Benchmark, Results, Step};
+use crate::campaigns::compare::{Benchmark, Results, Step};
 use crate::cli::interrupt::Interrupt;
 use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
-use crate::escape;
-use crate::record::save_gaps_beside;
-use crate::report::{Baseline, Compared, HDR_HEADER, command_entry, hdr_lines};
+use crate::output::report::{Baseline, Compared, HDR_HEADER, command_entry, hdr_lines};
+use crate::runs::record::save_gaps_beside;
+use crate::support::escape;
 
 pub(super) fn run(args: &CompareArgs, plan: &Benchmark) -> Result<Exit> {
     let planned = Compared { plan, results: &Results::default(), regressions: None };
     let baseline = args.baseline.as_ref().map(|path| {
-        let text = crate::text::read(path).map_err(Error::from);
+        let text = crate::support::text::read(path).map_err(Error::from);
         let baseline = text
             .and_then(|text| Baseline::parse(&text, args.tolerance, planned).map_err(Error::msg));
         baseline.with_context(|| format!("--baseline {}", path.display()))

@@ -5,19 +5,20 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::{CompareArgs, World};
-use crate::campaign::compare::{NodeModel, Row};
+use crate::campaigns::compare::{NodeModel, Row};
 use crate::cli::database::{DatabaseArgs, Modelled, Vocabulary};
 use crate::cli::latencies::apply;
 use crate::cli::number::number;
 use crate::cli::worlds::reject_unsupported;
 use crate::compat::release::before_0_2;
-use crate::latency::LatencyMatrix;
-use crate::promise::Hazards;
-use crate::protocol::{Protocol, Setting};
-use crate::quorum::Zone;
-use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::workload::{DatabaseSettings, File, Overrides, System, Workload};
-use crate::world::WorldKind;
+use crate::databases::settings::{DatabaseSettings, System};
+use crate::model::latency::LatencyMatrix;
+use crate::model::promise::Hazards;
+use crate::model::protocol::{Protocol, Setting};
+use crate::model::quorum::Zone;
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::workloads::{File, Overrides, Workload};
+use crate::worlds::WorldKind;
 
 /// Default client timeout.
 const USUAL_TIMEOUT: Nanos = 100 * MILLISECOND;

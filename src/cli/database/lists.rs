@@ -5,9 +5,10 @@ use std::str::FromStr;
 use anyhow::{Result, bail};
 
 use super::DatabaseArgs;
+use crate::cluster::Replication;
 use crate::compat::release::before_0_2;
-use crate::systems;
-use crate::workload::{Replication, System};
+use crate::databases::live;
+use crate::databases::settings::System;
 
 /// More would take days on a real cluster, and fill no readable page.
 const COMBINATIONS_MOST: usize = 1000;
@@ -30,7 +31,7 @@ impl FromStr for Factors {
 pub(in crate::cli) enum Vocabulary {
     /// A database with so many replicas, if its name is known.
     Simulated(Option<&'static System>, u16),
-    Real(&'static dyn systems::System),
+    Real(&'static dyn live::System),
 }
 
 impl Vocabulary {
@@ -116,10 +117,7 @@ impl DatabaseArgs {
     }
 
     /// Takes the modes of a real system from `--set`, where they have their native names, such as `acks`.
-    pub(in crate::cli) fn with_native_modes(
-        mut self,
-        system: &dyn systems::System,
-    ) -> Result<Self> {
+    pub(in crate::cli) fn with_native_modes(mut self, system: &dyn live::System) -> Result<Self> {
         let vocabulary = System::named(system.facts().name);
         for (name, value) in std::mem::take(&mut self.set) {
             let (option, mode) =

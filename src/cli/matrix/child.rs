@@ -11,13 +11,13 @@ use rustix::process::{Signal, getpid, kill_process};
 
 use super::objects::Journal;
 use super::stores::{DESIGNS, Moment, Store};
-use crate::campaign::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
+use crate::campaigns::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
 use crate::cli::{Cli, Exit, help, interrupt, print, run_command};
-use crate::protocol::Object;
-use crate::report::Compared;
-use crate::run::STAND_IN;
-use crate::workload::{File, Workload};
-use crate::world::World;
+use crate::model::protocol::Object;
+use crate::output::report::Compared;
+use crate::runs::run::STAND_IN;
+use crate::workloads::{File, Workload};
+use crate::worlds::World;
 
 const ARGUMENTS: &str = "QUORATE_MATRIX_ARGUMENTS";
 const ENDING: &str = "QUORATE_MATRIX_ENDING";

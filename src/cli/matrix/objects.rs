@@ -7,11 +7,11 @@ use quorate_checker::Datum;
 use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
-use crate::client::{Action, Operation, Response, Transaction, Version};
-use crate::nemesis::FaultAction;
-use crate::protocol::{Key, NodeId, Object, Value};
-use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::world::{Completion, Traffic, World};
+use crate::model::client::{Action, Operation, Response, Transaction, Version};
+use crate::model::nemesis::FaultAction;
+use crate::model::protocol::{Key, NodeId, Object, Value};
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::worlds::{Completion, Traffic, World};
 
 const TEST: &str = "cli::matrix::objects::a_write_is_lost_only_if_the_store_returns_a_later_one";
 

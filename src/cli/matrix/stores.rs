@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::client::{Action, Operation, Response, Version};
-use crate::nemesis::FaultAction;
-use crate::protocol::{Key, NodeId, Value};
-use crate::time::{MILLISECOND, Nanos, SECOND};
-use crate::world::{Completion, Traffic, World};
+use crate::model::client::{Action, Operation, Response, Version};
+use crate::model::nemesis::FaultAction;
+use crate::model::protocol::{Key, NodeId, Value};
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::worlds::{Completion, Traffic, World};
 
 /// A property that a store has by its construction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

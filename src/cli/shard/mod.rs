@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
 
-use crate::leftovers::TempDir;
+use crate::support::leftovers::TempDir;
 #[cfg(feature = "object-storage")]
 use bucket::download;
 
@@ -44,5 +44,5 @@ impl Shard {
 
 #[cfg(not(feature = "object-storage"))]
 fn download(_url: &str, _into: &Path) -> Result<()> {
-    Err(crate::feature::MissingFeature("object-storage").into())
+    Err(crate::support::feature::MissingFeature("object-storage").into())
 }

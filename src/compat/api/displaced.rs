@@ -1,7 +1,7 @@
 //! Old items whose paths lead to other items today. The crate `quorate-dff405d` has them at these paths.
 
-use crate::client::{self, Request, Response};
-use crate::protocol::NodeId;
+use crate::model::client::{self, Request, Response};
+use crate::model::protocol::NodeId;
 
 /// [`client::Client`], with `ask` in place of `invoke`.
 #[deprecated = "use `client::Client` of quorate"]

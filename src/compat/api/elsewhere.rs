@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::{fmt, io};
 
 use super::displaced::Fault;
-use crate::client::{Client, Operation};
-use crate::nemesis::FaultAction;
-use crate::protocol::NodeId;
-use crate::time::Nanos;
-use crate::world::live::ExternalStore;
-use crate::world::{Completion, Traffic, World};
+use crate::model::client::{Client, Operation};
+use crate::model::nemesis::FaultAction;
+use crate::model::protocol::NodeId;
+use crate::support::time::Nanos;
+use crate::worlds::live::ExternalStore;
+use crate::worlds::{Completion, Traffic, World};
 
 type WithoutFaults = fn(&FaultAction) -> bool;
 
@@ -101,7 +101,7 @@ impl<B> fmt::Debug for Elsewhere<B> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{Request, Response};
+    use crate::model::client::{Request, Response};
 
     struct Down;
 

@@ -6,19 +6,19 @@ use std::sync::Arc;
 
 use quorate_checker::Consistency;
 
-use crate::client::Action;
-use crate::nemesis::FaultKind;
-use crate::promise::Condition;
-use crate::protocol::{Configuration, Contact, Object, Setting, Value};
-use crate::quorum::{Explanation, TooMany};
-use crate::rng::Seed;
-use crate::store::RunDir;
-use crate::time::Nanos;
-use crate::workload::{File, Overrides, Symptom};
-use crate::world::TrafficTimeline;
-use crate::world::scheduler::{Scheduler, Script, ScriptLine, ScriptRecorder, ScriptRun};
-use crate::world::sim::{Detail, SimSettings, Simulation};
-use crate::world::trace::Recording;
+use crate::model::client::Action;
+use crate::model::nemesis::FaultKind;
+use crate::model::promise::Condition;
+use crate::model::protocol::{Configuration, Contact, Object, Setting, Value};
+use crate::model::quorum::{Explanation, TooMany};
+use crate::runs::store::RunDir;
+use crate::support::rng::Seed;
+use crate::support::time::Nanos;
+use crate::workloads::{File, Overrides, Symptom};
+use crate::worlds::TrafficTimeline;
+use crate::worlds::scheduler::{Scheduler, Script, ScriptLine, ScriptRecorder, ScriptRun};
+use crate::worlds::sim::{Detail, SimSettings, Simulation};
+use crate::worlds::trace::Recording;
 
 /// Declares constants that stand for old variants.
 macro_rules! variants {
@@ -79,7 +79,7 @@ impl Condition {
 }
 
 impl Configuration {
-    renamed! { fn is_liar(self: &Self, node: crate::protocol::NodeId) -> bool = Self::is_byzantine; }
+    renamed! { fn is_liar(self: &Self, node: crate::model::protocol::NodeId) -> bool = Self::is_byzantine; }
 }
 
 impl Explanation<'_> {

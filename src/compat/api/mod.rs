@@ -1,4 +1,4 @@
-//! The Rust interface of release dff405d. Each module of the crate re-exports its old names from here.
+//! The Rust interface of the releases. No other module uses it.
 
 #![expect(deprecated, reason = "old names refer to each other")]
 

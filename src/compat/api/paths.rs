@@ -1,52 +1,69 @@
-//! Old names of types and functions, by the module that re-exports them.
+//! The public modules. Each re-exports the items of the private modules that implement it, and adds their old names.
 
-pub(crate) mod calibrate {
-    use crate::campaign::calibrate::{CalibrationPlan, DetectionRate};
+pub use crate::cluster::{endpoint, http, setup};
+pub use crate::model::{generator, object, topology};
+pub use crate::output::{export, serve};
+pub use crate::runs::{record, store, timing};
+pub use crate::support::{escape, feature, leftovers, process, rng, text, time, version};
+pub use protocol::promise;
 
-    renamed! {
-        type Bench = CalibrationPlan;
-        type Caught = DetectionRate;
+/// Many runs that answer one question.
+pub mod campaign {
+    pub use crate::campaigns::*;
+
+    /// How often runs detect deliberate bugs.
+    pub mod calibrate {
+        pub use crate::campaigns::calibrate::*;
+
+        renamed! {
+            type Bench = CalibrationPlan;
+            type Caught = DetectionRate;
+        }
+    }
+
+    /// Benchmarks of settings.
+    pub mod compare {
+        pub use crate::campaigns::compare::*;
+
+        renamed! {
+            type Condition = FaultScenario;
+            type Ground = Backend;
+            type Measured = Measurements;
+            type Question = ComparisonPlan;
+        }
+    }
+
+    /// The exploration of all schedules of a small cluster.
+    pub mod prove {
+        pub use crate::campaigns::prove::*;
+
+        renamed! {
+            type Ask = PlannedOperation;
+            type Proof = ExplorationResult;
+            type Question = ExplorationPlan;
+        }
+    }
+
+    /// Runs with many seeds, in search of a violation.
+    pub mod torture {
+        pub use crate::campaigns::torture::*;
+
+        use std::path::Path;
+
+        renamed! {
+            type Charter = CampaignManifest;
+            type Ledger = CampaignStore;
+        }
+
+        renamed! {
+            fn read_charter(dir: &Path) -> anyhow::Result<CampaignManifest> = read_manifest;
+        }
     }
 }
 
-pub(crate) mod compare {
-    use crate::campaign::compare::{Backend, ComparisonPlan, FaultScenario, Measurements};
-
-    renamed! {
-        type Condition = FaultScenario;
-        type Ground = Backend;
-        type Measured = Measurements;
-        type Question = ComparisonPlan;
-    }
-}
-
-pub(crate) mod prove {
-    use crate::campaign::prove::{ExplorationPlan, ExplorationResult, PlannedOperation};
-
-    renamed! {
-        type Ask = PlannedOperation;
-        type Proof = ExplorationResult;
-        type Question = ExplorationPlan;
-    }
-}
-
-pub(crate) mod torture {
-    use std::path::Path;
-
-    use crate::campaign::torture::{CampaignManifest, CampaignStore, read_manifest};
-
-    renamed! {
-        type Charter = CampaignManifest;
-        type Ledger = CampaignStore;
-    }
-
-    renamed! {
-        fn read_charter(dir: &Path) -> anyhow::Result<CampaignManifest> = read_manifest;
-    }
-}
-
-pub(crate) mod client {
-    use crate::client::{Classified, Request};
+/// The operations of clients, and whether a response means ok, fail or info.
+pub mod client {
+    pub use crate::model::client::*;
 
     renamed! {
         type Completion = Classified;
@@ -54,12 +71,20 @@ pub(crate) mod client {
     }
 }
 
-pub(crate) mod judge {
+/// A user's cluster: what holds, what stops it, and which changes are safe.
+pub mod deployment {
+    pub use crate::cluster::{Dataset, Deployment};
+    pub use crate::explain::*;
+}
+
+/// The headline of a run, and its evidence.
+pub mod judge {
+    pub use crate::runs::judge::*;
+
     use quorate_checker::Budget;
 
-    use crate::judge::{Hierarchy, Summary, WeakerModels, summarize};
-    use crate::run::Run;
-    use crate::workload::Workload;
+    use crate::runs::run::Run;
+    use crate::workloads::Workload;
 
     renamed! {
         type Glance = Summary;
@@ -72,16 +97,18 @@ pub(crate) mod judge {
     }
 }
 
-pub(crate) mod latency {
-    use crate::latency::LatencyMatrix;
+/// Distributions of latencies.
+pub mod latency {
+    pub use crate::model::latency::*;
 
     renamed! {
         type Measured = LatencyMatrix;
     }
 }
 
-pub(crate) mod nemesis {
-    use crate::nemesis::{FaultSchedule, Targets};
+/// Faults as data, and their schedules.
+pub mod nemesis {
+    pub use crate::model::nemesis::*;
 
     renamed! {
         type Disturbance = FaultSchedule;
@@ -89,43 +116,38 @@ pub(crate) mod nemesis {
     }
 }
 
-pub(crate) mod node {
-    use crate::node::NodeCommand;
+/// One replica as a process, with a real disk and real connections.
+pub mod node {
+    pub use crate::worlds::node::*;
 
     renamed! {
         type Order = NodeCommand;
     }
-}
 
-pub(crate) mod wire {
-    use crate::node::wire::{Origin, WireRequest};
+    /// The messages between nodes and their clients.
+    pub mod wire {
+        pub use crate::worlds::node::wire::*;
 
-    renamed! {
-        type Ask = WireRequest;
-        type Who = Origin;
+        renamed! {
+            type Ask = WireRequest;
+            type Who = Origin;
+        }
     }
 }
 
-pub(crate) mod program {
-    use crate::program::Interface;
+/// External programs as nodes, by Maelstrom's protocol or HTTP.
+pub mod program {
+    pub use crate::worlds::program::*;
 
     renamed! {
         type Contract = Interface;
     }
 }
 
-pub(crate) mod promise {
-    use crate::promise::weaknesses;
-    use crate::protocol::Configuration;
-    use crate::quorum::Weaknesses;
-
-    renamed! {
-        fn doubts(config: &Configuration) -> Weaknesses = weaknesses;
-    }
-}
-
-pub(crate) mod protocol {
-    use crate::protocol::{ByzantineReplies, Contact, NodeContext, ProtocolInfo, RecordId};
+/// Replication protocols as state machines without I/O.
+pub mod protocol {
+    pub use crate::model::protocol::*;
+    pub use crate::support::wording::list;
 
     renamed! {
         type Asks = Contact;
@@ -134,13 +156,23 @@ pub(crate) mod protocol {
         type Seat = NodeContext;
         type Slot = RecordId;
     }
+
+    /// What a configuration guarantees.
+    pub mod promise {
+        pub use crate::model::promise::*;
+
+        use crate::model::protocol::Configuration;
+        use crate::model::quorum::Weaknesses;
+
+        renamed! {
+            fn doubts(config: &Configuration) -> Weaknesses = weaknesses;
+        }
+    }
 }
 
-pub(crate) mod quorum {
-    use crate::quorum::{
-        BestStrategy, Intersection, NodeProperties, QuorumDistribution, QuorumProperties,
-        StrategyRequirements, Weaknesses, miss_probability,
-    };
+/// Quorum systems and their properties.
+pub mod quorum {
+    pub use crate::model::quorum::*;
 
     renamed! {
         type Best = BestStrategy;
@@ -165,19 +197,18 @@ pub(crate) mod quorum {
     }
 }
 
-pub(crate) mod report {
+/// Results as text, JSON, HTML and SVG.
+pub mod report {
+    pub use crate::output::report::*;
+
     use quorate_checker::{Footing, KeyResult};
     use serde_json::Value as Json;
 
-    use crate::campaign::calibrate::{self, DetectionRate, Power};
-    use crate::judge::Hierarchy;
-    use crate::promise::Promise;
-    use crate::quorum::Explanation;
-    use crate::report::{
-        AxisUnit, Diagram, detection_power, guarantee_json, guarantee_text, hierarchy,
-        key_of_consistency,
-    };
-    use crate::workload::Workload;
+    use crate::campaigns::calibrate::{self, DetectionRate, Power};
+    use crate::model::promise::Promise;
+    use crate::model::quorum::Explanation;
+    use crate::runs::judge::Hierarchy;
+    use crate::workloads::Workload;
 
     renamed! {
         type Story<'a> = Diagram<'a>;
@@ -210,12 +241,14 @@ pub(crate) mod report {
     }
 }
 
-pub(crate) mod run {
-    use crate::record::Recorder;
-    use crate::rng::Seed;
-    use crate::run::{NodeAssignment, ObjectOp, Progress, Run, RunError, simulate_with};
-    use crate::workload::Workload;
-    use crate::world::sim::Detail;
+/// Executes one run: generates operations, passes them to a world, and records them.
+pub mod run {
+    pub use crate::runs::run::*;
+
+    use crate::runs::record::Recorder;
+    use crate::support::rng::Seed;
+    use crate::workloads::Workload;
+    use crate::worlds::sim::Detail;
 
     renamed! {
         type Asked = NodeAssignment;
@@ -240,8 +273,10 @@ pub(crate) mod run {
     }
 }
 
-pub(crate) mod systems {
-    use crate::systems::{SystemInfo, SystemWithModes};
+/// Real databases: how to find, start and query each, and what it guarantees.
+pub mod systems {
+    pub use crate::databases::SERVER_SYSTEMS as SYSTEMS;
+    pub use crate::databases::live::*;
 
     renamed! {
         type Choice = SystemWithModes;
@@ -249,8 +284,19 @@ pub(crate) mod systems {
     }
 }
 
-pub(crate) mod world {
-    use crate::world::{Completion, NodeTraffic, TrafficSample, TrafficTimeline};
+/// Workloads: which cluster runs, what clients do, which faults are injected, and the expected outcome.
+pub mod workload {
+    pub use crate::cluster::Replication;
+    pub use crate::databases::MODELLED_SYSTEMS as SYSTEMS;
+    pub use crate::databases::settings::{
+        Assumption, DatabaseConfig, DatabaseSetting, DatabaseSettings, System, Translation, Value,
+    };
+    pub use crate::workloads::*;
+}
+
+/// Where a cluster runs: the simulator, processes or scripts.
+pub mod world {
+    pub use crate::worlds::*;
 
     renamed! {
         type Account = NodeTraffic;
@@ -261,7 +307,7 @@ pub(crate) mod world {
 
     #[doc(hidden)]
     pub mod stage {
-        use crate::world::scheduler;
+        use crate::worlds::scheduler;
 
         renamed! {
             type Cue = scheduler::ScriptLine;
@@ -279,25 +325,27 @@ pub(crate) mod world {
             type Which = scheduler::Which;
         }
     }
-}
 
-pub(crate) mod live {
-    pub use crate::compat::api::elsewhere::Elsewhere;
+    /// Clusters of real processes.
+    pub mod live {
+        pub use crate::worlds::live::*;
 
-    use crate::world::live::RunPaths;
+        pub use crate::compat::api::elsewhere::Elsewhere;
 
-    renamed! {
-        type Place = RunPaths;
+        renamed! {
+            type Place = RunPaths;
+        }
     }
-}
 
-pub(crate) mod trace {
-    use crate::world::trace::{LossReason, MessageSpan, OperationSpan, ReplicaValue};
+    /// What happened in a simulated run, message by message.
+    pub mod trace {
+        pub use crate::worlds::trace::*;
 
-    renamed! {
-        type Asked = OperationSpan;
-        type Carried = MessageSpan;
-        type Holding = ReplicaValue;
-        type Loss = LossReason;
+        renamed! {
+            type Asked = OperationSpan;
+            type Carried = MessageSpan;
+            type Holding = ReplicaValue;
+            type Loss = LossReason;
+        }
     }
 }

@@ -1,0 +1,164 @@
+//! Runs on a real system. Its cluster stays up from one run to the next, as long as the configurations can share it, and
+//! each run has keys of its own.
+
+use std::path::Path;
+
+use quorate_checker::Cancel;
+
+use super::plan::Trial;
+use super::sample::{Bottleneck, Sample};
+use super::{Benchmark, Row, Scenario};
+use crate::databases::live::{SystemWithModes, UnderLoad};
+use crate::model::protocol::{Key, NodeId};
+use crate::runs::run::{Load, RunError, offer};
+use crate::worlds::WorldError;
+use crate::worlds::live::{LiveError, RunPaths, Testbed};
+
+/// Systems prepare their first key when they start.
+const FIRST_KEY: Key = 1;
+/// A cluster begins anew here, well before keys overflow the integers of SQL.
+const LAST_KEY: Key = 1 << 30;
+
+/// The cluster of a benchmark.
+#[derive(Debug)]
+pub(super) struct RealCluster<'b> {
+    plan: &'b Benchmark,
+    place: RunPaths,
+    running: Option<Running<'b>>,
+    threads: usize,
+    /// The node that each condition has hit, by name.
+    pub(super) victims: Vec<(Scenario, String)>,
+    /// The conditions whose fault was not seen to take effect.
+    pub(super) unconfirmed: Vec<Scenario>,
+}
+
+#[derive(Debug)]
+struct Running<'b> {
+    testbed: Testbed,
+    /// The configuration that it was started with.
+    row: &'b Row,
+    scenario: Scenario,
+    victim: NodeId,
+    next_key: Key,
+}
+
+fn system(row: &Row) -> SystemWithModes {
+    row.workload.system.expect("all rows of a benchmark are real, or none")
+}
+
+/// Whether the cluster of one configuration can serve the clients of another.
+fn can_share(one: &Row, other: &Row) -> bool {
+    let (own, others) = (system(one), system(other));
+    one.workload.node_names == other.workload.node_names
+        && own.system.setup().replicas == others.system.setup().replicas
+        && (own == others || UnderLoad::of(own.system).shares_cluster)
+}
+
+impl<'b> RealCluster<'b> {
+    /// Nothing starts before the first run.
+    pub(super) fn new(plan: &'b Benchmark, program: &Path, scratch: &Path, cancel: Cancel) -> Self {
+        let place =
+            RunPaths { cancel, ..RunPaths::new(program.to_owned(), scratch.join("cluster")) };
+        let threads = plan.threads.unwrap_or(1);
+        Self { plan, place, running: None, threads, victims: Vec::new(), unconfirmed: Vec::new() }
+    }
+
+    /// Runs a trial, again with more threads if the clients were too slow. Returns `None` if it was cancelled.
+    pub(super) fn run(&mut self, trial: Trial<'b>) -> Result<Option<Sample>, RunError> {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        // Nodes on this machine need cores, too.
+        let most = if trial.row.workload.existing.is_some() { cores } else { cores / 2 };
+        loop {
+            let sample = self.run_once(trial)?;
+            let is_slow =
+                |one: &Sample| one.bottleneck == Some(Bottleneck::Client) && one.history.is_none();
+            if self.plan.threads.is_some()
+                || self.threads >= most
+                || !sample.as_ref().is_some_and(is_slow)
+            {
+                return Ok(sample);
+            }
+            self.threads = most.min(2 * self.threads);
+            tracing::info!(threads = self.threads, "the clients need more threads");
+        }
+    }
+
+    fn run_once(&mut self, trial: Trial<'b>) -> Result<Option<Sample>, RunError> {
+        let (plan, threads, cancel) = (self.plan, self.threads, self.place.cancel);
+        let running = self.prepare(trial.row, trial.scenario).map_err(WorldError::from)?;
+        let trial = Trial { victim: running.victim, ..trial };
+        let (workload, load) = plan.load(&trial);
+        let load = Load { first_key: running.next_key, ..load };
+        running.next_key += load.arrivals.keys;
+        let (clients, timeout) = ((workload.clients.count, threads), workload.sim.timeout);
+        let ran = running.testbed.with_clients(system(trial.row), clients, timeout, |world| {
+            offer(world, &workload, &load, trial.seed, &mut |_| !cancel.is_requested())
+        });
+        let (run, observed) = ran.map_err(WorldError::from)??;
+        // The figures of a cluster that has lost a node are not those of its condition.
+        running.testbed.check().map_err(WorldError::from)?;
+        let mut sample = Sample::of(&trial, (&workload, &load), run, &observed, cancel);
+        if let Some(sample) = &mut sample {
+            sample.blame(&observed, threads);
+        }
+        Ok(sample)
+    }
+
+    /// A cluster for this configuration, in this condition.
+    fn prepare(&mut self, row: &'b Row, scenario: Scenario) -> Result<&mut Running<'b>, LiveError> {
+        let fits =
+            |running: &Running<'_>| can_share(running.row, row) && running.next_key < LAST_KEY;
+        let is_kept = self.running.as_ref().is_some_and(fits);
+        if self.running.as_ref().is_some_and(|running| !is_kept || running.scenario != scenario) {
+            self.heal()?;
+        }
+        let workload = &row.workload;
+        let mut running = match self.running.take().filter(|_| is_kept) {
+            Some(running) => running,
+            None => {
+                let (existing, network) = (workload.existing.as_ref(), &workload.sim.network);
+                let names = &workload.node_names;
+                let testbed = Testbed::start(
+                    &self.place,
+                    system(row),
+                    existing,
+                    names,
+                    network,
+                    workload.live,
+                )?;
+                Running {
+                    testbed,
+                    row,
+                    scenario: Scenario::Healthy,
+                    victim: 0,
+                    next_key: FIRST_KEY,
+                }
+            }
+        };
+        if running.scenario != scenario {
+            // Without its leader, a system is in a passing state, or stops for good.
+            let (n, leader) = (workload.config.n, running.testbed.leader());
+            let victim = (0..n).rev().find(|node| Some(*node) != leader).unwrap_or(0);
+            (running.scenario, running.victim) = (scenario, victim);
+            self.victims.push((scenario, workload.node_names[usize::from(victim)].clone()));
+            scenario.fault(victim, n).map_or(Ok(()), |fault| running.testbed.apply(&fault))?;
+        }
+        Ok(self.running.insert(running))
+    }
+
+    /// Ends the condition, and notes whether it took effect. A node that is down stays so until the cluster is dropped.
+    pub(super) fn heal(&mut self) -> Result<(), LiveError> {
+        let Some(Running { testbed, row, scenario, victim, .. }) = &mut self.running else {
+            return Ok(());
+        };
+        let fault = scenario.fault(*victim, row.workload.config.n);
+        if let Some(fault) = fault.filter(|_| *scenario != Scenario::NodeDown) {
+            testbed.apply(&fault.undo())?;
+        }
+        if !testbed.take_confirmation() {
+            self.unconfirmed.push(*scenario);
+        }
+        *scenario = Scenario::Healthy;
+        Ok(())
+    }
+}

@@ -1,0 +1,437 @@
+//! Saved findings as regression tests.
+//!
+//! That one run passes says little: a fix changes the messages of a script, and real nodes are not deterministic. So a
+//! test goes on for as many runs as would show the bug at its known rate.
+
+mod read;
+
+use std::path::{Path, PathBuf};
+use std::thread;
+
+use anyhow::{Context, Result, bail};
+use quorate_checker::{Anomaly, Assessment, Cancel, Conclusion, Gap, Tolerance};
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::read::{Tests, Unreadable};
+use super::examine::{Observed, of_simulated_run, simulated};
+use super::saved::{Failure, Saved};
+use super::{chance, rate, remove, write_json};
+use crate::campaigns::listed;
+use crate::campaigns::torture::live::LiveCampaign;
+use crate::campaigns::torture::{AssessedRow, Row, Search, reproduction, run_trial};
+use crate::runs::judge::Headline;
+use crate::support::format::Format;
+use crate::support::rng::Seed;
+use crate::workloads::{Expectation, Workload};
+
+/// A test passes once its runs would have shown the bug with this probability.
+const CONFIDENCE: f64 = 0.99;
+/// The fewest runs of real nodes.
+const REAL_RUNS_MIN: u64 = 3;
+/// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
+const SIMULATED_RUNS: (u64, u64) = (20, 1000);
+/// The most runs that are started for each conclusive one. Some variants of every workload test nothing.
+const SIMULATED_ATTEMPTS: u64 = 10;
+const REAL_ATTEMPTS: u64 = 2;
+
+const FILE: &str = "regressions.json";
+const FORMAT: Format = Format {
+    name: "the results of regression tests",
+    version: 2,
+    earlier: crate::campaigns::earlier::EARLIER_REGRESSIONS,
+};
+
+/// A saved finding, or any other workload file, that is ready to run.
+#[derive(Debug, Clone)]
+pub(crate) struct RegressionTest {
+    pub(crate) id: String,
+    pub(crate) path: PathBuf,
+    /// The name of the workload whose cluster it has, unless it has its own.
+    pub(crate) against: Option<String>,
+    saved: Option<Saved>,
+    /// The run that failed, with its seed. `None` if it has no seed, or does not fit the cluster any more.
+    exact: Option<(Workload, Seed)>,
+    /// The workload of all further runs.
+    pub(crate) workload: Workload,
+    /// The anomaly that a file without the table `finding` expects.
+    shows: Option<Expectation>,
+    /// Whether the run that failed is left out, because it does not fit the cluster any more.
+    pub(crate) lacks_saved_run: bool,
+}
+
+/// The result of a regression test.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Regression {
+    pub(crate) id: String,
+    /// Whether its runs have shown the bug, or that it is gone.
+    pub(crate) assessment: Assessment,
+    pub(crate) headline: Headline,
+    /// The runs that passed or failed.
+    pub(crate) runs: u64,
+    /// How likely these were to show the bug, if its rate is known.
+    pub(crate) chance: Option<f64>,
+    pub(crate) seconds: f64,
+    /// Whether a campaign is inconclusive if this test is.
+    pub(crate) is_required: bool,
+    /// The counterexample, if it failed.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) counterexample: String,
+    /// The directory with the history and the logs of the real run that failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) run: Option<PathBuf>,
+}
+
+/// The results of the regression tests with which a campaign has started.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Regressions {
+    version: u32,
+    pub(crate) tests: Vec<Regression>,
+    pub(super) failures: Vec<Observed>,
+}
+
+impl Regression {
+    pub(super) fn passed_runs(&self) -> u64 {
+        self.runs.saturating_sub(self.has_failed().into())
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.assessment.conclusion() == Conclusion::Violation
+    }
+
+    /// Why it is inconclusive, as a clause; `None` if it has passed or failed.
+    pub(crate) fn why_inconclusive(&self) -> Option<String> {
+        match self.assessment.conclusion() {
+            Conclusion::Pass(_) | Conclusion::Violation => None,
+            Conclusion::Undecided(why) => Some(why.to_owned()),
+            Conclusion::Inconclusive(gap) => Some(gap.to_string()),
+        }
+    }
+}
+
+/// The runs of a regression test so far.
+#[derive(Default)]
+struct Runs {
+    /// The assessments of those that passed, and of those that may hide a violation.
+    counted: Vec<Assessment>,
+    passed: u64,
+    /// The gap of the last one that tested nothing.
+    untested: Option<Gap>,
+    failure: Option<Observed>,
+}
+
+impl Runs {
+    /// Adds a run of this workload that has not failed.
+    fn add(&mut self, row: &AssessedRow, workload: &Workload) {
+        let assessment = row.assessment(workload).into_owned();
+        match assessment.conclusion() {
+            Conclusion::Inconclusive(gap) => return self.untested = Some(gap.clone()),
+            Conclusion::Pass(_) => self.passed += 1,
+            Conclusion::Undecided(_) | Conclusion::Violation => {}
+        }
+        self.counted.push(assessment);
+    }
+
+    fn failing(self, failure: Observed) -> Self {
+        Self { failure: Some(failure), ..self }
+    }
+
+    /// The assessment of a test that needs this many passes. `was_stopped` says why it may have fewer.
+    fn assessment(&self, needed: u64, was_stopped: bool) -> Assessment {
+        let runs = self.counted.iter().map(|run| (run.conclusion(), 1));
+        let failure = (Conclusion::Violation, self.failure.iter().count());
+        let all = Assessment::of_tests(runs.chain([failure]), Tolerance::None);
+        let passed = self.passed;
+        let why = match &self.untested {
+            _ if passed >= needed || self.failure.is_some() => return all,
+            Some(gap) if !was_stopped => {
+                format!("most runs tested nothing, and {passed} of {needed} have passed: {gap}")
+            }
+            _ => format!("stopped after {passed} of {needed} runs"),
+        };
+        all.with([Gap::Untested(why)])
+    }
+}
+
+/// Whether one bug may show as either anomaly, depending on which reads follow it.
+fn are_related(one: &str, other: &str) -> bool {
+    use Anomaly::{Contradiction, LostCas, LostWrite, NewOldInversion, StaleRead};
+    let names = [StaleRead, LostWrite, LostCas, NewOldInversion, Contradiction].map(Anomaly::name);
+    names.contains(&one) && names.contains(&other)
+}
+
+impl RegressionTest {
+    /// The name of the workload whose campaign has found it.
+    pub(crate) fn found_in(&self) -> Option<&str> {
+        Some(&self.saved.as_ref()?.finding.signature.workload)
+    }
+
+    fn rate(&self) -> Option<f64> {
+        self.saved
+            .as_ref()
+            .map(|saved| rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
+    }
+
+    /// The number of runs that a pass needs.
+    pub(crate) fn runs_needed(&self) -> u64 {
+        let runs =
+            ((1.0 - CONFIDENCE).ln() / (1.0 - self.rate().unwrap_or(0.5)).ln()).ceil() as u64;
+        if self.workload.is_real() {
+            runs.max(REAL_RUNS_MIN)
+        } else {
+            runs.clamp(SIMULATED_RUNS.0, SIMULATED_RUNS.1)
+        }
+    }
+
+    fn fails(&self, row: &Row) -> bool {
+        row.is_failure()
+            || self.shows.is_some_and(|it| row.found.iter().any(|found| it.is_shown_by(found)))
+    }
+
+    /// The first seed of further runs, and their number of operations.
+    fn trial(&self) -> (Seed, u64) {
+        let record = self.saved.as_ref().map(|saved| &saved.finding);
+        let seed = record.and_then(|record| record.found_by.parse().ok());
+        (seed.unwrap_or(Seed(1)), record.map(|it| it.ops).filter(|ops| *ops > 0).unwrap_or(1000))
+    }
+
+    /// The finding for which a run fails: that of this test, if it is among them.
+    fn anomaly<'r>(&self, row: &'r Row) -> &'r str {
+        let (failures, own) =
+            (row.failures(&self.workload), self.saved.as_ref().map(|it| &it.finding.signature));
+        let is_own = |anomaly: &&&str| own.is_some_and(|own| own.anomaly == **anomaly);
+        failures
+            .iter()
+            .find(is_own)
+            .or(failures.first())
+            .copied()
+            .or(row.finding())
+            .unwrap_or_default()
+    }
+
+    fn observed(&self, row: &Row, failure: Failure) -> Observed {
+        Observed::new(&self.workload, self.trial(), (row, self.anomaly(row)), failure)
+    }
+
+    /// Runs until one run fails or `runs` have passed.
+    fn simulate(&self, runs: u64, cancel: Cancel, watch: &mut dyn FnMut(u64)) -> Runs {
+        let mut done = Runs::default();
+        if let Some((workload, seed)) = self.exact.clone() {
+            let (row, evidence) = simulated(&workload, seed, cancel);
+            if self.fails(&row) {
+                let mut observed = self.observed(&row, Failure { workload, seed, evidence });
+                // A shrunk run may show its finding as another anomaly, such as a stale read as a lost write.
+                if let Some(Saved { finding, .. }) = &self.saved
+                    && are_related(&finding.signature.anomaly, &observed.signature.anomaly)
+                {
+                    observed.signature.anomaly.clone_from(&finding.signature.anomaly);
+                }
+                return done.failing(observed);
+            }
+        }
+        let ((first, ops), base) = (self.trial(), &self.workload);
+        for trial in 0..runs * SIMULATED_ATTEMPTS {
+            let seed = Seed(first.0.wrapping_add(trial));
+            let next = (done.passed < runs)
+                .then(|| run_trial(base, 0, trial, seed, ops, Search::Guided, cancel));
+            let Some(row) = next.flatten().map(|next| next.row) else { break };
+            if self.fails(&row) {
+                let (anomaly, variant) = (self.anomaly(&row), reproduction(base, seed, ops));
+                let shrunk =
+                    of_simulated_run(base, (seed, ops), anomaly, variant.clone(), None, cancel);
+                let failure =
+                    Failure { workload: variant.0, seed: variant.1, evidence: String::new() };
+                return done.failing(shrunk.unwrap_or_else(|| self.observed(&row, failure)));
+            }
+            done.add(&row, base);
+            watch(done.passed);
+        }
+        done
+    }
+
+    /// Like [`Self::simulate`], with real nodes. Only a run that fails stays in `dir`.
+    fn repeat(
+        &self,
+        runs: u64,
+        (live, dir): (&LiveCampaign, &Path),
+        watch: &mut dyn FnMut(u64),
+    ) -> Result<Runs> {
+        let seed = self.exact.as_ref().map_or(self.trial().0, |(_, seed)| *seed);
+        let (mut done, mut begun) = (Runs::default(), 0);
+        while done.passed < runs
+            && begun < (runs + 1).saturating_mul(REAL_ATTEMPTS)
+            && !live.cancel.is_requested()
+        {
+            let jobs = (live.jobs as u64).min(runs - done.passed);
+            let dirs: Vec<PathBuf> =
+                (begun..begun + jobs).map(|nth| dir.join(format!("{}-{nth}", self.id))).collect();
+            begun += jobs;
+            dirs.iter().try_for_each(|dir| remove(dir))?;
+            let results: Vec<_> = thread::scope(|scope| {
+                let threads: Vec<_> = dirs
+                    .iter()
+                    .map(|dir| scope.spawn(|| live.run(&self.workload, seed, dir)))
+                    .collect();
+                threads
+                    .into_iter()
+                    .map(|it| it.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                    .collect()
+            });
+            let mut failure = None;
+            for (result, dir) in results.into_iter().zip(dirs) {
+                match result? {
+                    Some(run) if self.fails(&run.row) && failure.is_none() => {
+                        let (workload, evidence) = (self.workload.clone(), run.evidence);
+                        let observed =
+                            self.observed(&run.row, Failure { workload, seed, evidence });
+                        failure = Some(Observed { run: Some(dir), ..observed });
+                    }
+                    run => {
+                        if let Some(run) = run.filter(|run| !self.fails(&run.row)) {
+                            done.add(&run.row, &self.workload);
+                        }
+                        remove(&dir)?;
+                    }
+                }
+            }
+            if let Some(failure) = failure {
+                return Ok(done.failing(failure));
+            }
+            watch(done.passed);
+        }
+        Ok(done)
+    }
+}
+
+impl Regressions {
+    /// The results in the store of a campaign; none if it had no regression tests.
+    pub(crate) fn read(store: &Path) -> Result<Self> {
+        let path = store.join(FILE);
+        if path.exists() { FORMAT.read(&path) } else { Ok(Self::default()) }
+    }
+
+    pub(crate) fn save(&self, store: &Path) -> Result<()> {
+        write_json(&store.join(FILE), &Self { version: FORMAT.version, ..self.clone() })
+    }
+
+    /// Only the tests that failed.
+    pub(crate) fn failed(mut self) -> Self {
+        self.tests.retain(Regression::has_failed);
+        self
+    }
+
+    /// Adds the results of another shard. A failure counts, and so does a run that may hide one. A test that one shard
+    /// had no time for is settled by the pass of another.
+    pub(crate) fn join(&mut self, other: Self) {
+        let weight = |test: &Regression| match test.assessment.conclusion() {
+            Conclusion::Inconclusive(_) => 0,
+            Conclusion::Pass(_) => 1,
+            Conclusion::Undecided(_) => 2,
+            Conclusion::Violation => 3,
+        };
+        for test in other.tests {
+            match self.tests.iter_mut().find(|own| own.id == test.id) {
+                Some(own) if weight(&test) > weight(own) => *own = test,
+                Some(_) => {}
+                None => self.tests.push(test),
+            }
+        }
+        for failure in other.failures {
+            if !self.failures.iter().any(|own| own.signature == failure.signature) {
+                self.failures.push(failure);
+            }
+        }
+    }
+
+    /// Runs a test until it fails, or has passed `runs` times. With fewer than `needed`, it is inconclusive. Real nodes
+    /// need `live`, with a directory for their runs. `watch` gets the number of runs so far.
+    pub(crate) fn run(
+        &mut self,
+        test: &RegressionTest,
+        (runs, needed): (u64, u64),
+        live: Option<(&LiveCampaign, &Path)>,
+        cancel: Cancel,
+        watch: &mut dyn FnMut(u64),
+    ) -> Result<&mut Regression> {
+        let begun = std::time::Instant::now();
+        let all = match live {
+            Some(live) => {
+                test.repeat(runs, live, watch).with_context(|| test.path.display().to_string())?
+            }
+            None if test.workload.is_real() => bail!("{} needs real nodes", test.path.display()),
+            None => test.simulate(runs, cancel, watch),
+        };
+        let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
+        let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
+        let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
+        let chance = test.rate().filter(|_| failure.is_none()).map(|rate| chance(rate, done));
+        let headline = match &mut failure {
+            Some(Observed { signature, failures, .. }) => {
+                failures.clear();
+                let text = match own {
+                    Some(own) if own.explains(signature) => {
+                        *signature = own.clone();
+                        format!("{} in run {done}", own.anomaly)
+                    }
+                    Some(_) => format!("another finding in run {done}: {}", signature.id()),
+                    None => format!("{} in run {done}", signature.anomaly),
+                };
+                Headline::violated(text, false)
+            }
+            None => match assessment.conclusion() {
+                Conclusion::Pass(pass) => Headline::passed(
+                    pass,
+                    format!("passed {done} run{}", if done == 1 { "" } else { "s" }),
+                ),
+                Conclusion::Violation => Headline::violated("a run was not as expected", false),
+                Conclusion::Undecided(why) => Headline::inconclusive(why),
+                Conclusion::Inconclusive(gap) => Headline::inconclusive(gap),
+            },
+        };
+        let saved = failure.as_ref().and_then(|failure| failure.saved.as_ref());
+        let counterexample =
+            saved.map(|saved| saved.finding.counterexample.clone()).unwrap_or_default();
+        let run = failure.as_ref().and_then(|failure| failure.run.clone());
+        self.failures.extend(failure);
+        let (id, seconds) = (test.id.clone(), begun.elapsed().as_secs_f64());
+        self.tests.push(Regression {
+            id,
+            assessment,
+            headline,
+            runs: done,
+            chance,
+            seconds,
+            is_required: true,
+            counterexample,
+            run,
+        });
+        Ok(self.tests.last_mut().expect("it was just added"))
+    }
+
+    /// The headline of these tests alone.
+    pub(crate) fn headline(&self) -> Headline {
+        let each = self.tests.iter().map(|test| (test.assessment.conclusion(), 1));
+        let all = self.tests.len();
+        let tests = if all == 1 { "regression test" } else { "regression tests" };
+        let some = |what: &str, is_one: fn(&Regression) -> bool| {
+            let ids: Vec<&str> = self
+                .tests
+                .iter()
+                .filter(|test| is_one(test))
+                .map(|test| test.id.as_str())
+                .collect();
+            format!("{} of {all} {tests} {what}: {}", ids.len(), listed(&ids))
+        };
+        match Assessment::of_tests(each, Tolerance::None).conclusion() {
+            Conclusion::Pass(pass) => Headline::passed(pass, format!("{all} {tests} passed")),
+            Conclusion::Violation => {
+                Headline::violated(some("failed", Regression::has_failed), false)
+            }
+            _ if all == 0 => Headline::inconclusive("nothing was run"),
+            Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
+                Headline::inconclusive(some("had too few runs or no result", |test| {
+                    test.why_inconclusive().is_some()
+                }))
+            }
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! Reads saved findings and other workload files as regression tests.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Error, Result, ensure};
+use quorate_checker::Anomaly;
+use quorate_checker::Assessment;
+use toml::Table;
+
+use super::{Regression, RegressionTest, Regressions};
+use crate::campaigns::nightly::saved::{CLUSTER, Saved, table, without_bug};
+use crate::campaigns::nightly::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
+use crate::campaigns::torture::UNAVAILABLE;
+use crate::campaigns::torture::live::NODE_FAILURE;
+use crate::runs::judge::Headline;
+use crate::support::rng::Seed;
+use crate::support::text::warn_once;
+use crate::workloads::{Expectation, File, Workload, slug};
+
+/// What a user can do about a damaged test, besides restoring it.
+const WAY_OUT: &str = "delete it to stop testing it";
+
+/// The regression tests in some files.
+#[derive(Debug, Default)]
+pub(crate) struct Tests {
+    pub(crate) ready: Vec<RegressionTest>,
+    pub(crate) unreadable: Vec<Unreadable>,
+}
+
+/// A regression test that cannot run, and therefore is inconclusive.
+#[derive(Debug, Clone)]
+pub(crate) struct Unreadable {
+    pub(crate) id: String,
+    /// The file, what is wrong with it, and the way out.
+    why: String,
+}
+
+impl Unreadable {
+    /// Also warns of it, since a night reports its tests only at its end.
+    pub(in crate::campaigns::nightly) fn new(id: String, why: &Error) -> Self {
+        let why = format!("{why:#}").split_whitespace().collect::<Vec<_>>().join(" ");
+        warn_once(&why);
+        Self { id, why }
+    }
+}
+
+impl Regressions {
+    /// Adds a test that could not run. It may be the only one that shows a bug, so no campaign passes without it.
+    pub(crate) fn add_unreadable(&mut self, test: &Unreadable) {
+        let mut assessment = Assessment::default();
+        assessment.add_undecided(test.why.clone());
+        self.tests.push(Regression {
+            id: test.id.clone(),
+            assessment,
+            headline: Headline::inconclusive(&test.why),
+            runs: 0,
+            chance: None,
+            seconds: 0.0,
+            is_required: true,
+            counterexample: String::new(),
+            run: None,
+        });
+    }
+}
+
+fn stem(path: &Path) -> String {
+    path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Whether Quorate has saved a file as a finding, to judge by its place, or by its name and its first field. Findings
+/// of earlier releases have no other sign once they have lost their table `finding`.
+fn was_finding(path: &Path, text: &str) -> bool {
+    let folder = path.parent().filter(|folder| folder.ends_with(FINDINGS));
+    let is_failure = |name: &str| {
+        Anomaly::try_from(name.to_owned()).is_ok() || [UNAVAILABLE, NODE_FAILURE].contains(&name)
+    };
+    let has_identifier = stem(path).split('.').nth(1).is_some_and(is_failure);
+    has_identifier
+        && (text.starts_with("seed = ") || folder.and_then(Path::parent).is_some_and(has_nights))
+}
+
+/// Today's workload for a finding that failed with this expectation. `promise` may allow a loss, so a finding under
+/// `durable` could never fail with it.
+fn asking_for(current: &Workload, expect: &str) -> Workload {
+    let mut current = current.clone();
+    if expect == Expectation::DURABLE.name() && current.expect == Expectation::Promise {
+        (current.expect, current.clients.final_reads) = (Expectation::DURABLE, true);
+    }
+    current
+}
+
+impl RegressionTest {
+    /// Reads a file, or the files in a folder. A finding of one of these `workloads` gets that one's cluster. One bad
+    /// file in a folder does not keep the others from running.
+    pub(crate) fn read_all(path: &Path, workloads: &[Workload]) -> Result<Tests> {
+        if path.is_dir() {
+            return Self::read_each(&toml_files(path)?, workloads);
+        }
+        Ok(Tests { ready: vec![Self::read(path, workloads)?], unreadable: Vec::new() })
+    }
+
+    /// Reads only the findings of these workloads in the folder of an archive.
+    pub(crate) fn read_of(dir: &Path, workloads: &[Workload]) -> Result<Tests> {
+        let is_of = |path: &PathBuf| match Saved::read(path) {
+            Ok(saved) => workloads.iter().any(|it| it.name == saved.finding.signature.workload),
+            // An identifier starts with its workload.
+            Err(_) => workloads.iter().any(|it| stem(path).starts_with(&(slug(&it.name) + "."))),
+        };
+        let own: Vec<PathBuf> = toml_files(dir)?.into_iter().filter(is_of).collect();
+        let mut tests = Self::read_each(&own, workloads)?;
+        tests.ready.retain(|test| test.against.is_some());
+        Ok(tests)
+    }
+
+    fn read_each(paths: &[PathBuf], workloads: &[Workload]) -> Result<Tests> {
+        let mut tests = Tests::default();
+        for path in paths {
+            match or_damage(Self::read(path, workloads))? {
+                Ok(test) => tests.ready.push(test),
+                Err(damage) => {
+                    tests
+                        .unreadable
+                        .push(Unreadable::new(stem(path), &with_way_out(&damage, WAY_OUT)));
+                }
+            }
+        }
+        Ok(tests)
+    }
+
+    fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {
+        let shown = path.display();
+        let text =
+            crate::support::text::read(path).with_context(|| format!("cannot read {shown}"))?;
+        // What is left of a finding describes another cluster, usually one without the bug.
+        let is_blank = |line: &str| line.trim().is_empty() || line.trim().starts_with('#');
+        ensure!(
+            !text.lines().all(is_blank),
+            "{shown} has no settings; expected a finding or a workload"
+        );
+        let saved = Saved::parse(&text);
+        let file = File::parse(path, &text);
+        let (seed, saved) = match or_damage(saved.with_context(|| shown.to_string()))? {
+            // The errors of a workload file name the line and the field.
+            Err(damage) => return Err(file.err().map_or(damage, Error::from)),
+            Ok(saved) => (file?.seed(), saved),
+        };
+        ensure!(
+            saved.is_some() || !was_finding(path, &text),
+            "{shown} is cut short; expected a table `finding`, or another name for a workload of your own"
+        );
+        let record = saved.as_ref().map(|saved| &saved.finding);
+        let current =
+            record.and_then(|it| workloads.iter().find(|one| one.name == it.signature.workload));
+        let current =
+            current.zip(record).map(|(current, record)| asking_for(current, &record.expect));
+        let current = current.as_ref();
+        let mut exact: Table = text.parse()?;
+        // That a simulated cluster passes says nothing about a program of the same name.
+        let current = current.filter(|current| {
+            let own = table(current);
+            ["system", "maelstrom", "http"]
+                .iter()
+                .all(|kind| own.contains_key(*kind) == exact.contains_key(*kind))
+        });
+        exact.retain(|name, _| name != "finding" && name != "seed");
+        if let Some(toml::Value::String(script)) = exact.get_mut("script") {
+            script.push_str("\nlenient");
+        }
+        let mut further = exact.clone();
+        further.remove("script");
+        if let Some(record) = record {
+            if !record.search.is_empty() {
+                further.retain(|name, _| CLUSTER.contains(&name));
+                further.extend(record.search.clone());
+            }
+            for tables in [&mut exact, &mut further] {
+                tables.insert("name".to_owned(), record.signature.workload.clone().into());
+                tables.insert("expect".to_owned(), record.expect.clone().into());
+            }
+        }
+        let resolve = |tables: &Table| -> Result<Workload> {
+            Ok(File::parse(path, &tables.to_string())?.resolve_to_run()?)
+        };
+        let mut lacks_saved_run = false;
+        let (exact, workload) = match current {
+            None => (Some(resolve(&exact)?), resolve(&further)?),
+            // What a cluster that already runs may be subjected to is the user's decision of today.
+            Some(current) if current.existing.is_some() => (None, current.clone()),
+            Some(current) => {
+                exact.retain(|name, _| !CLUSTER.contains(&name));
+                exact.extend(
+                    table(current).into_iter().filter(|(name, _)| CLUSTER.contains(&name.as_str())),
+                );
+                // A script starts no processes, and a file may not have both.
+                if exact.contains_key("script")
+                    && let Some(toml::Value::Table(cluster)) = exact.get_mut("cluster")
+                {
+                    cluster.remove("start_timeout");
+                }
+                let Workload { expect, system, .. } = *current;
+                let like = current.like.clone();
+                let exact = resolve(&exact).inspect_err(|error| {
+                    warn_once(&format!(
+                        "the saved run of {shown} does not fit the cluster of {} any more, so the test only has \
+                         new runs: {error:#}",
+                        current.name
+                    ));
+                });
+                lacks_saved_run = exact.is_err();
+                let exact = exact.ok().map(|it| Workload { expect, system, like, ..it });
+                let real = exact.clone().filter(Workload::is_real);
+                (exact, real.unwrap_or_else(|| current.clone()))
+            }
+        };
+        let expecting =
+            |workload: Workload| Workload { expect: without_bug(&workload), ..workload };
+        let exact = exact.and_then(|exact| {
+            let seed = seed.or(exact.script.as_ref().map(|_| Seed(0)))?;
+            Some((expecting(exact), seed))
+        });
+        Ok(Self {
+            id: saved.as_ref().map_or_else(|| stem(path), Saved::id),
+            path: path.to_owned(),
+            against: current.map(|current| current.name.clone()),
+            shows: Some(workload.expect).filter(|expect| expect.is_found() && saved.is_none()),
+            saved,
+            exact,
+            lacks_saved_run,
+            workload: expecting(workload),
+        })
+    }
+}

@@ -1,0 +1,112 @@
+//! Replays moves, skipping those that are no longer possible.
+
+use std::sync::Arc;
+
+use quorate_checker::{Anomaly, Cancel, History};
+
+use super::moves::{Id, Move, Named, NamedStep};
+use crate::campaigns::shorten::is_among;
+use crate::model::client::classify;
+use crate::model::protocol::Configuration;
+use crate::runs::judge::anomalies_of_steps;
+use crate::runs::record::Recorder;
+use crate::support::time::Nanos;
+use crate::workloads::Workload;
+use crate::worlds::scheduler::{Fate, Scheduler, Step};
+use crate::worlds::trace::Recording;
+
+/// The cluster and the clients of the run being shrunk.
+#[derive(Debug, Clone)]
+pub(super) struct Setting {
+    pub(super) workload: Arc<Workload>,
+    /// That of the workload.
+    pub(super) config: Arc<Configuration>,
+    pub(super) timeout: Nanos,
+    pub(super) client_count: u32,
+    /// Cancels the checks of replayed histories.
+    pub(super) cancel: Cancel,
+}
+
+/// The result of a replay.
+pub(super) struct Replayed {
+    /// The moves that were possible.
+    pub(super) moves: Vec<Move>,
+    /// The same as steps, with their times.
+    pub(super) steps: Vec<(Nanos, Step)>,
+    /// The resulting history.
+    pub(super) history: History,
+    /// The cluster afterwards.
+    scheduler: Scheduler,
+}
+
+impl Setting {
+    /// The moves of a recorded run up to a time.
+    pub(super) fn moves(&self, recording: &Recording, until: Nanos) -> Vec<Move> {
+        let mut named = self.named();
+        let mut moves = Vec::new();
+        let moments = recording.moments.iter().take_while(|moment| moment.at <= until);
+        for (id, moment) in (0 as Id..).zip(moments) {
+            named.scheduler.pass(moment.at - named.scheduler.now());
+            let step = named.named_step(&moment.step);
+            if named.take(id, &moment.step).is_ok() {
+                moves.push(Move { id, at: moment.at, step });
+            }
+        }
+        moves
+    }
+
+    /// Executes the moves that are possible.
+    pub(super) fn replay(&self, moves: &[Move]) -> Replayed {
+        let mut named = self.named();
+        let mut recorder = Recorder::new(None);
+        let (mut taken, mut steps) = (Vec::new(), Vec::new());
+        for way in moves {
+            let Some(step) = named.step(&way.step) else { continue };
+            named.scheduler.pass(way.at.saturating_sub(named.scheduler.now()));
+            let at = named.scheduler.now();
+            let Ok(completions) = named.take(way.id, &step) else { continue };
+            if let Step::Begin { process, operation, .. } | Step::Ask { process, operation, .. } =
+                &step
+            {
+                let _ = recorder.invoke(at, *process, operation);
+            }
+            for (completion, operation) in completions {
+                let classified = classify(&operation, &completion.response);
+                let _ = recorder.complete(at, completion.process, &operation, &classified);
+            }
+            steps.push((at, step));
+            taken.push(way.clone());
+        }
+        Replayed { moves: taken, steps, history: recorder.finish().0, scheduler: named.scheduler }
+    }
+
+    /// The moves that were possible, if they still show the anomaly.
+    pub(super) fn shown_by(&self, moves: &[Move], anomaly: Anomaly) -> Option<Vec<Move>> {
+        let Replayed { moves, history, scheduler, .. } = self.replay(moves);
+        let found = anomalies_of_steps(&self.workload, (&history, scheduler), self.cancel);
+        is_among(anomaly, &found).then_some(moves)
+    }
+
+    fn named(&self) -> Named {
+        Named::new(Scheduler::with_timeout(&self.config, self.timeout), self.client_count)
+    }
+}
+
+impl Move {
+    /// Whether it is a crash, restart or clock change, or loses or duplicates a message.
+    pub(super) fn is_fault(&self) -> bool {
+        match &self.step {
+            NamedStep::Plain(step) => !matches!(step, Step::Sync { .. }),
+            NamedStep::Carry { fate, .. } => *fate != Fate::Deliver,
+            NamedStep::Ask { .. }
+            | NamedStep::Arrive { .. }
+            | NamedStep::End { .. }
+            | NamedStep::Timer { .. } => false,
+        }
+    }
+
+    /// Whether it invokes an operation.
+    pub(super) fn is_operation(&self) -> bool {
+        matches!(self.step, NamedStep::Ask { .. })
+    }
+}

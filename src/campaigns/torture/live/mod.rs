@@ -1,0 +1,376 @@
+//! Campaigns of real systems and external programs. Each run starts a new cluster, and takes real time.
+//!
+//! A seed does not determine such a run, so the store keeps more than its row: `runs/SEED/` has the variant of the
+//! workload and its near misses and, unless all was well, the history and the logs of the nodes.
+
+mod near;
+mod shrink;
+mod variant;
+
+use std::fs;
+use std::io::{BufWriter, Write as _};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::channel;
+use std::thread;
+
+use anyhow::{Context, Result};
+use quorate_checker::{Assessment, Budget, Cancel, Verdict};
+use rand::seq::IndexedRandom as _;
+use rustc_hash::FxHashSet;
+
+pub use near::NearMisses;
+
+use super::trial::{evidence, note_expected, overlaps};
+use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
+use crate::runs::judge::summarize_with_grounds;
+use crate::runs::record::{Recorder, save_gaps_beside};
+use crate::runs::run::{RunError, run_in, start_world};
+use crate::support::rng::Seed;
+use crate::workloads::{File, Workload};
+use crate::worlds::live::{LiveError, RunPaths};
+use crate::worlds::{WorldError, WorldKind};
+
+/// Finding: a node exited by itself, or violated the protocol of its interface.
+pub const NODE_FAILURE: &str = "node-failure";
+/// One in this many runs of a workload varies an earlier run with a nearest miss.
+const STEER_EVERY: u64 = 5;
+
+const WORKLOAD: &str = "workload.toml";
+const HISTORY: &str = "history.jsonl";
+const NEAR_MISSES: &str = "near-misses.json";
+
+/// How to carry out real runs.
+#[derive(Debug, Clone)]
+pub struct LiveCampaign {
+    /// This program, which supervises the nodes.
+    pub program: PathBuf,
+    /// Number of parallel runs; see [`can_run_in_parallel`].
+    pub jobs: usize,
+    /// Whether near misses steer later runs. If not, runs are independent of each other.
+    pub is_steered: bool,
+    /// Drops the runs in progress.
+    pub cancel: Cancel,
+}
+
+/// A finished run.
+pub(in crate::campaigns) struct Finished {
+    pub(in crate::campaigns) row: AssessedRow,
+    covered: FxHashSet<u64>,
+    /// The counterexample, or what a node did wrong; empty if there is neither.
+    pub(in crate::campaigns) evidence: String,
+}
+
+/// Whether a process can run several clusters of a workload at once: those with addresses would share them.
+pub fn can_run_in_parallel(workload: &Workload) -> bool {
+    variant::has_messages(workload)
+}
+
+impl LiveCampaign {
+    /// Runs the trials of a plan that are not among `rows` yet, adds them there and to the store, and calls `watch`
+    /// after each.
+    ///
+    /// # Errors
+    /// If a cluster cannot be started, or the store cannot be written.
+    ///
+    /// # Panics
+    /// If a run panics.
+    pub fn torture(
+        &self,
+        plan: &Plan,
+        store: &mut CampaignStore,
+        rows: &mut Vec<Row>,
+        watch: &mut dyn FnMut(&Tally),
+    ) -> Result<Tally> {
+        self.continue_from(Tally::of(&plan.workloads, rows), plan, store, rows, watch)
+    }
+
+    /// Like [`Self::torture`], with the tally of these rows.
+    pub(crate) fn continue_from(
+        &self,
+        mut tally: Tally,
+        plan: &Plan,
+        store: &mut CampaignStore,
+        rows: &mut Vec<Row>,
+        watch: &mut dyn FnMut(&Tally),
+    ) -> Result<Tally> {
+        let done = tally.numbers().clone();
+        let mut left = plan.trials().filter(|trial| !done.contains(trial));
+        let (sender, results) = channel();
+        thread::scope(|scope| {
+            let mut running = 0;
+            loop {
+                while running < self.jobs
+                    && !self.cancel.is_requested()
+                    && let Some(trial) = left.next()
+                {
+                    let (workload, seed) = plan.trial(trial);
+                    let drawn = self.draw(plan, trial, store, rows)?;
+                    let (sender, dir) = (sender.clone(), run_dir(store, seed));
+                    let has_started = rows.iter().any(|row| row.workload == workload);
+                    scope.spawn(move || {
+                        let run =
+                            std::panic::AssertUnwindSafe(|| match self.run(&drawn, seed, &dir) {
+                                // One slow start must not end a night of runs.
+                                Err(error) if has_started && error.is::<LiveError>() => {
+                                    self.run(&drawn, seed, &dir)
+                                }
+                                run => run,
+                            });
+                        let _ = sender.send((trial, workload, std::panic::catch_unwind(run)));
+                    });
+                    running += 1;
+                }
+                if running == 0 {
+                    tally.sort();
+                    return Ok(tally);
+                }
+                let (trial, workload, result) = results.recv()?;
+                running -= 1;
+                let result = result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+                let Some(Finished { mut row, covered, evidence }) = result? else { continue };
+                row.row = Row { trial, workload, new: tally.new_in(trial, &covered), ..row.row };
+                keep(store, &plan.workloads[workload], &row, &evidence)?;
+                tally.add(&row, &plan.workloads);
+                rows.push(row.row);
+                watch(&tally);
+            }
+        })
+    }
+
+    /// The variant for a trial: a new one, or one like that of a nearest miss so far.
+    fn draw(
+        &self,
+        plan: &Plan,
+        trial: u64,
+        store: &CampaignStore,
+        rows: &[Row],
+    ) -> Result<Workload> {
+        let (place, seed) = plan.trial(trial);
+        if plan.workloads[place].existing.is_some() {
+            // The load and the faults of a cluster that already runs are the user's decision.
+            return Ok(plan.workloads[place].clone());
+        }
+        let turn = trial / plan.workloads.len() as u64;
+        let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
+        if is_steered(turn) {
+            // Variants of variants would drift away from the workload.
+            let is_drawn = |row: &&Row| !is_steered(row.trial / plan.workloads.len() as u64);
+            let own = rows.iter().filter(|row| row.workload == place).filter(is_drawn);
+            let misses: Vec<_> = near_misses(store, own).collect();
+            if let Some(parent) = nearest_runs(&misses).choose(&mut seed.fork("steering")) {
+                return Ok(variant::mutate(read_variant(store, *parent)?, seed));
+            }
+        }
+        Ok(variant::draw(&plan.workloads[place], turn, seed))
+    }
+
+    /// Runs a workload in `dir`, and judges it; `None` if it was cancelled.
+    pub(in crate::campaigns) fn run(
+        &self,
+        workload: &Workload,
+        seed: Seed,
+        dir: &Path,
+    ) -> Result<Option<Finished>> {
+        let in_dir = || format!("the run in {} failed", dir.display());
+        let cancel = self.cancel;
+        fs::create_dir_all(dir).with_context(in_dir)?;
+        fs::write(dir.join(WORKLOAD), workload.to_toml()).with_context(in_dir)?;
+        let mut file = BufWriter::new(fs::File::create(dir.join(HISTORY)).with_context(in_dir)?);
+        // A run goes on after a violation, or a bug that shows early would hide all others.
+        let mut recorder = Recorder::new(Some(&mut file));
+        if crate::workloads::earlier::stops_at_violation(workload) {
+            recorder = recorder.checking();
+        }
+        let paths = RunPaths { cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };
+        let mut world = match start_world(&paths, WorldKind::Processes, workload, seed) {
+            Err(LiveError::Interrupted) => return Ok(None),
+            world => near::Measured::new(world.with_context(in_dir)?, workload.config.n),
+        };
+        let run = run_in(&mut world, recorder, workload, seed, &mut |_| !cancel.is_requested());
+        let misses = serde_json::to_string(&world.finish())?;
+        file.flush()
+            .and_then(|()| fs::write(dir.join(NEAR_MISSES), misses))
+            .with_context(in_dir)?;
+        let run = match run {
+            // In a cluster that already runs, this error is about the commands of the user.
+            Err(RunError::World(WorldError::Live(error @ LiveError::Node { .. })))
+                if workload.existing.is_none() =>
+            {
+                fs::write(dir.join("error.txt"), format!("{error}\n")).with_context(in_dir)?;
+                return Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }));
+            }
+            run => run.with_context(in_dir)?,
+        };
+        let (covered, ops) = (overlaps(&run), run.op_count() as u64);
+        // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
+        let was_stopped = run.stopped_at.is_some();
+        let (summary, grounds, explanations) =
+            summarize_with_grounds(workload, run, Budget::GENEROUS);
+        save_gaps_beside(&dir.join(HISTORY), &grounds.gaps_of_history).with_context(in_dir)?;
+        let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
+        note_expected(&mut row.row, workload, &summary);
+        let evidence = evidence(&summary, &explanations);
+        let is_violated = summary.verdict == Verdict::Invalid && row.is_failure();
+        Ok((is_violated || !was_stopped && !cancel.is_requested()).then_some(Finished {
+            row,
+            covered,
+            evidence,
+        }))
+    }
+
+    /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
+    /// workload that had the same finding. Does nothing if that was done before.
+    ///
+    /// # Errors
+    /// As for [`torture`](Self::torture).
+    pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
+        let name = saved_as(&group.workload, group.seed, "-shrunk");
+        if runs == 0 || store.file(&name).exists() {
+            return Ok(());
+        }
+        let (workload, dir) = (read_variant(store, group.seed)?, store.file("runs/shrinking"));
+        if workload.existing.is_some() {
+            // That would be more runs in the user's cluster than were asked for.
+            return Ok(());
+        }
+        let shrunk = shrink::shrink(&workload, runs, &mut |smaller| {
+            if self.cancel.is_requested() {
+                return Ok(false);
+            }
+            // The finding must be reported even if it cannot be shrunk.
+            let run = self.run(smaller, group.seed, &dir).unwrap_or(None);
+            fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
+            Ok(run
+                .is_some_and(|run| run.row.is_failure() && run.row.found.contains(&group.finding)))
+        })?;
+        if !self.cancel.is_requested() {
+            store.save(&name, &shrunk.unwrap_or(workload).to_toml_with_seed(group.seed))?;
+        }
+        Ok(())
+    }
+}
+
+fn node_failure(seed: Seed) -> Finished {
+    let row = Row {
+        trial: 0,
+        seed,
+        workload: 0,
+        ops: 0,
+        branches: 0,
+        judgement: None,
+        found: vec![NODE_FAILURE.to_owned()],
+        expected: Some(false),
+        inconclusive: None,
+        new: Vec::new(),
+    };
+    let mut failed = Assessment::default();
+    failed.add_keys(0, 1);
+    Finished {
+        row: AssessedRow::new(row, failed),
+        covered: FxHashSet::default(),
+        evidence: String::new(),
+    }
+}
+
+/// Stores the result of a run. The row comes last, so that a run with a row has all its files.
+fn keep(
+    store: &mut CampaignStore,
+    workload: &Workload,
+    row: &AssessedRow,
+    evidence: &str,
+) -> Result<()> {
+    if row.is_failure() || !row.found.is_empty() {
+        let (variant, name) =
+            (read_variant(store, row.seed)?, saved_as(&workload.name, row.seed, ""));
+        store.save(&name, &variant.to_toml_with_seed(row.seed))?;
+        store.save(&(name.trim_end_matches("toml").to_owned() + "txt"), evidence)?;
+    } else if row.inconclusive.is_none() {
+        // A night of these would fill the disk.
+        let dir = run_dir(store, row.seed);
+        let _ = (fs::remove_file(dir.join(HISTORY)), fs::remove_dir_all(dir.join("log")));
+    }
+    store.append(row)
+}
+
+fn run_dir(store: &CampaignStore, seed: Seed) -> PathBuf {
+    store.file(&format!("runs/{seed}"))
+}
+
+/// The name of the file with the workload of a run that had a finding. Its evidence is beside it, as `.txt`.
+pub(in crate::campaigns) fn saved_as(workload: &str, seed: Seed, suffix: &str) -> String {
+    format!("{}-{seed}{suffix}.toml", crate::campaigns::earlier::prefix_of_run(workload))
+}
+
+fn read_variant(store: &CampaignStore, seed: Seed) -> Result<Workload> {
+    let path = run_dir(store, seed).join(WORKLOAD);
+    let text =
+        fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(File::parse(&path, &text)?.resolve_to_run()?)
+}
+
+/// The arguments with which `quorate run` repeats the first run of a group, shrunk if it was.
+pub fn reproduction(store: &CampaignStore, group: &Group) -> String {
+    let [shrunk, whole] =
+        ["-shrunk", ""].map(|suffix| store.file(&saved_as(&group.workload, group.seed, suffix)));
+    format!("{} --seed {}", if shrunk.exists() { shrunk } else { whole }.display(), group.seed)
+}
+
+/// The near misses of the runs without findings, unless their directories were removed.
+fn near_misses<'r>(
+    store: &CampaignStore,
+    rows: impl Iterator<Item = &'r Row>,
+) -> impl Iterator<Item = (Seed, NearMisses)> {
+    rows.filter(|row| row.found.is_empty()).filter_map(|row| {
+        let text = fs::read(run_dir(store, row.seed).join(NEAR_MISSES)).ok()?;
+        Some((row.seed, serde_json::from_slice(&text).ok()?))
+    })
+}
+
+/// For each kind of near miss that occurred, the run with the nearest.
+fn nearest_runs(misses: &[(Seed, NearMisses)]) -> Vec<Seed> {
+    let nearest = |kind: usize| {
+        let scores = misses.iter().map(|(seed, misses)| (misses.scores()[kind], *seed));
+        scores.filter(|(score, _)| *score > 0).max_by_key(|(score, _)| *score)
+    };
+    (0..NearMisses::default().scores().len()).filter_map(nearest).map(|(_, seed)| seed).collect()
+}
+
+/// The nearest misses of all runs without findings.
+pub fn nearest_misses(store: &CampaignStore, rows: &[Row]) -> NearMisses {
+    near_misses(store, rows.iter()).fold(NearMisses::default(), |all, (_, one)| all.nearer(one))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{CampaignManifest, Shard};
+    use super::*;
+
+    pub(super) const RAFT: &str = include_str!("../../../../workloads/maelstrom/raft.toml");
+
+    pub(super) fn parsed(text: &str) -> Workload {
+        File::parse(Path::new("w.toml"), text).unwrap().resolve_to_run().unwrap()
+    }
+
+    #[test]
+    fn the_nearest_miss_is_varied() {
+        let (workloads, dir) = (vec![parsed(RAFT)], tempfile::tempdir().unwrap());
+        let plan = Plan { workloads, first: Seed(0), trials: None, shard: Shard::WHOLE, ops: 0 };
+        let (store, mut rows) =
+            CampaignStore::open(dir.path(), &CampaignManifest::of(&plan), &plan.workloads).unwrap();
+        for (trial, margin) in [(0, 900), (1, 700), (2, 800)] {
+            let (mut variant, dir) = (parsed(RAFT), run_dir(&store, Seed(trial)));
+            variant.about = margin.to_string();
+            let misses = NearMisses { stale_margin_ns: Some(margin), ..NearMisses::default() };
+            fs::create_dir_all(&dir).unwrap();
+            fs::write(dir.join(WORKLOAD), variant.to_toml()).unwrap();
+            fs::write(dir.join(NEAR_MISSES), serde_json::to_string(&misses).unwrap()).unwrap();
+            rows.push(Row { trial, found: Vec::new(), ..node_failure(Seed(trial)).row.row });
+        }
+        let is_varied = |trial, is_steered| {
+            let (program, cancel) = (PathBuf::new(), Cancel::NEVER);
+            let campaign = LiveCampaign { program, jobs: 1, is_steered, cancel };
+            campaign.draw(&plan, trial, &store, &rows).unwrap().about == "700"
+        };
+        assert!(is_varied(4, true) && !is_varied(3, true) && !is_varied(4, false));
+    }
+}

@@ -1,0 +1,192 @@
+//! What a real cluster consists of besides the modes of its clients: what the user has chosen, and what its nodes report.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use crate::model::topology::{Node, Placement};
+
+/// The setup of a real system.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Setup {
+    /// The program of the server, or a folder with the programs, instead of the installed ones.
+    pub program: Option<PathBuf>,
+    /// The release to run instead of the usual one, such as `etcd@3.7`.
+    pub release: Option<String>,
+    /// The number of replicas of the test data by region, where an empty name stands for all; empty for the default.
+    pub replicas: Vec<(String, u16)>,
+    /// The user's settings, by their names in the system.
+    pub settings: BTreeMap<String, String>,
+    /// The nodes of the run, in order; empty if neither regions nor roles are known.
+    pub nodes: Vec<Node>,
+    /// Whether the latencies of the workload's links are added to the real ones.
+    pub delays_links: bool,
+    /// Whether clients are timed, so that they must send nothing but their operations.
+    pub(crate) is_timed: bool,
+    /// The size of a value in bytes; 0 for a bare number.
+    pub(crate) value_size: usize,
+    /// Whether no test data will be created, so that discovery must not even try the right to do so.
+    pub is_read_only: bool,
+    /// What a cluster that already runs has reported.
+    pub discovered: Option<Discovered>,
+    /// The version of the programs, once they have been started.
+    pub version: OnceLock<String>,
+    /// How the test data is replicated, as the cluster reports once that exists.
+    pub replication: OnceLock<String>,
+}
+
+/// What one node reports about itself and its cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct View {
+    /// The name of the product, such as `Valkey`.
+    pub product: String,
+    /// Its version; empty if the node does not tell.
+    pub version: String,
+    /// The name of the system to test it as, if that is a variant of the one in the URL.
+    pub variant: Option<&'static str>,
+    /// The name of the database whose rule applies, as `quorate explain` takes it; `None` if there is none.
+    pub rule: Option<&'static str>,
+    /// What all nodes of this cluster report, and none of another; empty if there is no such thing.
+    pub cluster: String,
+    /// The [identifier](Peer::id) of the node itself.
+    pub own: String,
+    /// The members that it knows, including itself.
+    pub members: Vec<Peer>,
+    /// Whether it hides members from this user.
+    pub is_partial: bool,
+    /// The mode of reads that the cluster is configured with, if any.
+    pub read: Option<&'static str>,
+    /// The same for writes.
+    pub write: Option<&'static str>,
+    /// The settings that bear on the guarantee, by their names in the system.
+    pub settings: BTreeMap<String, String>,
+    /// The user's data, with the settings as `quorate explain` takes them.
+    pub datasets: Vec<Stored>,
+    /// What could not be found out, and what would help, as sentences.
+    pub notes: Vec<String>,
+    /// Why this user cannot create test data on the node, and what would help, as a clause.
+    pub(crate) read_only_reason: Option<String>,
+}
+
+/// A member of a cluster, as a node knows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Peer {
+    /// What identifies it within the cluster, whichever address leads to it; empty if only its address is known.
+    pub id: String,
+    /// Its name, zone and roles.
+    pub node: Node,
+    /// The host at which clients reach it; empty if that is unknown.
+    pub host: String,
+    /// The port of clients; `None` for that of the node that has reported it.
+    pub port: Option<u16>,
+    /// Whether the cluster considers it up; `None` if it does not tell.
+    pub is_up: Option<bool>,
+}
+
+/// A keyspace or a topic of the user, or all data of a cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Stored {
+    /// Its name; empty if it is all data.
+    pub name: String,
+    /// The number of replicas, such as `3` or `dc1=3,dc2=3`; `None` for one on each node.
+    pub replicas: Option<String>,
+    /// Settings and their values.
+    pub settings: Vec<(String, String)>,
+    /// Where the replicas are, as indices into the [members](View::members) of the same view.
+    pub placement: Option<Placement>,
+}
+
+/// What the nodes of a cluster report together.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Discovered {
+    /// The view of the primary, or else the most complete one, followed by the members that only other nodes know.
+    pub merged: View,
+    /// The view of each node that has answered, with its name.
+    pub views: Vec<(String, View)>,
+    /// The members with data that are not part of the run, each with the reason.
+    pub left_out: Vec<(String, String)>,
+}
+
+/// Setups are equal if they were given and discovered alike, whatever their runs have shown since.
+impl PartialEq for Setup {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.program, &self.release, &self.replicas, &self.settings)
+            == (&other.program, &other.release, &other.replicas, &other.settings)
+            && (&self.nodes, &self.discovered) == (&other.nodes, &other.discovered)
+            && (self.delays_links, self.value_size) == (other.delays_links, other.value_size)
+    }
+}
+
+impl Setup {
+    /// The setup with nothing but defaults.
+    pub fn usual() -> &'static Self {
+        static USUAL: OnceLock<Setup> = OnceLock::new();
+        USUAL.get_or_init(Self::default)
+    }
+
+    /// The value of a setting of the user.
+    pub fn setting(&self, name: &str) -> Option<&str> {
+        self.settings.get(name).map(String::as_str)
+    }
+
+    /// What the cluster has reported; `None` if Quorate starts it, or has not asked yet.
+    pub fn view(&self) -> Option<&View> {
+        self.discovered.as_ref().map(|discovered| &discovered.merged)
+    }
+
+    /// The value that the cluster has reported for a setting.
+    pub fn reported(&self, name: &str) -> Option<&str> {
+        self.view()?.settings.get(name).map(String::as_str)
+    }
+}
+
+impl View {
+    /// The view of a node with this identifier.
+    pub fn new(product: &str, version: &str, own: &str) -> Self {
+        let [product, version, own] = [product, version, own].map(str::to_owned);
+        Self { product, version, own, ..Self::default() }
+    }
+
+    /// The product with its version.
+    pub fn title(&self) -> String {
+        format!("{} {}", self.product, self.version).trim().to_owned()
+    }
+}
+
+impl Peer {
+    /// A voter at a host, or at `HOST:PORT`. Without a name, it is called like the host.
+    pub fn new(id: &str, name: &str, address: &str) -> Self {
+        let (host, port) = host_and_port(address).unwrap_or((address, None));
+        let node = Node::new(if name.is_empty() { host } else { name });
+        Self { id: id.to_owned(), node, host: host.to_owned(), port, is_up: None }
+    }
+
+    /// An address at which to ask for a member, which may have several. It is no member itself, and follows them all in
+    /// a view.
+    pub(crate) fn lead(address: &str) -> Self {
+        Self { node: Node::new(""), ..Self::new("", "", address) }
+    }
+
+    /// Whether it is only a [lead](Self::lead).
+    pub(crate) fn is_lead(&self) -> bool {
+        self.id.is_empty() && self.node.name.is_empty()
+    }
+}
+
+/// Splits `HOST`, `HOST:PORT`, `[IPV6]`, `[IPV6]:PORT` or `IPV6`; `None` if the port is no number.
+pub(crate) fn host_and_port(address: &str) -> Option<(&str, Option<u16>)> {
+    if address.parse::<std::net::Ipv6Addr>().is_ok() {
+        return Some((address, None));
+    }
+    let (host, rest) = match address.strip_prefix('[') {
+        Some(rest) => rest.split_once(']')?,
+        None => address.split_at(address.find(':').unwrap_or(address.len())),
+    };
+    let port = if rest.is_empty() { None } else { Some(rest.strip_prefix(':')?.parse().ok()?) };
+    Some((host, port))
+}

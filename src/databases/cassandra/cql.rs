@@ -1,0 +1,187 @@
+//! Finds the keyspaces in statements of CQL.
+
+use std::collections::BTreeMap;
+
+use crate::databases::files::file::{File, Line, is_blank};
+
+/// The result of all statements so far.
+#[derive(Default)]
+pub(super) struct Schema<'a> {
+    pub(super) keyspaces: BTreeMap<String, Keyspace<'a>>,
+    /// Whether a table, by its keyspace and name, has `read_repair = 'NONE'`.
+    pub(super) unrepaired: BTreeMap<(String, String), bool>,
+    /// The keyspace of the last `USE`.
+    current: String,
+}
+
+pub(super) struct Keyspace<'a> {
+    /// The first line of the statement that set the replication.
+    pub(super) line: Line<'a>,
+    pub(super) replication: Vec<(String, String)>,
+    pub(super) is_durable: bool,
+}
+
+/// A name, a literal or a sign. Only what is quoted keeps its case.
+struct Token {
+    text: String,
+    is_quoted: bool,
+}
+
+impl Token {
+    fn is(&self, word: &str) -> bool {
+        !self.is_quoted && self.text == word
+    }
+}
+
+/// The text after the prompt of cqlsh, if there is one.
+fn without_prompt(text: &str) -> &str {
+    let word = text.split(char::is_whitespace).next().unwrap_or_default();
+    let is_prompt = word.contains("cqlsh") && word.ends_with('>');
+    if is_prompt { text[word.len()..].trim_start() } else { text }
+}
+
+/// Whether a statement that defines a keyspace starts here.
+pub(super) fn is_keyspace(line: &str) -> bool {
+    let mut words = without_prompt(line).split_whitespace();
+    ["create", "keyspace"]
+        .iter()
+        .all(|key| words.next().is_some_and(|w| w.eq_ignore_ascii_case(key)))
+}
+
+/// The text from the next token on.
+fn skip_comments(mut rest: &str) -> &str {
+    loop {
+        rest = rest.trim_start_matches(is_blank);
+        let end = match rest.get(..2) {
+            Some("--" | "//") => "\n",
+            Some("/*") => "*/",
+            _ => return rest,
+        };
+        rest = rest[2..].split_once(end).map_or("", |(_, after)| after);
+    }
+}
+
+/// Takes the tokens up to the next semicolon; `None` if a quotation does not end.
+fn statement(rest: &mut &str) -> Option<Vec<Token>> {
+    let is_word = |character: char| character.is_alphanumeric() || character == '_';
+    let mut tokens = Vec::new();
+    loop {
+        *rest = skip_comments(rest);
+        // cqlsh prompts for further lines with dots.
+        *rest = rest.strip_prefix("...").map_or(*rest, skip_comments);
+        let Some(first) = rest.chars().next() else { return Some(tokens) };
+        if let Some(quote) = ["'", "\"", "$$"].into_iter().find(|quote| rest.starts_with(quote)) {
+            let mut parts = Vec::new();
+            while let Some(inside) = rest.strip_prefix(quote) {
+                let (part, after) = inside.split_once(quote)?;
+                parts.push(part);
+                *rest = after;
+            }
+            tokens.push(Token { text: parts.join(quote), is_quoted: true });
+            continue;
+        }
+        let end = rest.find(|character| !is_word(character)).unwrap_or(rest.len());
+        let (text, after) = rest.split_at(end.max(first.len_utf8()));
+        *rest = after;
+        if text == ";" {
+            return Some(tokens);
+        }
+        tokens.push(Token { text: text.to_lowercase(), is_quoted: false });
+    }
+}
+
+/// The tokens after `name =`.
+fn option<'t>(tokens: &'t [Token], name: &str) -> Option<&'t [Token]> {
+    let start = tokens.windows(2).position(|pair| pair[0].is(name) && pair[1].is("="))?;
+    Some(&tokens[start + 2..])
+}
+
+fn map(tokens: &[Token]) -> Option<Vec<(String, String)>> {
+    let (_, inside) = tokens.split_first().filter(|(first, _)| first.is("{"))?;
+    let inside = &inside[..inside.iter().position(|token| token.is("}"))?];
+    let entry = |entry: &[Token]| match entry {
+        [name, colon, value] if colon.is(":") => Some((name.text.clone(), value.text.clone())),
+        _ => None,
+    };
+    inside.split(|token| token.is(",")).map(entry).collect()
+}
+
+impl<'a> Schema<'a> {
+    /// Applies the statements of a file. Other lines are not split into tokens, as their quotes need not match.
+    pub(super) fn read(&mut self, file: File<'a>) -> Result<(), String> {
+        let (mut rest, mut counted, mut number) = (file.text, 0, 1);
+        loop {
+            rest = without_prompt(skip_comments(rest));
+            let Some(word) = rest.split_whitespace().next() else { return Ok(()) };
+            let verbs = ["create", "alter", "drop", "use"];
+            if !verbs.iter().any(|verb| verb.eq_ignore_ascii_case(word)) {
+                rest = rest.split_once('\n').map_or("", |(_, after)| after);
+                continue;
+            }
+            let start = file.text.len() - rest.len();
+            number += file.text[counted..start].matches('\n').count();
+            counted = start;
+            let tokens = statement(&mut rest);
+            let text = &file.text[start..file.text.len() - rest.len()];
+            let line = Line { path: file.path, number, text };
+            self.apply(&tokens.ok_or_else(|| line.wrong(text, "its quotes to be closed"))?, line)?;
+        }
+    }
+
+    fn apply(&mut self, tokens: &[Token], line: Line<'a>) -> Result<(), String> {
+        let [verb, kind, rest @ ..] = tokens else { return Ok(()) };
+        if rest.iter().any(|token| token.is("create")) {
+            return Err(line.wrong(line.text, "a semicolon before the next statement"));
+        }
+        let is_filler =
+            |token: &&Token| ["view", "if", "not", "exists"].iter().any(|w| token.is(w));
+        let (fillers, rest) = rest.split_at(rest.iter().take_while(is_filler).count());
+        let is_table = ["table", "columnfamily", "materialized"].iter().any(|word| kind.is(word));
+        match rest {
+            _ if verb.is("use") => self.current.clone_from(&kind.text),
+            [name, ..] if kind.is("keyspace") && verb.is("drop") => {
+                self.keyspaces.remove(&name.text);
+            }
+            [name, options @ ..] if kind.is("keyspace") => {
+                let is_optional = fillers.iter().any(|token| token.is("not"));
+                if !(is_optional && self.keyspaces.contains_key(&name.text)) {
+                    self.define(&name.text, options, line)?;
+                }
+            }
+            [] if kind.is("keyspace") => return Err(line.wrong(line.text, "a name")),
+            [first, more @ ..] if is_table => {
+                let table = match more {
+                    [dot, name, ..] if dot.is(".") => (first.text.clone(), name.text.clone()),
+                    _ => (self.current.clone(), first.text.clone()),
+                };
+                if verb.is("drop") {
+                    self.unrepaired.remove(&table);
+                } else if let Some([value, ..]) = option(more, "read_repair") {
+                    self.unrepaired
+                        .insert(table, line.choice(&value.text, &["BLOCKING", "NONE"])? == 1);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Creates or alters a keyspace.
+    fn define(&mut self, name: &str, options: &[Token], line: Line<'a>) -> Result<(), String> {
+        let wrong = || line.wrong(line.text, "WITH replication = {'class': ..., ...}");
+        let old = self.keyspaces.remove(name);
+        let mut keyspace = match option(options, "replication") {
+            Some(tokens) => Keyspace {
+                line,
+                replication: map(tokens).ok_or_else(wrong)?,
+                is_durable: old.is_none_or(|old| old.is_durable),
+            },
+            None => old.ok_or_else(wrong)?,
+        };
+        if let Some([value, ..]) = option(options, "durable_writes") {
+            keyspace.is_durable = line.choice(&value.text, &["true", "false"])? == 0;
+        }
+        self.keyspaces.insert(name.to_owned(), keyspace);
+        Ok(())
+    }
+}

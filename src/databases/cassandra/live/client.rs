@@ -1,0 +1,194 @@
+//! The operations on registers, as prepared statements.
+
+use std::io;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::UNIX_EPOCH;
+
+use super::CLIENTS;
+use super::error::{INVALID, NO_TABLE, ServerError, UNPREPARED};
+use super::level::Level;
+use super::replicas::has_client_timestamps;
+use super::session::{Parameters, Prepared, Row, Session};
+use crate::databases::live::Cluster;
+use crate::databases::live::client::{self, Broken};
+use crate::databases::live::padding::payload;
+use crate::model::client::{Action, KnownError, Operation, Request, Response};
+use crate::model::protocol::{NodeId, Value};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Statement {
+    Read,
+    Write,
+    /// A write as a lightweight transaction.
+    Transaction,
+    Cas,
+}
+
+impl Statement {
+    const ALL: [Self; 4] = [Self::Read, Self::Write, Self::Transaction, Self::Cas];
+
+    /// With a payload, that is the first parameter of a write.
+    fn text(self, has_payload: bool) -> String {
+        let (column, assignment) =
+            if has_payload { (", payload", "payload = ?, ") } else { ("", "") };
+        let write = format!("UPDATE quorate.registers SET {assignment}v = ? WHERE k = ?");
+        match self {
+            Self::Read => format!("SELECT v{column} FROM quorate.registers WHERE k = ?"),
+            Self::Write => write,
+            // The condition always holds.
+            Self::Transaction => write + " IF absent = null",
+            Self::Cas => write + " IF v = ?",
+        }
+    }
+}
+
+/// A session with the statements that it has prepared so far.
+pub(super) struct Client {
+    session: Session,
+    prepared: [Option<Prepared>; Statement::ALL.len()],
+    has_timestamps: bool,
+}
+
+impl client::Session for Client {
+    async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
+        Ok(Self {
+            session: Session::open(cluster.node(node).endpoint(CLIENTS)).await?,
+            prepared: Default::default(),
+            has_timestamps: has_client_timestamps(cluster.setup()),
+        })
+    }
+
+    async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
+        let levels = Level::of(cluster.modes);
+        let Some((statement, mut parameters)) = statement(request.operation, levels) else {
+            return Ok(Response::Unavailable);
+        };
+        let size = cluster.setup().value_size;
+        if statement != Statement::Read {
+            let salt = parameters.values.iter().flatten().fold(0, |salt, value| salt ^ value);
+            parameters.payload = payload(salt, size);
+        }
+        let slot = &mut self.prepared[statement as usize];
+        let prepared = match slot {
+            Some(prepared) => prepared,
+            None => match self.session.prepare(&statement.text(size > 0)).await {
+                Ok(prepared) => slot.insert(prepared),
+                Err(error) if lacks_table(&mut self.session, &error).await => {
+                    return Ok(Response::Error(&NO_TABLE));
+                }
+                Err(_) => return Err(Broken(Response::Refused)),
+            },
+        };
+        if statement == Statement::Write && self.has_timestamps {
+            parameters.timestamp = Some(timestamp());
+        }
+        Ok(match self.session.execute(prepared, &parameters).await? {
+            Ok(rows) => parse_response(request.operation.action, rows.first()),
+            Err(error) => {
+                // This operation is not sent again. The next one prepares its statement anew.
+                slot.take_if(|_| error.code == UNPREPARED);
+                Response::Error(error.meaning(parameters.serial.is_some()))
+            }
+        })
+    }
+
+    async fn ended(&mut self) {
+        self.session.ended().await;
+    }
+}
+
+/// Whether a statement could not be prepared because the node does not have the table.
+async fn lacks_table(session: &mut Session, error: &io::Error) -> bool {
+    const TABLE: &str = "SELECT table_name FROM system_schema.tables \
+                         WHERE keyspace_name = 'quorate' AND table_name = 'registers'";
+    let said = error.get_ref().and_then(|inner| inner.downcast_ref::<ServerError>());
+    said.is_some_and(|said| said.code == INVALID)
+        && matches!(session.query(TABLE, Level::ONE).await, Ok(Ok(rows)) if rows.is_empty())
+}
+
+/// The time in microseconds, later than that of every earlier write of any client.
+fn timestamp() -> i64 {
+    static LAST: AtomicI64 = AtomicI64::new(0);
+    LAST.fetch_max(
+        UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros() as i64),
+        Ordering::SeqCst,
+    );
+    LAST.fetch_add(1, Ordering::SeqCst)
+}
+
+fn statement(operation: Operation, [read, write]: [Level; 2]) -> Option<(Statement, Parameters)> {
+    let key = Some(Value::from(operation.key));
+    let transaction = |values: &[Option<Value>]| {
+        // A commit at LOCAL_QUORUM after Paxos in all data centres would hide it from plain reads at QUORUM.
+        let is_local = if read.is_serial() && !write.is_serial() { read } else { write }.is_local();
+        let (serial, commit) = if is_local {
+            (Level::LOCAL_SERIAL, Level::LOCAL_QUORUM)
+        } else {
+            (Level::SERIAL, Level::QUORUM)
+        };
+        Parameters { serial: Some(serial), ..Parameters::new(commit, values) }
+    };
+    Some(match operation.action {
+        Action::Read => (Statement::Read, Parameters::new(read, &[key])),
+        Action::Write(value) if write.is_serial() => {
+            (Statement::Transaction, transaction(&[Some(value), key]))
+        }
+        Action::Write(value) => (Statement::Write, Parameters::new(write, &[Some(value), key])),
+        Action::Cas { expected, new } => (Statement::Cas, transaction(&[Some(new), key, expected])),
+        _ => return None,
+    })
+}
+
+fn parse_response(action: Action, row: Option<&Row>) -> Response {
+    let row = row.map_or(&[][..], Vec::as_slice);
+    // A column that is missing is null.
+    let value = |column: usize| match row.get(column).and_then(Option::as_deref) {
+        None => Some(None),
+        Some(bytes) => bytes.try_into().ok().map(|bytes| Some(Value::from_be_bytes(bytes))),
+    };
+    let response = match (action, row.first()) {
+        (Action::Read, _) => value(0).map(Response::Value),
+        (Action::Write(_), None) => Some(Response::Written),
+        // Transactions return whether they were applied, and otherwise the current value.
+        (_, Some(Some(is_applied))) if is_applied[..] == [1] => Some(Response::Written),
+        (Action::Cas { .. }, Some(Some(_))) => value(1).map(Response::Differs),
+        _ => None,
+    };
+    response.unwrap_or(Response::Error(&KnownError::UNKNOWN))
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::*;
+
+    const WRITE: Action = Action::Write(1);
+    const CAS: Action = Action::Cas { expected: Some(1), new: 2 };
+
+    #[test]
+    fn rows_are_understood() {
+        let applied = |is_applied| Some(Bytes::copy_from_slice(&[is_applied]));
+        let value = |value: Value| Some(Bytes::copy_from_slice(&value.to_be_bytes()));
+        for (action, row, expected) in [
+            (Action::Read, vec![], Response::Value(None)),
+            (Action::Read, vec![None], Response::Value(None)),
+            (Action::Read, vec![value(12)], Response::Value(Some(12))),
+            (WRITE, vec![], Response::Written),
+            (WRITE, vec![applied(1)], Response::Written),
+            (WRITE, vec![applied(0)], Response::Error(&KnownError::UNKNOWN)),
+            (CAS, vec![applied(1)], Response::Written),
+            (CAS, vec![applied(0)], Response::Differs(None)),
+            (CAS, vec![applied(0), value(8)], Response::Differs(Some(8))),
+            (CAS, vec![], Response::Error(&KnownError::UNKNOWN)),
+        ] {
+            assert_eq!(parse_response(action, Some(&row)), expected);
+        }
+    }
+
+    #[test]
+    fn timestamps_increase_within_a_microsecond() {
+        let all: Vec<i64> = (0..1000).map(|_| timestamp()).collect();
+        assert!(all.is_sorted_by(|earlier, later| earlier < later));
+    }
+}

@@ -1,0 +1,159 @@
+//! What the levels guarantee on a cluster with its settings.
+
+use super::describe::{PAXOS, SYNC, UNKNOWN, is_scylla, is_weak};
+use super::level::Level;
+use super::replicas::{Replicas, has_client_timestamps, spans_centres};
+use crate::cluster::setup::{Setup, Stored};
+use crate::databases::live::{DataLossHazard, Modes};
+use crate::model::promise::{Condition, Promise, QuorumCondition};
+
+const REMEDY: &str = "read = \"SERIAL\", write = \"SERIAL\"";
+
+fn eventual(because: &str, reason: &str) -> Promise {
+    Promise {
+        condition: Condition::Eventual,
+        because: because.into(),
+        rule: None,
+        reason: reason.into(),
+        remedy: REMEDY.into(),
+        source: "Cassandra documentation, \"Guarantees\"; Kingsbury on Cassandra, 2013",
+    }
+}
+
+/// What holds whatever the clocks say and the clients do. With a [`dataset`], its rule may guarantee more.
+pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
+    let [read, write] = Level::of(modes);
+    let nodes = if setup.nodes.is_empty() { 3 } else { setup.nodes.len() };
+    let replicas = Replicas::of(setup, nodes).total();
+    let (is_local, is_spread) = (read.is_local() || write.is_local(), spans_centres(setup));
+    let may_miss = read.count(replicas) + write.count(replicas) <= replicas;
+    match (read.is_serial(), write.is_serial()) {
+        (true, true) if is_local && is_spread => eventual(
+            "LOCAL_SERIAL runs Paxos in each data centre by itself",
+            "Two data centres can both update the same value, and the latest timestamp wins.",
+        ),
+        (true, true) => of_transactions(setup),
+        (true, false) => eventual(
+            "plain writes bypass Paxos",
+            "Transactions do not see plain writes in progress, and the latest timestamp wins.",
+        ),
+        _ if write == Level::ANY => eventual(
+            "ANY accepts hints, which reads do not see",
+            "A write may be on no replica until its coordinator delivers it.",
+        ),
+        _ if may_miss && !is_spread => Promise {
+            rule: Some(QuorumCondition { symbols: "R + W <= N".to_owned(), suffices: true }),
+            ..eventual(
+                "R + W <= N, but replicas repair each other",
+                "A read may only contact replicas that missed the last write. They receive it later, from the \
+                 hints of its coordinator, from other reads, or from `nodetool repair`.",
+            )
+        },
+        (false, true) => eventual(
+            "plain reads bypass Paxos",
+            "A plain read does not see transactions that have been accepted but not committed.",
+        ),
+        (false, false) if has_client_timestamps(setup) => eventual(
+            "the latest timestamp wins",
+            "Quorums guarantee more only while no disk is lost, and no compare-and-set takes its timestamp from the \
+             clock of a node.",
+        ),
+        (false, false) => eventual(
+            "the latest timestamp wins, and clocks may differ",
+            "A write with a timestamp of a slow clock loses to an older write with a timestamp of a fast clock: \
+             it is acknowledged but never read.",
+        ),
+    }
+}
+
+fn of_transactions(setup: &Setup) -> Promise {
+    const REASON: &str = "Some variants of Paxos give up linearizable reads to save a round trip.";
+    match setup.reported(PAXOS).filter(|variant| is_weak(PAXOS, variant)) {
+        None => Promise {
+            condition: Condition::Linearizable,
+            remedy: String::new(),
+            ..eventual(
+                "all reads and writes are lightweight transactions",
+                "Paxos orders all reads and writes of a register. This only holds if no write bypasses it.",
+            )
+        },
+        Some(UNKNOWN) => Promise {
+            remedy: "GRANT SELECT ON system_views.settings".into(),
+            ..eventual("paxos_variant is unknown", REASON)
+        },
+        Some(variant) => Promise {
+            remedy: "paxos_variant: v1 or v2".into(),
+            ..eventual(&format!("{PAXOS} = {variant}"), REASON)
+        },
+    }
+}
+
+/// Nodes that Quorate starts sync each write. A periodic sync also marks the end of the commit log only every 100 ms,
+/// and a node that restarts replays nothing after the last mark.
+pub(super) fn unsynced(modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+    let sync = setup.reported(SYNC).filter(|sync| is_weak(SYNC, sync))?;
+    // ScyllaDB syncs lightweight transactions whatever the setting.
+    if is_scylla(setup) && Level::of(modes)[1].is_serial() {
+        return None;
+    }
+    let (reason, remedy) = if sync == UNKNOWN {
+        (
+            "commitlog_sync is unknown. With the default, periodic, a node loses the last writes in its commit log.",
+            "the right to read the settings, and commitlog_sync: batch",
+        )
+    } else {
+        (
+            "With commitlog_sync: periodic, a node loses the last writes in its commit log.",
+            "commitlog_sync: batch",
+        )
+    };
+    Some(DataLossHazard {
+        reason,
+        remedy,
+        source: "Cassandra, cassandra.yaml and AbstractCommitLogService",
+    })
+}
+
+/// The registers as the rule of Cassandra takes them, if timestamps order their writes by real time.
+pub(super) fn dataset(modes: Modes, setup: &Setup, nodes: usize) -> Option<Stored> {
+    let [read, write] = Level::of(modes);
+    let is_plain = !read.is_serial() && !write.is_serial() && write != Level::ANY;
+    // What a crash loses is a hazard of its own.
+    let settings = [("read", read.name), ("write", write.name), (SYNC, "batch")];
+    (is_plain && has_client_timestamps(setup)).then(|| Stored {
+        replicas: Some(Replicas::of(setup, nodes).to_string()),
+        settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+        ..Stored::default()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::replicas::tests::{discovered, modes};
+    use super::*;
+
+    fn reporting(name: &str, value: &str) -> Setup {
+        let mut setup = discovered(&[]);
+        let view = &mut setup.discovered.as_mut().expect("it is discovered").merged;
+        view.settings.insert(name.to_owned(), value.to_owned());
+        setup
+    }
+
+    #[test]
+    fn transactions_are_linearizable_if_one_paxos_orders_all() {
+        let holds = |level, setup: &Setup| {
+            promise(modes(level, level), setup).condition == Condition::Linearizable
+        };
+        assert!(holds("SERIAL", &reporting(PAXOS, "v2")) && holds("LOCAL_SERIAL", Setup::usual()));
+        assert!(!holds("LOCAL_SERIAL", &reporting(PAXOS, "v2")));
+        assert!(!holds("SERIAL", &reporting(PAXOS, "v2_without_linearizable_reads")));
+        assert!(!holds("SERIAL", &reporting(PAXOS, UNKNOWN)));
+    }
+
+    #[test]
+    fn writes_count_as_synced_only_if_the_nodes_say_so() {
+        let loses = |setup: &Setup| unsynced(modes("QUORUM", "QUORUM"), setup).is_some();
+        assert!(loses(&reporting(SYNC, "periodic")) && loses(&reporting(SYNC, UNKNOWN)));
+        assert!(!loses(&reporting(SYNC, "group")) && !loses(Setup::usual()));
+    }
+}

@@ -1,0 +1,152 @@
+//! The keyspace of the registers.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use super::CLIENTS;
+use super::describe::{Keyspace, is_scylla, keeps_snapshots};
+use super::error::{ServerError, UNAUTHORIZED};
+use super::level::Level;
+use super::replicas::{Replicas, has_simple_strategy};
+use super::session::Session;
+use crate::databases::live::Cluster;
+use crate::model::protocol::NodeId;
+
+pub(super) const NAME: &str = "quorate";
+/// How long the nodes may take to learn of the table. The caller waits a little longer, and then cannot tell why.
+const AGREEMENT: Duration = Duration::from_secs(18);
+
+async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Session> {
+    Session::open(cluster.node(node).endpoint(CLIENTS)).await
+}
+
+pub(super) async fn find(cluster: &Cluster, node: NodeId) -> io::Result<Option<Keyspace>> {
+    let what = format!("* FROM system_schema.keyspaces WHERE keyspace_name = '{NAME}'");
+    Ok(open(cluster, node).await?.select(&what).await??.pop())
+}
+
+fn keyspace_statement(replicas: &Replicas) -> String {
+    let count =
+        |(centre, count): (&String, _)| format!(", '{}': {count}", centre.replace('\'', "''"));
+    let counts: String = replicas.0.iter().map(count).collect();
+    format!(
+        "CREATE KEYSPACE IF NOT EXISTS {NAME} WITH replication = {{'class': 'NetworkTopologyStrategy'{counts}}}"
+    )
+}
+
+fn simple_keyspace_statement(replicas: &Replicas) -> String {
+    format!(
+        "CREATE KEYSPACE IF NOT EXISTS {NAME} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': {}}}",
+        replicas.total()
+    )
+}
+
+/// Creates the table of registers unless it exists, and waits until the nodes can use it.
+pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
+    let (setup, deadline) = (cluster.setup(), Instant::now() + AGREEMENT);
+    let replicas = Replicas::of(setup, cluster.nodes.len());
+    replicas.check_levels(cluster.modes).map_err(io::Error::other)?;
+    let statement =
+        if has_simple_strategy(setup) { simple_keyspace_statement } else { keyspace_statement };
+    let (mut session, keyspace) = (open(cluster, node).await?, statement(&replicas));
+    // Many versions of ScyllaDB have no lightweight transactions with tablets. Older ones lack the option, and a
+    // cluster may enforce tablets.
+    let option = if is_scylla(setup) { " AND tablets = {'enabled': false}" } else { "" };
+    let mut created = session.query(&format!("{keyspace}{option}"), Level::ONE).await?;
+    if !option.is_empty() && created.as_ref().is_err_and(ServerError::is_invalid) {
+        created = session.query(&keyspace, Level::ONE).await?;
+    }
+    created.map_err(|error| match error.code {
+        UNAUTHORIZED => {
+            io::Error::other(format!("{error}; expected GRANT CREATE ON ALL KEYSPACES"))
+        }
+        _ => error.into(),
+    })?;
+    // `absent` is never written.
+    let table = format!(
+        "CREATE TABLE IF NOT EXISTS {NAME}.registers (k bigint PRIMARY KEY, v bigint, absent int{}) \
+         WITH speculative_retry = '50ms'{}",
+        if setup.value_size == 0 { "" } else { ", payload blob" },
+        if keeps_snapshots(setup) { "" } else { " AND allow_auto_snapshot = false" }
+    );
+    session.query(&table, Level::ONE).await??;
+    wait_for_table(cluster, deadline).await
+}
+
+/// Waits until each node knows the table, and reaches all replicas of a register unless a member is down.
+async fn wait_for_table(cluster: &Cluster, deadline: Instant) -> io::Result<()> {
+    let read = format!("SELECT v FROM {NAME}.registers WHERE k = 0");
+    let members = cluster.setup().view().map_or(&[][..], |view| &view.members);
+    let is_whole = members.iter().all(|peer| !peer.node.is_down);
+    let mut sessions = Vec::new();
+    for node in cluster.ids() {
+        sessions.push(open(cluster, node).await?);
+    }
+    // A replica that lacks the table would let a read time out.
+    for reads in [false, is_whole] {
+        for (session, member) in sessions.iter_mut().zip(&cluster.nodes) {
+            loop {
+                let problem = if reads {
+                    session.query(&read, Level::ALL).await?.err().map(io::Error::from)
+                } else {
+                    session.prepare(&read).await.err()
+                };
+                match problem {
+                    None => break,
+                    Some(error) if Instant::now() > deadline => {
+                        return Err(io::Error::other(format!(
+                            "{} cannot use the table: {error}",
+                            member.name
+                        )));
+                    }
+                    Some(_) => tokio::time::sleep(Duration::from_millis(50)).await,
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// How a node says that the keyspace is replicated. Fails unless that is what was asked for.
+pub(super) async fn replication(cluster: &Cluster, node: NodeId) -> io::Result<String> {
+    let replicas = Replicas::of(cluster.setup(), cluster.nodes.len());
+    let (strategy, asked) = if has_simple_strategy(cluster.setup()) {
+        ("SimpleStrategy", replicas.total().to_string())
+    } else {
+        ("NetworkTopologyStrategy", replicas.to_string())
+    };
+    let keyspace = find(cluster, node).await?;
+    let found = keyspace
+        .filter(|keyspace| keyspace.durable_writes)
+        .and_then(|keyspace| keyspace.replicas());
+    if found.as_ref() != Some(&asked) {
+        let found = found.unwrap_or_else(|| "no durable replicas".to_owned());
+        return Err(io::Error::other(format!("keyspace `{NAME}` has {found}; expected {asked}")));
+    }
+    let snapshot = if keeps_snapshots(cluster.setup()) {
+        "; unless auto_snapshot is off, its removal leaves a snapshot for `nodetool clearsnapshot`"
+    } else {
+        ""
+    };
+    Ok(format!("{strategy} with {asked}{snapshot}"))
+}
+
+pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> io::Result<()> {
+    // Whoever may drop the keyspace loses that right with it.
+    if find(cluster, node).await?.is_some() {
+        let statement = format!("DROP KEYSPACE IF EXISTS {NAME}");
+        open(cluster, node).await?.query(&statement, Level::ONE).await??;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_names_of_data_centres_are_quoted() {
+        let replicas = Replicas([("l'est".to_owned(), 3), ("west".to_owned(), 2)].into());
+        assert!(keyspace_statement(&replicas).ends_with("Strategy', 'l''est': 3, 'west': 2}"));
+    }
+}

@@ -1,0 +1,213 @@
+//! Cassandra: replicas that keep the value with the latest timestamp, and lightweight transactions, which use Paxos.
+
+mod client;
+mod describe;
+mod error;
+mod guarantee;
+mod keyspace;
+mod level;
+mod node;
+mod replicas;
+mod session;
+
+use std::io;
+use std::sync::Arc;
+
+use self::level::Level;
+use self::session::Session;
+use crate::cluster::setup::{Discovered, Setup, Stored, View};
+use crate::databases::live::client::{AnyClient, SessionClient};
+use crate::databases::live::facts::{Program, SystemInfo};
+use crate::databases::live::install::{Download, Source};
+use crate::databases::live::{
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Setting, Start, System,
+    TestData,
+};
+use crate::model::promise::Promise;
+use crate::model::protocol::{NodeId, Object};
+
+const CLIENTS: u16 = 9042;
+
+const FACTS: SystemInfo = SystemInfo {
+    name: "cassandra",
+    about: "replicas that keep the value with the latest timestamp, and lightweight transactions",
+    programs: &[Program { name: "java", version: &[] }, Program { name: "mvn", version: &[] }],
+    packages: &["openjdk-17-jre-headless", "maven"],
+    download: Some(Download {
+        version: "5.0.9",
+        source: Source::Maven(&["org.apache.cassandra:cassandra-all:5.0.9"]),
+        instead: None,
+    }),
+    licence: "Apache-2.0",
+    megabytes: 70,
+    oldest: (5, 0),
+    tried: "5.0.9",
+    has_cas: true,
+    objects: &[Object::Register],
+    reads: level::READS,
+    writes: level::WRITES,
+    errors: error::ERRORS,
+};
+
+const SETTINGS: &[Setting] = &[
+    Setting::new(
+        Setting::REPLICAS,
+        &[],
+        "the replicas in each data centre, such as 3 or dc1=2,dc2=2; by default one on each node that is started, and \
+         up to 3 in a cluster that already runs",
+    ),
+    Setting::new(
+        replicas::TIMESTAMPS,
+        &["client", "server"],
+        "whose clock orders plain writes; by default client with several data centres and in `compare`, else server",
+    ),
+];
+
+#[derive(Debug)]
+pub(super) struct Cassandra;
+
+impl System for Cassandra {
+    fn facts(&self) -> &'static SystemInfo {
+        &FACTS
+    }
+
+    fn settings(&self) -> &'static [Setting] {
+        SETTINGS
+    }
+
+    fn check(&self, modes: Modes, setup: &Setup, nodes: usize) -> Result<(), String> {
+        replicas::check(modes, setup, nodes)
+    }
+
+    fn promise(&self, modes: Modes) -> Promise {
+        self.promise_in(modes, Setup::usual())
+    }
+
+    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
+        guarantee::promise(modes, setup)
+    }
+
+    fn unsynced_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        guarantee::unsynced(modes, setup)
+    }
+
+    /// Hints are best effort: a coordinator that is killed loses those that it has not written yet.
+    fn needs_repair(&self, modes: Modes) -> Option<&'static str> {
+        (modes.read != Level::ALL.name || modes.write == Level::ANY.name).then_some(
+            "replicas still disagree, but Cassandra only promises that they converge after `nodetool repair`",
+        )
+    }
+
+    fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
+        let lib = cluster.build(&FACTS).unwrap_or_else(|| FACTS.home().join("lib"));
+        Ok(vec![Service { name: "cassandra", command: node::command(cluster, node, start, &lib)? }])
+    }
+
+    /// A node accepts connections once it can serve clients. There is no leader.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move {
+            let opened = Session::open(server).await;
+            opened.map(|_| Role::Follower).map_err(|error| error.to_string())
+        })
+    }
+
+    /// A node that does not know all others when the table is created may miss it for minutes.
+    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        request(cluster, |cluster| async move {
+            let mut session = Session::open(cluster.node(node).endpoint(CLIENTS)).await?;
+            let (known, others) =
+                (describe::peers(&mut session).await?.len(), cluster.nodes.len() - 1);
+            let problem = || io::Error::other(format!("expected {others} peers, found {known}"));
+            (known == others).then_some(()).ok_or_else(problem)
+        })
+    }
+
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        request(cluster, |cluster| async move {
+            keyspace::create(&cluster, 0).await?;
+            if !cluster.setup().replicas.is_empty() {
+                let _ = cluster.setup().replication.set(keyspace::replication(&cluster, 0).await?);
+            }
+            Ok(())
+        })
+    }
+
+    fn test_data(&self) -> Option<&'static dyn TestData> {
+        Some(&Cassandra)
+    }
+
+    fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
+        SessionClient::<client::Client>::boxed(cluster)
+    }
+}
+
+impl TestData for Cassandra {
+    fn port(&self) -> u16 {
+        CLIENTS
+    }
+
+    fn dialect(&self) -> &'static Dialect {
+        &Dialect { schemes: &["scylla", "scylladb"], ..Dialect::PLAIN }
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(describe::describe(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
+        describe::conclude(discovered);
+        Ok(())
+    }
+
+    fn home(&self) -> &'static str {
+        "keyspace `quorate`"
+    }
+
+    fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        request(
+            cluster,
+            |cluster| async move { Ok(keyspace::find(&cluster, node).await?.is_some()) },
+        )
+    }
+
+    fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        request(cluster, |cluster| async move { keyspace::create(&cluster, node).await })
+    }
+
+    fn replication(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<String>, String>> {
+        request(
+            cluster,
+            |cluster| async move { keyspace::replication(&cluster, node).await.map(Some) },
+        )
+    }
+
+    fn dataset(&self, modes: Modes, setup: &Setup, nodes: usize) -> Option<Stored> {
+        guarantee::dataset(modes, setup, nodes)
+    }
+
+    fn replicas(&self, setup: &Setup, nodes: usize) -> Option<String> {
+        Some(replicas::Replicas::of(setup, nodes).to_string())
+    }
+
+    fn is_buffered(&self, modes: Modes, setup: &Setup) -> bool {
+        guarantee::unsynced(modes, setup).is_some()
+    }
+
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        request(cluster, |cluster| async move { keyspace::remove(&cluster, node).await })
+    }
+}
+
+/// A request to a cluster, with its error as text.
+fn request<T, F: Future<Output = io::Result<T>> + Send + 'static>(
+    cluster: &Arc<Cluster>,
+    send: impl FnOnce(Arc<Cluster>) -> F,
+) -> Pending<Result<T, String>> {
+    let answer = send(Arc::clone(cluster));
+    Box::pin(async move { answer.await.map_err(|error| error.to_string()) })
+}

@@ -1,0 +1,128 @@
+//! Configures and starts Cassandra nodes, without the wrapper scripts.
+
+use std::io;
+use std::path::Path;
+use std::process::Command;
+
+use super::replicas::USUAL_CENTRE;
+use crate::databases::live::{Cluster, Member, Start};
+use crate::model::protocol::NodeId;
+
+/// Options for a small heap and a fast start.
+const JAVA: [&str; 9] = [
+    "-Xms256m",
+    "-Xmx512m",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-Dcassandra-foreground=yes",
+    // A node that misses a change of the schema asks for it after this time instead of a minute.
+    "-Dcassandra.migration_delay_ms=100",
+    "-Dcassandra.ring_delay_ms=1000",
+    "-Dcassandra.skip_wait_for_gossip_to_settle=0",
+    "-Dcassandra.superuser_setup_delay_ms=0",
+];
+/// The packages of `java.base` whose internals Cassandra uses.
+const OPENED: [&str; 10] = [
+    "java.io",
+    "java.lang",
+    "java.lang.reflect",
+    "java.nio",
+    "java.util",
+    "java.util.concurrent",
+    "java.util.concurrent.atomic",
+    "jdk.internal.misc",
+    "jdk.internal.ref",
+    "sun.nio.ch",
+];
+
+const LOGGING: &str = r#"<configuration>
+  <appender name="out" class="ch.qos.logback.core.ConsoleAppender">
+    <encoder><pattern>%d %-5level %logger{0} %msg%n</pattern></encoder>
+  </appender>
+  <root level="INFO"><appender-ref ref="out"/></root>
+</configuration>
+"#;
+
+/// The command that starts a node with the Java archives in `lib`. Writes its configuration files.
+pub(super) fn command(
+    cluster: &Cluster,
+    node: NodeId,
+    start: Start,
+    lib: &Path,
+) -> io::Result<Command> {
+    let own = cluster.node(node);
+    own.write("conf/cassandra.yaml", &settings(cluster, node, start))?;
+    let centre = cluster.setup().nodes.get(usize::from(node)).map(|node| node.region.as_str());
+    let centre = centre.filter(|centre| !centre.is_empty()).unwrap_or(USUAL_CENTRE);
+    own.write("conf/cassandra-rackdc.properties", &format!("dc={centre}\nrack=rack1\n"))?;
+    own.write("conf/logback.xml", LOGGING)?;
+    let mut command = Command::new("java");
+    command.args(JAVA);
+    for package in OPENED {
+        command.arg("--add-opens").arg(format!("java.base/{package}=ALL-UNNAMED"));
+    }
+    if start == Start::Wiped {
+        command.arg(format!("-Dcassandra.replace_address_first_boot={}", own.ip));
+    }
+    command.arg(format!("-Dcassandra.storagedir={}", own.dir.display()));
+    command.arg("-cp").arg(format!("{}:{}/*", own.file("conf").display(), lib.display()));
+    command.arg("org.apache.cassandra.service.CassandraDaemon");
+    Ok(command)
+}
+
+fn settings(cluster: &Cluster, node: NodeId, start: Start) -> String {
+    let own = cluster.node(node);
+    let is_wiped = start == Start::Wiped;
+    // A node that replaces itself copies its data from the others, which a seed would not do.
+    let seeds = cluster.nodes.iter().filter(|seed| !is_wiped || seed.name != own.name);
+    let seeds: Vec<String> = seeds.map(|seed: &Member| seed.ip.to_string()).collect();
+    format!(
+        "cluster_name: quorate\n\
+         partitioner: org.apache.cassandra.dht.Murmur3Partitioner\n\
+         num_tokens: 1\n\
+         initial_token: '{token}'\n\
+         auto_bootstrap: {is_wiped}\n\
+         seed_provider:\n  \
+           - class_name: org.apache.cassandra.locator.SimpleSeedProvider\n    \
+             parameters: [{{ seeds: '{seeds}' }}]\n\
+         # With this snitch, a node that has the data answers reads at ONE itself.\n\
+         endpoint_snitch: GossipingPropertyFileSnitch\n\
+         dynamic_snitch: false\n\
+         listen_address: {ip}\n\
+         rpc_address: {ip}\n\
+         commitlog_sync: batch\n\
+         commitlog_segment_size: 4MiB\n\
+         memtable_heap_space: 32MiB\n\
+         memtable_offheap_space: 32MiB\n\
+         phi_convict_threshold: 5\n\
+         read_request_timeout: 1s\n\
+         write_request_timeout: 1s\n\
+         cas_contention_timeout: 1s\n\
+         internode_tcp_connect_timeout: 1s\n\
+         internode_tcp_user_timeout: 5s\n",
+        token = token(node, cluster.nodes.len()),
+        seeds = seeds.join(","),
+        ip = own.ip,
+    )
+}
+
+/// The token of a node, so that all nodes divide the ring equally.
+fn token(node: NodeId, nodes: usize) -> i64 {
+    let share = (1_i128 << 64) / nodes as i128;
+    (i128::from(i64::MIN) + share * (i128::from(node) + 1) - 1) as i64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tokens_divide_the_ring() {
+        assert_eq!([0, 1].map(|node| token(node, 2)), [-1, i64::MAX]);
+        let thirds = [0, 1, 2].map(|node| token(node, 3));
+        assert_eq!(
+            thirds,
+            [-3_074_457_345_618_258_604, 3_074_457_345_618_258_601, 9_223_372_036_854_775_806]
+        );
+    }
+}

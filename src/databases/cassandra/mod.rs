@@ -1,0 +1,48 @@
+//! Cassandra and Scylla.
+
+mod cql;
+mod files;
+mod live;
+mod settings;
+
+use super::live::release::{Registry, ServerFile, product};
+use super::live::{SystemWithModes, UnderLoad};
+use super::settings::DatabaseConfig;
+use super::{Database, Server, given};
+
+pub(super) const DATABASE: Database = Database {
+    settings: &[&settings::CASSANDRA, &settings::SCYLLA],
+    files: Some(&files::FORMAT),
+    servers: &[Server {
+        under_load: UnderLoad {
+            probes: &[("LOCAL_ONE", "LOCAL_ONE"), ("LOCAL_QUORUM", "LOCAL_QUORUM")],
+            ..UnderLoad::USUAL
+        },
+        units: |_| Some("cassandra scylla-server".to_owned()),
+        settings: |modes, _, _| {
+            Some(given(&[
+                ("read", modes.read),
+                ("write", modes.write),
+                ("commitlog_sync", "batch"),
+            ]))
+        },
+        reported_config,
+        ..Server::new(&live::Cassandra)
+    }],
+    releases: &[product(
+        "cassandra",
+        &["cassandra"],
+        ServerFile::Archives("cassandra-all-"),
+        Registry::Maven("org.apache.cassandra:cassandra-all", &[]),
+    )],
+};
+
+/// The levels, and the replicas that the keyspace of the test has in each data centre.
+fn reported_config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
+    let replicas = real.system.test_data()?.replicas(real.system.setup(), n.into())?;
+    Some(DatabaseConfig {
+        system: settings::CASSANDRA.name.to_owned(),
+        replicas: replicas.parse().ok()?,
+        settings: given(&[("read", real.modes.read), ("write", real.modes.write)]),
+    })
+}

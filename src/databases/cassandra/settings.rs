@@ -1,0 +1,284 @@
+//! Cassandra and Scylla: consistency levels, lightweight transactions, and several data centres.
+
+use crate::compat::release::before_0_2;
+use crate::databases::settings::behaviour::{Behaviour, Growth, spread};
+use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{
+    Assumption, CLOCKS, Cluster, DatabaseSettings, NO_WRITE_BACK, Translation,
+};
+use crate::model::protocol::Level;
+use crate::model::quorum::{Formula, NodeSet, Zone};
+use crate::model::topology::{Domain, Replicas, Rules, Spread, Topology};
+
+const READ: DatabaseSetting = DatabaseSetting::word(
+    "read",
+    "",
+    "the consistency level of reads",
+    &[
+        "ONE",
+        "LOCAL_ONE",
+        "QUORUM",
+        "LOCAL_QUORUM",
+        "EACH_QUORUM",
+        "TWO",
+        "THREE",
+        "ALL",
+        "SERIAL",
+        "LOCAL_SERIAL",
+    ],
+    |_| Value::Word("QUORUM"),
+);
+const WRITE: DatabaseSetting = DatabaseSetting::word(
+    "write",
+    "",
+    "the consistency level of writes",
+    &[
+        "ANY",
+        "ONE",
+        "LOCAL_ONE",
+        "QUORUM",
+        "LOCAL_QUORUM",
+        "EACH_QUORUM",
+        "TWO",
+        "THREE",
+        "ALL",
+        "SERIAL",
+        "LOCAL_SERIAL",
+    ],
+    |_| Value::Word("QUORUM"),
+);
+const READ_REPAIR: DatabaseSetting = DatabaseSetting::word(
+    "read_repair",
+    "read_repair=",
+    "whether a read repairs the replicas that it contacted before it returns",
+    &["NONE", "BLOCKING"],
+    |_| Value::Word("BLOCKING"),
+);
+const SYNC: DatabaseSetting = DatabaseSetting::word(
+    "commitlog_sync",
+    "commitlog_sync=",
+    "whether a replica acknowledges before its commit log is on disk (periodic) or after",
+    &["periodic", "batch", "group"],
+    |_| Value::Word("periodic"),
+);
+
+const DURABLE: DatabaseSetting = DatabaseSetting::word(
+    "durable_writes",
+    "durable_writes=",
+    "whether the keyspace has a commit log",
+    &["true", "false"],
+    |_| Value::Word("true"),
+);
+
+const TRANSACTIONS_ALONE: &str = "This holds only if all writes are lightweight transactions.";
+const MIXED: &str =
+    "Mixing lightweight transactions and plain writes loses writes: use SERIAL for both.";
+
+const IN_PROGRESS: &str = "Plain reads do not see lightweight transactions in progress, which are simulated as writes at a quorum.";
+
+/// Scylla always repairs before a read returns.
+const SCYLLA_SYNC: DatabaseSetting = DatabaseSetting::word(
+    "commitlog_sync",
+    "commitlog_sync=",
+    "whether a replica acknowledges before its commit log is on disk (periodic) or after",
+    &["periodic", "batch"],
+    |_| Value::Word("periodic"),
+);
+
+pub(super) static CASSANDRA: System = System {
+    name: "cassandra",
+    title: "Cassandra",
+    size: Size::ReplicationFactor,
+    settings: &[READ, WRITE, READ_REPAIR, SYNC, DURABLE],
+    translate,
+    behaviour: BEHAVIOUR,
+};
+
+pub(super) static SCYLLA: System = System {
+    name: "scylla",
+    title: "Scylla",
+    size: Size::ReplicationFactor,
+    settings: &[READ, WRITE, SCYLLA_SYNC, DURABLE],
+    translate: |choice| match choice.word(&READ) {
+        "EACH_QUORUM" => {
+            Err("EACH_QUORUM is only for writes; expected QUORUM or another level for reads"
+                .to_owned())
+        }
+        _ => translate(choice),
+    },
+    behaviour: BEHAVIOUR,
+};
+
+const DRIVERS: &str =
+    "A level that is not given is taken to be QUORUM; the default of the Java driver is LOCAL_ONE.";
+
+const BEHAVIOUR: Behaviour = Behaviour {
+    rule,
+    source: "Cassandra, ConsistencyLevel.blockFor and NetworkTopologyStrategy",
+    // One number for several data centres is that of SimpleStrategy.
+    places: |choice, topology| {
+        let is_simple = choice.replicas.centres().is_empty()
+            && !topology.zones(Domain::Region).names.is_empty();
+        spread(if is_simple { Spread::Anywhere } else { Spread::Racks })
+    },
+    counts_by_region: true,
+    fixed: &[DURABLE.option],
+    // Plain reads gain nothing from transactions, whose cost the model of that mix leaves out.
+    is_advised: |choice| {
+        choice.word(&READ).ends_with("SERIAL") || !choice.word(&WRITE).ends_with("SERIAL")
+    },
+    warns,
+    size_names: &["replication_factor"],
+    other_defaults: &[(READ.option, DRIVERS), (WRITE.option, DRIVERS)],
+    assumes: |_, _| vec![Assumption::new("repair", "repairs run regularly")],
+    growth: Growth::Repaired(
+        "run `nodetool repair -full` on every node (in a new data centre, `nodetool rebuild` first)",
+    ),
+    ..Behaviour::BASE
+};
+
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let within = |region: &str| replicas.such(|node| region.is_empty() || node.region == region);
+    // SimpleStrategy asks for a majority of all replicas even at a local level.
+    let quorum = |region: &str| {
+        let own = choice.replicas.centres().iter().find(|(name, _)| name == region);
+        Formula::at_least(
+            usize::from(own.map_or(choice.n(), |(_, count)| *count) / 2 + 1),
+            within(region),
+        )
+    };
+    let level = |word: &str| match word {
+        // The coordinator keeps a hint.
+        "ANY" => Formula::any(replicas.topology.members("")),
+        "ONE" => Formula::any(within("")),
+        "TWO" => Formula::at_least(2, within("")),
+        "THREE" => Formula::at_least(3, within("")),
+        "ALL" => Formula::at_least(choice.n().into(), within("")),
+        "LOCAL_ONE" => Formula::any(within(replicas.client)),
+        "LOCAL_QUORUM" | "LOCAL_SERIAL" => quorum(replicas.client),
+        "EACH_QUORUM" => Formula::all(choice.counts().iter().map(|(region, _)| quorum(region))),
+        _ => quorum(""),
+    };
+    Rules { reads: level(choice.word(&READ)), ..Rules::of_quorum(level(choice.word(&WRITE))) }
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    let level = |setting| {
+        let word = choice.word(setting);
+        Level::ALL.into_iter().find(|level| level.name() == word)
+    };
+    let read = level(&READ).unwrap_or(Level::Quorum);
+    let write = match level(&WRITE) {
+        Some(write) => write,
+        // ANY accepts a hint that another node stores.
+        None if !read.is_serial() => return any(choice, read),
+        None => Level::One,
+    };
+    // Plain reads only see what transactions have committed, which they do at a quorum.
+    let is_mixed = write.is_serial() && !read.is_serial();
+    let write = match write {
+        Level::Serial if is_mixed => Level::Quorum,
+        Level::LocalSerial if is_mixed => Level::LocalQuorum,
+        write => write,
+    };
+    let repairs_first = !is_mixed && repairs_first(choice, read)?;
+    let reads_all = !read.is_serial() && count(choice, read)? == u32::from(choice.n());
+    let (protocol, remarks): (_, &[_]) = match (read.is_serial(), write.is_serial()) {
+        (true, true) => ("caspaxos", &[TRANSACTIONS_ALONE]),
+        (true, false) => ("caspaxos", &[MIXED, CLOCKS]),
+        _ if is_mixed => ("lww", &[CLOCKS, IN_PROGRESS]),
+        _ if choice.word(&READ_REPAIR) == "BLOCKING" || reads_all => ("lww", &[CLOCKS]),
+        _ => ("lww", &[CLOCKS, NO_WRITE_BACK]),
+    };
+    let cluster = if choice.replicas.centres().len() > 1 {
+        in_data_centres(choice, protocol)
+            .mode("read_level", read.name())
+            .mode("write_level", write.name())
+    } else if read.is_serial() {
+        Cluster::new(protocol, choice.n())
+    } else {
+        Cluster::new(protocol, choice.n())
+            .set("r", count(choice, read)?)
+            .set("w", count(choice, write)?)
+    };
+    let cluster = match (read.is_serial(), write.is_serial()) {
+        (true, true) => cluster,
+        (true, false) => cluster.set("plain_writes", true),
+        _ if repairs_first && before_0_2() => {
+            cluster.set("write_back", true).set("anti_entropy", true)
+        }
+        _ if repairs_first => cluster
+            .set("write_back", true)
+            .mode("write_back_on", "mismatch")
+            .set("anti_entropy", true),
+        _ => cluster.set("read_repair", true).set("anti_entropy", true),
+    };
+    Ok(cluster.synced(is_synced(choice)).because(remarks).buffering(!has_log(choice)))
+}
+
+fn is_synced(choice: &DatabaseSettings<'_>) -> bool {
+    // Scylla syncs lightweight transactions whatever the setting.
+    let is_forced = choice.system.name == SCYLLA.name && choice.word(&WRITE).ends_with("SERIAL");
+    has_log(choice) && (is_forced || choice.word(&SYNC) != "periodic")
+}
+
+fn has_log(choice: &DatabaseSettings<'_>) -> bool {
+    choice.word(&DURABLE) == "true"
+}
+
+/// A keyspace may ask for more replicas than there are nodes. Levels still count all.
+fn warns(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<String> {
+    let short = |(region, count): (String, u16)| {
+        let (nodes, there) =
+            (topology.members(&region).len(), if region.is_empty() { "" } else { " in " });
+        (nodes < usize::from(count))
+            .then(|| format!("only {nodes} of the {count} replicas{there}{region} have a node"))
+    };
+    choice.counts().into_iter().filter_map(short).collect()
+}
+
+/// Whether blocking read repair prevents new-old inversions: any two reads must have a replica in common.
+fn repairs_first(choice: &DatabaseSettings<'_>, read: Level) -> Result<bool, String> {
+    let meet = 2 * count(choice, read)? > u32::from(choice.n());
+    Ok(choice.word(&READ_REPAIR) == "BLOCKING" && (meet || choice.replicas.centres().len() > 1))
+}
+
+/// Models the level ANY, where a hint on any node counts as a write.
+fn any(choice: &DatabaseSettings<'_>, read: Level) -> Result<Translation, String> {
+    let n = choice.n();
+    Ok(Cluster::new("sloppy", n + n)
+        .set("replicas", n)
+        .set("r", count(choice, read)?)
+        .set("w", 1)
+        // Other nodes only stand in for writes.
+        .set("pr", count(choice, read)?)
+        .set("anti_entropy", true)
+        .synced(is_synced(choice))
+        .because(&[
+            CLOCKS,
+            "ANY accepts hints, which reads do not see: R + W > N guarantees nothing.",
+        ])
+        .buffering(!has_log(choice)))
+}
+
+/// The number of replicas that a level waits for; with several data centres, the minimum over all local ones.
+fn count(choice: &DatabaseSettings<'_>, level: Level) -> Result<u32, String> {
+    let mut from = 0;
+    let mut zone = |count: u16| {
+        from += usize::from(count);
+        Zone { name: String::new(), nodes: (from - usize::from(count)..from).collect::<NodeSet>() }
+    };
+    let zones: Vec<Zone> = match choice.replicas.centres() {
+        [] => vec![zone(choice.n())],
+        centres => centres.iter().map(|(_, count)| zone(*count)).collect(),
+    };
+    let counts = zones.iter().map(|local| level.rule(&zones, local)?.smallest().ok());
+    counts.min().flatten().ok_or_else(|| {
+        let (level, replicas) = (level.name(), choice.replicas);
+        format!("{level} requires more replicas than RF {replicas} provides")
+    })
+}
+
+fn in_data_centres(choice: &DatabaseSettings<'_>, protocol: &str) -> Cluster {
+    Cluster(format!("protocol = \"{protocol}\"\n{}", choice.data_centres()))
+}

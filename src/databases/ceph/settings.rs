@@ -1,0 +1,151 @@
+//! Ceph: primary-copy replication that waits for all replicas that are up, and erasure coding.
+
+use crate::cluster::Replication;
+use crate::databases::settings::behaviour::{Behaviour, Given, Growth, given, spread};
+use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{
+    Assumption, DatabaseSettings, Differences, Translation, led_from_outside,
+};
+use crate::model::promise::Condition;
+use crate::model::quorum::Formula;
+use crate::model::topology::{Domain, Placement, Replicas, Role, Rules, Spread, Topology};
+
+const MIN_SIZE: DatabaseSetting = DatabaseSetting {
+    option: "min-insync",
+    written: "min_size=",
+    about: "with fewer replicas up, a placement group serves no requests",
+    words: &[],
+    counts: Counts::UpToAll(1),
+    default: |size| Value::Count(size - size / 2),
+};
+const DATA_CHUNKS: DatabaseSetting = DatabaseSetting {
+    option: "k",
+    written: "k=",
+    about: "how many chunks of an erasure-coded pool restore an object; with m, the size is k + m",
+    words: &[],
+    counts: Counts::UpToAll(1),
+    default: |_| Value::Count(1),
+};
+const DOMAIN: DatabaseSetting = DatabaseSetting::word(
+    "crush-failure-domain",
+    "crush-failure-domain=",
+    "what the replicas of an object do not share",
+    &["host", "rack"],
+    |_| Value::Word("host"),
+);
+
+pub(super) static CEPH: System = System {
+    name: "ceph",
+    title: "Ceph",
+    size: Size::ReplicationFactor,
+    settings: &[MIN_SIZE, DATA_CHUNKS, DOMAIN],
+    translate,
+    behaviour: Behaviour {
+        rule,
+        source: "Ceph documentation, \"Pools\" (min_size), \"Erasure code\", \"Monitor config reference\"",
+        roles: &[Role::Monitor],
+        places,
+        size_names: &["size"],
+        complete,
+        fixed: &[DATA_CHUNKS.option, DOMAIN.option],
+        assumes,
+        refuses_change: |from, to| {
+            let profile = |choice: &DatabaseSettings<'_>| {
+                Some((choice.count(&DATA_CHUNKS), choice.n())).filter(|(k, _)| *k > 1)
+            };
+            (profile(from) != profile(to)).then_some(
+                "k and m of a pool are fixed; expected a new pool, to which the data is copied",
+            )
+        },
+        growth: Growth::CaughtUp,
+        ..Behaviour::BASE
+    },
+};
+
+/// Derives the size of an erasure-coded pool, and its `min_size`: one chunk more than `k`, unless that is all.
+fn complete(
+    replicas: &mut Option<Replication>,
+    settings: &mut Given,
+    _: &Topology,
+) -> Result<(), String> {
+    let number = |name: &str| {
+        let parse = |text: &str| {
+            text.parse::<u8>().map_err(|_| format!("{name} `{text}`; expected a number of chunks"))
+        };
+        given(settings, &[name]).map(parse).transpose().map(|count| count.map(u16::from))
+    };
+    let (k, size) = match (number("k")?, number("m")?, replicas.as_ref().map(Replication::total)) {
+        (None | Some(1), None, _) => return Ok(()),
+        (Some(k), Some(m), Some(size)) if size != k + m => {
+            return Err(format!("k + m = {}, but the size is {size}", k + m));
+        }
+        (Some(k), Some(m), _) => (k, k + m),
+        (Some(k), None, Some(size)) => (k, size),
+        _ => return Err("an erasure-coded pool has k and m; expected both".to_owned()),
+    };
+    if replicas.is_none() {
+        *replicas = Some(size.to_string().parse()?);
+    }
+    settings.retain(|(name, _)| !name.eq_ignore_ascii_case("m"));
+    if given(settings, &[MIN_SIZE.option, MIN_SIZE.name()]).is_none() {
+        settings.push((MIN_SIZE.option.to_owned(), (k + u16::from(size > k + 1)).to_string()));
+    }
+    Ok(())
+}
+
+fn places(choice: &DatabaseSettings<'_>, topology: &Topology) -> Result<Placement, String> {
+    if choice.word(&DOMAIN) == "host" {
+        return spread(Spread::Anywhere);
+    }
+    let (racks, size) = (topology.zones(Domain::Rack).names.len(), choice.n());
+    if racks < usize::from(size) {
+        return Err(format!("crush-failure-domain=rack needs {size} racks, but there are {racks}"));
+    }
+    spread(Spread::Evenly)
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    let (least, k) = (choice.count(&MIN_SIZE), choice.count(&DATA_CHUNKS));
+    if least < k {
+        return Err(format!(
+            "min_size={least} is less than the k={k} chunks that restore an object"
+        ));
+    }
+    let remark = match (least == k, k) {
+        (true, 1) => {
+            "With min_size=1 a single replica accepts writes, which are lost with its disk."
+        }
+        (true, _) => {
+            "With min_size=k a write may have no redundancy, and is then lost with one disk."
+        }
+        _ => "Writes wait for all replicas that are up, at least min_size.",
+    };
+    let translation = led_from_outside(choice)
+        .mode("acks", "insync")
+        .set("min_insync", least)
+        .mode("election", "latest")
+        .mode("reads", "lease")
+        .because(&[remark]);
+    let differences = Differences { refuses_reads: true, ..Differences::default() };
+    Ok(Translation { differences, ..translation })
+}
+
+/// A write has at least `min_size` chunks, and is lost once fewer than `k` remain.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let (least, k) =
+        (usize::from(choice.count(&MIN_SIZE)), usize::from(choice.count(&DATA_CHUNKS)));
+    let is_active = Formula::at_least(least, replicas.data()).and(replicas.separate_quorum());
+    Rules {
+        holders: Formula::at_least((least + 1).saturating_sub(k), replicas.data()),
+        ..Rules::of_quorum(is_active)
+    }
+}
+
+fn assumes(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<Assumption> {
+    let up = Assumption::new("controllers", "a majority of the monitors stays up (--controllers)");
+    let alone =
+        Assumption::new("last-replica", "the last replica that took writes is never declared lost");
+    let has_no_spare = choice.count(&MIN_SIZE) == choice.count(&DATA_CHUNKS) && choice.n() > 1;
+    let alone = has_no_spare.then_some(alone.or_else(Condition::Eventual));
+    (!topology.has(Role::Monitor)).then_some(up).into_iter().chain(alone).collect()
+}

@@ -1,0 +1,203 @@
+//! Checks whether a system is installed, and in which version.
+
+use std::env;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use super::facts::{Program, SystemInfo};
+use super::release::Release;
+
+/// An installed system.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Found {
+    /// The version that it reports.
+    pub version: String,
+}
+
+/// The reason why a system cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum NotFound {
+    /// A program is missing.
+    #[error("{system} is not installed: {program} not found; install it with `{install}`")]
+    Missing {
+        /// The system.
+        system: &'static str,
+        /// The missing program.
+        program: &'static str,
+        /// The command that installs it.
+        install: String,
+    },
+    /// It was never downloaded.
+    #[error("{system} is not installed; install it with `quorate systems install {system}`")]
+    NotDownloaded {
+        /// The system.
+        system: &'static str,
+    },
+    /// A program does not report a version.
+    #[error("`{command}` did not print a version: {said}")]
+    Garbage {
+        /// The command that was run.
+        command: String,
+        /// The first line of its output.
+        said: String,
+    },
+    /// The installed version is too old.
+    #[error("{system} {version} is too old: expected {}.{} or newer; {tried} is known to work", oldest.0, oldest.1)]
+    Old {
+        /// The system.
+        system: &'static str,
+        /// The installed version.
+        version: String,
+        /// The oldest supported version.
+        oldest: (u32, u32),
+        /// A version that is known to work.
+        tried: &'static str,
+    },
+}
+
+impl SystemInfo {
+    /// Checks whether the system is installed, and in which version.
+    pub fn find(&self) -> Result<Found, NotFound> {
+        let missing = self.programs.iter().find(|program| program.path().is_none());
+        if let Some(program) = missing {
+            if let Some(found) = Release::usual(self.name).and_then(|release| release.find().ok()) {
+                return Ok(found);
+            }
+            return Err(NotFound::Missing {
+                system: self.name,
+                program: program.name,
+                install: self.how_to_install(),
+            });
+        }
+        let installed = self.installed_program();
+        if let Some(download) = &self.download
+            && installed.is_none()
+        {
+            return if self.home().exists() {
+                Ok(Found { version: download.version.to_owned() })
+            } else {
+                Err(NotFound::NotDownloaded { system: self.name })
+            };
+        }
+        let asked = self.programs.iter().chain(installed);
+        let asked = asked.into_iter().find(|program| !program.version.is_empty());
+        let version = asked.map_or_else(|| Ok(String::new()), version)?;
+        self.supported(version)
+    }
+
+    /// Checks that a version is not too old.
+    pub(crate) fn supported(&self, version: String) -> Result<Found, NotFound> {
+        if number(&version).is_some_and(|number| number < self.oldest) {
+            let (system, oldest, tried) = (self.name, self.oldest, self.tried);
+            return Err(NotFound::Old { system, version, oldest, tried });
+        }
+        Ok(Found { version })
+    }
+
+    /// The installed program that replaces the download.
+    pub(crate) fn installed_program(&self) -> Option<&Program> {
+        let program = self.download.as_ref()?.instead.as_ref()?;
+        program.path().map(|_| program)
+    }
+}
+
+impl Program {
+    /// The path of the program, if it exists.
+    pub fn path(&self) -> Option<PathBuf> {
+        path(self.name)
+    }
+}
+
+/// The path of a program, if it exists.
+pub(crate) fn path(program: &str) -> Option<PathBuf> {
+    let dirs = env::var_os("PATH").unwrap_or_default();
+    find(OsStr::new(program), &dirs)
+}
+
+/// Finds a program on a search path; an absolute name is used as it is.
+fn find(name: &OsStr, dirs: &OsStr) -> Option<PathBuf> {
+    env::split_paths(dirs)
+        .map(|dir| dir.join(name))
+        .chain([Path::new(name).to_owned()])
+        .find(|path| path.is_absolute() && path.is_file())
+}
+
+/// Runs a program to get its version.
+fn version(program: &Program) -> Result<String, NotFound> {
+    version_of(program.name.as_ref(), program.version)
+}
+
+pub(crate) fn version_of(program: &OsStr, arguments: &[&str]) -> Result<String, NotFound> {
+    let output = Command::new(program).args(arguments).stdin(Stdio::null()).output();
+    let said = match output {
+        Ok(output) => [output.stdout, output.stderr].concat(),
+        Err(error) => error.to_string().into_bytes(),
+    };
+    let said = String::from_utf8_lossy(&said);
+    said.split(|c: char| c.is_whitespace() || "=,-+~".contains(c))
+        .map(|word| word.trim_start_matches('v'))
+        .find(|word| number(word).is_some())
+        .map(str::to_owned)
+        .ok_or_else(|| NotFound::Garbage {
+            command: format!("{} {}", program.display(), arguments.join(" ")),
+            said: said.lines().next().unwrap_or("(no output)").to_owned(),
+        })
+}
+
+/// The major and minor number of a version.
+fn number(version: &str) -> Option<(u32, u32)> {
+    let mut parts = version.split('.').map(str::parse);
+    match (parts.next(), parts.next()) {
+        (Some(Ok(major)), Some(Ok(minor))) => Some((major, minor)),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn versions_are_numbers() {
+        assert_eq!(number("3.4.23"), Some((3, 4)));
+        assert_eq!(number("7.0.15"), Some((7, 0)));
+        assert_eq!(number("3.x"), None);
+        assert_eq!(number("2024"), None);
+        assert_eq!(number("jemalloc"), None);
+    }
+
+    #[test]
+    fn a_program_is_asked() {
+        let of = |name, version| super::version(&Program { name, version });
+        assert_eq!(of("echo", &["etcd Version: 3.4.23"]), Ok("3.4.23".to_owned()));
+        assert_eq!(of("echo", &["Redis server v=7.0.15 sha=00:0"]), Ok("7.0.15".to_owned()));
+        let error = of("echo", &["what?"]).expect_err("no version");
+        assert_eq!(error.to_string(), "`echo what?` did not print a version: what?");
+    }
+
+    #[test]
+    fn what_is_not_there_is_named_with_what_installs_it() {
+        let facts = SystemInfo {
+            name: "nosuch",
+            about: "",
+            programs: &[Program { name: "no-such-program", version: &[] }],
+            packages: &["nosuch-server"],
+            download: None,
+            licence: "MIT",
+            megabytes: 1,
+            oldest: (1, 0),
+            tried: "1.0",
+            has_cas: false,
+            objects: &[],
+            reads: &[],
+            writes: &[],
+            errors: &[],
+        };
+        assert_eq!(
+            facts.find().expect_err("it is not there").to_string(),
+            "nosuch is not installed: no-such-program not found; install it with `apt-get install \
+             --no-install-recommends nosuch-server`"
+        );
+    }
+}

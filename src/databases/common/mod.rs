@@ -1,0 +1,10 @@
+//! What several databases share, and what each must provide.
+
+pub(crate) mod files;
+pub(crate) mod live;
+mod modes;
+mod row;
+pub(crate) mod settings;
+
+pub(crate) use modes::{config_in_modes, given};
+pub(crate) use row::{Database, Server};

@@ -1,0 +1,85 @@
+//! What Quorate knows of a database: its row in [`DATABASES`].
+
+use super::files::Format;
+use super::live::release::Product;
+use super::live::{Modes, System, SystemWithModes, UnderLoad};
+use super::settings::behaviour::Given;
+use super::settings::{self, Assumption, DatabaseConfig};
+use crate::cluster::setup::{Setup, View};
+use crate::databases::DATABASES;
+
+/// A database, or a family of databases that share their settings. Each part may be missing.
+pub(crate) struct Database {
+    /// The settings and the rule of each product, for `explain` and `--like`. The first describes its servers.
+    pub(crate) settings: &'static [&'static settings::System],
+    /// How to read its own files, for `--from`.
+    pub(crate) files: Option<&'static Format>,
+    /// The ways in which it runs, for `--system` and `--connect`.
+    pub(crate) servers: &'static [Server],
+    /// Where its releases come from, for `NAME@VERSION`.
+    pub(crate) releases: &'static [Product],
+}
+
+impl Database {
+    /// A database without any part.
+    pub(crate) const BASE: Self = Self { settings: &[], files: None, servers: &[], releases: &[] };
+}
+
+/// One way in which a database runs, such as Redis with Sentinel.
+pub(crate) struct Server {
+    /// How to start, discover and query it.
+    pub(crate) system: &'static dyn System,
+    /// Whether Quorate can start it. Otherwise it is a variant that only discovery finds.
+    pub(crate) can_start: bool,
+    /// What a benchmark needs to know.
+    pub(crate) under_load: UnderLoad,
+    /// Whether its clients send SQL, which a user may replace.
+    pub(crate) has_sql: bool,
+    /// The names that packages give its unit of systemd, the most specific first, separated by spaces. The argument is
+    /// what the cluster has reported. `None` if the unit is named like the system.
+    pub(crate) units: fn(Option<&View>) -> Option<String>,
+    /// The settings with which Quorate starts a number of nodes in these modes; `None` if no model has them.
+    pub(crate) settings: fn(Modes, &Setup, u16) -> Option<Given>,
+    /// Further settings that describe the cluster which Quorate starts, such as the lack of a failover.
+    pub(crate) surroundings: &'static [(&'static str, &'static str)],
+    /// The configuration of a number of nodes, as far as the cluster has reported it.
+    pub(crate) reported_config: fn(SystemWithModes, u16) -> Option<DatabaseConfig>,
+    /// By write mode, what the system relies on if it promises more than its settings do.
+    pub(crate) relies_on: &'static [(&'static str, Assumption)],
+}
+
+impl Server {
+    /// A server of which nothing else is known.
+    pub(crate) const fn new(system: &'static dyn System) -> Self {
+        Self {
+            system,
+            can_start: true,
+            under_load: UnderLoad::UNKNOWN,
+            has_sql: false,
+            units: |_| None,
+            settings: |_, _, _| None,
+            surroundings: &[],
+            reported_config: super::config_in_modes,
+            relies_on: &[],
+        }
+    }
+
+    /// The row of a system; `None` for one that a user of the library has written.
+    pub(crate) fn of(system: &dyn System) -> Option<&'static Self> {
+        find(system).map(|(_, server)| server)
+    }
+
+    /// The names that the unit of a system's server may have, separated by spaces.
+    pub(crate) fn units_of(system: &dyn System) -> String {
+        let units = Self::of(system).and_then(|server| (server.units)(system.setup().view()));
+        units.unwrap_or_else(|| system.facts().name.to_owned())
+    }
+}
+
+pub(super) fn find(system: &dyn System) -> Option<(&'static Database, &'static Server)> {
+    let name = system.facts().name;
+    DATABASES.iter().find_map(|database| {
+        let server = database.servers.iter().find(|server| server.system.facts().name == name)?;
+        Some((*database, server))
+    })
+}

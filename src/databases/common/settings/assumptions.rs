@@ -1,0 +1,76 @@
+//! What a guarantee takes for granted. Every command shows the same assumptions.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use super::DatabaseSettings;
+use crate::model::promise::{Condition, Hazards};
+use crate::model::topology::Topology;
+
+/// Something that an answer about a system depends on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Assumption {
+    /// A name that programs can rely on, such as `clocks`.
+    pub name: &'static str,
+    /// What is assumed, as a clause.
+    pub text: &'static str,
+    /// What is guaranteed without it; `None` if only failures and durability depend on it.
+    pub otherwise: Option<Condition>,
+}
+
+impl Assumption {
+    /// The name of the assumption that clocks agree.
+    pub const CLOCKS: &'static str = "clocks";
+
+    pub(crate) const fn new(name: &'static str, text: &'static str) -> Self {
+        Self { name, text, otherwise: None }
+    }
+
+    /// The same, with the guarantee that remains without it.
+    pub(crate) const fn or_else(self, condition: Condition) -> Self {
+        Self { otherwise: Some(condition), ..self }
+    }
+}
+
+impl fmt::Display for Assumption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.text)?;
+        self.otherwise.map_or(Ok(()), |condition| write!(f, " (otherwise {})", condition.name()))
+    }
+}
+
+impl DatabaseSettings<'_> {
+    /// What its guarantee under these hazards, and its rule on these nodes, take for granted. `guarantee` has the
+    /// condition under any hazards.
+    pub(crate) fn assumptions_of(
+        &self,
+        topology: &Topology,
+        hazards: Hazards,
+        guarantee: impl Fn(Hazards) -> Option<Condition>,
+    ) -> Vec<Assumption> {
+        let Some(own) = guarantee(hazards) else { return Vec::new() };
+        let general = [
+            (
+                Assumption::new(Assumption::CLOCKS, "clocks agree"),
+                Hazards { clock_skew: true, ..hazards },
+            ),
+            (
+                Assumption::new("power", "no power failure hits writes that are not synced yet"),
+                Hazards { lost_unsynced: true, ..hazards },
+            ),
+            (
+                Assumption::new(
+                    "disks",
+                    "a node that loses its disk is replaced, not restarted empty",
+                ),
+                Hazards { wiped: true, ..hazards },
+            ),
+        ];
+        let general =
+            general.into_iter().filter_map(|(one, hazards)| Some(one.or_else(guarantee(hazards)?)));
+        let all = general.chain((self.system.behaviour.assumes)(self, topology));
+        all.filter(|one| one.otherwise.is_none_or(|otherwise| !otherwise.implies(own))).collect()
+    }
+}

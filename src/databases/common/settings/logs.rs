@@ -1,0 +1,56 @@
+//! Systems whose leader orders all writes in a replicated log. They differ in how they read.
+
+use super::behaviour::{Behaviour, Growth};
+use super::table::{DatabaseSetting, Size, System, Value};
+use super::{Cluster, DatabaseSettings, Translation};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Replicas, Role, Rules};
+
+pub(crate) const fn reads(
+    words: &'static [&'static str],
+    default: fn(u16) -> Value,
+) -> DatabaseSetting {
+    DatabaseSetting::word("read", "", "what a read waits for", words, default)
+}
+
+/// Only the option matters, since it identifies the setting.
+pub(crate) const READ: DatabaseSetting = reads(&[], |_| Value::Word(""));
+
+pub(crate) const fn system(
+    name: &'static str,
+    title: &'static str,
+    settings: &'static [DatabaseSetting],
+    translate: fn(&DatabaseSettings<'_>) -> Result<Translation, String>,
+    (source, caught_up): (&'static str, &'static str),
+) -> System {
+    let (roles, growth) = (&[Role::Primary, Role::Learner], Growth::Joined(caught_up));
+    let behaviour = Behaviour { rule, source, roles, growth, ..Behaviour::BASE };
+    System { name, title, size: Size::Nodes, settings, translate, behaviour }
+}
+
+pub(crate) const CAUGHT_UP: &str = "wait until every replica has caught up";
+
+pub(crate) fn log(choice: &DatabaseSettings<'_>, reads: &str) -> Cluster {
+    Cluster::new("raft", choice.n()).mode("reads", reads)
+}
+
+pub(crate) fn waiting(choice: &DatabaseSettings<'_>) -> Cluster {
+    let reads = match choice.word(&READ) {
+        "linearizable" | "consistent" => "read-index",
+        // A leader that was replaced keeps answering until it notices.
+        "default" => "sync",
+        _ => "any",
+    };
+    log(choice, reads)
+}
+
+/// Only reads that may be stale do without a majority.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let rules = Rules::of_quorum(Formula::majority(replicas.voters()));
+    match choice.word(&READ) {
+        "serializable" | "stale" | "eventual" => {
+            Rules { reads: Formula::any(replicas.data()), ..rules }
+        }
+        _ => rules,
+    }
+}

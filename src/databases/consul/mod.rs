@@ -1,0 +1,24 @@
+//! Consul.
+
+mod live;
+mod settings;
+
+use super::live::UnderLoad;
+use super::live::release::{Registry, ServerFile, product};
+use super::{Database, Server, given};
+
+pub(super) const DATABASE: Database = Database {
+    settings: &[&settings::CONSUL],
+    servers: &[Server {
+        under_load: UnderLoad::USUAL,
+        settings: |modes, _, _| Some(given(&[("read", modes.read)])),
+        ..Server::new(&live::Consul)
+    }],
+    releases: &[product(
+        "consul",
+        &["consul"],
+        ServerFile::Program("consul", "version"),
+        Registry::Conda(&["consul"]),
+    )],
+    ..Database::BASE
+};

@@ -1,0 +1,21 @@
+//! The settings of Consul, whose leader orders all writes in a replicated log.
+
+use crate::databases::settings::logs::{READ, reads, system, waiting};
+use crate::databases::settings::{System, Value, Weaker};
+
+pub(super) static CONSUL: System = system(
+    "consul",
+    "Consul",
+    &[reads(&["stale", "default", "consistent"], |_| Value::Word("default"))],
+    |choice| {
+        Ok(waiting(choice).because(&[]).weaker(match choice.word(&READ) {
+            "stale" => Some(Weaker::AnyReplica),
+            "default" => Some(Weaker::AnyLeader),
+            _ => None,
+        }))
+    },
+    (
+        "Consul documentation, \"Consensus protocol\", \"Consistency modes\"",
+        "wait until `consul operator autopilot state` shows that every server is healthy",
+    ),
+);

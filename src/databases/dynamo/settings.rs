@@ -1,0 +1,191 @@
+//! Dynamo and its descendants: sloppy quorums, primaries, and siblings.
+
+use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, spread};
+use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{CLOCKS, Cluster, DatabaseSettings, Translation, Weaker};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Replicas, Rules, Spread};
+
+const WORDS: &[&str] = &["one", "quorum", "all"];
+
+const fn replies(
+    option: &'static str,
+    written: &'static str,
+    about: &'static str,
+) -> DatabaseSetting {
+    DatabaseSetting {
+        option,
+        written,
+        about,
+        words: WORDS,
+        counts: Counts::UpToAll(1),
+        default: |_| Value::Word("quorum"),
+    }
+}
+
+const fn primaries(
+    option: &'static str,
+    written: &'static str,
+    about: &'static str,
+) -> DatabaseSetting {
+    DatabaseSetting {
+        option,
+        written,
+        about,
+        words: &[],
+        counts: Counts::UpToAll(0),
+        default: |_| Value::Count(0),
+    }
+}
+
+const READ: DatabaseSetting = replies("read", "r=", "how many nodes answer a read");
+const WRITE: DatabaseSetting = replies("write", "w=", "how many nodes acknowledge a write");
+const PR: DatabaseSetting = primaries("pr", "pr=", "how many of these must be primaries");
+const PW: DatabaseSetting = primaries("pw", "pw=", "how many of these must be primaries");
+const DW: DatabaseSetting =
+    primaries("dw", "dw=", "how many nodes hand a write to their backend, if that is more than w");
+const ALLOW_MULT: DatabaseSetting = DatabaseSetting::flag(
+    "allow-mult",
+    "allow_mult=true",
+    "concurrent values are kept as siblings",
+);
+const BITCASK: DatabaseSetting = DatabaseSetting::word(
+    "bitcask.sync.strategy",
+    "bitcask.sync.strategy=",
+    "whether a replica acknowledges before a write is on disk (none) or after",
+    &["none", "o_sync"],
+    |_| Value::Word("none"),
+);
+const BDB: DatabaseSetting = DatabaseSetting::flag(
+    "flush-transactions",
+    "bdb.flush.transactions=true",
+    "a replica syncs a write before it acknowledges it",
+);
+
+pub(super) static RIAK: System = System {
+    name: "riak",
+    title: "Riak",
+    size: Size::ReplicationFactor,
+    settings: &[READ, WRITE, PR, PW, ALLOW_MULT, BITCASK, DW],
+    translate: |choice| sloppy(choice, choice.word(&BITCASK) == "o_sync"),
+    behaviour: Behaviour {
+        // One node may run the fallbacks of several primaries.
+        rule: |choice, replicas| with_fallbacks(choice, replicas, |_| 1),
+        source: "Riak KV documentation, \"Replication properties\"",
+        size_names: &["n_val"],
+        native,
+        fixed: &[DW.option],
+        ..BEHAVIOUR
+    },
+};
+
+pub(super) static DYNAMO: System = System {
+    name: "dynamo",
+    title: "Dynamo",
+    size: Size::ReplicationFactor,
+    settings: &[READ, WRITE, ALLOW_MULT],
+    translate: |choice| sloppy(choice, true),
+    behaviour: Behaviour {
+        rule: |choice, replicas| with_fallbacks(choice, replicas, usize::from),
+        ..BEHAVIOUR
+    },
+};
+
+pub(super) static VOLDEMORT: System = System {
+    name: "voldemort",
+    title: "Voldemort",
+    size: Size::ReplicationFactor,
+    settings: &[
+        replies("read", "required-reads=", "how many replicas answer a read"),
+        replies("write", "required-writes=", "how many replicas acknowledge a write"),
+        BDB,
+    ],
+    translate: |choice| siblings(choice, (0, 0), choice.is_on(&BDB), &[]),
+    behaviour: Behaviour {
+        source: "Voldemort documentation, \"Configuration\"",
+        size_names: &["replication-factor"],
+        ..BEHAVIOUR
+    },
+};
+
+const BEHAVIOUR: Behaviour = Behaviour {
+    rule: |choice, replicas| {
+        let level = |setting| {
+            Formula::at_least(choice.quorum(setting).unwrap_or(u16::MAX).into(), replicas.data())
+        };
+        Rules { reads: level(&READ), ..Rules::of_quorum(level(&WRITE)) }
+    },
+    source: "DeCandia et al., \"Dynamo\", 2007",
+    places: |_, _| spread(Spread::Anywhere),
+    growth: Growth::Repaired("repair every key, by reading it or by anti-entropy"),
+    ..Behaviour::BASE
+};
+
+/// Any nodes answer for primaries that are down, except those that PR and PW ask for. `nodes` is how many it takes
+/// for a number of answers.
+fn with_fallbacks(
+    choice: &DatabaseSettings<'_>,
+    replicas: &Replicas<'_>,
+    nodes: fn(u16) -> usize,
+) -> Rules {
+    let level = |answers: u16, primaries: u16| {
+        let any = Formula::at_least(nodes(answers), replicas.topology.members(""));
+        any.and(Formula::at_least(primaries.into(), replicas.data()))
+    };
+    let (r, w) = (choice.quorum(&READ).unwrap_or(u16::MAX), written(choice).unwrap_or(u16::MAX));
+    Rules {
+        reads: level(r, choice.count(&PR)),
+        writes: level(w, choice.count(&PW)),
+        holders: Formula::at_least(w.max(choice.count(&PW)).into(), replicas.data()),
+    }
+}
+
+/// How many nodes acknowledge a write.
+fn written(choice: &DatabaseSettings<'_>) -> Result<u16, String> {
+    Ok(choice.quorum(&WRITE)?.max(choice.count(&DW)))
+}
+
+fn native(name: &str, text: &str, n: u16) -> Option<Meaning> {
+    let option = [PR.option, PW.option, DW.option].into_iter().find(|option| *option == name)?;
+    let counts = [("one", 1), ("quorum", n / 2 + 1), ("all", n)];
+    let (_, count) = counts.into_iter().find(|(word, _)| word.eq_ignore_ascii_case(text))?;
+    Some(Meaning::Sets(option, Value::Count(count)))
+}
+
+/// Operations wait for at least this many primaries.
+fn siblings(
+    choice: &DatabaseSettings<'_>,
+    (pr, pw): (u16, u16),
+    is_synced: bool,
+    remarks: &[&'static str],
+) -> Result<Translation, String> {
+    Ok(Cluster::new("siblings", choice.n())
+        .set("r", choice.quorum(&READ)?.max(pr))
+        .set("w", written(choice)?.max(pw))
+        .set("read_repair", true)
+        .set("anti_entropy", true)
+        .synced(is_synced)
+        .because(remarks))
+}
+
+fn sloppy(choice: &DatabaseSettings<'_>, is_synced: bool) -> Result<Translation, String> {
+    let n = choice.n();
+    if choice.is_on(&ALLOW_MULT) {
+        let remark = "The application must merge siblings: picking one loses the others.";
+        let (pr, pw) = (choice.count(&PR), choice.count(&PW));
+        let translation = siblings(choice, (pr, pw), is_synced, &[remark])?;
+        return Ok(translation.weaker((pr + pw <= n).then_some(Weaker::SloppyQuorums)));
+    }
+    Ok(Cluster::new("sloppy", n + 2)
+        .set("replicas", n)
+        .set("r", choice.quorum(&READ)?)
+        .set("w", written(choice)?)
+        .set("pr", choice.count(&PR))
+        .set("pw", choice.count(&PW))
+        .set("anti_entropy", true)
+        .synced(is_synced)
+        .because(&[
+            CLOCKS,
+            "Sloppy quorums count any node that answers: only PR + PW > N ensures that reads meet writes.",
+        ]))
+}

@@ -1,0 +1,8 @@
+//! DynamoDB.
+
+mod settings;
+
+use super::Database;
+
+pub(super) const DATABASE: Database =
+    Database { settings: &[&settings::DYNAMODB], ..Database::BASE };

@@ -1,0 +1,15 @@
+//! The settings of DynamoDB, whose leader orders all writes in a replicated log.
+
+use crate::databases::settings::logs::{CAUGHT_UP, READ, log, reads, system};
+use crate::databases::settings::{System, Value};
+
+pub(super) static DYNAMODB: System = system(
+    "dynamodb",
+    "DynamoDB",
+    &[reads(&["eventual", "consistent"], |_| Value::Word("eventual"))],
+    |choice| {
+        let reads = if choice.word(&READ) == "consistent" { "lease" } else { "any" };
+        Ok(log(choice, reads).because(&[]).switching(reads == "any"))
+    },
+    ("Elhemali et al., \"Amazon DynamoDB\", 2022", CAUGHT_UP),
+);

@@ -1,0 +1,114 @@
+//! GlusterFS: the client writes to all bricks, if a quorum of them is up.
+
+use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning};
+use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{Cluster, DatabaseSettings, Translation, majority};
+use crate::model::promise::{Condition, Promise};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Placement, ReplicaSet, Replicas, Role, Rules, Topology};
+
+const QUORUM: DatabaseSetting = DatabaseSetting {
+    option: "write",
+    written: "cluster.quorum-type=",
+    about: "how many bricks must be up; a number means type fixed with this cluster.quorum-count",
+    words: &["none", "auto"],
+    counts: Counts::UpToAll(1),
+    default: |_| Value::Word("auto"),
+};
+
+pub(super) static GLUSTERFS: System = System {
+    name: "glusterfs",
+    title: "GlusterFS",
+    size: Size::ReplicationFactor,
+    settings: &[QUORUM],
+    translate,
+    behaviour: Behaviour {
+        rule,
+        source: "GlusterFS documentation, \"Arbiter volumes and quorum options\"",
+        roles: &[Role::Arbiter],
+        places,
+        size_names: &["replica"],
+        native,
+        reword,
+        growth: Growth::CaughtUp,
+        ..Behaviour::BASE
+    },
+};
+
+fn native(name: &str, text: &str, n: u16) -> Option<Meaning> {
+    match name {
+        "write" if text.eq_ignore_ascii_case("fixed") => {
+            Some(Meaning::Implied("cluster.quorum-count"))
+        }
+        "cluster.quorum-count" => {
+            let count = text.parse().ok().filter(|count| (1..=n).contains(count))?;
+            Some(Meaning::Sets(QUORUM.option, Value::Count(count)))
+        }
+        _ => None,
+    }
+}
+
+/// Consecutive bricks form a replica set.
+fn places(choice: &DatabaseSettings<'_>, topology: &Topology) -> Result<Placement, String> {
+    let (bricks, n) = (topology.members(""), usize::from(choice.n()));
+    if !bricks.len().is_multiple_of(n) {
+        return Err(format!(
+            "found {} bricks; expected a multiple of the {n} replicas",
+            bricks.len()
+        ));
+    }
+    Ok(Placement::Listed(bricks.chunks(n).map(|set| ReplicaSet::new("", set.to_vec())).collect()))
+}
+
+/// Reads need the quorum, too. With `auto`, the first brick breaks a tie.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let bricks = &replicas.set.replicas;
+    let quorum = match choice.of(&QUORUM) {
+        Value::Word("none") => Formula::any(bricks),
+        Value::Word(_) => {
+            let weighted = bricks
+                .iter()
+                .enumerate()
+                .map(|(place, brick)| (2 + u64::from(place == 0), brick.into()));
+            Formula::weighted(bricks.len() as u64 + 1, weighted)
+        }
+        Value::Count(count) => Formula::at_least(count.into(), bricks),
+    };
+    Rules {
+        holders: replicas.holders_in(&quorum),
+        ..Rules::of_quorum(quorum.and(Formula::any(replicas.data())))
+    }
+}
+
+fn reword(_: &DatabaseSettings<'_>, promise: Promise) -> Promise {
+    let (because, reason) = match promise.condition {
+        Condition::Regular => (
+            "any two quorums of bricks intersect, and reads ask one brick",
+            "A read avoids bricks that missed a write. During a write, bricks may have different values.",
+        ),
+        _ => return promise,
+    };
+    Promise { because: because.into(), reason: reason.into(), ..promise }
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    const SPLIT: &str = "Without a quorum both sides of a partition accept writes: split brain.";
+    const TWO: &str = "With two replicas, auto accepts the first one alone as a quorum.";
+    const ONE_BRICK: &str =
+        "A client reads from one brick, so reads that overlap a write may go backwards.";
+    const FSYNC: &str = "A write counts as acknowledged once the application's fsync returns.";
+    let n = choice.n();
+    let cluster = Cluster::new("abd", n).set("write_back", false).mode("query", "write-quorum");
+    Ok(match choice.of(&QUORUM) {
+        Value::Word("none") => cluster.set("r", 1).set("w", 1).because(&[SPLIT, FSYNC]),
+        // With quorums of both bricks, the model would hide that a read asks only one.
+        Value::Word(_) if n == 2 => {
+            cluster.set("r", 1).set("w", 2).because(&[ONE_BRICK, TWO, FSYNC])
+        }
+        Value::Word(_) => cluster.because(&[ONE_BRICK, FSYNC]),
+        Value::Count(w) if w < majority(n) => {
+            cluster.set("r", w).set("w", w).because(&[SPLIT, FSYNC])
+        }
+        Value::Count(w) => cluster.set("r", n + 1 - w).set("w", w).because(&[ONE_BRICK, FSYNC]),
+    })
+}

@@ -1,0 +1,20 @@
+//! HBase.
+
+mod live;
+mod settings;
+
+use super::settings::Assumption;
+use super::{Database, Server, given};
+
+pub(super) const DATABASE: Database = Database {
+    settings: &[&settings::HBASE],
+    servers: &[Server {
+        settings: |modes, _, _| (modes.write == "put").then(|| given(&[("read", modes.read)])),
+        relies_on: &[("put", FENCING)],
+        ..Server::new(&live::HBase)
+    }],
+    ..Database::BASE
+};
+
+const FENCING: Assumption =
+    Assumption::new("fencing", "a server that was replaced stops answering at once, as documented");

@@ -1,0 +1,300 @@
+//! Kafka: replicated logs. Each log is a topic with one partition, which one of its replicas leads.
+
+mod client;
+mod describe;
+mod login;
+mod records;
+mod replication;
+mod session;
+mod topics;
+
+use std::io;
+use std::process::Command;
+use std::sync::Arc;
+
+use self::session::{NO_ERROR, Session, UNKNOWN_TOPIC, only};
+use crate::cluster::setup::{Discovered, Setup, View};
+use crate::databases::live::client::{AnyClient, SessionClient};
+use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
+use crate::databases::live::install::{Download, Source};
+use crate::databases::live::{
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
+};
+use crate::model::promise::Promise;
+use crate::model::protocol::{NodeId, Object};
+use crate::support::wording::list;
+
+const CLIENTS: u16 = 9092;
+const CONTROLLERS: u16 = 9093;
+
+/// Read mode: only the leader answers.
+const LEADER: &str = "leader";
+/// Write mode: `acks=all`, by default with `min.insync.replicas=2`.
+const ALL: &str = "all";
+/// Write mode: `acks=1`.
+const ONE: &str = "1";
+/// Write mode: `acks=0`.
+const NONE: &str = "0";
+/// Write mode: `acks=all` with unclean leader elections.
+const UNCLEAN: &str = "unclean";
+
+/// Options for a small heap and a fast start.
+const JAVA: [&str; 6] = [
+    "-Xms64m",
+    "-Xmx256m",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-XX:-UsePerfData",
+    "-cp",
+];
+
+const FACTS: SystemInfo = SystemInfo {
+    name: "kafka",
+    about: "replicated logs",
+    programs: &[Program { name: "java", version: &[] }],
+    packages: &["default-jre-headless", "maven"],
+    download: Some(Download {
+        version: "4.4.0",
+        source: Source::Maven(&[
+            "org.apache.kafka:kafka_2.13:4.4.0",
+            "org.slf4j:slf4j-simple:1.7.36",
+        ]),
+        instead: None,
+    }),
+    licence: "Apache-2.0",
+    megabytes: 43,
+    oldest: (4, 0),
+    tried: "4.4.0",
+    has_cas: false,
+    objects: &[Object::Log],
+    reads: &[
+        Mode { name: LEADER, about: "only the leader answers" },
+        Mode { name: "any", about: "followers answer, too, with what they know to be committed" },
+    ],
+    writes: &[
+        Mode {
+            name: ALL,
+            about: "acknowledged once all in-sync replicas have it, at least two (acks=all, min.insync.replicas=2)",
+        },
+        Mode { name: ONE, about: "acknowledged once the leader has it (acks=1)" },
+        Mode { name: NONE, about: "counts as acknowledged once it is sent (acks=0)" },
+        Mode {
+            name: UNCLEAN,
+            about: "acks=all with two replicas, min.insync.replicas=1 and unclean leader elections",
+        },
+    ],
+    errors: client::ERRORS,
+};
+
+#[derive(Debug)]
+pub(super) struct Kafka;
+
+impl System for Kafka {
+    fn facts(&self) -> &'static SystemInfo {
+        &FACTS
+    }
+
+    fn settings(&self) -> &'static [Setting] {
+        replication::SETTINGS
+    }
+
+    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
+        replication::check(modes, setup)
+    }
+
+    fn promise(&self, modes: Modes) -> Promise {
+        replication::promise(modes, Setup::usual())
+    }
+
+    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
+        replication::promise(modes, setup)
+    }
+
+    fn unsynced(&self, _modes: Modes) -> Option<DataLossHazard> {
+        Some(DataLossHazard {
+            reason: "Brokers leave it to the operating system when records are written to disk.",
+            remedy: "",
+            source: "Kafka documentation, \"Application vs. OS Flush Management\"",
+        })
+    }
+
+    fn disk_loss_hazard_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+        replication::disk_loss_hazard(modes, setup)
+    }
+
+    fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
+        let own = cluster.node(node);
+        if !own.file("data/meta.properties").exists() {
+            // This is all that Kafka's own tool for formatting writes, which takes eight seconds. A disk that was wiped
+            // needs a new number.
+            let random = std::fs::read_to_string("/proc/sys/kernel/random/uuid")?;
+            let text = format!(
+                "version=1\ncluster.id=quorateAAAAAAAAAAAAAAA\nnode.id={}\ndirectory.id={random:.21}A\n",
+                broker(node)
+            );
+            own.write("data/meta.properties", &text)?;
+        }
+        let file = own.write("server.properties", &settings(cluster, node))?;
+        let archives = cluster.build(&FACTS).unwrap_or_else(|| FACTS.home().join("lib"));
+        let mut command = Command::new("java");
+        command.args(JAVA).arg(archives.join("*")).arg("kafka.Kafka").arg(file);
+        Ok(vec![Service { name: "kafka", command }])
+    }
+
+    /// The leader is that of the first log.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        ask(cluster, node, |mut session, _| async move {
+            let code = records::ask_as_leader(&mut session, &topics::name(0)).await?;
+            Ok(if code == NO_ERROR { Role::Leader } else { Role::Follower })
+        })
+    }
+
+    /// A node is ready once it knows all others and the leader of the first log, which is created here.
+    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        ask(cluster, node, |mut session, cluster| async move {
+            let known = topics::metadata(&mut session, Some(&[topics::name(0)])).await?;
+            let (brokers, all) = (known.brokers.len(), cluster.nodes.len());
+            if brokers != all {
+                return Err(io::Error::other(format!("it knows {brokers} of {all} brokers")));
+            }
+            let first = only(known.topics)?;
+            if first.error_code == UNKNOWN_TOPIC {
+                let created = topics::create(&mut session, &cluster, 0).await?;
+                created.map_err(|refusal| io::Error::other(refusal.reason))?;
+            }
+            if first.partitions.iter().all(|partition| partition.leader_id.0 < 0) {
+                return Err(io::Error::other("the first log has no leader"));
+            }
+            Ok(())
+        })
+    }
+
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        ask(cluster, 0, |mut session, cluster| async move {
+            let replication = topics::read_back(&mut session, &cluster).await?;
+            let _ = cluster.setup().replication.set(replication);
+            Ok(())
+        })
+    }
+
+    fn test_data(&self) -> Option<&'static dyn TestData> {
+        Some(&Kafka)
+    }
+
+    fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
+        SessionClient::<client::Open>::boxed(cluster)
+    }
+}
+
+impl TestData for Kafka {
+    fn port(&self) -> u16 {
+        CLIENTS
+    }
+
+    fn dialect(&self) -> &'static Dialect {
+        &login::DIALECT
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(describe::describe(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    /// An address that cannot be matched with a broker is no further broker.
+    fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
+        let Discovered { merged, views, left_out, .. } = discovered;
+        // These come last, so the indices of the others stay.
+        merged.members.retain(|peer| !peer.id.is_empty());
+        let unknown = views.iter().filter(|(_, view)| view.own.is_empty());
+        let unknown: Vec<&str> = unknown.map(|(name, _)| name.as_str()).collect();
+        if !unknown.is_empty() {
+            let unknown = list(&unknown);
+            merged.notes.push(format!(
+                "No broker advertises the address of {unknown}; telling which one answers there needs DescribeConfigs on the cluster."
+            ));
+            for (_, why) in left_out {
+                *why = format!("unless it is {unknown}; {why}");
+            }
+        }
+        Ok(())
+    }
+
+    fn home(&self) -> &'static str {
+        "topics that start with `quorate-`"
+    }
+
+    fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        ask(cluster, node, |mut session, _| async move {
+            Ok(!topics::of_tests(&mut session, None).await?.is_empty())
+        })
+    }
+
+    /// Clients create the other topics in the same way, when they first use them.
+    fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        ask(cluster, node, |mut session, cluster| async move {
+            topics::create_first(&mut session, &cluster).await
+        })
+    }
+
+    fn replication(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<String>, String>> {
+        ask(cluster, node, |mut session, cluster| async move {
+            topics::read_back(&mut session, &cluster).await.map(Some)
+        })
+    }
+
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        ask(cluster, node, |mut session, _| async move { topics::remove(&mut session).await })
+    }
+}
+
+/// Sends requests to a node in a session of their own.
+fn ask<T, F: Future<Output = io::Result<T>> + Send>(
+    cluster: &Arc<Cluster>,
+    node: NodeId,
+    requests: impl FnOnce(Session, Arc<Cluster>) -> F + Send + 'static,
+) -> Pending<Result<T, String>> {
+    let cluster = Arc::clone(cluster);
+    Box::pin(async move {
+        let session = login::open(cluster.node(node).endpoint(CLIENTS)).await;
+        let session = session.map_err(|error| error.to_string())?;
+        requests(session, cluster).await.map_err(|error| error.to_string())
+    })
+}
+
+/// The number of a broker.
+fn broker(node: NodeId) -> i32 {
+    i32::from(node) + 1
+}
+
+/// Every node is a broker and a controller. Failures are detected within seconds.
+fn settings(cluster: &Cluster, node: NodeId) -> String {
+    let own = cluster.node(node);
+    let voters = cluster.ids().zip(&cluster.nodes);
+    let voters = voters.map(|(id, node)| format!("{}@{}", broker(id), node.at(CONTROLLERS)));
+    format!(
+        "process.roles=broker,controller\n\
+         node.id={}\n\
+         controller.quorum.voters={}\n\
+         listeners=PLAINTEXT://{},CONTROLLER://{}\n\
+         controller.listener.names=CONTROLLER\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         log.dirs={}\n\
+         broker.heartbeat.interval.ms=500\n\
+         broker.session.timeout.ms=3000\n\
+         replica.lag.time.max.ms=3000\n\
+         replica.fetch.wait.max.ms=200\n\
+         replica.socket.timeout.ms=2000\n\
+         auto.create.topics.enable=false\n\
+         num.network.threads=1\n\
+         num.io.threads=2\n\
+         log.cleaner.enable=false\n",
+        broker(node),
+        voters.collect::<Vec<_>>().join(","),
+        own.at(CLIENTS),
+        own.at(CONTROLLERS),
+        own.file("data").display(),
+    )
+}

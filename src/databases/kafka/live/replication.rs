@@ -1,0 +1,205 @@
+//! How the topics of a test are replicated, and what Kafka then guarantees.
+
+use super::{ALL, NONE, ONE, UNCLEAN};
+use crate::cluster::setup::Setup;
+use crate::databases::live::{Cluster, DataLossHazard, Modes, Setting};
+use crate::model::promise::{Condition, Promise};
+
+pub(super) const MIN_INSYNC: &str = "min.insync.replicas";
+pub(super) const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
+
+pub(super) const SETTINGS: &[Setting] = &[
+    Setting::new(
+        Setting::REPLICAS,
+        &[],
+        "the replicas of each topic; by default three, or two with write = unclean",
+    ),
+    Setting::new(
+        MIN_INSYNC,
+        &[],
+        "with fewer replicas in sync, writes with acks=all are refused; by default a majority with write = all, else 1",
+    ),
+    Setting::new(
+        UNCLEAN_ELECTIONS,
+        &["false", "true"],
+        "whether a replica that is not in sync may become leader; by default only with write = unclean",
+    ),
+];
+
+/// The settings that every topic of a test is created with, so that the guarantee never rests on a broker's defaults.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Replication {
+    pub(super) replicas: usize,
+    pub(super) least: usize,
+    pub(super) is_unclean: bool,
+}
+
+impl Replication {
+    pub(super) fn of(cluster: &Cluster) -> Self {
+        Self::new(cluster.modes, cluster.setup(), cluster.nodes.len())
+    }
+
+    /// The same before there is a cluster. Only the setup of one that already runs is sure to have its nodes.
+    fn planned(modes: Modes, setup: &Setup) -> Self {
+        Self::new(modes, setup, if setup.nodes.is_empty() { usize::MAX } else { setup.nodes.len() })
+    }
+
+    fn new(modes: Modes, setup: &Setup, nodes: usize) -> Self {
+        // With two replicas, the death of one leaves the other alone in sync.
+        let usual = nodes.min(if modes.write == UNCLEAN { 2 } else { 3 });
+        let replicas = setup.replicas.first().map_or(usual, |(_, count)| usize::from(*count));
+        let least = setup.setting(MIN_INSYNC).and_then(|least| least.parse().ok());
+        Self {
+            replicas,
+            least: least.unwrap_or(if modes.write == ALL { replicas / 2 + 1 } else { 1 }),
+            is_unclean: modes.write == UNCLEAN || setup.setting(UNCLEAN_ELECTIONS) == Some("true"),
+        }
+    }
+
+    /// The configuration of a topic. Whatever the brokers' defaults are, records stay, and stay uncompressed.
+    pub(super) fn configs(self) -> [(&'static str, String); 6] {
+        [
+            (MIN_INSYNC, self.least.to_string()),
+            (UNCLEAN_ELECTIONS, self.is_unclean.to_string()),
+            ("cleanup.policy", "delete".to_owned()),
+            ("compression.type", "producer".to_owned()),
+            ("retention.bytes", "-1".to_owned()),
+            ("retention.ms", "-1".to_owned()),
+        ]
+    }
+}
+
+pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
+    if setup.replicas.iter().any(|(region, _)| !region.is_empty()) {
+        return Err(
+            "Kafka has no replication factor per data centre; expected one number for --rf"
+                .to_owned(),
+        );
+    }
+    if modes.write == UNCLEAN && setup.setting(UNCLEAN_ELECTIONS) == Some("false") {
+        return Err(format!(
+            "write = {UNCLEAN} conflicts with {UNCLEAN_ELECTIONS}=false; expected write = {ALL}"
+        ));
+    }
+    let Replication { replicas, least, .. } = Replication::planned(modes, setup);
+    let brokers = setup.nodes.len();
+    if setup.discovered.is_some() && replicas > brokers {
+        return Err(format!("--rf {replicas} needs as many brokers, but the run has {brokers}"));
+    }
+    if !(1..=replicas).contains(&least) {
+        return Err(format!(
+            "found {MIN_INSYNC}={least}; expected 1 to {replicas}, the number of replicas (--rf)"
+        ));
+    }
+    Ok(())
+}
+
+pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
+    let Replication { replicas, least, is_unclean } = Replication::planned(modes, setup);
+    let (condition, because, reason) = match modes.write {
+        ONE => (
+            Condition::WrittenValues,
+            "acks=1: only the leader has it".to_owned(),
+            "The next leader need not have a record that only the last one has acknowledged.".to_owned(),
+        ),
+        NONE => (
+            Condition::WrittenValues,
+            "acks=0: no broker confirms it".to_owned(),
+            "The broker does not report errors, and the next leader need not have the record.".to_owned(),
+        ),
+        _ if is_unclean => (
+            Condition::WrittenValues,
+            "unclean leader elections".to_owned(),
+            "If no in-sync replica is left, one that lacks acknowledged records becomes leader, and the others \
+             discard them."
+                .to_owned(),
+        ),
+        _ => (
+            Condition::Durable,
+            format!("acks=all and {MIN_INSYNC}={least}"),
+            match replicas {
+                1 => "The only replica has every acknowledged record.".to_owned(),
+                _ => format!(
+                    "All in-sync replicas, at least {least} of {replicas}, have every acknowledged record, and only an \
+                     in-sync replica becomes leader."
+                ),
+            },
+        ),
+    };
+    let remedies = [
+        (modes.write != ALL).then(|| format!("write = \"{ALL}\"")),
+        (setup.setting(UNCLEAN_ELECTIONS) == Some("true"))
+            .then(|| format!("{UNCLEAN_ELECTIONS}=false")),
+    ];
+    Promise {
+        condition,
+        because,
+        rule: None,
+        reason,
+        remedy: remedies.into_iter().flatten().collect::<Vec<_>>().join(" and "),
+        source: "Kafka documentation, \"Replication\" and \"Producer configs\"; Kingsbury on Kafka, 2013",
+    }
+}
+
+/// Why the loss of one disk may break the guarantee.
+pub(super) fn disk_loss_hazard(modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
+    let is_durable = promise(modes, setup).condition == Condition::Durable;
+    (is_durable && Replication::planned(modes, setup).least == 1).then_some(DataLossHazard {
+        reason: "With min.insync.replicas=1, the leader may be the only replica that has an acknowledged record.",
+        remedy: "min.insync.replicas=2",
+        source: "Kafka documentation, \"Availability and Durability Guarantees\"",
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::setup::Discovered;
+    use crate::model::topology::Node;
+
+    fn modes(write: &'static str) -> Modes {
+        Modes { read: "leader", write, isolation: None }
+    }
+
+    /// A running cluster with so many brokers.
+    fn setup(brokers: usize, replicas: Option<u16>, settings: &[(&str, &str)]) -> Setup {
+        Setup {
+            nodes: vec![Node::new(""); brokers],
+            discovered: Some(Discovered::default()),
+            replicas: replicas.map(|count| (String::new(), count)).into_iter().collect(),
+            settings: settings
+                .iter()
+                .map(|&(name, value)| (name.to_owned(), value.to_owned()))
+                .collect(),
+            ..Setup::default()
+        }
+    }
+
+    #[test]
+    fn the_guarantee_follows_the_settings_of_the_topics() {
+        let because = |setup: Setup| promise(modes(ALL), &setup).because;
+        assert_eq!(because(Setup::default()), "acks=all and min.insync.replicas=2");
+        assert_eq!(because(setup(1, None, &[])), "acks=all and min.insync.replicas=1");
+        assert_eq!(because(setup(6, Some(5), &[])), "acks=all and min.insync.replicas=3");
+        assert_eq!(
+            because(setup(3, None, &[(UNCLEAN_ELECTIONS, "true")])),
+            "unclean leader elections"
+        );
+        assert!(disk_loss_hazard(modes(ALL), &setup(3, None, &[(MIN_INSYNC, "1")])).is_some());
+        assert!(disk_loss_hazard(modes(ALL), Setup::usual()).is_none());
+    }
+
+    #[test]
+    fn impossible_settings_are_refused() {
+        assert_eq!(check(modes(ALL), &setup(3, Some(2), &[(MIN_INSYNC, "2")])), Ok(()));
+        for (write, setup, problem) in [
+            (ALL, setup(3, Some(4), &[]), "--rf 4 needs as many brokers"),
+            (ALL, setup(2, None, &[(MIN_INSYNC, "3")]), "expected 1 to 2"),
+            (ALL, setup(3, None, &[(MIN_INSYNC, "0")]), "expected 1 to 3"),
+            (UNCLEAN, setup(3, None, &[(UNCLEAN_ELECTIONS, "false")]), "conflicts"),
+        ] {
+            let error = check(modes(write), &setup).expect_err(problem);
+            assert!(error.contains(problem), "{error}");
+        }
+    }
+}

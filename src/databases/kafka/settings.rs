@@ -1,0 +1,141 @@
+//! Kafka: in-sync replicas, and unclean leader election.
+
+use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, spread, word};
+use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{Assumption, DatabaseSettings, Translation, led_from_outside};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Replicas, Role, Rules, Spread, Topology};
+
+const ACKS: DatabaseSetting = DatabaseSetting::word(
+    "write",
+    "acks=",
+    "what a producer waits for",
+    &["0", "1", "all", "-1"],
+    |_| Value::Word("all"),
+);
+const MIN_INSYNC: DatabaseSetting = DatabaseSetting {
+    option: "min-insync",
+    written: "min.insync.replicas=",
+    about: "with fewer replicas in sync, writes with acks=all are refused",
+    words: &[],
+    counts: Counts::UpToAll(1),
+    default: |_| Value::Count(1),
+};
+const UNCLEAN: DatabaseSetting = DatabaseSetting::flag(
+    "unclean",
+    "unclean.leader.election.enable=true",
+    "a replica that is not in sync may become leader",
+);
+const FLUSH: DatabaseSetting = DatabaseSetting::word(
+    "flush.messages",
+    "flush.messages=",
+    "after how many records a replica syncs; if unset, the operating system decides",
+    &["unset", "1"],
+    |_| Value::Word("unset"),
+);
+
+pub(super) static KAFKA: System = System {
+    name: "kafka",
+    title: "Kafka",
+    size: Size::ReplicationFactor,
+    settings: &[ACKS, MIN_INSYNC, UNCLEAN, FLUSH],
+    translate,
+    behaviour: Behaviour {
+        rule,
+        source: "Kafka documentation, \"Replication\", \"KRaft\"",
+        roles: &[Role::Controller],
+        places: |_, _| spread(Spread::Evenly),
+        size_names: &["replication.factor", "default.replication.factor"],
+        native,
+        assumes: |_, topology| {
+            let up = Assumption::new(
+                "controllers",
+                "a majority of the controllers stays up (--controllers)",
+            );
+            (!topology.has(Role::Controller)).then_some(up).into_iter().collect()
+        },
+        warns,
+        growth: Growth::CaughtUp,
+        ..Behaviour::BASE
+    },
+};
+
+fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
+    let number = text.parse::<u64>().ok()?;
+    Some(match name {
+        "min-insync" if number > 0 => {
+            Meaning::Sets(MIN_INSYNC.option, Value::Count(number.try_into().ok()?))
+        }
+        "flush.messages" if number > 0 => Meaning::Sets(FLUSH.option, word(&number.to_string())),
+        // Eligible leader replicas only matter after a power failure, which is assumed to lose what is not synced.
+        "eligible.leader.replicas.version" | "flush.ms" => Meaning::NoEffect,
+        _ => return None,
+    })
+}
+
+/// How many replicas must be in sync. Brokers ask for no more than there are (`Partition.effectiveMinIsr`).
+fn least_in_sync(choice: &DatabaseSettings<'_>) -> u16 {
+    choice.count(&MIN_INSYNC).min(choice.n())
+}
+
+fn waits_for_all(choice: &DatabaseSettings<'_>) -> bool {
+    matches!(choice.word(&ACKS), "all" | "-1")
+}
+
+/// Replicas do not vote: any that is in sync can lead. It takes the controllers to replace a leader or to shrink the set.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let all = replicas.data();
+    let in_sync: Vec<usize> =
+        all.iter().copied().filter(|node| !replicas.set.lagging.contains(node)).collect();
+    let goes_on = replicas.separate_quorum().or(Formula::all(&in_sync));
+    let is_led = Formula::any(if choice.is_on(&UNCLEAN) { &all } else { &in_sync });
+    let least = if waits_for_all(choice) { usize::from(least_in_sync(choice)) } else { 1 };
+    let writes = if least > 1 { Formula::at_least(least, &in_sync) } else { is_led.clone() };
+    Rules {
+        reads: is_led.and(goes_on.clone()),
+        writes: writes.and(goes_on),
+        holders: Formula::at_least(least, all),
+    }
+}
+
+fn warns(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<String> {
+    let (least, n) = (choice.count(&MIN_INSYNC), choice.n());
+    let text = format!(
+        "min.insync.replicas={least} exceeds the replication factor: before 3.7, Kafka refuses every write with acks=all; \
+         since then it asks for only {n}"
+    );
+    let all = topology.such(|node| node.is(Role::Controller));
+    let is_frozen =
+        !all.is_empty() && !Formula::majority(all).holds(&|node| !topology.nodes[node].is_down);
+    let frozen = is_frozen
+        .then(|| "the controllers have no quorum, so no leader can be replaced".to_owned());
+    (least > n && waits_for_all(choice)).then_some(text).into_iter().chain(frozen).collect()
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    let least = least_in_sync(choice);
+    let is_unclean = choice.is_on(&UNCLEAN);
+    let cluster = led_from_outside(choice)
+        .mode("election", if is_unclean { "any" } else { "latest" })
+        .synced(choice.word(&FLUSH) == "1");
+    match choice.word(&ACKS) {
+        "0" if choice.n() == 1 => {
+            return Err(
+                "acks=0 does not wait for any replica, so a single one guarantees nothing; \
+                        expected acks=1 or more replicas"
+                    .to_owned(),
+            );
+        }
+        "0" | "1" => {
+            let remark = "min.insync.replicas applies only to writes with acks=all.";
+            return Ok(cluster.set("acks", 0).because(&[remark]));
+        }
+        _ => {}
+    }
+    let remark = if least == 1 {
+        "With min.insync.replicas=1 the leader may be the only replica in sync."
+    } else {
+        "Acknowledged writes are on at least min.insync.replicas replicas."
+    };
+    Ok(cluster.mode("acks", "insync").set("min_insync", least).because(&[remark]))
+}

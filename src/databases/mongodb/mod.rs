@@ -1,0 +1,48 @@
+//! MongoDB.
+
+mod files;
+mod javascript;
+mod live;
+mod settings;
+
+use super::live::release::{Product, Registry, ServerFile, product};
+use super::live::{Modes, UnderLoad};
+use super::settings::behaviour::Given;
+use super::{Database, Server, given};
+use crate::cluster::setup::Setup;
+use crate::model::topology::{Node, Role};
+
+pub(super) const DATABASE: Database = Database {
+    settings: &[&settings::MONGODB],
+    files: Some(&files::FORMAT),
+    servers: &[Server {
+        under_load: UnderLoad::USUAL,
+        units: |_| Some("mongod mongodb".to_owned()),
+        settings: settings_of,
+        ..Server::new(&live::MongoDb)
+    }],
+    releases: &[Product {
+        // Debian has no MongoDB.
+        usual: Some("8"),
+        ..product(
+            "mongodb",
+            &["mongodb"],
+            ServerFile::Program("mongod", "--version"),
+            Registry::Conda(&["mongodb"]),
+        )
+    }],
+};
+
+/// The settings that a mode stands for.
+fn settings_of(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
+    // All nodes of the model hold data and vote.
+    let is_plain = |node: &Node| node.is(Role::Voter) || node.is(Role::Primary);
+    if modes.write.parse().is_ok_and(|count: u16| count > n) || !setup.nodes.iter().all(is_plain) {
+        return None;
+    }
+    let mut settings = vec![("read", modes.read), ("write", modes.write)];
+    for name in ["j", "readPreference"] {
+        settings.extend(setup.setting(name).map(|value| (name, value)));
+    }
+    Some(given(&settings))
+}

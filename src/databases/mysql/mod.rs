@@ -1,0 +1,29 @@
+//! MySQL and MariaDB without Galera.
+
+pub(super) mod live;
+
+use super::live::UnderLoad;
+use super::live::release::{Registry, ServerFile, product};
+use super::{Database, Server};
+use crate::cluster::setup::View;
+
+pub(super) const DATABASE: Database = Database {
+    servers: &[Server {
+        can_start: false,
+        under_load: UnderLoad { pads_values: false, ..UnderLoad::USUAL },
+        has_sql: true,
+        units,
+        ..Server::new(&live::MySql)
+    }],
+    releases: &[product(
+        "mysql",
+        &[],
+        ServerFile::Program("mysqld", "--version"),
+        Registry::Conda(&["mysql-server", "mysql-client"]),
+    )],
+    ..Database::BASE
+};
+
+pub(super) fn units(_: Option<&View>) -> Option<String> {
+    Some("mariadb mysql mysqld galera".to_owned())
+}

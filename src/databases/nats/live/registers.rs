@@ -1,0 +1,216 @@
+//! The operations on registers, which are the keys of the bucket.
+
+use std::io;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use serde_json::json;
+
+use super::connection::{Answer, Connection};
+use super::{CLIENTS, DIRECT, FACTS, LEADER, NOT_AS_EXPECTED};
+use crate::databases::live::Cluster;
+use crate::databases::live::client::{self, Broken};
+use crate::databases::live::padding::padded;
+use crate::model::client::{Action, KnownError, Request, Response, Version};
+use crate::model::protocol::{Key, NodeId, Value};
+
+/// The subject of the writes that confirm reads. It is no key.
+pub(super) const CONFIRMATION: &str = "$KV.quorate.confirmation";
+/// The subject of gets from the leader.
+pub(super) const GET: &str = "$JS.API.STREAM.MSG.GET.KV_quorate";
+/// The prefix of the subjects of direct gets.
+pub(super) const DIRECT_GET: &str = "$JS.API.DIRECT.GET.KV_quorate";
+/// The status of a request that no server has subscribed to.
+const NO_RESPONDERS: u16 = 503;
+
+impl client::Session for Connection {
+    async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
+        Self::open(&cluster.node(node).endpoint(CLIENTS)).await
+    }
+
+    async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
+        Ok(carry_out(self, request, cluster.modes.read, cluster.setup().value_size).await?)
+    }
+}
+
+fn subject(key: Key) -> String {
+    format!("$KV.quorate.k{key}")
+}
+
+async fn carry_out(
+    server: &mut Connection,
+    request: Request,
+    read: &str,
+    value_size: usize,
+) -> io::Result<Response> {
+    let subject = subject(request.operation.key);
+    match request.operation.action {
+        Action::Read if read == DIRECT => {
+            let answer = server.ask(&format!("{DIRECT_GET}.{subject}"), "", "").await?;
+            match answer.direct() {
+                Some(found) => Ok(found.response()),
+                None if answer.status() == Some(NO_RESPONDERS) => {
+                    // Only the leader says whether that is because the stream is gone.
+                    let of_leader = get(server, &subject).await?.error();
+                    Ok(if of_leader.missing_container().is_some() {
+                        of_leader
+                    } else {
+                        answer.error()
+                    })
+                }
+                None => Ok(answer.error()),
+            }
+        }
+        Action::Read => {
+            let answer = get(server, &subject).await?;
+            let Some(found) = answer.stored() else { return Ok(answer.error()) };
+            if read == LEADER {
+                return Ok(found.response());
+            }
+            let condition = format!(
+                "{}Nats-Expected-Last-Subject-Sequence-Subject: {subject}\r\n",
+                if_last(found.version)
+            );
+            let answer = server.ask(CONFIRMATION, &condition, "").await?;
+            Ok(match answer.written() {
+                Response::WrittenAt(_) => found.response(),
+                other => other,
+            })
+        }
+        Action::Write(value) => {
+            Ok(server.ask(&subject, "", &padded(value, value_size)).await?.written())
+        }
+        Action::Cas { expected, new } => {
+            let answer = get(server, &subject).await?;
+            let Some(found) = answer.stored() else { return Ok(answer.error()) };
+            if found.value != expected {
+                return Ok(Response::Error(KnownError::with_code(FACTS.errors, NOT_AS_EXPECTED)));
+            }
+            let condition = if_last(found.version);
+            Ok(server.ask(&subject, &condition, &new.to_string()).await?.written())
+        }
+        _ => Ok(Response::Unavailable),
+    }
+}
+
+/// Asks the leader for the last message of a subject.
+async fn get(server: &mut Connection, subject: &str) -> io::Result<Answer> {
+    let last = json!({ "last_by_subj": subject }).to_string();
+    server.ask(GET, "", &last).await
+}
+
+/// The header of a write that is rejected unless the last message of its subject has this version.
+fn if_last(version: Version) -> String {
+    format!("Nats-Expected-Last-Subject-Sequence: {version}\r\n")
+}
+
+/// A value, and its sequence number in the stream; 0 if it was never written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Found {
+    value: Option<Value>,
+    version: Version,
+}
+
+impl Found {
+    const NOTHING: Self = Self { value: None, version: 0 };
+
+    fn response(self) -> Response {
+        Response::ValueAt(self.value, self.version)
+    }
+}
+
+impl Answer {
+    fn error(&self) -> Response {
+        let code = match (self.status(), self.error_code()) {
+            (Some(status), _) => format!("status {status}"),
+            (None, Some(code)) => code.to_string(),
+            (None, None) => return Response::Error(&KnownError::UNKNOWN),
+        };
+        Response::Error(KnownError::with_code(FACTS.errors, &code))
+    }
+
+    /// Interprets the response to a write.
+    fn written(&self) -> Response {
+        let json = self.json();
+        match json["seq"].as_i64() {
+            Some(version) if json["error"].is_null() => Response::WrittenAt(version),
+            _ => self.error(),
+        }
+    }
+
+    /// Interprets the response of the leader to a get; `None` if it is an error.
+    fn stored(&self) -> Option<Found> {
+        const NO_MESSAGE: u32 = 10037;
+        let json = self.json();
+        if json["error"]["err_code"] == NO_MESSAGE {
+            return Some(Found::NOTHING);
+        }
+        let message = &json["message"];
+        let data = BASE64.decode(message["data"].as_str()?).ok()?;
+        Some(Found { value: Some(number(&data)?), version: message["seq"].as_i64()? })
+    }
+
+    /// Interprets the response to a direct get; `None` if it is an error.
+    fn direct(&self) -> Option<Found> {
+        if self.status() == Some(404) {
+            return Some(Found::NOTHING);
+        }
+        let version = self.headers.lines().find_map(|line| line.strip_prefix("Nats-Sequence: "))?;
+        Some(Found { value: Some(number(&self.body)?), version: version.parse().ok()? })
+    }
+}
+
+fn number<T: std::str::FromStr>(text: &[u8]) -> Option<T> {
+    std::str::from_utf8(text).ok()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A response of NATS 2.15.1.
+    fn answer(headers: &str, body: &str) -> Answer {
+        Answer { headers: headers.to_owned(), body: body.into() }
+    }
+
+    fn error(answer: &Answer) -> (&'static str, bool) {
+        match answer.written() {
+            Response::Error(error) => (error.name, error.is_definite),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn responses_are_understood() {
+        let written = answer("", r#"{"stream":"KV_quorate","seq":5}"#);
+        assert_eq!(written.written(), Response::WrittenAt(5));
+        let found = Some(Found { value: Some(6), version: 2 });
+        let direct = "NATS/1.0\r\nNats-Stream: KV_quorate\r\nNats-Subject: $KV.quorate.k1\r\nNats-Sequence: 2\r\n\r\n";
+        assert_eq!(answer(direct, "6").direct(), found);
+        let stored = r#"{"type":"io.nats.jetstream.api.v1.stream_msg_get_response",
+                         "message":{"subject":"$KV.quorate.k1","seq":2,"data":"Ng=="}}"#;
+        assert_eq!(answer("", stored).stored(), found);
+        let none = answer("NATS/1.0 404 Message Not Found\r\n\r\n", "");
+        assert_eq!(none.direct(), Some(Found::NOTHING));
+        let none = r#"{"error":{"code":404,"err_code":10037,"description":"no message found"}}"#;
+        assert_eq!(answer("", none).stored(), Some(Found::NOTHING));
+    }
+
+    #[test]
+    fn errors_are_in_doubt_unless_the_table_is_sure() {
+        let changed = r#"{"error":{"code":400,"err_code":10071,"description":"wrong last sequence: 1"},"seq":0}"#;
+        assert_eq!(error(&answer("", changed)), ("wrong-last-sequence", false));
+        let no_responders = answer("NATS/1.0 503\r\nNats-Subject: $KV.quorate.k1\r\n\r\n", "");
+        assert_eq!(error(&no_responders), ("no-responders", true));
+        let unavailable = r#"{"error":{"code":503,"err_code":10008,
+                              "description":"JetStream system temporarily unavailable"}}"#;
+        assert_eq!(error(&answer("", unavailable)), ("unavailable", true));
+        let similar =
+            r#"{"error":{"code":503,"err_code":10077,"description":"NATS/1.0 503 at 10008"}}"#;
+        for garbage in ["", "[]", similar, r#"{"error":{"code":500,"description":"disk on fire"}}"#]
+        {
+            assert_eq!(error(&answer("", garbage)), ("unknown-error", false));
+            assert_eq!(answer("", garbage).stored(), None);
+        }
+    }
+}

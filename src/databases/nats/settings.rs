@@ -1,0 +1,85 @@
+//! NATS JetStream: streams of one, three or five replicas, and key-value buckets over them.
+
+use crate::databases::settings::behaviour::{Behaviour, Meaning, spread, word};
+use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{Cluster, DatabaseSettings, Translation, Weaker};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Replicas, Rules, Spread};
+
+const REPLICAS_MOST: u16 = 5;
+
+const READ: DatabaseSetting = DatabaseSetting::word(
+    "read",
+    "",
+    "which replica answers a get: any (allow_direct, the default of key-value buckets) or the leader",
+    &["direct", "leader"],
+    |_| Value::Word("direct"),
+);
+const WRITE: DatabaseSetting = DatabaseSetting::word(
+    "write",
+    "",
+    "whether a publisher waits for the acknowledgement",
+    &["no-ack", "ack"],
+    |_| Value::Word("ack"),
+);
+const SYNC: DatabaseSetting = DatabaseSetting::word(
+    "sync_interval",
+    "sync_interval=",
+    "how often a server syncs acknowledged messages to disk; also any other time",
+    &["2m", "always"],
+    |_| Value::Word("2m"),
+);
+
+pub(super) static NATS: System = System {
+    name: "nats",
+    title: "NATS JetStream",
+    size: Size::Nodes,
+    settings: &[READ, WRITE, SYNC],
+    translate,
+    behaviour: Behaviour {
+        rule,
+        source: "NATS documentation, \"JetStream clustering\", \"Streams\"",
+        places: |_, _| spread(Spread::Anywhere),
+        size_names: &["num_replicas", "replicas"],
+        native: |name, text, _| {
+            let is_time = name == SYNC.option && crate::support::time::parse_duration(text).is_ok();
+            is_time.then(|| Meaning::Sets(SYNC.option, word(text)))
+        },
+        ..Behaviour::BASE
+    },
+};
+
+/// Without a majority a stream stores nothing, whether or not the publisher notices.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let (majority, any) = (Formula::majority(replicas.data()), Formula::any(replicas.data()));
+    let or_any = |is_any: bool| if is_any { any.clone() } else { majority.clone() };
+    Rules {
+        reads: or_any(choice.word(&READ) == "direct"),
+        writes: majority.clone(),
+        holders: or_any(choice.word(&WRITE) == "no-ack"),
+    }
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    const UNHEARD: &str =
+        "A publisher that does not wait for acknowledgements does not notice lost messages.";
+    if choice.n() > REPLICAS_MOST {
+        return Err(format!("found {} replicas; a stream has at most {REPLICAS_MOST}", choice.n()));
+    }
+    let waits = choice.word(&WRITE) == "ack";
+    let cluster = if waits {
+        Cluster::new("raft", choice.n())
+    } else {
+        // Without an acknowledgement a message may be lost, however few servers there are.
+        Cluster::new("primary", choice.n().max(3)).set("acks", 0)
+    };
+    Ok(cluster
+        .mode("reads", if choice.word(&READ) == "direct" { "any" } else { "sync" })
+        .synced(choice.word(&SYNC) == "always")
+        .because(if waits { &[] } else { &[UNHEARD] })
+        .weaker(Some(if choice.word(&READ) == "direct" {
+            Weaker::AnyReplica
+        } else {
+            Weaker::AnyLeader
+        })))
+}

@@ -1,0 +1,134 @@
+//! PostgreSQL: `postgresql.conf` and `postgresql.auto.conf` of the primary.
+
+use std::collections::BTreeMap;
+
+use crate::cluster::Deployment;
+use crate::databases::files::file::{File, Line};
+use crate::databases::files::{Format, note_on, setting, uniform};
+
+pub(super) const FORMAT: Format = Format {
+    system: "postgresql",
+    kinds: "postgresql.conf, postgresql.auto.conf",
+    is_typical,
+    read,
+};
+
+const COMMIT: &str = "synchronous_commit";
+const STANDBYS: &str = "synchronous_standby_names";
+const SETTINGS: [&str; 6] =
+    [COMMIT, STANDBYS, "fsync", "full_page_writes", "max_wal_senders", "wal_level"];
+/// Other parameters that most files have.
+const COMMON: [&str; 6] = [
+    "listen_addresses",
+    "max_connections",
+    "max_wal_senders",
+    "primary_conninfo",
+    "shared_buffers",
+    "wal_level",
+];
+
+fn is_typical(line: &str) -> bool {
+    let (name, rest) = split(line);
+    SETTINGS.contains(&name.as_str()) && !rest.ends_with(',')
+        || COMMON.contains(&name.as_str()) && rest.starts_with('=')
+        || is_automatic(line)
+}
+
+/// Whether it is the comment at the start of `postgresql.auto.conf`.
+fn is_automatic(line: &str) -> bool {
+    line.starts_with('#') && line.contains("overwritten by the ALTER SYSTEM")
+}
+
+/// The name in lower case, and what follows it.
+fn split(line: &str) -> (String, &str) {
+    let (name, rest) = line.split_at(line.find([' ', '\t', '=', '\'']).unwrap_or(line.len()));
+    (name.to_ascii_lowercase(), rest.trim_start())
+}
+
+fn value(line: Line<'_>, rest: &str) -> Result<String, String> {
+    let rest = rest.strip_prefix('=').unwrap_or(rest).trim_start();
+    let (value, after) = match rest.strip_prefix('\'') {
+        Some(quoted) => unquote(quoted).ok_or_else(|| line.wrong(rest, "a closing quote"))?,
+        None => match rest.split_at(rest.find([' ', '\t', '#']).unwrap_or(rest.len())) {
+            ("", _) => return Err(line.wrong(line.text, "a value")),
+            (word, after) => (word.to_owned(), after),
+        },
+    };
+    match after.trim_start().chars().next() {
+        None | Some('#') => Ok(value),
+        Some(_) => Err(line.wrong(rest, "one word, or a value in single quotes")),
+    }
+}
+
+/// The text up to the closing quote, and what follows that.
+fn unquote(text: &str) -> Option<(String, &str)> {
+    let (mut value, mut characters) = (String::new(), text.chars());
+    loop {
+        match characters.next()? {
+            '\'' if !characters.as_str().starts_with('\'') => {
+                return Some((value, characters.as_str()));
+            }
+            '\'' | '\\' => value.push(characters.next()?),
+            character => value.push(character),
+        }
+    }
+}
+
+/// A truth value, of which any unambiguous start is enough.
+fn truth(value: &str) -> Option<bool> {
+    let value = value.to_ascii_lowercase();
+    let starts = |words: [&str; 4]| words.iter().any(|word| word.starts_with(&value));
+    let is_true = starts(["on", "true", "yes", "1"]);
+    (is_true != starts(["off", "false", "no", "0"])).then_some(is_true)
+}
+
+fn read(files: &[File<'_>]) -> Result<Deployment, String> {
+    let (mut lines, mut included, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+    for file in files {
+        let mut is_last = file.path.ends_with(".auto.conf");
+        for line in file.lines() {
+            is_last |= is_automatic(line.text);
+            let (name, rest) = split(line.text);
+            if SETTINGS.contains(&name.as_str()) {
+                lines.push((is_last, name, (line, value(line, rest)?)));
+            } else if ["include", "include_dir", "include_if_exists"].contains(&name.as_str()) {
+                included.push(value(line, rest)?);
+            }
+        }
+    }
+    // The server reads `postgresql.auto.conf` last, in whichever order the user gives the files.
+    lines.sort_by_key(|(is_last, ..)| *is_last);
+    let values: BTreeMap<_, _> = lines.into_iter().map(|(_, name, value)| (name, value)).collect();
+    let is_off = |name: &str| match values.get(name) {
+        Some((line, value)) => {
+            truth(value).map(|is| !is).ok_or_else(|| line.wrong(value, "on or off"))
+        }
+        None => Ok(false),
+    };
+    let levels = ["off", "local", "remote_write", "on", "remote_apply"];
+    let level = match values.get(COMMIT).map(|(line, value)| (line, value, truth(value))) {
+        None | Some((.., Some(true))) => "on",
+        Some((.., Some(false))) => "off",
+        Some((line, value, None)) => levels[line.choice(value, &levels)?],
+    };
+    let standbys = values.get(STANDBYS).map(|(_, names)| names.trim());
+    let standbys = standbys.filter(|names| !names.is_empty()).unwrap_or("''");
+    let mut settings = vec![setting(COMMIT, level), setting(STANDBYS, standbys)];
+    settings.extend(is_off("fsync")?.then(|| setting("fsync", "off")));
+    if is_off("full_page_writes")? {
+        notes.push("With full_page_writes = off, a power failure can corrupt a node.".to_owned());
+    }
+    note_on(&mut notes, "Included files count only if they are given, too", included);
+    let is = |name: &str, text: &str| {
+        values.get(name).is_some_and(|(_, value)| value.eq_ignore_ascii_case(text))
+    };
+    let is_alone = is("max_wal_senders", "0") || is("wal_level", "minimal");
+    notes.extend(
+        is_alone.then(|| {
+            "With these max_wal_senders and wal_level, no standby can connect.".to_owned()
+        }),
+    );
+    let mut deployment = uniform(Vec::new(), settings, notes);
+    deployment.datasets[0].replicas = is_alone.then(|| "1".parse()).transpose()?;
+    Ok(deployment)
+}

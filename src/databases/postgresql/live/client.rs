@@ -1,0 +1,228 @@
+//! The operations of clients, as prepared statements or as those of the user.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+
+use tokio_postgres::error::Severity;
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Error, Statement};
+
+use super::session::{Session, text};
+use super::{AT_STANDBY, FACTS, IS_STANDBY, NOT_AS_EXPECTED, PORT, PRIMARY, own};
+use crate::databases::live::Cluster;
+use crate::databases::live::client::{self, Broken};
+use crate::databases::live::padding::payload;
+use crate::databases::live::sql::{Transactional, call, transact};
+use crate::model::client::{Action, KnownError, Operation, Request, Response};
+use crate::model::protocol::{Key, NodeId, Value};
+
+/// A statement with the types of its parameters. These and the casts fit any table of the user with integers.
+type Query = (&'static str, &'static [Type]);
+type Parameters<'a> = &'a [&'a (dyn ToSql + Sync)];
+
+const READ: Query = (
+    "SELECT pg_is_in_recovery(), (SELECT value::bigint FROM quorate_registers WHERE key = $1)",
+    &[Type::INT4],
+);
+const SUM: Query = (
+    "SELECT pg_is_in_recovery(), sum(value)::bigint FROM quorate_registers \
+     WHERE key >= $1 AND key < $2 AND value > 0",
+    &[Type::INT4, Type::INT4],
+);
+const WRITE: Query = (
+    "INSERT INTO quorate_registers VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = excluded.value",
+    &[Type::INT4, Type::INT8],
+);
+const READ_PAYLOAD: Query = (
+    "SELECT pg_is_in_recovery(), value, payload FROM (SELECT) AS one LEFT JOIN quorate_registers ON key = $1",
+    &[Type::INT4],
+);
+const WRITE_PAYLOAD: Query = (
+    "INSERT INTO quorate_registers VALUES ($1, $2, $3) \
+     ON CONFLICT (key) DO UPDATE SET value = excluded.value, payload = excluded.payload",
+    &[Type::INT4, Type::INT8, Type::BYTEA],
+);
+const FIRST_CAS: Query = (
+    "INSERT INTO quorate_registers VALUES ($1, $2) ON CONFLICT (key) DO NOTHING",
+    &[Type::INT4, Type::INT8],
+);
+const CAS: Query = (
+    "UPDATE quorate_registers SET value = $2 WHERE key = $1 AND value = $3",
+    &[Type::INT4, Type::INT8, Type::INT8],
+);
+
+/// The session of a client.
+pub(super) struct Registers {
+    session: Session,
+    /// Each is prepared at its first use: those that the user has replaced may not fit the table.
+    prepared: BTreeMap<&'static str, Statement>,
+}
+
+impl client::Session for Registers {
+    async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
+        let server = cluster.node(node).endpoint(PORT);
+        let mut session = Session::open(&server, Some(cluster.modes.write)).await?;
+        let failed = |error| io::Error::other(text(&error));
+        if let Some(statement) = cluster.statements.get("session") {
+            session.rows(statement).await.map_err(failed)?;
+        }
+        if let Some(isolation) = cluster.modes.isolation {
+            let level = format!(
+                "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {}",
+                isolation.sql
+            );
+            session.rows(&level).await.map_err(failed)?;
+        }
+        // The statement of the user does not say where it was executed.
+        if cluster.modes.read == PRIMARY
+            && cluster.statements.get("read").is_some()
+            && session.value(IS_STANDBY).await.map_err(failed)? == "t"
+        {
+            return Err(io::Error::other(AT_STANDBY));
+        }
+        Ok(Self { session, prepared: BTreeMap::new() })
+    }
+
+    async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
+        let Operation { key, action } = request.operation;
+        match action {
+            Action::Transact(transaction) => transact(self, cluster, key, transaction).await,
+            Action::Call(procedure) => call(self, cluster, key, procedure).await,
+            _ => self.execute(cluster, request.operation).await,
+        }
+    }
+
+    async fn ended(&mut self) {
+        self.session.ended().await;
+    }
+}
+
+impl Transactional for Registers {
+    async fn execute(
+        &mut self,
+        cluster: &Cluster,
+        operation: Operation,
+    ) -> Result<Response, Broken> {
+        if let Some(statement) = cluster.statements.of(operation) {
+            return match self.session.with(|client| client.simple_query(&statement)).await {
+                Ok(messages) if operation.action == Action::Read => Ok(own::value(&messages)),
+                Ok(messages) => Ok(changed(own::rows_changed(&statement, &messages))),
+                // The session may be in a transaction that has failed.
+                Err(error) => Err(Broken(response_to(&error)?)),
+            };
+        }
+        let key = operation.key.cast_signed();
+        let size = cluster.setup().value_size;
+        let result = match operation.action {
+            Action::Read if size > 0 => self.read(cluster, READ_PAYLOAD, &[&key]).await,
+            Action::Write(value) if size > 0 => {
+                let bytes = payload(Value::from(key) ^ value, size);
+                self.change(WRITE_PAYLOAD, &[&key, &value, &bytes]).await
+            }
+            Action::Read => self.read(cluster, READ, &[&key]).await,
+            Action::Write(value) => self.change(WRITE, &[&key, &value]).await,
+            Action::Cas { expected: None, new } => self.change(FIRST_CAS, &[&key, &new]).await,
+            Action::Cas { expected: Some(old), new } => self.change(CAS, &[&key, &new, &old]).await,
+            _ => Ok(Response::Unavailable),
+        };
+        result.or_else(|error| response_to(&error))
+    }
+
+    async fn sum(&mut self, cluster: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {
+        let (start, end) = (rows.start.cast_signed(), rows.end.cast_signed());
+        self.read(cluster, SUM, &[&start, &end]).await.or_else(|error| response_to(&error))
+    }
+
+    /// After an error, `COMMIT` would succeed and roll back, but every error is followed by `ROLLBACK`.
+    async fn control(&mut self, statement: &str) -> Result<Option<Response>, Broken> {
+        self.session.rows(statement).await.err().map(|error| response_to(&error)).transpose()
+    }
+}
+
+impl Registers {
+    async fn prepare(&mut self, (sql, types): Query) -> Result<Statement, Error> {
+        if let Some(statement) = self.prepared.get(sql) {
+            return Ok(statement.clone());
+        }
+        let statement = self.session.with(|client| client.prepare_typed(sql, types)).await?;
+        Ok(self.prepared.entry(sql).or_insert(statement).clone())
+    }
+
+    /// Executes a query that returns whether the server is a standby, and a value.
+    async fn read(
+        &mut self,
+        cluster: &Cluster,
+        query: Query,
+        parameters: Parameters<'_>,
+    ) -> Result<Response, Error> {
+        let statement = self.prepare(query).await?;
+        let row = self.session.with(|client| client.query_one(&statement, parameters)).await?;
+        if cluster.modes.read == PRIMARY && row.try_get(0)? {
+            return Ok(error(AT_STANDBY));
+        }
+        Ok(Response::Value(row.try_get::<_, Option<Value>>(1)?))
+    }
+
+    async fn change(
+        &mut self,
+        query: Query,
+        parameters: Parameters<'_>,
+    ) -> Result<Response, Error> {
+        let statement = self.prepare(query).await?;
+        let rows = self.session.with(|client| client.execute(&statement, parameters)).await?;
+        Ok(changed(Some(rows)))
+    }
+}
+
+/// The response to a write that has changed so many rows.
+fn changed(rows: Option<u64>) -> Response {
+    match rows {
+        Some(1) => Response::Written,
+        Some(0) => error(NOT_AS_EXPECTED),
+        _ => Response::Error(&KnownError::UNKNOWN),
+    }
+}
+
+/// Only the SQLSTATE counts: the message may contain anything, such as the digits of another code.
+fn response_to(failure: &Error) -> Result<Response, Broken> {
+    let Some(said) = failure.as_db_error() else { return Err(Broken(Response::ConnectionLost)) };
+    let response = error(said.code().code());
+    match said.parsed_severity() {
+        Some(Severity::Fatal | Severity::Panic) => Err(Broken(response)),
+        _ => Ok(response),
+    }
+}
+
+fn error(code: &str) -> Response {
+    Response::Error(KnownError::with_code(FACTS.errors, code))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn meaning(response: &Response) -> (&'static str, bool) {
+        match response {
+            Response::Error(error) => (error.name, error.is_definite),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn a_write_changes_one_row_or_none() {
+        assert_eq!(changed(Some(1)), Response::Written);
+        assert_eq!(meaning(&changed(Some(0))), ("not-as-expected", true));
+        assert!(!meaning(&changed(Some(2))).1);
+        assert!(!meaning(&changed(None)).1);
+    }
+
+    #[test]
+    fn errors_are_in_doubt_unless_the_table_is_sure() {
+        assert_eq!(meaning(&error("25006")), ("read-only", true));
+        assert_eq!(meaning(&error("40001")), ("serialization", true));
+        assert_eq!(meaning(&error("40003")), ("ambiguous", false));
+        assert_eq!(meaning(&error("57P01")), ("shut-down", false));
+        assert_eq!(meaning(&error("53100")), ("unknown-error", false));
+    }
+}

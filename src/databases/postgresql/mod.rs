@@ -1,0 +1,60 @@
+//! PostgreSQL.
+
+mod files;
+mod live;
+mod settings;
+
+use super::live::release::{Registry, ServerFile, product};
+use super::live::{Modes, SystemWithModes, UnderLoad};
+use super::settings::behaviour::Given;
+use super::settings::{Assumption, DatabaseConfig};
+use super::{Database, Server, config_in_modes, given};
+use crate::cluster::setup::{Setup, View};
+
+pub(super) const DATABASE: Database = Database {
+    settings: &[&settings::POSTGRESQL],
+    files: Some(&files::FORMAT),
+    servers: &[Server {
+        under_load: UnderLoad::USUAL,
+        has_sql: true,
+        units,
+        settings: settings_of,
+        surroundings: &[("no-failover", "on")],
+        reported_config,
+        relies_on: &[("off", UNSENT)],
+        ..Server::new(&live::PostgreSql)
+    }],
+    releases: &[product(
+        "postgresql",
+        &["postgresql"],
+        ServerFile::Program("postgres", "--version"),
+        Registry::Conda(&["postgresql"]),
+    )],
+};
+
+const STANDBYS: &str = "synchronous_standby_names";
+const UNSENT: Assumption =
+    Assumption::new("unsent", "commits that a crash loses have not reached a standby");
+
+/// The packages of Debian and of Red Hat have the major version in the name of the unit.
+fn units(view: Option<&View>) -> Option<String> {
+    let major: u32 = view?.version.split('.').next()?.parse().ok()?;
+    Some(format!("postgresql@{major}-main postgresql-{major} postgresql"))
+}
+
+/// The settings that a mode stands for.
+fn settings_of(modes: Modes, _: &Setup, n: u16) -> Option<Given> {
+    let read = if modes.read == "any" { "prefer-standby" } else { modes.read };
+    let standbys = format!("ANY {}", n / 2);
+    Some(given(&[("read", read), ("write", modes.write), (STANDBYS, &standbys)]))
+}
+
+/// The settings of the modes, with the synchronous standbys that the primary has reported.
+fn reported_config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
+    let mut config = config_in_modes(real, n)?;
+    let standbys = config.settings.iter_mut().find(|(name, _)| name == STANDBYS);
+    if let Some(((_, value), reported)) = standbys.zip(real.system.setup().reported(STANDBYS)) {
+        reported.clone_into(value);
+    }
+    Some(config)
+}

@@ -1,0 +1,309 @@
+//! PostgreSQL: streaming replication, and failover to a standby.
+
+use crate::cluster::Replication;
+use crate::databases::settings::behaviour::{Behaviour, Given, Growth, Meaning, given, word};
+use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{
+    Assumption, Cluster, DatabaseSettings, ONE_SERVER, Translation, waiting_for,
+};
+use crate::model::promise::{Condition, Promise};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Node, Replicas, Role, Rules, Topology};
+
+const READ: DatabaseSetting = DatabaseSetting::word(
+    "read",
+    "",
+    "which server answers reads",
+    &["standby", "prefer-standby", "primary"],
+    |_| Value::Word("primary"),
+);
+const COMMIT: DatabaseSetting = DatabaseSetting::word(
+    "write",
+    "synchronous_commit=",
+    "what a commit waits for",
+    &["off", "local", "remote_write", "on", "remote_apply"],
+    |_| Value::Word("on"),
+);
+const STANDBYS: DatabaseSetting = DatabaseSetting::word(
+    "synchronous_standby_names",
+    "synchronous_standby_names=",
+    "how many standbys a commit waits for; also any value of PostgreSQL, with its list of names",
+    &["''", "ANY 1", "ANY 2", "ANY 3", "ANY 4", "FIRST 1", "FIRST 2", "FIRST 3", "FIRST 4"],
+    |_| Value::Word("''"),
+);
+const ANY_STANDBY: DatabaseSetting = DatabaseSetting::flag(
+    "any-standby",
+    "fail-over to any standby",
+    "a standby that lacks commits may be promoted; otherwise a majority chooses the most up-to-date one",
+);
+const NO_FAILOVER: DatabaseSetting =
+    DatabaseSetting::flag("no-failover", "no-failover", "no standby is ever promoted");
+const FSYNC: DatabaseSetting = DatabaseSetting::word(
+    "fsync",
+    "fsync=",
+    "whether the log is ever synced",
+    &["on", "off"],
+    |_| Value::Word("on"),
+);
+
+pub(super) static POSTGRESQL: System = System {
+    name: "postgresql",
+    title: "PostgreSQL",
+    size: Size::Nodes,
+    settings: &[READ, COMMIT, STANDBYS, ANY_STANDBY, NO_FAILOVER, FSYNC],
+    translate,
+    behaviour: Behaviour {
+        rule,
+        source: "PostgreSQL documentation, synchronous_standby_names, synchronous_commit",
+        roles: &[Role::Primary, Role::Passive],
+        native,
+        complete,
+        label,
+        fixed: &[NO_FAILOVER.option, FSYNC.option],
+        assumes,
+        warns,
+        reword,
+        growth: Growth::CaughtUp,
+        ..Behaviour::BASE
+    },
+};
+
+/// A value of `synchronous_standby_names`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Standbys<'t> {
+    /// How many must confirm a commit. With `FIRST`, the next one stands in for one that fails, just as with `ANY`.
+    count: u16,
+    /// Which may; empty if all.
+    names: Vec<&'t str>,
+}
+
+impl<'t> Standbys<'t> {
+    fn parse(text: &'t str) -> Option<Self> {
+        let text = text.trim().trim_matches('\'');
+        let (head, list) = match text.split_once('(') {
+            Some((head, list)) => (head, list.trim_end().strip_suffix(')')?),
+            None if text.is_empty() => return Some(Self::default()),
+            None if STANDBYS.words.contains(&text) => (text, "*"),
+            None => ("1", text),
+        };
+        let count = match head.to_ascii_lowercase().split_whitespace().collect::<Vec<_>>()[..] {
+            [count] | ["any" | "first", count] => count.parse().ok().filter(|count| *count > 0)?,
+            _ => return None,
+        };
+        let name = |name: &'t str| match name.trim().strip_prefix('"') {
+            Some(quoted) => quoted.strip_suffix('"'),
+            None => {
+                Some(name.trim()).filter(|name| !name.is_empty() && !name.contains([' ', '(', ')']))
+            }
+        };
+        let mut names = Vec::new();
+        for name in list.split(',').map(name).collect::<Option<Vec<&str>>>()? {
+            if !names.iter().any(|known: &&str| known.eq_ignore_ascii_case(name)) {
+                names.push(name);
+            }
+        }
+        Some(Self { count, names: if names.contains(&"*") { Vec::new() } else { names } })
+    }
+
+    fn of(choice: &DatabaseSettings<'_>) -> Self {
+        Self::parse(choice.word(&STANDBYS)).unwrap_or_default()
+    }
+
+    fn lists(&self, node: &Node) -> bool {
+        self.names.is_empty() || self.names.iter().any(|name| name.eq_ignore_ascii_case(&node.name))
+    }
+}
+
+/// How many standbys a commit waits for.
+fn awaited(choice: &DatabaseSettings<'_>) -> u16 {
+    if matches!(choice.word(&COMMIT), "off" | "local") { 0 } else { Standbys::of(choice).count }
+}
+
+fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
+    let switch = match text.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "1" => Some(Value::Word("on")),
+        "false" | "no" | "0" => Some(Value::Word("off")),
+        _ => None,
+    };
+    Some(match name {
+        "write" => Meaning::Sets(COMMIT.option, switch?),
+        "fsync" => Meaning::Sets(FSYNC.option, switch?),
+        "synchronous_standby_names" => {
+            Meaning::Sets(STANDBYS.option, Standbys::parse(text).map(|_| word(text))?)
+        }
+        _ => return None,
+    })
+}
+
+/// Unless more is known, there are the primary and the standbys of the list.
+fn complete(
+    replicas: &mut Option<Replication>,
+    settings: &mut Given,
+    topology: &Topology,
+) -> Result<(), String> {
+    let standbys =
+        given(settings, &[STANDBYS.option]).and_then(Standbys::parse).unwrap_or_default();
+    if replicas.is_none() && topology.nodes.is_empty() && !standbys.names.is_empty() {
+        *replicas = Some((standbys.names.len() + 1).to_string().parse()?);
+    }
+    Ok(())
+}
+
+/// A list that is as long as the cluster names the primary, too.
+fn label(choice: &DatabaseSettings<'_>, topology: &mut Topology) {
+    let Standbys { names, .. } = Standbys::of(choice);
+    let is_node =
+        |name: &&str| topology.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name));
+    if !names.iter().any(is_node) {
+        let first = usize::from(names.len() < topology.nodes.len());
+        for (node, name) in topology.nodes.iter_mut().skip(first).zip(names) {
+            name.clone_into(&mut node.name);
+        }
+    }
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    const VISIBLE: &str = "A commit that waits for standbys becomes visible when the primary restarts or the wait is \
+                           cancelled, and on a standby even earlier.";
+    const ASYNCHRONOUS: &str =
+        "Commits wait for standbys only if synchronous_standby_names is set.";
+    let (n, commit) = (choice.n(), choice.word(&COMMIT));
+    let Standbys { count: named, names } = Standbys::of(choice);
+    let there =
+        if names.is_empty() { usize::from(n - 1) } else { names.len().min(usize::from(n - 1)) };
+    if usize::from(named) > there {
+        return Err(format!(
+            "commits would wait forever for {named} standbys, since only {there} can confirm them"
+        ));
+    }
+    let fails_over = !choice.is_on(&NO_FAILOVER);
+    if !fails_over && choice.is_on(&ANY_STANDBY) {
+        return Err("no-failover contradicts any-standby; expected one of the two".to_owned());
+    }
+    let standbys = awaited(choice);
+    let reads = match commit {
+        _ if choice.word(&READ) == "primary" => "uncommitted",
+        // A synchronous standby shows a commit before it is acknowledged.
+        "remote_apply" => "any-uncommitted",
+        _ => "any-replayed",
+    };
+    let remarks: &[_] = match (standbys, named) {
+        (0, 0) => &[ASYNCHRONOUS],
+        (0, _) => &[],
+        _ => &[VISIBLE],
+    };
+    // Every mode but `off` flushes the log of the primary, so `remote_write` only matters once a standby is promoted.
+    let is_unsynced = commit == "off" || (commit == "remote_write" && standbys > 0 && fails_over);
+    let cluster = if fails_over || reads != "uncommitted" {
+        waiting_for(choice, standbys)
+    } else {
+        Cluster::new("primary", 1).set("acks", 0)
+    };
+    Ok(cluster
+        .mode("election", if choice.is_on(&ANY_STANDBY) { "any" } else { "latest" })
+        .mode("reads", reads)
+        .synced(!is_unsynced && choice.word(&FSYNC) == "on")
+        .because(remarks)
+        .buffering(commit == "off"))
+}
+
+/// Only listed standbys confirm a commit, and a promoted one keeps the list.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let (all, listed) = (replicas.data(), replicas.such(|node| Standbys::of(choice).lists(node)));
+    let beside = |nodes: &[usize], primary: usize| -> Vec<usize> {
+        nodes.iter().copied().filter(|node| *node != primary).collect()
+    };
+    let count = usize::from(awaited(choice));
+    let commits =
+        |primary: usize| Formula::at_least(count, beside(&listed, primary)).and(primary.into());
+    let Some(primary) = replicas.primary() else {
+        return Rules::of_quorum(Formula::constant(false));
+    };
+    let primaries = if choice.is_on(&NO_FAILOVER) { vec![primary] } else { replicas.electable() };
+    let (inside, outside): (Vec<usize>, Vec<usize>) =
+        primaries.iter().partition(|node| listed.contains(node));
+    let led_by =
+        |primaries, count| Formula::any::<usize>(primaries).and(Formula::at_least(count, &listed));
+    Rules {
+        reads: Formula::any(match choice.word(&READ) {
+            "primary" => primaries,
+            "standby" => beside(&all, primary),
+            _ => all,
+        }),
+        writes: led_by(inside, count + 1).or(led_by(outside, count)),
+        holders: commits(primary),
+    }
+}
+
+fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
+    let text = match (choice.is_on(&NO_FAILOVER), choice.is_on(&ANY_STANDBY)) {
+        _ if choice.n() == 1 => return Vec::new(),
+        (true, _) => {
+            return vec![
+                Assumption::new("no-failover", "no standby is promoted")
+                    .or_else(Condition::Eventual),
+            ];
+        }
+        (_, true) => {
+            "a tool promotes some standby, which PostgreSQL itself does not (--with no-failover)"
+        }
+        _ => {
+            "a tool such as Patroni promotes the most up-to-date standby, which PostgreSQL itself does not (--with no-failover)"
+        }
+    };
+    vec![Assumption::new("failover", text)]
+}
+
+fn warns(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<String> {
+    let is_unknown =
+        |name: &&str| !topology.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name));
+    let unknown = Standbys::of(choice).names.into_iter().filter(is_unknown);
+    unknown.map(|name| format!("synchronous_standby_names lists {name}, which is no node, and so never confirms a commit")).collect()
+}
+
+fn reword(choice: &DatabaseSettings<'_>, promise: Promise) -> Promise {
+    if choice.is_on(&NO_FAILOVER) && promise.condition == Condition::Linearizable {
+        return Promise {
+            because: ONE_SERVER.into(),
+            reason: "The primary shows a commit once it is acknowledged.".into(),
+            ..promise
+        };
+    }
+    promise
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn every_form_of_the_list_is_read() {
+        for (text, count, names) in [
+            ("''", 0, &[][..]),
+            ("*", 1, &[]),
+            ("ANY 2", 2, &[]),
+            ("s1,s2", 1, &["s1", "s2"]),
+            ("2 (s1,s2, S1)", 2, &["s1", "s2"]),
+            ("any 1(\"db 1\", *)", 1, &[]),
+            ("FIRST 1 (\"db-1\")", 1, &["db-1"]),
+        ] {
+            assert_eq!(
+                Standbys::parse(text),
+                Some(Standbys { count, names: names.to_vec() }),
+                "{text}"
+            );
+        }
+        for wrong in ["ANY (s1)", "0 (s1)", "ANY 1 (s1", "ANY 1 ()", "s1 s2", "SOME 1 (s1)"] {
+            assert_eq!(Standbys::parse(wrong), None, "{wrong}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn no_text_gives_a_list_without_a_count(text in "[aAnNyY12 ,()*\"']{0,12}") {
+            prop_assert!(Standbys::parse(&text).is_none_or(|list| list.count > 0 || list.names.is_empty()));
+        }
+    }
+}

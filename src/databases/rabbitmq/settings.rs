@@ -1,0 +1,61 @@
+//! RabbitMQ: quorum queues, and classic queues that are mirrored.
+
+use crate::databases::settings::behaviour::{Behaviour, spread};
+use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{Cluster, DatabaseSettings, Translation};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Rules, Spread};
+
+const QUEUE: DatabaseSetting = DatabaseSetting::word(
+    "write",
+    "x-queue-type=",
+    "the type of the queue",
+    &["classic", "quorum"],
+    |_| Value::Word("quorum"),
+);
+
+pub(super) static RABBITMQ: System = System {
+    name: "rabbitmq",
+    title: "RabbitMQ",
+    size: Size::Nodes,
+    settings: &[QUEUE],
+    translate,
+    behaviour: Behaviour {
+        rule: |choice, replicas| {
+            let is_quorum = choice.word(&QUEUE) == "quorum";
+            Rules::of_quorum(if is_quorum {
+                Formula::majority(replicas.data())
+            } else {
+                Formula::any(replicas.data())
+            })
+        },
+        source: "RabbitMQ documentation, \"Quorum queues\", \"Classic queue mirroring\"",
+        places: |_, _| spread(Spread::Anywhere),
+        size_names: &["x-quorum-initial-group-size"],
+        other_defaults: &[(
+            QUEUE.option,
+            "The queue is taken to be a quorum queue; RabbitMQ's default is a classic one, on one node.",
+        )],
+        warns: |choice, _| {
+            let text = "a classic queue is on one node (--rf 1) unless a policy mirrors it, which ended with RabbitMQ 4.0";
+            (choice.word(&QUEUE) == "classic" && choice.n() > 1)
+                .then(|| text.to_owned())
+                .into_iter()
+                .collect()
+        },
+        ..Behaviour::BASE
+    },
+};
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    const QUORUM: &str = "This holds for the replicated log of the queue. Consumers get at-least-once delivery: a \
+                          message that is not acknowledged is delivered again, possibly out of order.";
+    const MIRRORED: &str = "This models a queue that is mirrored to all nodes. A mirror that takes over may lack \
+                            confirmed messages, which are then lost.";
+    let n = choice.n();
+    Ok(if choice.word(&QUEUE) == "quorum" {
+        Cluster::new("raft", n).mode("reads", "log").because(&[QUORUM])
+    } else {
+        Cluster::new("primary", n).set("acks", 0).mode("election", "any").because(&[MIRRORED])
+    })
+}

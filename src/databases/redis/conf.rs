@@ -1,0 +1,176 @@
+//! Parses the configuration of one Redis server or Sentinel.
+
+use crate::databases::files::file::{File, Line};
+use crate::databases::files::is_loopback;
+
+/// A host and a port.
+pub(super) type Address<'a> = (&'a str, u16);
+
+/// The values of `appendfsync`, the weakest first.
+pub(super) const SYNCS: [&str; 3] = ["no", "everysec", "always"];
+
+/// The directives of a process that matter.
+#[derive(Default)]
+pub(super) struct Process<'a> {
+    /// Its file, and the line where it starts if that has several.
+    pub(super) name: String,
+    bound: Option<&'a str>,
+    announced: Option<&'a str>,
+    port: Option<u16>,
+    announced_port: Option<u16>,
+    /// The primary that it replicates or monitors.
+    pub(super) primary: Option<(Line<'a>, Address<'a>)>,
+    pub(super) sentinel: Option<Sentinel<'a>>,
+    pub(super) storage: Storage,
+    pub(super) is_passive: bool,
+    pub(super) min_replicas: u32,
+    /// The greatest lag of these replicas, where 0 turns the minimum off.
+    pub(super) max_lag: Option<u32>,
+    pub(super) included: Vec<&'a str>,
+}
+
+#[derive(Default)]
+pub(super) struct Storage {
+    pub(super) is_append_only: bool,
+    /// An index into `SYNCS`.
+    pub(super) sync: Option<usize>,
+    pub(super) skips_sync_on_rewrite: bool,
+    pub(super) never_saves: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Sentinel<'a> {
+    pub(super) id: Option<&'a str>,
+    pub(super) quorum: u32,
+    pub(super) replicas: Vec<Address<'a>>,
+    /// The other Sentinels, with their IDs.
+    pub(super) peers: Vec<(Address<'a>, Option<&'a str>)>,
+}
+
+/// The processes in a file. In concatenated files, the next one starts with a second `bind` or `port`, or
+/// where `sentinel` follows what only a server has.
+pub(super) fn processes(file: File<'_>) -> Result<Vec<Process<'_>>, String> {
+    let mut all = Vec::new();
+    let mut process = Process { name: file.path.to_owned(), ..Process::default() };
+    for line in file.lines() {
+        let words = line.text.split_whitespace().map(|word| word.trim_matches(['"', '\'']));
+        let [name, values @ ..] = &words.collect::<Vec<_>>()[..] else { continue };
+        let name = name.to_ascii_lowercase().replace("slave", "replica");
+        let is_next = match name.as_str() {
+            "port" => process.port.is_some(),
+            "bind" => process.bound.is_some(),
+            "sentinel" => process.sentinel.is_none() && process.is_server(),
+            _ => false,
+        };
+        if is_next {
+            let next = Process { name: line.to_string(), ..Process::default() };
+            all.push(std::mem::replace(&mut process, next));
+        }
+        process.set(line, &name, values)?;
+    }
+    all.push(process);
+    Ok(all)
+}
+
+fn address<'a>(line: Line<'_>, host: &'a str, port: &str) -> Result<Address<'a>, String> {
+    Ok((
+        if is_loopback(host) && !host.starts_with("127.") { "127.0.0.1" } else { host },
+        line.parse(port, "a port")?,
+    ))
+}
+
+impl<'a> Process<'a> {
+    fn set(&mut self, line: Line<'a>, name: &str, values: &[&'a str]) -> Result<(), String> {
+        let value = values.first().copied().unwrap_or_default();
+        let is_yes = || line.choice(value, &["no", "yes"]).map(|index| index == 1);
+        let number = || line.parse::<u32>(value, &format!("a number for {name}"));
+        match (name, values) {
+            ("sentinel", [name, values @ ..]) => {
+                self.watch(line, &name.to_ascii_lowercase().replace("slave", "replica"), values)?;
+            }
+            ("bind", _) => {
+                let mut hosts = values.iter().map(|host| host.trim_start_matches('-'));
+                self.bound = hosts.find(|host| !is_loopback(host)).or(Some(value));
+            }
+            ("port", _) => self.port = Some(line.parse(value, "a port")?),
+            // This one is only announced if replication uses TLS.
+            ("tls-port", _) if self.port == Some(0) => self.port = value.parse().ok(),
+            ("replica-announce-ip", _) => self.announced = Some(value),
+            ("replica-announce-port", _) => {
+                self.announced_port = Some(line.parse(value, "a port")?);
+            }
+            ("replicaof", [_, one]) if one.eq_ignore_ascii_case("one") => self.primary = None,
+            ("replicaof", [host, port]) => self.primary = Some((line, address(line, host, port)?)),
+            ("replicaof", _) => return Err(line.wrong(line.text, "a host and a port")),
+            ("replica-priority", _) => self.is_passive = number()? == 0,
+            ("min-replicas-to-write", _) => self.min_replicas = number()?,
+            ("min-replicas-max-lag", _) => self.max_lag = Some(number()?),
+            ("appendonly", _) => self.storage.is_append_only = is_yes()?,
+            ("appendfsync", _) => self.storage.sync = Some(line.choice(value, &SYNCS)?),
+            ("no-appendfsync-on-rewrite", _) => self.storage.skips_sync_on_rewrite = is_yes()?,
+            ("save", _) => self.storage.never_saves = value.is_empty(),
+            ("include", _) => self.included.push(value),
+            ("cluster-enabled", _) if is_yes()? => {
+                return Err(
+                    line.wrong(line.text, "no Redis Cluster, whose nodes are not in this file")
+                );
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Applies a directive that starts with `sentinel`.
+    fn watch(&mut self, line: Line<'a>, name: &str, values: &[&'a str]) -> Result<(), String> {
+        let sentinel = self.sentinel.get_or_insert_default();
+        match (name, values) {
+            ("monitor", [name, ..]) if sentinel.quorum > 0 => {
+                return Err(
+                    line.wrong(name, "only one monitored primary; remove the lines of the others")
+                );
+            }
+            ("monitor", [_, host, port, quorum]) => {
+                self.primary = Some((line, address(line, host, port)?));
+                sentinel.quorum =
+                    line.parse::<std::num::NonZeroU32>(quorum, "a quorum from 1")?.get();
+            }
+            ("monitor", _) => {
+                return Err(line.wrong(line.text, "a name, a host, a port and a quorum"));
+            }
+            ("known-replica", [_, host, port]) => {
+                sentinel.replicas.push(address(line, host, port)?);
+            }
+            ("known-sentinel", [_, host, port, id @ ..]) => {
+                sentinel.peers.push((address(line, host, port)?, id.first().copied()));
+            }
+            ("known-replica" | "known-sentinel", _) => {
+                return Err(line.wrong(line.text, "a name, a host and a port"));
+            }
+            ("myid", [id]) => sentinel.id = Some(id),
+            ("announce-ip", [host]) => self.announced = Some(host),
+            ("announce-port", [port]) => self.announced_port = Some(line.parse(port, "a port")?),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn is_server(&self) -> bool {
+        let Storage { is_append_only, sync, .. } = self.storage;
+        is_append_only || sync.is_some() || self.primary.is_some() || self.min_replicas > 0
+    }
+
+    pub(super) fn port(&self) -> u16 {
+        let default = if self.sentinel.is_some() { 26379 } else { 6379 };
+        self.announced_port.filter(|port| *port > 0).or(self.port).unwrap_or(default)
+    }
+
+    /// Where the others reach it, if its file tells. `is_local` says whether the primary is on a loopback address.
+    pub(super) fn address(&self, is_local: bool) -> Option<Address<'a>> {
+        let is_specific = |host: &&str| {
+            !["", "*", "::*", "::", "0.0.0.0"].contains(host)
+                && (!is_loopback(host) || is_local && host.starts_with("127."))
+        };
+        let host = self.announced.filter(is_specific).or(self.bound.filter(is_specific));
+        Some((host.or(is_local.then_some("127.0.0.1"))?, self.port()))
+    }
+}

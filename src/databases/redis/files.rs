@@ -1,0 +1,222 @@
+//! Redis: the `redis.conf` of servers, and the `sentinel.conf` of their Sentinels.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::conf::{self, Address, Process, SYNCS};
+use crate::cluster::Deployment;
+use crate::databases::files::file::File;
+use crate::databases::files::{Format, is_loopback, note_on, setting, uniform};
+use crate::model::topology::{Node, Role};
+
+pub(super) const FORMAT: Format =
+    Format { system: "redis", kinds: "redis.conf, sentinel.conf", is_typical, read };
+
+/// The values matter, too, since a column in CQL can have any name.
+fn is_typical(line: &str) -> bool {
+    let mut words = line.split_whitespace().map(str::to_ascii_lowercase);
+    let (Some(name), Some(value)) = (words.next(), words.next()) else { return false };
+    match name.replace("slave", "replica").as_str() {
+        "appendonly" | "protected-mode" | "daemonize" | "cluster-enabled" => {
+            matches!(value.trim_matches('"'), "yes" | "no")
+        }
+        "appendfsync"
+        | "replicaof"
+        | "dbfilename"
+        | "replica-priority"
+        | "min-replicas-to-write" => true,
+        "bind" => value.contains(['.', ':', '*']),
+        "save" | "maxmemory" => {
+            value.starts_with(|first: char| first.is_ascii_digit() || first == '"')
+        }
+        "sentinel" => value == "monitor",
+        _ => false,
+    }
+}
+
+fn read(files: &[File<'_>]) -> Result<Deployment, String> {
+    let (mut processes, mut notes) = (Vec::new(), Vec::new());
+    for file in files {
+        processes.extend(conf::processes(*file)?);
+    }
+    if processes.len() > files.len() {
+        notes.push(
+            "A file describes several processes, and is split by `bind` and `port`.".to_owned(),
+        );
+    }
+    let (sentinels, servers): (Vec<_>, Vec<_>) =
+        processes.iter().partition(|one| one.sentinel.is_some());
+    if let Some(idle) = sentinels.iter().find(|sentinel| sentinel.primary.is_none()) {
+        return Err(format!(
+            "{}: found a Sentinel without a primary; expected `sentinel monitor`",
+            idle.name
+        ));
+    }
+    // Sentinels know best: a `replicaof` may be from before a failover, or have another name for the same host.
+    let informed = if sentinels.is_empty() { &servers } else { &sentinels };
+    let mut primaries = informed.iter().filter_map(|process| process.primary);
+    let mut members = Members::default();
+    if let Some((first, primary)) = primaries.next() {
+        if let Some((line, _)) = primaries.find(|(_, other)| *other != primary) {
+            return Err(line.wrong(line.text, &format!("the same primary as in {first}")));
+        }
+        members.is_local = is_loopback(primary.0);
+        members.known.insert((primary, false), Role::Primary);
+        members.add_replicas(&sentinels, &servers, &mut notes);
+        members.add_sentinels(&sentinels, &mut notes);
+    } else {
+        notes.push(
+            "No file has `replicaof` or `sentinel monitor`, so the nodes are unknown.".to_owned(),
+        );
+    }
+    let settings = settings(&sentinels, &servers, &mut notes);
+    let included = processes.iter().flat_map(|process| &process.included);
+    note_on(&mut notes, "Included files are left out", included.collect::<BTreeSet<_>>());
+    Ok(uniform(members.nodes(&mut notes), settings, notes))
+}
+
+#[derive(Default)]
+struct Members<'a> {
+    is_local: bool,
+    /// The processes by their addresses, and by whether they are Sentinels.
+    known: BTreeMap<(Address<'a>, bool), Role>,
+    /// Those without a known address, named after their files.
+    unknown: Vec<Node>,
+}
+
+impl<'a> Members<'a> {
+    fn add_replicas(
+        &mut self,
+        sentinels: &[&Process<'a>],
+        servers: &[&Process<'a>],
+        notes: &mut Vec<String>,
+    ) {
+        let seen = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.replicas);
+        let mut unclaimed: BTreeSet<Address<'a>> = seen.copied().collect();
+        unclaimed.retain(|address| !self.known.contains_key(&(*address, false)));
+        self.known.extend(unclaimed.iter().map(|address| ((*address, false), Role::Voter)));
+        let mut replicas: Vec<_> =
+            servers.iter().filter(|server| server.primary.is_some()).collect();
+        replicas.sort_by_key(|replica| replica.address(self.is_local).is_none());
+        let mut guessed = Vec::new();
+        for replica in replicas {
+            let role = if replica.is_passive { Role::Passive } else { Role::Voter };
+            // A file that does not tell its host is one of the replicas that Sentinels know, while there are any.
+            let own = replica.address(self.is_local);
+            let Some(address) = own.or(unclaimed.last().copied()) else {
+                self.unknown.push(Node { roles: vec![role], ..Node::new(&replica.name) });
+                continue;
+            };
+            unclaimed.remove(&address);
+            guessed.extend((own.is_none() && replica.is_passive).then_some(address.0));
+            let known = self.known.entry((address, false)).or_insert(role);
+            if *known == Role::Voter {
+                *known = role;
+            }
+        }
+        note_on(notes, "The files do not tell which replicas have priority 0; assumed", guessed);
+        if self.known.len() + self.unknown.len() == 1 {
+            notes
+                .push("No replica is known; a running Sentinel lists them in its file.".to_owned());
+        }
+    }
+
+    fn add_sentinels(&mut self, sentinels: &[&Process<'a>], notes: &mut Vec<String>) {
+        let peers = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.peers);
+        self.known.extend(peers.clone().map(|(address, _)| ((*address, true), Role::Sentinel)));
+        let by_id: BTreeMap<_, _> =
+            peers.filter_map(|(address, id)| Some(((*id)?, *address))).collect();
+        let mut homeless = Vec::new();
+        for process in sentinels {
+            let seen = process.sentinel.as_ref().and_then(|one| by_id.get(one.id?).copied());
+            match seen.or(process.address(self.is_local)) {
+                Some(address) => drop(self.known.insert((address, true), Role::Sentinel)),
+                None => homeless.push(*process),
+            }
+        }
+        let hosts = |is_sentinel| -> BTreeSet<&'a str> {
+            self.known.keys().filter(|key| key.1 == is_sentinel).map(|key| key.0.0).collect()
+        };
+        let (servers, watched) = (hosts(false), hosts(true));
+        // If each server but one has a Sentinel beside it, the last one most likely has, too.
+        if let ([own], [host]) =
+            (&homeless[..], &servers.difference(&watched).collect::<Vec<_>>()[..])
+            && !watched.is_disjoint(&servers)
+        {
+            notes.push(format!("The Sentinel of {} is assumed to run on {host}.", own.name));
+            self.known.insert(((**host, own.port()), true), Role::Sentinel);
+            return;
+        }
+        let text = "Sentinels whose hosts are unknown count as nodes of their own";
+        note_on(notes, text, homeless.iter().map(|process| &process.name));
+        let node =
+            |one: &&Process<'_>| Node { roles: vec![Role::Sentinel], ..Node::new(&one.name) };
+        self.unknown.extend(homeless.iter().map(node));
+    }
+
+    /// One node for each host. Processes on loopback addresses stand for machines, so each is a node.
+    fn nodes(self, notes: &mut Vec<String>) -> Vec<Node> {
+        let (mut nodes, mut crowded) = (Vec::<Node>::new(), BTreeSet::new());
+        for (((host, port), _), role) in self.known {
+            let name = if is_loopback(host) { format!("{host}:{port}") } else { host.to_owned() };
+            let Some(node) = nodes.last_mut().filter(|node| node.name == name) else {
+                nodes.push(Node { roles: vec![role], ..Node::new(name) });
+                continue;
+            };
+            match node.roles.iter_mut().find(|other| other.has_data() == role.has_data()) {
+                Some(other) => {
+                    *other = if role == Role::Primary { role } else { *other };
+                    crowded.insert(host);
+                }
+                None => node.roles.push(role),
+            }
+            node.roles.sort_unstable();
+        }
+        note_on(notes, "Several servers or several Sentinels on a host count as one", crowded);
+        nodes.extend(self.unknown);
+        nodes
+    }
+}
+
+fn settings(
+    sentinels: &[&Process<'_>],
+    servers: &[&Process<'_>],
+    notes: &mut Vec<String>,
+) -> Vec<(String, String)> {
+    // Any server can become the primary, so the weakest counts.
+    let mut differing = Vec::new();
+    let mut weakest = |name, value: fn(&Process<'_>) -> usize| {
+        let values: BTreeSet<usize> = servers.iter().map(|server| value(server)).collect();
+        differing.extend((values.len() > 1).then_some(name));
+        values.first().copied().unwrap_or_else(|| value(&Process::default()))
+    };
+    let appends = weakest("appendonly", |one| one.storage.is_append_only.into());
+    let sync = SYNCS[weakest("appendfsync", |one| one.storage.sync.unwrap_or(1))];
+    let minimum = weakest("min-replicas-to-write", |one| {
+        if one.max_lag == Some(0) { 0 } else { one.min_replicas as usize }
+    });
+    note_on(notes, "Where servers differ, the weakest value counts", differing);
+    let mut settings =
+        vec![setting("appendonly", ["no", "yes"][appends]), setting("appendfsync", sync)];
+    settings.extend((minimum > 0).then(|| setting("min-replicas-to-write", minimum)));
+    let quorums: BTreeSet<u32> =
+        sentinels.iter().flat_map(|one| &one.sentinel).map(|one| one.quorum).collect();
+    settings
+        .push(quorums.last().map_or(setting("no-failover", "on"), |most| setting("quorum", most)));
+    let storages = || servers.iter().map(|server| &server.storage);
+    let remarks = [
+        (sentinels.is_empty(), "Without a sentinel.conf, nothing replaces a failed primary."),
+        (servers.is_empty(), "Without a redis.conf, the defaults of Redis are assumed."),
+        (quorums.len() > 1, "The Sentinels differ in their quorum; the greatest counts."),
+        (
+            storages().any(|one| one.never_saves && !one.is_append_only),
+            "A server saves nothing: if it restarts as the primary, it empties its replicas.",
+        ),
+        (
+            appends == 1 && storages().any(|one| one.skips_sync_on_rewrite),
+            "With no-appendfsync-on-rewrite, appendfsync does not hold during rewrites and snapshots.",
+        ),
+    ];
+    notes
+        .extend(remarks.iter().filter(|(applies, _)| *applies).map(|(_, text)| (*text).to_owned()));
+    settings
+}

@@ -1,0 +1,81 @@
+//! Registers as strings, with one key each. Releases before 0.2.0 kept them so, and their users may have no right to use
+//! hashes. These keys can only be found by a scan.
+
+use super::server::look;
+use super::wire::{Command, CommandError, Connection, Reply, command};
+use crate::cluster::endpoint::Endpoint;
+use crate::cluster::setup::Setup;
+use crate::compat::release::before_0_2;
+use crate::model::protocol::Key;
+
+/// The name of the setting in a view that says so, and its value.
+pub(super) const SETTING: (&str, &str) = ("registers", "strings");
+/// The rights that a test with strings needs.
+pub(super) const RIGHTS: &str = "~quorate:* +scan +del +get +set +eval +wait";
+
+/// Whether the registers of a cluster are strings. All its clients must agree on that.
+pub(super) fn are_used(setup: &Setup) -> bool {
+    before_0_2() || setup.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
+}
+
+/// Whether the user may read strings, but no hashes. Changes nothing.
+pub(super) async fn are_needed(server: &mut Connection) -> Result<bool, CommandError> {
+    let mut is_denied = async |read: Command| match server.call(&read).await {
+        Err(broken @ CommandError::Broken(_)) => Err(broken),
+        reply => Ok(reply.is_err_and(|error| error.code() == "NOPERM")),
+    };
+    Ok(is_denied(command("HGET").arg(key_of(0)).arg(0)).await?
+        && !is_denied(command("GET").arg(key_of(0))).await?)
+}
+
+pub(super) fn key_of(register: Key) -> String {
+    format!("quorate:{register}")
+}
+
+/// An error, with the rights that are needed if one is missing.
+pub(super) fn explained(error: &CommandError) -> String {
+    match error.code() {
+        "NOPERM" => format!("{error}; expected {RIGHTS}"),
+        _ => error.to_string(),
+    }
+}
+
+/// Finds all registers on a server, without blocking it for long.
+async fn find(server: &mut Connection) -> Result<Vec<String>, String> {
+    let (mut cursor, mut found) = ("0".to_owned(), Vec::new());
+    loop {
+        let scan =
+            command("SCAN").arg(&cursor).arg("MATCH").arg("quorate:*").arg("COUNT").arg(1000);
+        let page = server.call(&scan).await.map_err(|error| explained(&error))?;
+        let Reply::Array(page) = page else { return Err("expected an array".to_owned()) };
+        let [Reply::Text(next), Reply::Array(keys)] = &page[..] else {
+            return Err("expected a cursor and keys".to_owned());
+        };
+        found.extend(keys.iter().filter_map(|key| match key {
+            Reply::Text(key) => Some(key.clone()),
+            _ => None,
+        }));
+        if next == "0" {
+            return Ok(found);
+        }
+        cursor.clone_from(next);
+    }
+}
+
+/// Whether a server has registers.
+pub(super) async fn exist(server: Endpoint) -> Result<bool, String> {
+    Ok(!find(&mut look(server).await?).await?.is_empty())
+}
+
+/// Removes the registers from a primary. Fails on a replica, even if there are none.
+pub(super) async fn remove(server: Endpoint) -> Result<(), String> {
+    let mut server = look(server).await?;
+    let keys = find(&mut server).await?;
+    let has_none = keys.is_empty();
+    let removal = keys.into_iter().fold(command("DEL").arg(key_of(0)), Command::arg);
+    match server.call(&removal).await {
+        // A user who could create nothing has nothing to remove.
+        Err(error) if has_none && error.code() == "NOPERM" => Ok(()),
+        reply => reply.map(drop).map_err(|error| explained(&error)),
+    }
+}

@@ -1,0 +1,168 @@
+//! Redis with Sentinel: asynchronous replication, and WAIT.
+
+use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning};
+use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{
+    Assumption, Cluster, DatabaseSettings, ONE_SERVER, Translation, waiting_for,
+};
+use crate::model::promise::{Condition, Promise};
+use crate::model::quorum::Formula;
+use crate::model::topology::{Replicas, Role, Rules, Topology};
+
+const READ: DatabaseSetting = DatabaseSetting::word(
+    "read",
+    "",
+    "which server answers reads; without a replica, the primary does",
+    &["replica", "primary"],
+    |_| Value::Word("primary"),
+);
+const WRITE: DatabaseSetting = DatabaseSetting {
+    option: "write",
+    written: "WAIT ",
+    about: "how many replicas a client waits for after a write",
+    words: &["async"],
+    counts: Counts::UpToOthers(1),
+    default: |_| Value::Word("async"),
+};
+const FSYNC: DatabaseSetting = DatabaseSetting::word(
+    "appendfsync",
+    "appendfsync=",
+    "when the append-only file is synced; off stands for appendonly=no",
+    &["everysec", "always", "no", "off"],
+    |_| Value::Word("everysec"),
+);
+
+const APPEND_ONLY: DatabaseSetting = DatabaseSetting::word(
+    "appendonly",
+    "appendonly=",
+    "whether there is an append-only file",
+    &["yes", "no"],
+    |_| Value::Word("yes"),
+);
+const MIN_REPLICAS: DatabaseSetting = DatabaseSetting {
+    option: "min-replicas-to-write",
+    written: "min-replicas-to-write=",
+    about: "with fewer replicas connected, the primary refuses writes",
+    words: &[],
+    counts: Counts::UpToOthers(0),
+    default: |_| Value::Count(0),
+};
+const QUORUM: DatabaseSetting = DatabaseSetting {
+    option: "quorum",
+    written: "quorum=",
+    about: "how many Sentinels must agree that the primary is down; a failover takes a majority of them, too",
+    words: &[],
+    counts: Counts::UpToAll(1),
+    default: |_| Value::Count(1),
+};
+const NO_FAILOVER: DatabaseSetting =
+    DatabaseSetting::flag("no-failover", "no-failover", "there are no Sentinels");
+
+const NO_FILE: &str = "Redis is taken to have an append-only file; it ships with appendonly=no.";
+
+pub(super) static REDIS: System = System {
+    name: "redis",
+    title: "Redis",
+    size: Size::Nodes,
+    settings: &[READ, WRITE, FSYNC, APPEND_ONLY, MIN_REPLICAS, QUORUM, NO_FAILOVER],
+    translate,
+    behaviour: Behaviour {
+        rule,
+        source: "Redis documentation, \"High availability with Redis Sentinel\", WAIT",
+        roles: &[Role::Primary, Role::Passive, Role::Sentinel],
+        native,
+        fixed: &[MIN_REPLICAS.option, QUORUM.option, NO_FAILOVER.option],
+        other_defaults: &[(APPEND_ONLY.option, NO_FILE)],
+        assumes,
+        reword: |choice, promise| match promise.condition {
+            Condition::Linearizable if choice.is_on(&NO_FAILOVER) => Promise {
+                because: ONE_SERVER.into(),
+                reason: "The primary executes one command at a time.".into(),
+                ..promise
+            },
+            _ => promise,
+        },
+        growth: Growth::CaughtUp,
+        ..Behaviour::BASE
+    },
+};
+
+/// There may be more Sentinels than replicas, and a primary may ask for replicas that do not exist.
+fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
+    let count = Value::Count(text.parse().ok()?);
+    Some(match name {
+        "quorum" => Meaning::Sets(QUORUM.option, count),
+        "min-replicas-to-write" | "min-slaves-to-write" => {
+            Meaning::Sets(MIN_REPLICAS.option, count)
+        }
+        "min-replicas-max-lag" | "min-slaves-max-lag" if count != Value::Count(0) => {
+            Meaning::NoEffect
+        }
+        _ => return None,
+    })
+}
+
+/// The primary needs no quorum; only its replacement does.
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+    let data = replicas.data();
+    let sentinels = if replicas.separate.is_empty() { &data } else { replicas.separate };
+    let agree = Formula::at_least(
+        usize::from(choice.count(&QUORUM)).max(sentinels.len() / 2 + 1),
+        sentinels,
+    );
+    let failover = Formula::all([
+        Formula::constant(!choice.is_on(&NO_FAILOVER)),
+        agree,
+        Formula::any(replicas.electable()),
+    ]);
+    let primary = Formula::any(replicas.primary());
+    let has_primary = primary.clone().or(failover);
+    let awaited = usize::from(choice.count(&WRITE));
+    let connected = Formula::at_least(1 + awaited.max(choice.count(&MIN_REPLICAS).into()), &data);
+    Rules {
+        reads: if choice.word(&READ) == "primary" {
+            has_primary.clone()
+        } else {
+            Formula::any(&data)
+        },
+        writes: has_primary.and(connected),
+        holders: primary.and(Formula::at_least(1 + awaited, &data)),
+    }
+}
+
+fn assumes(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<Assumption> {
+    match (choice.is_on(&NO_FAILOVER), topology.has(Role::Sentinel)) {
+        _ if choice.n() == 1 => Vec::new(),
+        (true, _) => vec![
+            Assumption::new("no-failover", "no replica is promoted").or_else(Condition::Eventual),
+        ],
+        (_, true) => Vec::new(),
+        _ => vec![Assumption::new(
+            "controllers",
+            "each node has a Sentinel (--controllers, --with no-failover)",
+        )],
+    }
+}
+
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+    const WAIT: &str = "WAIT reports how many replicas have a write. It does not prevent a replica that lacks it from \
+                        being promoted, nor other clients from reading it early.";
+    let (acks, remarks): (_, &[_]) = match choice.of(&WRITE) {
+        Value::Word(_) => (0, &[]),
+        Value::Count(replicas) => (replicas, &[WAIT]),
+    };
+    let reads = if choice.word(&READ) == "primary" { "uncommitted" } else { "any-uncommitted" };
+    let has_file = choice.word(&FSYNC) != "off" && choice.word(&APPEND_ONLY) == "yes";
+    let is_alone = choice.is_on(&NO_FAILOVER) && reads == "uncommitted";
+    let cluster = if is_alone {
+        Cluster::new("primary", 1).set("acks", 0)
+    } else {
+        waiting_for(choice, acks)
+    };
+    Ok(cluster
+        .mode("election", "any")
+        .mode("reads", reads)
+        .synced(has_file && choice.word(&FSYNC) == "always")
+        .because(remarks)
+        .buffering(!has_file))
+}

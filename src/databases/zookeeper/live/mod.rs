@@ -1,0 +1,234 @@
+//! ZooKeeper: a tree of znodes, replicated by a leader. Every server answers reads from its applied state.
+
+mod discovery;
+mod registers;
+mod sasl;
+mod session;
+mod wire;
+
+use std::io;
+use std::process::Command;
+use std::sync::Arc;
+
+use self::discovery::Status;
+use self::registers::ZooKeeperClient;
+use self::session::Session;
+use self::wire::{Ask, NO_NODE};
+use crate::cluster::setup::{Discovered, Setup, View};
+use crate::databases::live::client::AnyClient;
+use crate::databases::live::facts::{Mode, Program, SystemInfo};
+use crate::databases::live::{
+    Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData, UrlOption,
+};
+use crate::model::client::KnownError;
+use crate::model::promise::{Condition, Promise};
+use crate::model::protocol::{NodeId, Object};
+
+const CLIENTS: u16 = 2181;
+const PEERS: u16 = 2888;
+const ELECTION: u16 = 3888;
+
+/// Read mode: the server catches up with the leader before it answers.
+const SYNC: &str = "sync";
+
+const JAR: &str = "/usr/share/java/zookeeper.jar";
+const CLASSES: &str =
+    "/etc/zookeeper/conf:/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
+/// Options for a small heap and a fast start.
+const JAVA: [&str; 6] = [
+    "-Xms64m",
+    "-Xmx256m",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-Dzookeeper.jmx.log4j.disable=true",
+    "-cp",
+];
+
+/// The names of all znodes start with this.
+const PREFIX: &str = "quorate-";
+
+/// The message for a compare-and-set that found another value.
+const NOT_AS_EXPECTED: &str = "compare-and-set: not as expected";
+
+const FACTS: SystemInfo = SystemInfo {
+    name: "zookeeper",
+    about: "a tree of znodes, replicated by a leader",
+    programs: &[
+        Program { name: "java", version: &[] },
+        Program { name: JAR, version: &[] },
+        Program { name: "/usr/share/java/slf4j-simple.jar", version: &[] },
+        Program { name: "dpkg-query", version: &["-W", "-f", "${Version}", "zookeeper"] },
+    ],
+    packages: &["zookeeper"],
+    download: None,
+    licence: "Apache-2.0",
+    megabytes: 60,
+    oldest: (3, 5),
+    tried: "3.8.0",
+    has_cas: true,
+    objects: &[Object::Register],
+    reads: &[
+        Mode { name: "plain", about: "the server answers from its applied state" },
+        Mode { name: SYNC, about: "the server catches up with the leader before it answers" },
+    ],
+    writes: &[Mode { name: "set", about: "acknowledged once a majority has it on disk" }],
+    errors: &[
+        KnownError::fail("-103", "bad-version", "another client has changed it since it was read"),
+        KnownError::fail("-110", "node-exists", "another client has created it first"),
+        KnownError::fail("-101", "no-node", "the znode does not exist"),
+        KnownError::fail("-102", "no-auth", "the ACL is checked before anything is proposed"),
+        KnownError::fail(
+            NOT_AS_EXPECTED,
+            "not-as-expected",
+            "the value read, possibly stale, did not match, so nothing was written",
+        ),
+        KnownError::info("-112", "session-expired", "it may already have been proposed"),
+        KnownError::info("-118", "session-moved", "it may already have been proposed"),
+    ],
+};
+
+const DIALECT: Dialect = Dialect {
+    schemes: &["zk"],
+    path: Some("chroot"),
+    options: &[UrlOption::new(sasl::OPTION, &["DIGEST-MD5"])],
+    ..Dialect::PLAIN
+};
+
+#[derive(Debug)]
+pub(super) struct ZooKeeper;
+
+impl System for ZooKeeper {
+    fn facts(&self) -> &'static SystemInfo {
+        &FACTS
+    }
+
+    fn check(&self, _modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
+        setup.reported(discovery::DENIED).map_or(Ok(()), |problem| Err(problem.to_owned()))
+    }
+
+    fn promise(&self, modes: Modes) -> Promise {
+        let (because, remedy) = if modes.read == SYNC {
+            ("sync contacts the leader, which does not verify that it still leads", "")
+        } else {
+            ("plain reads: the server answers from its applied state", "read = \"sync\"")
+        };
+        Promise {
+            condition: Condition::Sequential,
+            because: because.into(),
+            rule: None,
+            reason: "Writes are linearizable. All servers apply them in the same order, and a server rejects clients \
+                     that have seen a later state than its own, so a client never goes back."
+                .into(),
+            remedy: remedy.into(),
+            source: "ZooKeeper documentation, \"Consistency guarantees\"; Hunt et al., \"ZooKeeper\", 2010",
+        }
+    }
+
+    fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
+        let own = cluster.node(node);
+        own.write("data/myid", &(node + 1).to_string())?;
+        let file = own.write("zoo.cfg", &settings(cluster, node))?;
+        let mut command = Command::new("java");
+        let classes = cluster.build(&FACTS).map_or(CLASSES.into(), |folder| folder.join("*"));
+        command.args(JAVA).arg(classes);
+        command.arg("org.apache.zookeeper.server.quorum.QuorumPeerMain").arg(file);
+        Ok(vec![Service { name: "zookeeper", command }])
+    }
+
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move {
+            match Status::of(&server).await.map_err(|error| error.to_string())?.mode.as_str() {
+                "leader" | "standalone" => Ok(Role::Leader),
+                "follower" | "observer" => Ok(Role::Follower),
+                mode => Err(format!("the server is {mode}")),
+            }
+        })
+    }
+
+    fn test_data(&self) -> Option<&'static dyn TestData> {
+        Some(&ZooKeeper)
+    }
+
+    fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
+        AnyClient::new(ZooKeeperClient::new(cluster))
+    }
+}
+
+impl TestData for ZooKeeper {
+    fn port(&self) -> u16 {
+        CLIENTS
+    }
+
+    fn dialect(&self) -> &'static Dialect {
+        &DIALECT
+    }
+
+    fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
+        Box::pin(discovery::describe(cluster.node(node).endpoint(CLIENTS)))
+    }
+
+    fn conclude(&self, discovered: &mut Discovered) -> Result<(), String> {
+        discovery::conclude(discovered)
+    }
+
+    fn home(&self) -> &'static str {
+        "znodes that start with `/quorate-`"
+    }
+
+    fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move {
+            let found = async {
+                let mut session = Session::open(server, 0).await?;
+                let found = registers(&mut session).await?;
+                session.close().await;
+                Ok(!found.is_empty())
+            };
+            found.await.map_err(|error: io::Error| error.to_string())
+        })
+    }
+
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move {
+            let removed = async {
+                let mut session = Session::open(server, 0).await?;
+                for name in registers(&mut session).await? {
+                    let path = session.child(&name);
+                    let answer = session.ask(Ask::Delete(&path)).await?;
+                    if answer.code != NO_NODE {
+                        answer.success(&path)?;
+                    }
+                }
+                session.close().await;
+                Ok(())
+            };
+            removed.await.map_err(|error: io::Error| error.to_string())
+        })
+    }
+}
+
+/// The names of all registers.
+async fn registers(session: &mut Session) -> io::Result<Vec<String>> {
+    let root = session.root();
+    session.ask(Ask::Sync(&root)).await?.success(&root)?;
+    let mut names = session.ask(Ask::Children(&root)).await?.success(&root)?.names()?;
+    // Other znodes may start alike, such as the chroot of another run.
+    names.retain(|name| name.strip_prefix(PREFIX).is_some_and(|key| key.parse::<u64>().is_ok()));
+    Ok(names)
+}
+
+fn settings(cluster: &Cluster, node: NodeId) -> String {
+    let own = cluster.node(node);
+    let mut text = format!(
+        "tickTime=500\ninitLimit=20\nsyncLimit=6\ndataDir={}\nclientPort={CLIENTS}\n\
+         clientPortAddress={}\n4lw.commands.whitelist=srvr\nadmin.enableServer=false\nmaxClientCnxns=0\n",
+        own.file("data").display(),
+        own.ip,
+    );
+    for (id, node) in cluster.ids().zip(&cluster.nodes) {
+        text += &format!("server.{}={}:{PEERS}:{ELECTION}\n", id + 1, node.ip);
+    }
+    text
+}

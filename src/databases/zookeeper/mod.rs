@@ -1,0 +1,33 @@
+//! ZooKeeper.
+
+mod files;
+mod live;
+mod settings;
+
+use super::live::UnderLoad;
+use super::live::release::{LOGGER, Registry, ServerFile, product};
+use super::{Database, Server, given};
+
+pub(super) const DATABASE: Database = Database {
+    settings: &[&settings::ZOOKEEPER],
+    files: Some(&files::FORMAT),
+    servers: &[Server {
+        under_load: UnderLoad::USUAL,
+        settings: |modes, _, _| Some(given(&[("read", modes.read)])),
+        ..Server::new(&live::ZooKeeper)
+    }],
+    releases: &[product(
+        "zookeeper",
+        &["zookeeper"],
+        ServerFile::Archives("zookeeper-"),
+        Registry::Maven(
+            "org.apache.zookeeper:zookeeper",
+            &[
+                "io.dropwizard.metrics:metrics-core:4.1.12.1",
+                "org.xerial.snappy:snappy-java:1.1.10.5",
+                "org.slf4j:slf4j-api:1.7.36",
+                LOGGER,
+            ],
+        ),
+    )],
+};

@@ -1,0 +1,220 @@
+//! What holds for one dataset.
+
+use crate::cluster::{Dataset, Deployment};
+use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings};
+use crate::model::promise::{
+    Condition, Hazards, Promise, data_centre_guarantees, keeps_acknowledged,
+};
+use crate::model::protocol::Configuration;
+use crate::model::topology::{Node, Placement, Tolerance};
+use crate::workloads::Remedies;
+
+/// The circumstances that an answer is for.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Question {
+    /// The faults to assume besides partitions and processes that die.
+    pub hazards: Hazards,
+    /// The region of all clients; `None` if they are everywhere.
+    pub clients_in: Option<String>,
+    /// The probability that each node is down.
+    pub failure: Option<Vec<f64>>,
+}
+
+/// What the settings of a dataset guarantee.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Guarantee {
+    /// The settings.
+    pub config: DatabaseConfig,
+    /// The settings as users of the system write them.
+    pub title: String,
+    /// The guarantee for all clients.
+    pub promise: Promise,
+    /// The regions whose clients get more.
+    pub within: Vec<Within>,
+    /// Whether acknowledged writes survive a failover; `None` if there is no leader.
+    pub keeps_acknowledged: Option<bool>,
+    /// What all that takes for granted.
+    pub assumptions: Vec<Assumption>,
+    /// Caveats about the settings.
+    pub remarks: Vec<&'static str>,
+    /// Sentences about settings that do not do what they seem to.
+    pub warnings: Vec<String>,
+}
+
+impl Guarantee {
+    /// Whether clocks order the writes, so that little of the guarantee for all clients remains if they differ.
+    pub fn needs_clocks(&self) -> bool {
+        let is_fatal = |one: &Assumption| {
+            one.name == Assumption::CLOCKS && one.otherwise <= Some(Condition::Eventual)
+        };
+        self.promise.condition > Condition::Eventual && self.assumptions.iter().any(is_fatal)
+    }
+}
+
+/// The guarantee for the clients in a region.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Within {
+    /// The region.
+    pub region: String,
+    /// What holds for their reads of the writes made in `writers`.
+    pub condition: Condition,
+    /// The regions whose writes they always find.
+    pub writers: Vec<String>,
+}
+
+/// What a dataset guarantees and tolerates.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Answer {
+    /// What its settings guarantee.
+    pub guarantee: Guarantee,
+    /// Which failures it tolerates.
+    pub tolerance: Tolerance,
+}
+
+/// The regions whose clients get more than `across`.
+fn within(config: &Configuration, hazards: Hazards, across: Condition) -> Vec<Within> {
+    let all = data_centre_guarantees(config, hazards).into_iter();
+    let all = all.filter(|one| one.condition != across && one.condition.implies(across));
+    let within = all.map(|one| {
+        let found = config.data_centres.iter().zip(one.finds).filter(|(_, finds)| *finds);
+        Within {
+            region: config.data_centres[one.data_centre].name.clone(),
+            condition: one.condition,
+            writers: found.map(|(zone, _)| zone.name.clone()).collect(),
+        }
+    });
+    within.collect()
+}
+
+impl Deployment {
+    /// The settings of a dataset, with the defaults that follow from its nodes.
+    ///
+    /// # Errors
+    /// If they contradict each other.
+    pub fn config(&self, dataset: &Dataset) -> Result<DatabaseConfig, String> {
+        let system = super::options::system(&self.system, dataset.replicas.as_ref())?;
+        let (mut replicas, mut settings) = (dataset.replicas.clone(), dataset.settings.clone());
+        (system.behaviour.complete)(&mut replicas, &mut settings, &self.topology)
+            .map_err(|problem| format!("{}: {problem}", system.name))?;
+        Ok(DatabaseConfig {
+            system: self.system.clone(),
+            replicas: replicas.unwrap_or_default(),
+            settings,
+        })
+    }
+
+    pub(super) fn placement<'d>(
+        &self,
+        dataset: &'d Dataset,
+        choice: &DatabaseSettings<'_>,
+    ) -> Result<std::borrow::Cow<'d, Placement>, String> {
+        if let Some(listed @ Placement::Listed(_)) = &dataset.placement {
+            return Ok(std::borrow::Cow::Borrowed(listed));
+        }
+        let usual = choice
+            .placement(&self.topology)
+            .map_err(|problem| format!("{}: {problem}", self.system))?;
+        Ok(std::borrow::Cow::Owned(dataset.placement.clone().unwrap_or(usual)))
+    }
+
+    /// What settings guarantee on these nodes.
+    pub(super) fn guarantee(
+        &self,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Result<Guarantee, String> {
+        let behaviour = &choice.system.behaviour;
+        let modelled =
+            (behaviour.weakened)(choice, &self.topology).unwrap_or_else(|| choice.clone());
+        let (translation, config) = (modelled.translate()?, modelled.config()?);
+        let under = |hazards: Hazards| {
+            let mut promise = modelled.promise_of(&config, translation.differences, hazards);
+            let mut within = within(&config, hazards, promise.condition);
+            if let Some(region) = &question.clients_in {
+                if let Some(own) =
+                    within.iter().find(|one| one.region == *region && one.writers.contains(region))
+                {
+                    (promise.condition, promise.because) =
+                        (own.condition, "all clients are in one data centre".into());
+                    promise.reason = "Their reads intersect their writes.".into();
+                }
+                within.clear();
+            }
+            (promise, within)
+        };
+        let strongest = |hazards| {
+            let (promise, within) = under(hazards);
+            within.iter().map(|one| one.condition).chain([promise.condition]).max()
+        };
+        let (mut promise, within) = under(question.hazards);
+        let is_plain = |node: &Node| {
+            !node.is_member()
+                || (node.votes() && node.has_data() && node.weight == 1 && node.group.is_empty())
+        };
+        // The reasons of the model count nodes that all have one vote.
+        match (promise.condition, keeps_acknowledged(&config)) {
+            _ if self.topology.nodes.iter().all(is_plain) => {}
+            (Condition::Linearizable, _) => {
+                promise.because = "any two quorums of its voters intersect".into();
+            }
+            (Condition::Eventual, Some(false)) => {
+                promise.because = "a member that lacks acknowledged writes may be elected".into();
+            }
+            _ => {}
+        }
+        Ok(Guarantee {
+            config: choice.database_config(),
+            title: choice.to_string(),
+            promise,
+            within,
+            keeps_acknowledged: keeps_acknowledged(&config).filter(|_| config.n > 1),
+            assumptions: choice.assumptions_of(&self.topology, question.hazards, strongest),
+            remarks: translation.remarks,
+            warnings: (behaviour.warns)(choice, &self.topology),
+        })
+    }
+
+    pub(super) fn tolerance(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Result<Tolerance, String> {
+        let (clients_in, failure) = (question.clients_in.as_deref(), question.failure.as_deref());
+        Ok(choice.on(&self.topology, &*self.placement(dataset, choice)?, |layout| {
+            layout.tolerance(clients_in, failure)
+        }))
+    }
+
+    /// What holds if a dataset has these settings.
+    ///
+    /// # Errors
+    /// If the system rejects them, or has too few nodes for them.
+    pub fn answer(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+    ) -> Result<Answer, String> {
+        Ok(Answer {
+            guarantee: self.guarantee(choice, question)?,
+            tolerance: self.tolerance(dataset, choice, question)?,
+        })
+    }
+
+    /// The changes of settings that would strengthen the guarantee of a dataset.
+    pub(super) fn remedies(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        hazards: Hazards,
+    ) -> Result<Remedies, String> {
+        let placement = choice
+            .on(&self.topology, &*self.placement(dataset, choice)?, |layout| layout.narrowed());
+        Ok(choice.remedies_where(hazards, &|choice| choice.survived_on(&self.topology, &placement)))
+    }
+}

@@ -1,0 +1,34 @@
+//! The cluster that a user has, and what holds for it.
+//!
+//! [`Options`] build a [`Deployment`] from the command line, a TOML file, or the system's own files. Its [`Review`]
+//! has the guarantee of each dataset, and the failures that it tolerates by the system's own rule.
+//!
+//! | question | answer |
+//! |---|---|
+//! | what holds, what stops it, what loses data | [`Deployment::review`] |
+//! | does it meet requirements | [`Requirements::unmet`] |
+//! | in which order can it be restarted | [`Deployment::restart`] |
+//! | is a change safe in every intermediate state | [`Deployment::change`] |
+//! | which simulated cluster models it | [`Deployment::simulated`] |
+
+mod answer;
+mod change;
+mod discovered;
+mod file;
+mod nodes;
+mod options;
+mod requirements;
+mod restart;
+mod review;
+mod simulated;
+mod weakness;
+
+pub use answer::{Answer, Guarantee, Question, Within};
+pub use change::{Change, Hazard};
+pub use file::is_deployment;
+pub use options::Options;
+pub use requirements::{Requirement, Requirements, Unmet};
+pub use restart::Restart;
+pub use review::{Group, Review};
+pub use weakness::{Severity, Weakness};
+pub(crate) use weakness::{operations, or_list};

@@ -1,0 +1,325 @@
+//! The nodes of a deployment, from options.
+
+use super::Options;
+use crate::cluster::Replication;
+use crate::cluster::{Dataset, Deployment};
+use crate::databases::settings::System;
+use crate::model::topology::{Domain, NODES_MAX, Node, Role, Topology, some_of};
+
+/// The region or rack of the nodes that no `--zone` names.
+const REST: &str = "other";
+
+/// Parses `12`, or `us=6` and `eu=6`.
+fn counts(option: &str, given: &[String]) -> Result<Vec<(String, u16)>, String> {
+    let mut counts: Vec<(String, u16)> = Vec::new();
+    for text in given {
+        let (region, count) = text.split_once('=').unwrap_or(("", text));
+        let count = count
+            .trim()
+            .parse()
+            .ok()
+            .filter(|count| (1..=NODES_MAX).contains(&usize::from(*count)));
+        let is_new = counts.iter().all(|(other, _)| other != region.trim());
+        match count.filter(|_| is_new && (given.len() == 1 || !region.trim().is_empty())) {
+            Some(count) => counts.push((region.trim().to_owned(), count)),
+            None => {
+                return Err(format!(
+                    "{option} {}: expected 1 to {NODES_MAX}, or a number for each region such as us=6,eu=6",
+                    given.join(",")
+                ));
+            }
+        }
+    }
+    Ok(counts)
+}
+
+/// Enough nodes for the replicas of every dataset.
+fn enough(datasets: &[Dataset]) -> Vec<(String, u16)> {
+    let all = datasets.iter().map(|dataset| dataset.replicas.clone().unwrap_or_default());
+    let (mut counts, mut total) = (Vec::<(String, u16)>::new(), 0);
+    for replicas in all {
+        total = total.max(replicas.total());
+        for (region, count) in replicas.centres() {
+            match counts.iter_mut().find(|(known, _)| known == region) {
+                Some((_, most)) => *most = (*most).max(*count),
+                None => counts.push((region.clone(), *count)),
+            }
+        }
+    }
+    if counts.is_empty() { vec![(String::new(), total)] } else { counts }
+}
+
+fn name_of(node: &str) -> &str {
+    // A name may have a port, and a property has none.
+    match node.split_once('=') {
+        Some((before, _)) => before.rsplit_once(':').map_or("", |(name, _)| name).trim(),
+        None => node.trim(),
+    }
+}
+
+impl Options {
+    /// Gives the deployment its nodes, and each dataset its number of replicas.
+    pub(super) fn arrange(
+        &self,
+        system: &'static System,
+        deployment: &mut Deployment,
+    ) -> Result<(), String> {
+        let Deployment { topology, datasets, notes, .. } = deployment;
+        let in_system = |problem| format!("{}: {problem}", system.name);
+        let counted = counts("--nodes", &self.counts)?;
+        if !counted.is_empty() && !topology.nodes.is_empty() {
+            return Err(
+                "--nodes: the files list the nodes; expected --node NAME to add one".to_owned()
+            );
+        }
+        let is_named = !topology.nodes.is_empty();
+        topology.nodes.extend(Topology::numbered(&counted).nodes);
+        for dataset in
+            datasets.iter_mut().filter(|_| self.nodes.is_empty() || !system.is_sized_in_nodes())
+        {
+            (system.behaviour.complete)(
+                &mut dataset.replicas,
+                &mut dataset.settings.clone(),
+                topology,
+            )
+            .map_err(in_system)?;
+        }
+        let usual = Topology::numbered(&enough(datasets));
+        let mut listed = Topology::default();
+        self.describe(&mut listed)?;
+        // The options list all nodes if they have voters of their own, or number them from the first one.
+        let is_own = |node: &Node| {
+            node.has_data()
+                && node.votes()
+                && usual.nodes.iter().all(|other| other.name != node.name)
+        };
+        let is_numbered =
+            listed.nodes.iter().zip(&usual.nodes).all(|(one, other)| one.name == other.name);
+        let is_list = listed.nodes.iter().any(is_own)
+            || (!listed.nodes.is_empty() && is_numbered && datasets[0].replicas.is_none());
+        let is_usual = topology.nodes.is_empty() && !is_list;
+        if is_usual {
+            *topology = usual;
+        }
+        let members = topology.members("").len();
+        self.describe(topology)?;
+        if is_usual && system.is_sized_in_nodes() && topology.members("").len() != members {
+            for dataset in datasets.iter_mut() {
+                dataset.replicas = None;
+            }
+        }
+        self.add_controllers(system, topology)?;
+        self.add_zones(system, topology)?;
+        self.add_racks(topology)?;
+        notes.extend(add_unknown_racks(topology));
+        topology.check()?;
+        check_roles(system, topology)?;
+        for dataset in datasets.iter_mut() {
+            self.size(system, dataset, topology, notes).map_err(in_system)?;
+        }
+        let numbered = topology.clone();
+        if !is_named
+            && self.nodes.is_empty()
+            && let Ok(choice) = deployment.config(&deployment.datasets[0])?.choice()
+        {
+            (system.behaviour.label)(&choice, &mut deployment.topology);
+        }
+        for name in &self.down {
+            let nodes = deployment
+                .topology
+                .named(name)
+                .or_else(|problem| numbered.named(name).map_err(|_| problem));
+            for node in nodes.map_err(|problem| format!("--down: {problem}"))? {
+                deployment.topology.nodes[node].is_down = true;
+            }
+        }
+        Ok(())
+    }
+
+    fn describe(&self, topology: &mut Topology) -> Result<(), String> {
+        for text in &self.nodes {
+            let (name, wrong) =
+                (name_of(text), |problem: &str| format!("--node {text}: {problem}"));
+            if name.is_empty() {
+                return Err(wrong("expected a name first, such as db3:region=eu,role=arbiter"));
+            }
+            let index =
+                topology.nodes.iter().position(|node| node.name == name).unwrap_or_else(|| {
+                    topology.nodes.push(Node::new(name));
+                    topology.nodes.len() - 1
+                });
+            let properties = text.trim()[name.len()..].trim_start().trim_start_matches(':');
+            for property in properties.split(',').filter(|property| !property.is_empty()) {
+                let (property, value) =
+                    property.split_once('=').ok_or_else(|| wrong("expected PROPERTY=VALUE"))?;
+                topology.nodes[index].set(property, value).map_err(|problem| wrong(&problem))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Without regions of their own, controllers take turns among those of the other nodes.
+    fn add_controllers(&self, system: &System, topology: &mut Topology) -> Result<(), String> {
+        let counted = counts("--controllers", &self.controllers)?;
+        let role = system.behaviour.roles.iter().find(|role| role.is_separate());
+        let mut regions: Vec<String> =
+            topology.nodes.iter().map(|node| node.region.clone()).collect();
+        regions.dedup();
+        for (number, mut node) in Topology::numbered(&counted).nodes.into_iter().enumerate() {
+            let role = role.ok_or_else(|| {
+                format!("--controllers: {} has none, since its replicas vote", system.name)
+            })?;
+            if node.region.is_empty() && !regions.is_empty() {
+                node.region.clone_from(&regions[number % regions.len()]);
+            }
+            topology.nodes.push(Node {
+                name: format!("c{}", number + 1),
+                roles: vec![*role],
+                ..node
+            });
+        }
+        Ok(())
+    }
+
+    /// Zones are regions, unless the numbers of replicas already name these.
+    fn add_zones(&self, system: &System, topology: &mut Topology) -> Result<(), String> {
+        let are_racks =
+            system.behaviour.counts_by_region || !topology.zones(Domain::Region).names.is_empty();
+        let mut zones = vec![REST; if self.zones.is_empty() { 0 } else { topology.nodes.len() }];
+        for text in &self.zones {
+            let wrong = |problem: &str| format!("--zone {text}: {problem}");
+            let (zone, names) = text
+                .split_once('=')
+                .ok_or_else(|| wrong("expected a name and its nodes, such as east=n1,n2"))?;
+            for name in names.split(',') {
+                for node in topology.named(name).map_err(|problem| wrong(&problem))? {
+                    if std::mem::replace(&mut zones[node], zone.trim()) != REST {
+                        return Err(wrong(&format!(
+                            "{name} is in another zone, too; expected one for each node"
+                        )));
+                    }
+                }
+            }
+        }
+        for (node, zone) in topology.nodes.iter_mut().zip(zones) {
+            zone.clone_into(if are_racks { &mut node.rack } else { &mut node.region });
+        }
+        Ok(())
+    }
+
+    /// The nodes of each region take turns among the racks.
+    fn add_racks(&self, topology: &mut Topology) -> Result<(), String> {
+        let names: Vec<String> = match &self.racks[..] {
+            [] => return Ok(()),
+            [count] if count.trim().bytes().all(|byte| byte.is_ascii_digit()) => {
+                let count = counts("--racks", &self.racks)
+                    .map_err(|_| format!("--racks {count}: expected 1 to {NODES_MAX}, or names"))?;
+                (1..=count[0].1).map(|number| format!("rack{number}")).collect()
+            }
+            names => names.iter().map(|name| name.trim().to_owned()).collect(),
+        };
+        if topology.nodes.iter().any(|node| !node.rack.is_empty()) {
+            return Err("--racks: the nodes already have racks; expected one of the two".to_owned());
+        }
+        let mut turns = std::collections::BTreeMap::new();
+        for node in &mut topology.nodes {
+            let turn: &mut usize =
+                turns.entry((node.region.clone(), node.is_member())).or_default();
+            node.rack.clone_from(&names[*turn % names.len()]);
+            *turn += 1;
+        }
+        Ok(())
+    }
+
+    /// Gives a dataset its number of replicas, if only the nodes are known.
+    fn size(
+        &self,
+        system: &System,
+        dataset: &mut Dataset,
+        topology: &Topology,
+        notes: &mut Vec<String>,
+    ) -> Result<(), String> {
+        let members = topology.members("").len();
+        if let Some((region, _)) = dataset.replicas.iter().flat_map(Replication::centres).next()
+            && !self.counts.is_empty()
+            && topology.nodes[0].region.is_empty()
+        {
+            return Err(format!(
+                "--nodes {members} does not say how many are in {region}; expected --nodes {region}=N,…"
+            ));
+        }
+        if dataset.replicas.is_some() {
+            return Ok(());
+        }
+        let usual = usize::from(Replication::default().total());
+        let is_everywhere = system.is_sized_in_nodes() || !self.counts.is_empty();
+        let count = if is_everywhere { members } else { members.min(usual) };
+        let text = match &self.counts[..] {
+            [first, ..] if first.contains('=') => self.counts.join(","),
+            _ => count.to_string(),
+        };
+        let hint =
+            if system.is_sized_in_nodes() { "" } else { "; give the number of replicas with --rf" };
+        dataset.replicas = Some(text.parse().map_err(|problem| format!("{problem}{hint}"))?);
+        let note = format!("The number of replicas is taken to be {count}{hint}.");
+        if !hint.is_empty() && members > usual && !notes.contains(&note) {
+            notes.push(note);
+        }
+        Ok(())
+    }
+}
+
+/// Gives each node without a rack its own, if others in its region have one. Returns a note on that.
+fn add_unknown_racks(topology: &mut Topology) -> Option<String> {
+    let with_racks = topology.nodes.iter().filter(|node| !node.rack.is_empty());
+    let regions: std::collections::BTreeSet<String> =
+        with_racks.map(|node| node.region.clone()).collect();
+    let mut names = Vec::new();
+    for node in topology
+        .nodes
+        .iter_mut()
+        .filter(|node| node.rack.is_empty() && regions.contains(&node.region))
+    {
+        node.rack = format!("of-{}", node.name);
+        names.push(node.name.as_str());
+    }
+    let note = |_| {
+        format!(
+            "The racks of {} are unknown, so each counts as its own; --node NAME:rack=RACK gives one.",
+            some_of(&names)
+        )
+    };
+    names.first().map(note)
+}
+
+fn check_roles(system: &System, topology: &Topology) -> Result<(), String> {
+    let behaviour = &system.behaviour;
+    for node in &topology.nodes {
+        let wrong = |problem: String| Err(format!("{}: {problem}", node.name));
+        if let Some(role) =
+            node.roles.iter().find(|role| **role != Role::Voter && !behaviour.roles.contains(role))
+        {
+            let known: Vec<&str> =
+                [Role::Voter].iter().chain(behaviour.roles).map(|role| role.name()).collect();
+            return wrong(format!(
+                "{} has no {}; expected {}",
+                system.name,
+                role.name(),
+                known.join(", ")
+            ));
+        }
+        if node.roles.iter().filter(|role| !role.is_separate()).count() > 1 {
+            return wrong("it has several roles among the replicas; expected one".to_owned());
+        }
+        for (property, is_set) in [("weight", node.weight != 1), ("group", !node.group.is_empty())]
+        {
+            if is_set && !behaviour.properties.contains(&property) {
+                return wrong(format!("a node of {} has no {property}", system.name));
+            }
+        }
+    }
+    if topology.such(|node| node.has_data() && node.votes()).is_empty() {
+        return Err("no node holds data and votes; expected at least one".to_owned());
+    }
+    Ok(())
+}

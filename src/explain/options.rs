@@ -1,0 +1,171 @@
+//! Builds a deployment from files and options. Options replace what files say, and nothing is dropped silently.
+
+use super::file;
+use crate::cluster::Replication;
+use crate::cluster::{Dataset, Deployment};
+use crate::databases::files;
+use crate::databases::settings::{DatabaseConfig, System};
+use crate::model::topology::{Placement, some_of};
+
+/// A cluster as the command line describes it. Lists of nodes, racks and regions are as the user typed them.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The system; `None` to take it from the files.
+    pub system: Option<String>,
+    /// The path and the text of a deployment, or of the system's own files.
+    pub files: Vec<(String, String)>,
+    /// What a cluster has reported, instead of files.
+    pub discovered: Option<Deployment>,
+    /// The datasets to keep; all if empty.
+    pub only: Vec<String>,
+    /// The number of replicas.
+    pub replicas: Option<Replication>,
+    /// Settings by name.
+    pub settings: Vec<(String, String)>,
+    /// The number of nodes, such as `12`, or that of each region, such as `us=6`.
+    pub counts: Vec<String>,
+    /// The number of racks in each region, or their names.
+    pub racks: Vec<String>,
+    /// Nodes that fail together, such as `east=n1,n2`.
+    pub zones: Vec<String>,
+    /// Single nodes, such as `db3:region=eu,role=arbiter`.
+    pub nodes: Vec<String>,
+    /// The number of separate controllers, monitors or Sentinels, like [`counts`](Self::counts).
+    pub controllers: Vec<String>,
+    /// The nodes, racks and regions that are down.
+    pub down: Vec<String>,
+}
+
+impl From<&DatabaseConfig> for Options {
+    fn from(config: &DatabaseConfig) -> Self {
+        Self {
+            system: Some(config.system.clone()),
+            replicas: Some(config.replicas.clone()),
+            settings: config.settings.clone(),
+            ..Self::default()
+        }
+    }
+}
+
+/// Finds a system; the error lists all.
+pub(super) fn system(
+    name: &str,
+    replicas: Option<&Replication>,
+) -> Result<&'static System, String> {
+    let replicas = replicas.cloned().unwrap_or_default();
+    DatabaseConfig { system: name.to_owned(), replicas, settings: Vec::new() }
+        .choice()
+        .map(|choice| choice.system)
+}
+
+impl Options {
+    /// The deployment, in which every dataset has its number of replicas, and there are nodes.
+    ///
+    /// # Errors
+    /// If a file or an option is wrong, or does not apply to the system.
+    pub fn deployment(&self) -> Result<Deployment, String> {
+        let mut deployment = self.read()?;
+        let system =
+            system(self.system.as_ref().unwrap_or(&deployment.system), self.replicas.as_ref())?;
+        if !deployment.system.is_empty() {
+            let of_files = self::system(&deployment.system, None)?.name;
+            // The tools of Scylla print what those of Cassandra do.
+            if of_files != system.name && (of_files, system.name) != ("cassandra", "scylla") {
+                return Err(format!("the files are those of {of_files}, not of {}", system.name));
+            }
+        }
+        system.name.clone_into(&mut deployment.system);
+        self.select(&mut deployment.datasets)?;
+        let in_system = |problem| format!("{}: {problem}", system.name);
+        for dataset in &mut deployment.datasets {
+            dataset.take_size(system).map_err(in_system)?;
+            dataset.apply(system, self.replicas.as_ref(), &self.settings).map_err(in_system)?;
+        }
+        self.arrange(system, &mut deployment)?;
+        Ok(deployment)
+    }
+
+    fn read(&self) -> Result<Deployment, String> {
+        if let Some(discovered) = &self.discovered {
+            return Ok(discovered.clone());
+        }
+        match (&self.files[..], self.files.iter().find(|(_, text)| file::is_deployment(text))) {
+            ([], _) if self.system.is_none() => {
+                Err("expected a database, or its files after --from".to_owned())
+            }
+            ([], _) => Ok(Deployment::default()),
+            ([(path, text)], Some(_)) => file::read(path, text),
+            (_, Some((path, _))) => {
+                Err(format!("{path} describes a whole deployment; expected no other file"))
+            }
+            (files, None) => files::read(files),
+        }
+    }
+
+    fn select(&self, datasets: &mut Vec<Dataset>) -> Result<(), String> {
+        let names: Vec<&str> = datasets
+            .iter()
+            .map(|dataset| dataset.name.as_str())
+            .filter(|name| !name.is_empty())
+            .collect();
+        if let Some(unknown) = self.only.iter().find(|name| !names.contains(&name.as_str())) {
+            let expected = if names.is_empty() {
+                "files with keyspaces or topics".to_owned()
+            } else {
+                some_of(&names)
+            };
+            return Err(format!("--only {unknown}: no such dataset; expected {expected}"));
+        }
+        datasets.retain(|dataset| self.only.is_empty() || self.only.contains(&dataset.name));
+        if datasets.is_empty() {
+            datasets.push(Dataset::default());
+        }
+        Ok(())
+    }
+}
+
+impl Dataset {
+    /// Takes the number of replicas from the setting that the system has for it.
+    fn take_size(&mut self, system: &System) -> Result<(), String> {
+        let is_size = |(name, _): &mut (String, String)| {
+            system.behaviour.size_names.iter().any(|size| size.eq_ignore_ascii_case(name))
+        };
+        for (name, text) in self.settings.extract_if(.., is_size) {
+            let size: Replication = text.parse().map_err(|problem| format!("{name}: {problem}"))?;
+            if let Some(other) = self.replicas.replace(size.clone()).filter(|other| *other != size)
+            {
+                return Err(format!(
+                    "{name}={text} conflicts with {other} replicas; expected one of the two"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces the number of replicas and settings, under whichever of their names they were given.
+    pub(super) fn apply(
+        &mut self,
+        system: &System,
+        replicas: Option<&Replication>,
+        settings: &[(String, String)],
+    ) -> Result<(), String> {
+        let mut new =
+            Self { replicas: replicas.cloned(), settings: settings.to_vec(), ..Self::default() };
+        new.take_size(system)?;
+        if let Some(replicas) = new.replicas {
+            if matches!(self.placement, Some(Placement::Listed(_)))
+                && self.replicas.as_ref() != Some(&replicas)
+            {
+                return Err(format!(
+                    "the files say where the replicas are; expected --change rf={replicas}"
+                ));
+            }
+            self.replicas = Some(replicas);
+        }
+        self.settings
+            .retain(|old| !new.settings.iter().any(|new| system.is_same_setting(old, new)));
+        self.settings.extend(new.settings);
+        Ok(())
+    }
+}

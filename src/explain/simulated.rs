@@ -1,0 +1,70 @@
+//! The part of a deployment that the simulator can model.
+
+use crate::cluster::{Dataset, Deployment};
+use crate::databases::settings::DatabaseConfig;
+use crate::model::topology::{Domain, Placement, Role, some_of};
+
+impl Deployment {
+    /// Its dataset, or one with the partitions of several that have the same settings.
+    ///
+    /// # Errors
+    /// If they differ.
+    pub fn only_dataset(&self) -> Result<Dataset, String> {
+        let first = self.datasets.first().ok_or("there is no dataset")?;
+        if self
+            .datasets
+            .iter()
+            .any(|one| (&one.replicas, &one.settings) != (&first.replicas, &first.settings))
+        {
+            let names: Vec<&str> =
+                self.datasets.iter().map(|dataset| dataset.name.as_str()).collect();
+            return Err(format!(
+                "the datasets have different settings; expected --only with one of {}",
+                some_of(&names)
+            ));
+        }
+        let mut all = first.clone();
+        for other in &self.datasets[1..] {
+            match (&mut all.placement, &other.placement) {
+                (Some(Placement::Listed(own)), Some(Placement::Listed(sets))) => {
+                    own.extend_from_slice(sets);
+                }
+                (own, other) if own == other => {}
+                _ => return Err(
+                    "the datasets are placed in different ways; expected --only with one of them"
+                        .to_owned(),
+                ),
+            }
+        }
+        Ok(all)
+    }
+
+    /// The settings to simulate, and a sentence on what the simulation leaves out, if anything.
+    ///
+    /// # Errors
+    /// If the settings are invalid, or datasets have different ones.
+    pub fn simulated(&self) -> Result<(DatabaseConfig, Option<String>), String> {
+        let dataset = &self.only_dataset()?;
+        let config = self.config(dataset)?;
+        let choice = config.choice()?;
+        self.placement(dataset, &choice)?;
+        let (topology, nodes) = (&self.topology, &self.topology.nodes);
+        let has_regions = !topology.zones(Domain::Region).names.is_empty();
+        let left_out = [
+            ("the other nodes", topology.members("").len() > usize::from(choice.n())),
+            ("regions", has_regions && config.replicas.centres().len() < 2),
+            ("racks", topology.zones(Domain::Rack).names.len() > 1),
+            ("roles", nodes.iter().any(|node| node.roles != [Role::Voter])),
+            ("weights", nodes.iter().any(|node| node.weight != 1 || !node.group.is_empty())),
+            ("which nodes are down", nodes.iter().any(|node| node.is_down)),
+        ];
+        let left_out: Vec<&str> =
+            left_out.into_iter().filter(|(_, is_there)| *is_there).map(|(what, _)| what).collect();
+        let note = (!left_out.is_empty()).then(|| {
+            format!("the simulation has the replicas of one key, without {}; `quorate explain` covers these", left_out.join(", "))
+        });
+        let weakened = (choice.system.behaviour.weakened)(&choice, topology)
+            .map(|choice| choice.database_config());
+        Ok((weakened.unwrap_or_else(|| config.clone()), note))
+    }
+}

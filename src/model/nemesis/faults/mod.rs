@@ -1,0 +1,158 @@
+//! The kinds of faults: one file for each, and a row in [`FaultKind::ALL`] or [`FaultKind::OF_MESSAGES`].
+
+mod clock_skew;
+mod crash;
+mod full_disks;
+mod hold_messages;
+mod partition;
+mod pause;
+mod replay_messages;
+mod slow_disks;
+mod slow_links;
+mod wipe;
+
+use std::fmt;
+
+use super::action::{FaultAction, Staleness};
+use super::draw::{Draw, Targets};
+use crate::model::promise::Hazards;
+
+/// A kind of fault.
+pub struct FaultKind {
+    /// The name used in workload files and reports.
+    pub name: &'static str,
+    /// The names of its events in a history: when it begins, and when it ends.
+    pub events: [&'static str; 2],
+    /// The part of a cluster that it changes.
+    pub part: Part,
+    /// The field of a workload file that chooses its targets.
+    pub field: &'static str,
+    /// Its possible targets.
+    pub targets: &'static [Targets],
+    /// Its targets unless the workload chooses.
+    pub usual: &'static [Targets],
+    /// Its setting, if it has one.
+    pub setting: Option<FaultSetting>,
+    /// Whether the affected nodes can only return if a majority readmits them.
+    pub needs_majority: bool,
+    /// Whether `quorate torture` adds it to workloads that do not have it.
+    pub in_torture: bool,
+    /// Adds what it endangers, given the value of its setting.
+    pub endangers: fn(&mut Hazards, u64),
+    /// Draws an occurrence.
+    pub(super) draw: fn(&mut Draw<'_>) -> FaultAction,
+}
+
+impl FaultKind {
+    /// All kinds that the simulator has.
+    pub const ALL: &[&Self] = &[
+        &Self::PARTITION,
+        &Self::CRASH,
+        &Self::WIPE,
+        &Self::PAUSE,
+        &Self::SLOW_LINKS,
+        &Self::CLOCK_SKEW,
+        &Self::SLOW_DISKS,
+        &Self::FULL_DISKS,
+    ];
+
+    /// The kinds that affect single messages, which only the network of Maelstrom programs has.
+    pub const OF_MESSAGES: &[&Self] = &[&Self::HOLD_MESSAGES, &Self::REPLAY_MESSAGES];
+
+    /// The properties that most kinds share.
+    const BASE: Self = Self {
+        name: "",
+        events: ["", ""],
+        part: Part::Nodes,
+        field: "targets",
+        targets: Targets::NODES,
+        usual: &[Targets::One, Targets::Minority],
+        setting: None,
+        needs_majority: false,
+        in_torture: true,
+        endangers: |_, _| {},
+        draw: |draw| FaultAction::Pause(draw.nodes()),
+    };
+
+    /// The properties that the kinds in [`Self::OF_MESSAGES`] share.
+    const BASE_OF_MESSAGES: Self = Self {
+        part: Part::Links,
+        usual: &[Targets::All],
+        in_torture: false,
+        // This only names the links: see `Fault::message_action`.
+        draw: |draw| FaultAction::SlowLinks { links: draw.links(), factor: 1 },
+        ..Self::BASE
+    };
+
+    /// The kinds in [`Self::ALL`], then those in [`Self::OF_MESSAGES`].
+    pub fn every() -> impl Iterator<Item = &'static Self> {
+        Self::ALL.iter().chain(Self::OF_MESSAGES).copied()
+    }
+
+    /// What it does to single messages, if it is one of [`Self::OF_MESSAGES`].
+    pub fn staleness(&self) -> Option<Staleness> {
+        let held = (*self == Self::HOLD_MESSAGES).then_some(Staleness::Held);
+        held.or((*self == Self::REPLAY_MESSAGES).then_some(Staleness::Replayed))
+    }
+
+    /// Whether it multiplies latencies.
+    pub fn is_slowdown(&self) -> bool {
+        self.setting.is_some_and(|setting| setting.unit == SettingUnit::Factor)
+    }
+}
+
+impl PartialEq for FaultKind {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Eq for FaultKind {}
+
+impl fmt::Debug for FaultKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name)
+    }
+}
+
+/// A part of a cluster that faults change, and that worlds may not be able to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    /// Whether nodes run.
+    Nodes,
+    /// Whether links work.
+    Links,
+    /// The latency of links.
+    LinkSpeed,
+    /// The clocks of nodes.
+    Clocks,
+    /// The speed and free space of disks.
+    Disks,
+}
+
+/// A setting of a fault.
+#[derive(Debug, Clone, Copy)]
+pub struct FaultSetting {
+    /// The name used in workload files.
+    pub name: &'static str,
+    /// The unit of its value.
+    pub unit: SettingUnit,
+    /// The value unless the workload gives one.
+    pub usual: u64,
+}
+
+/// The unit of a setting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SettingUnit {
+    /// 1 if set, 0 if not.
+    Flag,
+    /// A factor from 2 to a million.
+    Factor,
+    /// A duration in nanoseconds, above zero.
+    Time,
+}
+
+impl FaultSetting {
+    /// How many times slower something becomes.
+    const SLOWNESS: Self = Self { name: "factor", unit: SettingUnit::Factor, usual: 20 };
+}

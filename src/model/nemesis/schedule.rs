@@ -1,0 +1,430 @@
+//! Draws from the seed when faults happen and how long they last.
+
+use quorate_checker::Datum;
+use rand::RngExt as _;
+
+use super::action::{FaultAction, Link, MessageAction};
+use super::draw::{Draw, Targets};
+use super::faults::FaultKind;
+use crate::model::protocol::{Configuration, NodeId, NodeSet};
+use crate::support::rng::{Rng, Seed};
+use crate::support::time::{Nanos, SECOND};
+
+/// A fault that recurs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FaultSchedule {
+    /// The kind of fault.
+    pub kind: &'static FaultKind,
+    /// Its targets. Each occurrence draws one of them.
+    pub targets: Vec<Targets>,
+    /// The value of its setting; 0 if it has none.
+    pub value: u64,
+    /// The mean time between faults; each interval is drawn from 50 % to 150 % of it.
+    pub interval: Nanos,
+    /// The mean duration of a fault; each duration is drawn from 50 % to 150 % of it.
+    pub duration: Nanos,
+    /// Whether faults begin and end right after a message has arrived, rather than at a random time. Its kind is drawn
+    /// from those seen so far, so that the few messages of an election count as much as thousands of heartbeats.
+    pub at_message: bool,
+}
+
+/// A fault that begins or ends.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Fault {
+    /// The kind of fault.
+    pub kind: &'static FaultKind,
+    /// The targets that were drawn.
+    pub targets: Targets,
+    /// Whether it ends.
+    pub is_end: bool,
+    /// What changes, unless the fault has a [`message_action`](Self::message_action).
+    pub change: FaultAction,
+}
+
+impl Fault {
+    /// The end of this fault; `None` if this is an end.
+    pub fn undo(&self) -> Option<Self> {
+        let end = || Self { is_end: true, change: self.change.undo(), ..*self };
+        (!self.is_end).then(end)
+    }
+
+    /// What changes if the fault affects single messages. `change` then only names the links, and is not applied:
+    /// [`FaultAction`] is exhaustive, so a new variant would break the worlds of other crates.
+    pub fn message_action(&self) -> Option<MessageAction> {
+        let FaultAction::SlowLinks { links, .. } = &self.change else { return None };
+        let staleness = self.kind.staleness()?;
+        Some(MessageAction { staleness, links: links.clone(), is_on: !self.is_end })
+    }
+
+    /// The name of its event in a history.
+    pub fn name(&self) -> &'static str {
+        self.kind.events[usize::from(self.is_end)]
+    }
+
+    /// The value of its event in a history, with nodes by name: what is affected and, at the beginning, how.
+    pub fn to_datum(&self, names: &[String]) -> Datum {
+        let name = |node: &NodeId| Datum::text(&names[usize::from(*node)]);
+        let nodes = |nodes: &[NodeId]| ("nodes", Datum::List(nodes.iter().map(name).collect()));
+        let links = |links: &[Link]| {
+            let link = |(from, to): &Link| Datum::List(vec![name(from), name(to)]);
+            ("links", Datum::List(links.iter().map(link).collect()))
+        };
+        let factor = |factor: u32| ("factor", Datum::Int(i64::from(factor)));
+        let mut entries = match &self.change {
+            FaultAction::Cut(cuts) => {
+                vec![("shape", Datum::text(self.targets.name())), ("cuts", links(cuts).1)]
+            }
+            FaultAction::SetClocks(offsets) if self.is_end => {
+                vec![nodes(&offsets.iter().map(|(node, _)| *node).collect::<Vec<_>>())]
+            }
+            FaultAction::SetClocks(offsets) => {
+                let offset = |(node, offset): &(NodeId, i64)| (name(node), Datum::Int(*offset));
+                vec![("offsets-ns", Datum::Map(offsets.iter().map(offset).collect()))]
+            }
+            FaultAction::Kill { nodes: hit, lose_unsynced } => {
+                vec![nodes(hit), ("lose-unsynced", Datum::Bool(*lose_unsynced))]
+            }
+            FaultAction::SlowLinks { links: hit, factor: by } => vec![links(hit), factor(*by)],
+            FaultAction::SlowDisks { nodes: hit, factor: by } => vec![nodes(hit), factor(*by)],
+            FaultAction::Heal(hit) => vec![links(hit)],
+            FaultAction::Wipe(hit)
+            | FaultAction::Start(hit)
+            | FaultAction::Pause(hit)
+            | FaultAction::Resume(hit)
+            | FaultAction::FillDisks(hit)
+            | FaultAction::FreeDisks(hit) => vec![nodes(hit)],
+        };
+        if self.is_end || self.kind.staleness().is_some() {
+            entries.truncate(1);
+        }
+        Datum::Map(entries.into_iter().map(|(key, value)| (Datum::text(key), value)).collect())
+    }
+}
+
+/// The schedules of all recurring faults of a run.
+#[derive(Debug, Clone)]
+pub struct Nemesis {
+    config: Configuration,
+    plans: Vec<Plan>,
+}
+
+#[derive(Debug, Clone)]
+struct Plan {
+    schedule: FaultSchedule,
+    rng: Rng,
+    next_at: Nanos,
+    /// Until when the next fault was postponed.
+    held_until: Nanos,
+    /// Whether a fault has happened yet.
+    has_begun: bool,
+    /// Whether the next fault has yet to wait for a message.
+    needs_message: bool,
+    /// The link of that message, if one arrived.
+    link: Option<Link>,
+    /// Whether the next fault begins as soon as the current one ends.
+    is_replaced: bool,
+    /// The action that ends the current fault.
+    undo: Option<Fault>,
+    /// The nodes that crashed after the last operation.
+    crashed: NodeSet,
+}
+
+impl Plan {
+    /// Draws a duration from 50 % to 150 % of `mean`.
+    fn spread(&mut self, mean: Nanos) -> Nanos {
+        mean / 2 + self.rng.random_range(0..=mean)
+    }
+
+    /// Draws an occurrence of the fault.
+    fn draw(
+        &mut self,
+        config: &Configuration,
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Fault {
+        let FaultSchedule { kind, targets, value, .. } = &self.schedule;
+        let (drawn, last) = (targets[0], self.crashed);
+        let (rng, value) = (&mut self.rng, *value);
+        let first = self.link.map(|(from, to)| if rng.random_ratio(1, 2) { from } else { to });
+        let mut draw = Draw { config, rng, leader, first, last, targets, value, drawn };
+        let change = (kind.draw)(&mut draw);
+        Fault { kind, targets: draw.drawn, is_end: false, change }
+    }
+
+    /// Whether nodes still have to crash after the last operation: each of them once, or one leader if no others are
+    /// targets. Disks are only wiped if all of them are: the others may not have received yet what the last wipe lost.
+    fn is_final_crash_due(&self, n: u16) -> bool {
+        let FaultSchedule { kind, targets, .. } = &self.schedule;
+        let (is_crash, is_wipe) = (*kind == &FaultKind::CRASH, *kind == &FaultKind::WIPE);
+        if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
+            self.crashed.len() < n
+        } else {
+            (is_crash || is_wipe && targets.contains(&Targets::All)) && self.crashed.is_empty()
+        }
+    }
+}
+
+impl Nemesis {
+    /// Creates the schedules for a cluster.
+    pub fn new(schedules: &[FaultSchedule], config: &Configuration, seed: Seed) -> Self {
+        let plan = |(i, schedule): (usize, &FaultSchedule)| {
+            let name = format!("nemesis/{i}/{}", schedule.kind.name);
+            let mut plan = Plan {
+                schedule: schedule.clone(),
+                rng: seed.fork(&name),
+                next_at: 0,
+                held_until: 0,
+                has_begun: false,
+                needs_message: schedule.at_message,
+                link: None,
+                is_replaced: false,
+                undo: None,
+                crashed: NodeSet::EMPTY,
+            };
+            plan.next_at = plan.spread(schedule.interval);
+            plan
+        };
+        Self { config: config.clone(), plans: schedules.iter().enumerate().map(plan).collect() }
+    }
+
+    /// When the next fault starts or ends; `None` if there are no more.
+    pub fn next_at(&self) -> Option<Nanos> {
+        self.plans.iter().map(|plan| plan.next_at).min()
+    }
+
+    /// The kind of message that the next fault waits for, drawn from `kinds`; `None` if it is due now. The wait is at
+    /// most 1.5 times the longer of `interval` and `duration`.
+    pub fn message_to_await(&mut self, kinds: &[&'static str]) -> Option<&'static str> {
+        let plan = self.plans.iter_mut().min_by_key(|plan| plan.next_at)?;
+        if !std::mem::take(&mut plan.needs_message) || kinds.is_empty() {
+            return None;
+        }
+        let FaultSchedule { interval, duration, .. } = plan.schedule;
+        plan.next_at += plan.spread(interval.max(duration)).max(1);
+        Some(kinds[plan.rng.random_range(0..kinds.len())])
+    }
+
+    /// The awaited message has arrived over this link: all faults that wait for one are due.
+    pub fn message_arrived(&mut self, now: Nanos, link: Link) {
+        let waits = |plan: &&mut Plan| plan.schedule.at_message && !plan.needs_message;
+        for plan in self.plans.iter_mut().filter(waits) {
+            (plan.next_at, plan.link) = (now, Some(link));
+        }
+    }
+
+    /// The next fault, or the end of one, and when it is due. `leader` is called if the fault targets the leader.
+    pub fn take_next(
+        &mut self,
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Option<(Nanos, Fault)> {
+        let plan = self.plans.iter_mut().min_by_key(|plan| plan.next_at)?;
+        let at = plan.next_at;
+        plan.has_begun = true;
+        let fault = if let Some(undo) = plan.undo.take() {
+            let is_replaced = std::mem::take(&mut plan.is_replaced);
+            if is_replaced || plan.schedule.at_message && plan.schedule.interval == 0 {
+                // The next fault replaces this one.
+                return Some((at, undo));
+            }
+            plan.next_at = at + plan.spread(plan.schedule.interval).max(1);
+            undo
+        } else {
+            let fault = plan.draw(&self.config, leader);
+            plan.undo = fault.undo();
+            plan.next_at = at + plan.spread(plan.schedule.duration).max(1);
+            fault
+        };
+        (plan.needs_message, plan.link) = (plan.schedule.at_message, None);
+        Some((at, fault))
+    }
+
+    /// Makes the schedule with this index due now. Its current fault ends; if there is none, or it `is_replaced`, a new
+    /// one begins, which affects `node`.
+    pub fn aim(&mut self, schedule: usize, now: Nanos, node: NodeId, is_replaced: bool) {
+        let plan = &mut self.plans[schedule];
+        (plan.next_at, plan.link, plan.needs_message) = (now, Some((node, node)), false);
+        plan.is_replaced = is_replaced && plan.undo.is_some();
+    }
+
+    /// Draws all further faults from another source of randomness.
+    pub fn reseed(&mut self, rng: &mut Rng) {
+        for plan in &mut self.plans {
+            plan.rng = rng.split();
+        }
+    }
+
+    /// Moves the first fault of each schedule that has not begun forward to `now`.
+    pub fn start_pending(&mut self, now: Nanos) {
+        for plan in self.plans.iter_mut().filter(|plan| !plan.has_begun) {
+            plan.next_at = plan.next_at.min(now.max(plan.held_until));
+        }
+    }
+
+    /// The schedule of the next fault, if that is due, and a beginning.
+    pub(crate) fn due_to_begin(&self, now: Nanos) -> Option<&FaultSchedule> {
+        let plan = self.plans.iter().min_by_key(|plan| plan.next_at)?;
+        (plan.next_at <= now && plan.undo.is_none()).then_some(&plan.schedule)
+    }
+
+    /// Postpones the next fault.
+    pub(crate) fn postpone_next(&mut self, until: Nanos) {
+        if let Some(plan) = self.plans.iter_mut().min_by_key(|plan| plan.next_at) {
+            (plan.next_at, plan.held_until) = (until, until);
+        }
+    }
+
+    /// Whether there are schedules of this kind, and none of them has begun.
+    pub(crate) fn has_pending(&self, kind: &FaultKind) -> bool {
+        let mut plans = self.plans.iter().filter(|plan| plan.schedule.kind == kind).peekable();
+        plans.peek().is_some() && plans.all(|plan| !plan.has_begun)
+    }
+
+    /// Moves the first fault of this kind forward to `now`.
+    pub(crate) fn start_pending_of(&mut self, kind: &FaultKind, now: Nanos) {
+        if let Some(plan) = self.plans.iter_mut().find(|plan| plan.schedule.kind == kind) {
+            plan.next_at = plan.next_at.min(now);
+        }
+    }
+
+    /// Postpones all faults if they are long overdue. If real faults take longer to inject than their schedule allows,
+    /// one would otherwise always be due, and the run would neither begin an operation nor end.
+    pub fn postpone_overdue(&mut self, now: Nanos) {
+        let late = self.next_at().map_or(0, |at| now.saturating_sub(at));
+        if late > 2 * SECOND {
+            self.plans.iter_mut().for_each(|plan| plan.next_at += late + SECOND / 2);
+        }
+    }
+
+    /// Stops all schedules, and returns the actions that end the current faults.
+    pub fn stop(&mut self) -> Vec<Fault> {
+        self.plans.iter_mut().filter_map(|plan| plan.undo.take()).collect()
+    }
+
+    /// The next crash after the last operation, of as many nodes as the schedule allows; `None` if there are no more.
+    /// If clients wrote again after a crash, they may have replaced everything that it lost.
+    pub fn take_final_crash(
+        &mut self,
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Option<Fault> {
+        let config = &self.config;
+        let plan = self.plans.iter_mut().find(|plan| plan.is_final_crash_due(config.n))?;
+        let mut nodes: Vec<NodeId> = (0..config.n).collect();
+        let most = plan.schedule.targets.iter().max_by_key(|it| it.count(config, &mut nodes));
+        plan.schedule.targets = most.copied().into_iter().collect();
+        let fault = plan.draw(config, leader);
+        fault.change.down().iter().for_each(|node| plan.crashed.insert(*node));
+        Some(fault)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::model::protocol::Protocol;
+    use crate::support::time::MILLISECOND;
+
+    #[test]
+    fn every_fault_ends_and_schedules_are_independent() {
+        let schedule = |kind: &'static FaultKind, interval, duration| FaultSchedule {
+            kind,
+            targets: Targets::of(kind.usual, false, false),
+            value: 1,
+            interval: interval * MILLISECOND,
+            duration: duration * MILLISECOND,
+            at_message: false,
+        };
+        let partition = schedule(&FaultKind::PARTITION, 100, 50);
+        let crash = schedule(&FaultKind::CRASH, 70, 30);
+        let run = |schedules: &[FaultSchedule]| {
+            let config = Configuration::new(Protocol::Abd, 5, 3, 3);
+            let mut nemesis = Nemesis::new(schedules, &config, Seed(7));
+            let mut faults = Vec::new();
+            while nemesis.next_at().is_some_and(|at| at < 10 * SECOND) {
+                faults.extend(nemesis.take_next(&mut || None));
+            }
+            faults.extend(nemesis.stop().into_iter().map(|fault| (10 * SECOND, fault)));
+            faults
+        };
+        let of = |faults: &[(Nanos, Fault)], kind: &FaultKind| -> Vec<(Nanos, Fault)> {
+            faults.iter().filter(|(_, fault)| fault.kind == kind).cloned().collect()
+        };
+        let both = run(&[partition.clone(), crash]);
+        assert!(both.is_sorted_by_key(|(at, _)| *at));
+        assert_eq!(of(&both, &FaultKind::PARTITION), run(&[partition]));
+        for kind in [&FaultKind::PARTITION, &FaultKind::CRASH] {
+            let faults = of(&both, kind);
+            assert!(faults.len() > 50);
+            for pair in faults.chunks(2) {
+                assert_eq!(pair[0].1.undo().as_ref(), Some(&pair[1].1));
+            }
+        }
+        let crashed: BTreeSet<_> =
+            of(&both, &FaultKind::CRASH).iter().map(|f| format!("{:?}", f.1)).collect();
+        assert!(crashed.len() > 10, "always the same nodes");
+    }
+
+    #[test]
+    fn faults_wait_for_a_message_and_affect_its_nodes() {
+        const KINDS: &[&str] = &["request-vote", "vote-granted"];
+        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
+        let (interval, duration) = (0, MILLISECOND);
+        let schedule =
+            FaultSchedule { kind, targets, value: 0, interval, duration, at_message: true };
+        let config = Configuration::new(Protocol::Raft, 5, 3, 3);
+        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+        let (mut crashed, mut awaited) = (BTreeSet::new(), BTreeSet::new());
+        for round in 1..=40 {
+            let due = nemesis.next_at().expect("there is always a next fault");
+            awaited.extend(nemesis.message_to_await(KINDS));
+            assert!(nemesis.next_at() > Some(due), "it does not wait");
+            let now = round * SECOND;
+            nemesis.message_arrived(now, (2, 4));
+            // Each fault but the first replaces the one before.
+            for is_end in [true, false].into_iter().skip(usize::from(round == 1)) {
+                assert_eq!(nemesis.message_to_await(KINDS), None, "the message has arrived");
+                let (at, fault) = nemesis.take_next(&mut || None).expect("a fault is due");
+                assert_eq!((at, fault.is_end), (now, is_end));
+                crashed.extend(fault.change.down().to_vec());
+            }
+        }
+        assert_eq!(crashed, BTreeSet::from([2, 4]));
+        assert_eq!(awaited, KINDS.iter().copied().collect::<BTreeSet<_>>());
+    }
+
+    #[test]
+    fn slow_faults_leave_time_for_operations() {
+        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
+        let schedule =
+            FaultSchedule { kind, targets, value: 0, interval: 9, duration: 9, at_message: false };
+        let config = Configuration::new(Protocol::Abd, 3, 2, 2);
+        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+        for (now, is_due) in [(SECOND, true), (3 * SECOND, false)] {
+            nemesis.postpone_overdue(now);
+            assert_eq!(nemesis.next_at() <= Some(now), is_due);
+        }
+    }
+
+    #[test]
+    fn every_node_crashes_after_the_last_operation() {
+        let nodes = |kind, targets: &[Targets]| {
+            let targets = targets.to_vec();
+            let (value, at_message) = (0, false);
+            let schedule =
+                FaultSchedule { kind, targets, value, interval: 1, duration: 1, at_message };
+            let config = Configuration::new(Protocol::Abd, 5, 3, 3);
+            let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+            let crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(3)));
+            crashes.map(|crash| crash.change.down().to_vec()).collect::<Vec<_>>()
+        };
+        let mut each = nodes(&FaultKind::CRASH, &[Targets::One]);
+        each.sort_unstable();
+        assert_eq!(each, [[0], [1], [2], [3], [4]]);
+        let all = [vec![0, 1, 2, 3, 4]];
+        assert_eq!(nodes(&FaultKind::CRASH, &[Targets::One, Targets::All, Targets::Leader]), all);
+        assert_eq!(nodes(&FaultKind::CRASH, &[Targets::Leader]), [[3]]);
+        assert_eq!(nodes(&FaultKind::WIPE, &[Targets::One, Targets::All]), all);
+        assert!(nodes(&FaultKind::WIPE, &[Targets::Minority]).is_empty());
+        assert!(nodes(&FaultKind::PAUSE, &[Targets::One]).is_empty());
+    }
+}

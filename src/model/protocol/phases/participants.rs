@@ -1,0 +1,175 @@
+//! Which replicas a coordinator contacts in a phase, and how many answers suffice.
+
+use crate::model::protocol::prelude::*;
+
+/// The quorum that a phase needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub(super) enum Need {
+    /// A read quorum.
+    #[default]
+    Read,
+    /// A write quorum.
+    Write,
+}
+
+impl Need {
+    fn is_met(self, config: &Configuration, nodes: NodeSet) -> bool {
+        match self {
+            Self::Read => config.is_read_quorum(nodes),
+            Self::Write => config.is_write_quorum(nodes),
+        }
+    }
+}
+
+/// The nodes that take part in a phase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub(super) struct Participants {
+    /// The nodes to contact.
+    pub(super) contacted: NodeSet,
+    /// The nodes whose answers are expected.
+    pub(super) expected: NodeSet,
+}
+
+/// Chooses the nodes to contact in a phase of a request that the node `id` coordinates, which suspects some nodes of
+/// being down.
+pub(super) fn choose(
+    config: &Configuration,
+    id: NodeId,
+    request: RequestId,
+    need: Need,
+    suspects: NodeSet,
+) -> Participants {
+    let all = match (&config.system, config.levels, need) {
+        // A read contacts only the data centres that its level names.
+        (Some(system), Some(_), Need::Read) => system.reads.nodes().0.into(),
+        _ => NodeSet::first(config.n),
+    };
+    match config.contact {
+        Contact::All => Participants { contacted: all, expected: all },
+        Contact::Quorum => {
+            let enough = enough(config, id, need, suspects);
+            Participants { contacted: enough, expected: enough }
+        }
+        Contact::RandomQuorum => {
+            let chosen = by_chance(config, request, need);
+            Participants { contacted: chosen, expected: chosen }
+        }
+        // Suspects are contacted, too: otherwise their recovery would go unnoticed.
+        Contact::LiveMajority => {
+            let alive = all.iter().filter(|node| !suspects.contains(*node)).collect();
+            Participants { contacted: all, expected: alive }
+        }
+    }
+}
+
+/// Whether the answers of a phase suffice.
+pub(super) fn is_enough(
+    config: &Configuration,
+    need: Need,
+    participants: Participants,
+    answered: NodeSet,
+) -> bool {
+    match config.contact {
+        Contact::All | Contact::Quorum => need.is_met(config, answered),
+        Contact::RandomQuorum => answered.contains_all(participants.expected),
+        Contact::LiveMajority => answered.len() > participants.expected.len() / 2,
+    }
+}
+
+/// A quorum of the node itself and those that follow it in the ring, the suspects last.
+fn enough(config: &Configuration, id: NodeId, need: Need, suspects: NodeSet) -> NodeSet {
+    let ring = || (0..config.n).map(|step| (id + step) % config.n);
+    let trusted = ring().filter(|node| !suspects.contains(*node));
+    let others = ring().filter(|node| suspects.contains(*node));
+    let mut chosen = NodeSet::EMPTY;
+    for node in trusted.chain(others) {
+        if need.is_met(config, chosen) {
+            break;
+        }
+        chosen.insert(node);
+    }
+    chosen
+}
+
+/// R or W nodes, drawn uniformly. The id of the request is the seed, so that a replay as a script contacts the same
+/// nodes.
+fn by_chance(config: &Configuration, request: RequestId, need: Need) -> NodeSet {
+    let (count, salt) = match need {
+        Need::Read => (config.r, 0),
+        Need::Write => (config.w, 1 << 63),
+    };
+    let mut state = request.0 ^ salt;
+    let mut nodes: Vec<NodeId> = (0..config.n).collect();
+    for place in 0..usize::from(count) {
+        state = mixed(state);
+        let left = (nodes.len() - place) as u64;
+        nodes.swap(place, place + (state % left) as usize);
+    }
+    nodes.into_iter().take(count.into()).collect()
+}
+
+/// The next number of SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
+fn mixed(state: u64) -> u64 {
+    let mut number = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    number ^ (number >> 31)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::super::super::Protocol;
+    use super::*;
+
+    fn config(contact: Contact) -> Configuration {
+        Configuration { contact, ..Configuration::new(Protocol::Abd, 5, 2, 3) }
+    }
+
+    fn set(nodes: &[NodeId]) -> NodeSet {
+        nodes.iter().copied().collect()
+    }
+
+    #[test]
+    fn enough_are_the_next_ones_and_suspects_come_last() {
+        let config = config(Contact::Quorum);
+        let asked =
+            |need, suspects| choose(&config, 3, RequestId(1), need, set(suspects)).contacted;
+        assert_eq!(asked(Need::Read, &[]), set(&[3, 4]));
+        assert_eq!(asked(Need::Write, &[]), set(&[3, 4, 0]));
+        assert_eq!(asked(Need::Write, &[4, 0]), set(&[3, 1, 2]));
+        assert_eq!(asked(Need::Write, &[0, 1, 2, 4]), set(&[3, 4, 0]));
+    }
+
+    #[test]
+    fn those_believed_alive_decide_how_many_are_enough() {
+        let config = config(Contact::LiveMajority);
+        let participants = choose(&config, 0, RequestId(1), Need::Write, set(&[2, 3, 4]));
+        assert_eq!(participants.contacted, NodeSet::first(5));
+        assert_eq!(participants.expected, set(&[0, 1]));
+        assert!(!is_enough(&config, Need::Write, participants, set(&[0])));
+        assert!(is_enough(&config, Need::Write, participants, set(&[0, 1])));
+    }
+
+    #[test]
+    fn chance_waits_for_whom_it_asked_and_favours_nobody() {
+        let config = config(Contact::RandomQuorum);
+        let participants = choose(&config, 0, RequestId(1), Need::Read, NodeSet::EMPTY);
+        let others = NodeSet::first(5)
+            .iter()
+            .filter(|node| !participants.contacted.contains(*node))
+            .collect();
+        assert_eq!(participants.contacted.len(), 2);
+        assert!(is_enough(&config, Need::Read, participants, participants.contacted));
+        assert!(!is_enough(&config, Need::Read, participants, others));
+        let mut drawn: BTreeMap<u64, u64> = BTreeMap::new();
+        for request in 0..10_000 {
+            let participants = choose(&config, 0, RequestId(request), Need::Read, NodeSet::EMPTY);
+            *drawn.entry(participants.contacted.into()).or_default() += 1;
+        }
+        assert_eq!(drawn.len(), 10, "all pairs of five nodes");
+        // Each pair a thousand times, give or take five standard deviations of 30.
+        assert!(drawn.values().all(|times| (850..1150).contains(times)), "{drawn:?}");
+    }
+}

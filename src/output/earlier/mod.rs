@@ -1,0 +1,5 @@
+//! Results in the shapes that earlier releases printed and stored.
+
+pub(crate) mod json;
+pub(crate) mod run;
+pub(crate) mod verdict;

@@ -1,0 +1,158 @@
+//! The result of a campaign as text, JSON, JUnit XML and Markdown.
+
+use serde_json::{Value as Json, json};
+
+use super::ci::{suite, test_case};
+use super::text::{command_entry, counted, entry, subject, wrap};
+use crate::campaigns::torture::live::NearMisses;
+use crate::campaigns::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped};
+use crate::runs::judge::{Headline, Mark};
+use crate::support::escape;
+use crate::support::time::show_duration;
+use crate::workloads::Workload;
+
+/// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
+pub fn campaign_text(
+    workloads: &[Workload],
+    tally: &Tally,
+    headline: &Headline,
+    missing: Option<&str>,
+) -> String {
+    let mut out = wrap(&headline.to_string(), 0, 2);
+    out.push('\n');
+    // A shard may have no runs of some.
+    let has_runs = |(index, _): &(usize, &Workload)| tally.trials == 0 || tally.runs_of(*index) > 0;
+    let names: Vec<&str> =
+        workloads.iter().enumerate().filter(has_runs).map(|(_, it)| it.name.as_str()).collect();
+    entry(&mut out, "runs", &format!("{} of {}", grouped(tally.trials), names.join(", ")));
+    entry(&mut out, "operations", &grouped(tally.ops));
+    if tally.branches > 0 {
+        entry(&mut out, "search", &format!("{} short runs and branches", grouped(tally.branches)));
+    }
+    // Without a violation, the headline says it.
+    if let Some(missing) = missing.filter(|_| headline.mark == Mark::Violated) {
+        entry(&mut out, "incomplete", missing);
+    }
+    for (place, alike) in tally.inconclusive.iter().enumerate() {
+        let Inconclusive { workload, why, count, seed, .. } = alike;
+        let text = format!("{} of {workload}: {why}; first seed {seed}", grouped(*count));
+        entry(&mut out, if place == 0 { "inconclusive" } else { "" }, &text);
+    }
+    entry(&mut out, "coverage", &coverage(tally));
+    for (place, miss) in tally.near_misses().enumerate() {
+        entry(&mut out, if place == 0 { "near misses" } else { "" }, miss.about());
+    }
+    for group in &tally.groups {
+        out += &format!("\n{}\n", title(workloads, group));
+        entry(&mut out, "first", &format!("seed {} of the campaign", group.seed));
+        if let Some(file) = &group.file {
+            command_entry(&mut out, "reproduce", &run_command(file));
+        }
+    }
+    out
+}
+
+/// The command for [`Group::file`]: a path that ends in `.toml`, and perhaps `--seed` with a number.
+fn run_command(file: &str) -> String {
+    let end = file.rfind(".toml --seed ").filter(|_| file.ends_with(|c: char| c.is_ascii_digit()));
+    let (path, seed) = file.split_at(end.map_or(file.len(), |end| end + ".toml".len()));
+    format!("quorate run {}{seed}", escape::shell_path(path))
+}
+
+fn coverage(tally: &Tally) -> String {
+    let so_far = format!("{} behaviours covered", tally.covered);
+    if tally.is_plateau() {
+        let last = tally.nothing_new;
+        return format!(
+            "{so_far}, none of them new in the last {last} runs: more seeds are unlikely to help"
+        );
+    }
+    match tally.nothing_new {
+        0 => format!("{so_far}, and the last run added more"),
+        runs => format!("{so_far}, the last new one {} ago", counted(runs, "run")),
+    }
+}
+
+fn title(workloads: &[Workload], group: &Group) -> String {
+    let sign = if group.is_failure { "FAILED" } else { "found" };
+    let config = subject(&workloads[group.workload_index]);
+    let Group { workload, finding, count, .. } = group;
+    format!("{sign}: {finding} in {} of {workload}, {config}", counted(*count, "run"))
+}
+
+/// The result of a campaign as JSON: `result.json`, and what `--json` prints.
+pub fn campaign_json(manifest: &CampaignManifest, tally: &Tally, headline: &Headline) -> Json {
+    let mut result = json!(tally);
+    result["version"] = json!(1);
+    result["headline"] = json!(headline);
+    result["campaign"] = json!(manifest);
+    let is_known = headline.mark != Mark::Inconclusive;
+    result["as_expected"] = json!(is_known.then_some(headline.as_expected));
+    result["plateau"] = json!({ "after": PLATEAU, "reached": tally.is_plateau() });
+    crate::output::earlier::json::campaign(result, manifest, tally)
+}
+
+/// The result of a campaign as JUnit XML, with a test case for each workload. `missing` says why the campaign is
+/// incomplete, if it is; no test case passes then.
+pub fn campaign_junit(workloads: &[Workload], tally: &Tally, missing: Option<&str>) -> String {
+    let cases = workloads.iter().enumerate().map(|(workload_index, workload)| {
+        let headline = tally.headline_of(workloads, workload_index, missing);
+        let failures: Vec<String> = (tally.groups.iter())
+            .filter(|group| group.workload_index == workload_index && group.is_failure)
+            .map(|group| reproduction(workloads, group))
+            .collect();
+        test_case(("torture", &workload.name), 0.0, &headline, &headline.text, &failures.join("\n"))
+    });
+    suite("torture", &cases.collect::<Vec<_>>())
+}
+
+fn reproduction(workloads: &[Workload], group: &Group) -> String {
+    let again = match &group.file {
+        Some(file) => run_command(file),
+        None => format!("seed {}", group.seed),
+    };
+    format!("{}\nreproduce: {again}\n", title(workloads, group))
+}
+
+/// The nearest misses of a campaign as an entry of its text; empty if there were none.
+pub fn near_misses_text(misses: NearMisses) -> String {
+    let NearMisses { stale_margin_ns, versions, split_brain_ns } = misses;
+    let lines = [
+        stale_margin_ns
+            .map(|margin| format!("a read was {} from being stale", show_duration(margin))),
+        (versions > 1).then(|| format!("{versions} versions were read at once")),
+        (split_brain_ns > 0).then(|| {
+            format!(
+                "both sides of a partition served clients for {}",
+                show_duration(split_brain_ns)
+            )
+        }),
+    ];
+    let mut out = String::new();
+    for (place, line) in lines.iter().flatten().enumerate() {
+        entry(&mut out, if place == 0 { "near misses" } else { "" }, line);
+    }
+    out
+}
+
+/// The result of a campaign as Markdown.
+pub fn campaign_markdown(workloads: &[Workload], tally: &Tally, headline: &Headline) -> String {
+    let mut out =
+        format!("### {}\n\n{}.\n\n", escape::markdown(&headline.to_string()), coverage(tally));
+    if !tally.groups.is_empty() {
+        out += "| workload | finding | runs | first seed | reproduce |\n|---|---|---|---|---|\n";
+    }
+    for group in &tally.groups {
+        let again = group.file.as_ref().map(|file| escape::markdown_code_cell(&run_command(file)));
+        let sign = if group.is_failure { "✗ " } else { "" };
+        out += &format!(
+            "| {} | {sign}{} | {} | {} | {} |\n",
+            escape::markdown(&workloads[group.workload_index].name),
+            escape::markdown(&group.finding),
+            group.count,
+            group.seed,
+            again.unwrap_or_default()
+        );
+    }
+    out
+}

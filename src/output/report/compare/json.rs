@@ -1,0 +1,140 @@
+//! A comparison as JSON.
+
+use serde_json::{Value as Json, json};
+
+use super::Compared;
+use super::names::{database, full_name, row_name};
+use crate::campaigns::compare::{
+    Bottleneck, Capacity, ClientStats, Point, Row, Scenario, Standing, Times, stale_bound,
+};
+use crate::model::protocol::Setting;
+
+impl Compared<'_> {
+    /// Times are in nanoseconds; estimates have 95 % confidence intervals.
+    pub(crate) fn json(&self) -> Json {
+        let (plan, results) = (self.plan, self.results);
+        let capacity = |(scenario, row): (Scenario, usize)| {
+            let Capacity { rate, failed_at } =
+                Capacity::of(&results.of(row, scenario), plan.objective);
+            let name = full_name(&plan.rows[row]);
+            json!({ "name": name, "condition": scenario.name(), "rate": rate, "failed_at": failed_at })
+        };
+        let pairs = plan
+            .scenarios
+            .iter()
+            .flat_map(|scenario| (0..plan.rows.len()).map(|row| (*scenario, row)));
+        json!({
+            "version": 2,
+            "headline": self.headline(),
+            "recommendation": results.advice(plan).map(|advice| json!({
+                "configuration": configuration(&plan.rows[advice.choice]),
+                "guaranteed": advice.guaranteed,
+                "fastest": configuration(&plan.rows[advice.fastest]),
+            })),
+            "rounds": results.rounds,
+            "tight": results.is_tight,
+            "first_seed": plan.seed,
+            "simulated": plan.is_simulated(),
+            "load": plan.rows.first().map(|row| self.load(row)),
+            "about": self.facts().iter().map(|(label, text)| format!("{label}: {text}")).collect::<Vec<_>>(),
+            "node_model": results.nodes,
+            "limit": plan.objective.map(|one| json!({ "latency_ns": one.latency, "quantile": one.quantile })),
+            "highest_rates": pairs.map(capacity).collect::<Vec<_>>(),
+            "regressions": self.regressions.map(|regressions| &regressions.found),
+            "cells": results.points.iter().map(|point| self.cell(point)).collect::<Vec<_>>(),
+        })
+    }
+
+    fn cell(&self, point: &Point) -> Json {
+        let (row, measured) = (self.row(point), &point.measured);
+        let zones = row.zones.iter().zip(&measured.zones).map(|(zone, zone_seen)| {
+            let nodes: Vec<&String> = zone.nodes.iter().map(|node| &row.workload.node_names[node]).collect();
+            let predicted = point.predicted_in(row, &zone.name).map(seen);
+            json!({ "zone": zone.name, "nodes": nodes, "seen": seen(zone_seen), "predicted": predicted })
+        });
+        crate::output::earlier::json::cell(json!({
+            "name": full_name(row),
+            "configuration": configuration(row),
+            "condition": point.scenario.name(),
+            "rounds": measured.runs(),
+            "client_interval_ns": point.client_interval(),
+            "offered_rate": point.rate,
+            "connections": point.connections,
+            "throughput": measured.throughput(),
+            "bottleneck": bottleneck(point),
+            "errors": measured.errors,
+            "all": seen(&measured.all),
+            "predicted": point.predicted.as_ref().map(|model| seen(&model.all)),
+            "zones": zones.collect::<Vec<_>>(),
+            "stale_at_most": stale_bound(&row.workload, point.scenario),
+            "versions_behind_at_most": measured.behind,
+            "age_ns": times(&measured.ages),
+            "messages_per_operation": measured.messages(),
+            "bytes_per_operation": measured.bytes(),
+            "promise": row.guarantee(point.scenario),
+            "verdict": verdict(&point.standing(self.plan)),
+            "judgement": measured.judgement,
+            "anomalies": measured.anomalies,
+            "failover_can_lose_writes": row.loses_writes(),
+            "on_pareto_front": point.is_best,
+        }))
+    }
+}
+
+pub(super) fn bottleneck(point: &Point) -> Option<&'static str> {
+    point.measured.bottleneck().map(|bottleneck| match bottleneck {
+        Bottleneck::Cluster => "cluster",
+        Bottleneck::Client => "client",
+    })
+}
+
+pub(super) fn verdict(standing: &Standing) -> &'static str {
+    match standing {
+        Standing::Kept => "kept",
+        Standing::Violated => "violated",
+        Standing::NothingGuaranteed => "nothing-guaranteed",
+        Standing::Unavailable => "unavailable",
+        Standing::Inconclusive(_) => "inconclusive",
+    }
+}
+
+fn seen(seen: &ClientStats) -> Json {
+    json!({
+        "read_ns": times(&seen.reads),
+        "write_ns": times(&seen.writes),
+        "availability": seen.availability(),
+        "stale": seen.stale(),
+    })
+}
+
+fn configuration(row: &Row) -> Json {
+    let (workload, config) = (&row.workload, &row.workload.config);
+    let has = |setting| workload.system.is_none() && config.protocol.has(setting);
+    json!({
+        "name": workload.name,
+        "system": database(row),
+        "settings": row_name(row),
+        "protocol": workload.system.is_none().then(|| config.protocol.name()),
+        "n": config.n,
+        "r": has(Setting::R).then_some(config.r),
+        "w": has(Setting::W).then_some(config.w),
+        "reads": has(Setting::READS).then(|| config.reads.name()),
+        "write_back": has(Setting::WRITE_BACK).then_some(config.write_back),
+    })
+}
+
+fn times(times: &Times) -> Json {
+    let [median, p99] = times.percentiles();
+    json!({
+        "count": times.count(),
+        "p50": times.quantile(0.5),
+        "p95": times.quantile(0.95),
+        "p99": times.quantile(0.99),
+        "p999": times.quantile(0.999),
+        "max": times.quantile(1.0),
+        "p50_interval": median,
+        "p99_interval": p99,
+        "p50_of_a_run": times.median(),
+        "p99_of_a_run": times.p99(),
+    })
+}

@@ -1,0 +1,134 @@
+//! A comparison of configurations as a table, CSV, JSON, SVG, HTML and HdrHistogram logs.
+
+mod answer;
+mod baseline;
+mod chart;
+mod csv;
+mod hdr;
+mod heat;
+mod history;
+mod json;
+mod names;
+mod page;
+mod picture;
+mod plots;
+mod table;
+
+pub(crate) use baseline::Baseline;
+use baseline::Regressions;
+pub(crate) use hdr::{HDR_HEADER, hdr_lines};
+pub(crate) use page::Answer;
+
+use serde_json::Value as Json;
+
+use crate::campaigns::compare::{Benchmark, Comparison, ComparisonPlan, Point, Results, Row};
+use crate::campaigns::statistics::Estimate;
+use crate::runs::judge::Headline;
+use crate::support::time::MILLISECOND;
+
+/// A benchmark with its results.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Compared<'c> {
+    pub(crate) plan: &'c Benchmark,
+    pub(crate) results: &'c Results,
+    /// What has become worse since a baseline, if there is one.
+    pub(crate) regressions: Option<&'c Regressions>,
+}
+
+impl Compared<'_> {
+    /// Calls `report` with a comparison of the library.
+    pub(crate) fn with<T>(
+        question: &ComparisonPlan,
+        comparison: &Comparison,
+        report: impl FnOnce(Compared<'_>) -> T,
+    ) -> T {
+        let plan = Benchmark::from(question);
+        report(Compared { plan: &plan, results: &comparison.results(&plan), regressions: None })
+    }
+
+    fn row(&self, point: &Point) -> &Row {
+        self.plan.row(point.row)
+    }
+}
+
+/// Whether every configuration kept its guarantee.
+pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
+    Compared::with(question, comparison, |compared| compared.headline())
+}
+
+/// The headline, a table for each condition, and the recommendation.
+pub fn comparison_table(question: &ComparisonPlan, comparison: &Comparison) -> String {
+    Compared::with(question, comparison, |compared| compared.table())
+}
+
+/// A comparison as JSON. Times are in nanoseconds; estimates have 95 % confidence intervals.
+pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Json {
+    Compared::with(question, comparison, |compared| compared.json())
+}
+
+/// A comparison as CSV, with a confidence interval beside each estimate.
+pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
+    Compared::with(question, comparison, |compared| compared.csv(crate::support::escape::csv_cell))
+}
+
+/// A row of heat maps for each protocol, N and condition; for the settings of a database, their latencies.
+pub fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
+    Compared::with(question, comparison, |compared| compared.picture())
+}
+
+/// A comparison as an HTML page. `result` replaces its headline and its recommendation.
+pub fn comparison_page(
+    question: &ComparisonPlan,
+    comparison: &Comparison,
+    result: Option<&str>,
+) -> String {
+    let answer = result.map(|text| Answer::of_text(text, None));
+    Compared::with(question, comparison, |compared| compared.page(answer))
+}
+
+/// A time in milliseconds, without the unit.
+fn millis(nanos: f64) -> String {
+    match nanos / MILLISECOND as f64 {
+        time if time < 0.9995 => format!("{time:.3}"),
+        time if time < 999.995 => format!("{time:.2}"),
+        time => format!("{time:.0}"),
+    }
+}
+
+/// A share in percent.
+fn percent(share: f64) -> String {
+    match share * 100.0 {
+        0.0 => "0%".to_owned(),
+        p if p < 0.005 => "<0.01%".to_owned(),
+        p if p < 9.995 => format!("{p:.2}%"),
+        p if p < 99.95 => format!("{p:.1}%"),
+        p if p < 100.0 => format!("{p:.2}%"),
+        _ => "100%".to_owned(),
+    }
+}
+
+/// A rate, without the unit.
+fn rate(per_second: f64) -> String {
+    if per_second < 9.95 { format!("{per_second:.1}") } else { format!("{per_second:.0}") }
+}
+
+/// The name of a quantile, such as `p99.9`.
+fn percentile(quantile: f64) -> String {
+    format!("p{}", (quantile * 1e8).round() / 1e6)
+}
+
+/// A figure, or a dash if there is none.
+fn shown(figure: Option<f64>, show: fn(f64) -> String) -> String {
+    figure.map_or("-".to_owned(), show)
+}
+
+/// Half the interval of an estimate, relative to its value; empty if it has none.
+fn margin(estimate: Option<Estimate>) -> String {
+    let share =
+        estimate.map(|one| (one.high - one.value) / one.value).filter(|share| share.is_finite());
+    match share.map(|share| (share * 100.0).ceil()) {
+        None => String::new(),
+        Some(1000.0..) => "±>999%".to_owned(),
+        Some(percent) => format!("±{percent}%"),
+    }
+}

@@ -1,0 +1,338 @@
+//! What the rows of a comparison are called, and how it was measured, in words.
+
+use super::{Compared, millis, percent, rate};
+use crate::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
+use crate::databases::settings::System;
+use crate::model::generator::Mix;
+use crate::model::protocol::{Configuration, Object, Setting};
+use crate::output::report::tested::Tested;
+use crate::output::report::{configuration, counted};
+use crate::support::time::{Nanos, SECOND, show_duration};
+
+/// Configurations that differ only in their settings.
+pub(super) struct Group {
+    /// The system or protocol, and its size.
+    pub(super) name: String,
+    /// Whether its quorums are given by R and W.
+    pub(super) is_counted: bool,
+    /// Indices of the rows.
+    pub(super) rows: Vec<usize>,
+}
+
+/// Whether quorums are any R and any W nodes.
+fn is_counted(config: &Configuration) -> bool {
+    config.system.is_none() && config.protocol.has(Setting::R)
+}
+
+/// The name of the database of a row; `None` for a protocol.
+pub(super) fn database(row: &Row) -> Option<String> {
+    let name = match (row.workload.system, &row.workload.like) {
+        (Some(real), _) => real.system.facts().name,
+        (None, Some(_)) => &row.workload.name,
+        (None, None) => return None,
+    };
+    Some(System::named(name).map_or(name, |system| system.title).to_owned())
+}
+
+/// The name of a configuration within its group, such as `R = 1, W = 2`, `reads = log` or `QUORUM/ONE`.
+pub(super) fn row_name(row: &Row) -> String {
+    let config = &row.workload.config;
+    let like = row.workload.like.as_ref().map(|like| like.settings.clone());
+    match (row.label.clone().or(like), &config.system) {
+        (Some(settings), _) if settings.is_empty() => "default settings".to_owned(),
+        (Some(settings), _) => settings,
+        (None, Some(system)) => system.to_string(),
+        (None, None) if is_counted(config) => format!("R = {}, W = {}", config.r, config.w),
+        (None, None) => format!("reads = {}", config.reads.name()),
+    }
+}
+
+fn group_name(row: &Row) -> String {
+    let config = &row.workload.config;
+    let count = match row.workload.system {
+        Some(_) => counted(config.n.into(), "node"),
+        // The model may have other nodes than the database has replicas.
+        None => row.size.clone().unwrap_or_else(|| format!("N = {}", config.n)),
+    };
+    format!("{}, {count}", database(row).unwrap_or_else(|| config.protocol.name().to_owned()))
+}
+
+/// The name of a configuration among all, and in a baseline.
+pub(super) fn full_name(row: &Row) -> String {
+    match database(row) {
+        None => configuration(&row.workload.config),
+        Some(_) => format!("{}, {}", group_name(row), row_name(row)),
+    }
+}
+
+impl Compared<'_> {
+    pub(super) fn groups(&self) -> Vec<Group> {
+        let mut groups: Vec<Group> = Vec::new();
+        for (place, row) in self.plan.rows.iter().enumerate() {
+            let name = group_name(row);
+            match groups.iter_mut().find(|group| group.name == name) {
+                Some(group) => group.rows.push(place),
+                None => {
+                    let is_counted = is_counted(&row.workload.config) && database(row).is_none();
+                    groups.push(Group { name, is_counted, rows: vec![place] });
+                }
+            }
+        }
+        groups
+    }
+
+    /// The shortest name that tells a configuration from the others.
+    pub(crate) fn name(&self, place: usize) -> String {
+        let row = self.plan.row(place);
+        if self.plan.rows.iter().all(|other| group_name(other) == group_name(row)) {
+            row_name(row)
+        } else {
+            format!("{}, {}", group_name(row), row_name(row))
+        }
+    }
+
+    /// The name of a configuration in a sentence.
+    pub(super) fn title(&self, place: usize) -> String {
+        let row = self.plan.row(place);
+        if database(row).is_some() { self.name(place) } else { full_name(row) }
+    }
+
+    /// A condition and what it means.
+    pub(super) fn condition(&self, scenario: Scenario) -> String {
+        let victims = self.results.victims.iter().filter(|(other, _)| *other == scenario);
+        let mut victims: Vec<&str> = victims.map(|(_, name)| name.as_str()).collect();
+        victims.sort_unstable();
+        victims.dedup();
+        let victim = if victims.is_empty() { "one node".to_owned() } else { victims.join(" or ") };
+        let about = scenario.about(self.plan.is_real().then_some(&victim));
+        let points = self.results.first(scenario);
+        match points.first().filter(|_| !self.plan.rates.are_several()) {
+            Some(first) if points.iter().all(|point| rate(point.rate) == rate(first.rate)) => {
+                format!("{about}; {} operations per second offered", rate(first.rate))
+            }
+            _ => about,
+        }
+    }
+
+    /// The cluster, the placement of its nodes, the load and the method, each with a label.
+    pub(super) fn facts(&self) -> Vec<(&'static str, String)> {
+        let Some(row) = self.plan.rows.first() else { return Vec::new() };
+        let mut facts = vec![("cluster", self.cluster(row))];
+        let mut placements: Vec<String> = self.plan.rows.iter().filter_map(placement).collect();
+        placements.sort_unstable();
+        placements.dedup();
+        facts.extend(placements.into_iter().map(|placement| ("nodes", placement)));
+        facts.extend(
+            row.clients_in.as_ref().map(|zone| ("clients", format!("only in {}", zone.name))),
+        );
+        let setup = row.workload.system.map(|real| real.system.setup());
+        if let Some(discovered) = setup.and_then(|setup| setup.discovered.as_ref()) {
+            facts.push(("members", row.workload.node_names.join(", ")));
+            let settings =
+                discovered.merged.settings.iter().map(|(name, value)| format!("{name}={value}"));
+            facts.push(("settings", settings.collect::<Vec<_>>().join(", ")));
+            facts.extend(
+                discovered
+                    .left_out
+                    .iter()
+                    .map(|(name, why)| ("not tested", format!("{name}: {why}"))),
+            );
+            facts.extend(discovered.merged.notes.iter().map(|note| ("note", note.clone())));
+            facts.retain(|(_, text)| !text.is_empty());
+        }
+        facts.push(("load", self.load(row)));
+        facts.push(("method", self.method()));
+        facts.extend(self.results.nodes.filter(|_| self.is_predicted()).map(|nodes| {
+            let [read, write, message] =
+                [nodes.read, nodes.write, nodes.message].map(show_duration);
+            let probes: Vec<String> = self.plan.probes.iter().map(row_name).collect();
+            let source = match probes.join(" and ") {
+                probes if probes.is_empty() => probes,
+                probes => format!(", as fitted to separate runs of {probes}"),
+            };
+            let times =
+                format!("{read} for a read, {write} for a write and {message} for a message");
+            ("predicted", format!("by simulated nodes that take {times}{source}"))
+        }));
+        facts
+    }
+
+    pub(super) fn is_predicted(&self) -> bool {
+        self.results.points.iter().any(|point| point.predicted.is_some())
+    }
+
+    fn cluster(&self, row: &Row) -> String {
+        let service = self.plan.service;
+        match row.workload.system {
+            _ if self.plan.is_simulated() && service.cores == 0 => "simulated".to_owned(),
+            _ if self.plan.is_simulated() => {
+                format!("simulated; a node takes {} for a message", show_duration(service.message))
+            }
+            None => "processes on this machine".to_owned(),
+            Some(_) => {
+                // Only the configuration that has started the cluster knows its version.
+                let mut all = self.plan.rows.iter().chain(&self.plan.probes);
+                let title = all.find_map(|row| Tested::of(row.workload.system?.system).title());
+                let title = title.or(database(row)).unwrap_or_default();
+                match &row.workload.existing {
+                    Some(existing) => format!("{title} at {}", existing.url),
+                    None => format!("{title}, with all nodes and clients on this machine"),
+                }
+            }
+        }
+    }
+
+    /// The operations, apart from their rate.
+    pub(super) fn load(&self, row: &Row) -> String {
+        let (settings, shape) = (row.workload.clients.registers, self.plan.shape);
+        let Mix { read, write, cas } = settings.mix;
+        let writes = if shape.reads_before_writes { "read-modify-writes" } else { "writes" };
+        let parts = [(read, "reads"), (write, writes), (cas, "compare-and-sets")].into_iter();
+        let parts = parts.filter(|(weight, _)| *weight > 0).map(|(weight, name)| {
+            format!(
+                "{} % {name}",
+                (f64::from(weight) * 1000.0 / f64::from(read + write + cas)).round() / 10.0
+            )
+        });
+        let size = row.workload.system.map_or(0, |real| real.system.setup().value_size);
+        format!(
+            "{} on {} ({}){}",
+            parts.collect::<Vec<_>>().join(", "),
+            counted(settings.keys.into(), "key"),
+            shape.distribution.name(),
+            if size > 0 { format!(", values of {size} bytes") } else { String::new() }
+        )
+    }
+
+    fn method(&self) -> String {
+        let rounds = counted(self.results.rounds.into(), "round");
+        let length =
+            self.results.points.first().filter(|_| !self.plan.rates.are_several()).map(|point| {
+                let (runs, ops) = self.plan.runs(self.row(point), point.rate);
+                let time = ((runs * ops) as f64 * SECOND as f64 / point.rate) as Nanos;
+                format!(
+                    " of {} with {}",
+                    show_duration(time),
+                    counted(point.connections.into(), "connection")
+                )
+            });
+        let end = if self.results.is_cut_short { "; ended early" } else { "" };
+        let timing = if self.plan.is_paced {
+            "latencies from the invocation"
+        } else {
+            "open loop, latencies from the intended start"
+        };
+        format!("{rounds}{}; {timing}{end}", length.unwrap_or_default())
+    }
+
+    /// The guarantee of a configuration and the checker's verdict, for its points under one condition.
+    pub(super) fn verdict(&self, points: &[&Point]) -> String {
+        let Some(first) = points.first() else { return String::new() };
+        let row = self.row(first);
+        let guaranteed = row.guarantee(first.scenario);
+        let name = guaranteed.name();
+        let mut text = match self.standing(points) {
+            Standing::Inconclusive(_) if first.measured.runs() == 0 => {
+                return "not measured".to_owned();
+            }
+            Standing::Kept => format!("{name}: kept"),
+            Standing::Violated => return format!("{name}: VIOLATED"),
+            Standing::NothingGuaranteed => "nothing guaranteed".to_owned(),
+            Standing::Unavailable => return format!("{name}: unavailable"),
+            Standing::Inconclusive(_) => format!("{name}: inconclusive"),
+        };
+        let local =
+            row.workload.stronger_guarantees().into_iter().filter(|one| one.finds[one.data_centre]);
+        if let Some(local) =
+            local.map(|one| one.condition).min().filter(|local| *local > guaranteed)
+        {
+            text += &format!("; {} within a data centre", local.name());
+        } else if let Some(anomaly) =
+            points.iter().find_map(|point| point.measured.anomalies.iter().next())
+            && !row.is_strongest(guaranteed)
+        {
+            let is_stale = points.iter().any(|point| point.measured.ages.count() > 0);
+            text += &match row.workload.clients.registers.object {
+                Object::Register if is_stale => "; not linearizable".to_owned(),
+                Object::Register => format!("; not linearizable: {anomaly}"),
+                _ => format!("; seen: {anomaly}"),
+            };
+        }
+        text + if row.loses_writes() { "; a failover can lose writes" } else { "" }
+    }
+
+    /// The standing of a configuration, given its points under one condition. An overloaded cluster may do too little for
+    /// a test, so such points only count if there are no others.
+    pub(super) fn standing(&self, points: &[&Point]) -> Standing {
+        let has_others = points.iter().any(|point| point.measured.bottleneck().is_none());
+        let standings =
+            points.iter().map(|point| (point.standing(self.plan), point.measured.bottleneck()));
+        let counted = standings.filter(|(standing, bottleneck)| {
+            *standing == Standing::Violated || bottleneck.is_none() || !has_others
+        });
+        let severity = |standing: &Standing| match standing {
+            Standing::Unavailable => 0,
+            Standing::NothingGuaranteed | Standing::Kept => 1,
+            Standing::Inconclusive(_) => 2,
+            Standing::Violated => 3,
+        };
+        counted.map(|(standing, _)| standing).max_by_key(severity).unwrap_or(Standing::Unavailable)
+    }
+}
+
+/// What went wrong at a point, as clauses.
+pub(super) fn troubles(point: &Point) -> Vec<String> {
+    let measured = &point.measured;
+    let achieved = measured.throughput().map_or(0.0, |achieved| achieved.value);
+    let rates = format!("{} of {} per second achieved", rate(achieved), rate(point.rate));
+    let overload = measured.bottleneck().map(|bottleneck| match bottleneck {
+        Bottleneck::Cluster => {
+            format!(
+                "could not keep up: {rates} with {}",
+                counted(point.connections.into(), "connection")
+            )
+        }
+        Bottleneck::Client => {
+            format!("the client could not keep up: {rates}; the cluster may sustain more")
+        }
+    });
+    let all: u64 = measured.errors.values().sum();
+    let mut errors: Vec<(&str, u64)> =
+        measured.errors.iter().map(|(name, count)| (*name, *count)).collect();
+    errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let errors: Vec<String> = match errors[..] {
+        // The table has their share, and no other error needs a name.
+        [("timeout", _)] => Vec::new(),
+        [(name, _)] => vec![name.to_owned()],
+        _ => errors
+            .iter()
+            .map(|(name, count)| format!("{name} {}", percent(*count as f64 / all as f64)))
+            .collect(),
+    };
+    overload
+        .into_iter()
+        .chain((!errors.is_empty()).then(|| format!("errors: {}", errors.join(", "))))
+        .collect()
+}
+
+/// The nodes of each zone, and the round trips between zones; `None` if all are in one place.
+fn placement(row: &Row) -> Option<String> {
+    let (workload, names) = (&row.workload, &row.workload.node_names);
+    let members = row.zones.iter().map(|zone| {
+        let nodes: Vec<&str> = zone.nodes.iter().map(|node| names[node].as_str()).collect();
+        format!("{} in {}", nodes.join(", "), zone.name)
+    });
+    let is_delayed = workload.system.is_none_or(|real| real.system.setup().delays_links);
+    let zone = |node: u16| row.zones.iter().position(|zone| zone.nodes.contains(node.into()));
+    let links = workload.sim.network.links.iter().filter(|_| is_delayed);
+    let apart = links.filter(|(from, to, _)| row.zones.is_empty() || zone(*from) != zone(*to));
+    let trips: Vec<Nanos> = apart.map(|(.., latency)| 2 * latency.middle()).collect();
+    let show = |time: &Nanos| millis(*time as f64).trim_end_matches(".00").to_owned();
+    let trips = trips.iter().min().zip(trips.iter().max()).map(|(least, most)| {
+        match (show(least), show(most)) {
+            (least, most) if least == most => format!("round trips of {most} ms"),
+            (least, most) => format!("round trips of {least} to {most} ms"),
+        }
+    });
+    Some(members.chain(trips).collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
+}

@@ -1,0 +1,208 @@
+//! A comparison as a table of at most 80 columns.
+
+use std::fmt::Write;
+
+use super::names::{row_name, troubles};
+use super::{Compared, margin, millis, percent, percentile, rate, shown};
+use crate::campaigns::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
+use crate::campaigns::statistics::Estimate;
+use crate::output::report::{counted, entry, wrap};
+use crate::support::time::show_duration;
+
+/// The width of the first column, and of the whole table.
+const NAME: usize = 20;
+const WIDTH: usize = 80;
+/// The indentation of remarks on a row.
+const REMARK: usize = 6;
+
+impl Compared<'_> {
+    /// The headline, a table for each condition, and the recommendation.
+    pub(crate) fn table(&self) -> String {
+        let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
+        for (label, text) in self.facts() {
+            entry(&mut out, label, &text);
+        }
+        for scenario in &self.plan.scenarios {
+            out += &self.section(*scenario);
+        }
+        let tight = if self.results.is_tight { "" } else { " More --rounds narrow them." };
+        let notes = format!(
+            "±: 95 % confidence intervals.{tight} stale: reads that missed an acknowledged write, and the p99 of how long \
+             before it was acknowledged. * on the Pareto front of latency and staleness. ! violated its guarantee."
+        );
+        out += &format!("\n{}", wrap(&notes, 0, 0));
+        if let Some(regressions) = self.regressions {
+            out += &format!(
+                "\n{}",
+                regressions.lines().iter().map(|line| wrap(line, 0, 2)).collect::<String>()
+            );
+        }
+        if let Some((_, choice, more)) = self.advice() {
+            out +=
+                &format!("\n{}", wrap(&format!("Recommended: {choice} {}", more.join(" ")), 0, 0));
+        }
+        if let Some((name, (label, text))) = self.grounds() {
+            out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
+            entry(&mut out, label, &text);
+        }
+        out
+    }
+
+    /// What would be measured.
+    pub(crate) fn plan_as_text(&self) -> String {
+        let (plan, mut out) = (self.plan, String::new());
+        let Some(row) = plan.rows.first() else { return out };
+        if let Some(existing) = &row.workload.existing {
+            entry(&mut out, "connect", &format!("to {}, and discover its members", existing.url));
+            let home = existing.system.test_data().map_or("", |data| data.home());
+            entry(
+                &mut out,
+                "create",
+                &format!("{home}; remove this at the end, and touch no other data"),
+            );
+        }
+        let names = |places: std::ops::Range<usize>| {
+            places.map(|place| self.name(place)).collect::<Vec<_>>().join("; ")
+        };
+        entry(&mut out, "measure", &names(0..plan.rows.len()));
+        let conditions: Vec<&str> = plan.scenarios.iter().map(|scenario| scenario.name()).collect();
+        entry(&mut out, "conditions", &conditions.join(", "));
+        entry(&mut out, "load", &self.load(row));
+        let rates = match &plan.rates {
+            Rates::Usual => rate(plan.usual_rate(row)),
+            Rates::These(rates) => {
+                rates.iter().map(|one| rate(*one)).collect::<Vec<_>>().join(", ")
+            }
+            Rates::Sweep { to, .. } => format!("doubling until saturation, up to {}", rate(*to)),
+        };
+        entry(&mut out, "rate", &format!("{rates} operations per second"));
+        if let Some(limit) = plan.objective {
+            entry(
+                &mut out,
+                "limit",
+                &format!("{} within {}", percentile(limit.quantile), show_duration(limit.latency)),
+            );
+        }
+        let runs = plan
+            .run_count()
+            .map(|count| format!(", {} in all", counted(count, "run")))
+            .unwrap_or_default();
+        entry(&mut out, "rounds", &format!("{}{runs}", plan.rounds));
+        out
+    }
+
+    fn section(&self, scenario: Scenario) -> String {
+        let mut out = format!(
+            "\n{}",
+            wrap(&format!("{}: {}", scenario.name(), self.condition(scenario)), 0, 2)
+        );
+        let measure = if self.plan.is_simulated() { "simulated" } else { "measured" };
+        let _ = writeln!(
+            out,
+            "{measure:NAME$}{:>16}{:>16}{:>28}",
+            "reads, ms", "writes, ms", "stale reads"
+        );
+        out += &line("", &["p50", "p99", "p50", "p99"], &["ops/s", "errors", "share", "by, ms"]);
+        for group in self.groups() {
+            out += &wrap(&group.name, 0, 2);
+            for row in group.rows {
+                out += &self.rows(&self.results.of(row, scenario));
+            }
+        }
+        if let Some((heading, capacities)) = self.capacities(scenario) {
+            let _ = writeln!(out, "{heading}:");
+            for (row, capacity) in capacities {
+                out += &wrap(&format!("{}: {capacity}", self.name(row)), 2, 4);
+            }
+        }
+        out + &self.ties(scenario).map(|ties| wrap(&ties, 0, 2)).unwrap_or_default()
+    }
+
+    /// The lines of a configuration: one for each rate, or for each zone, or a single one.
+    fn rows(&self, points: &[&Point]) -> String {
+        let Some(first) = points.first() else { return String::new() };
+        let row = self.row(first);
+        let sign = match (self.standing(points), first.is_best) {
+            (Standing::Violated, _) => '!',
+            (_, true) => '*',
+            _ => ' ',
+        };
+        let name = format!("{sign} {}", row_name(row));
+        let bound = stale_bound(&row.workload, first.scenario).filter(|most| *most > 0.0);
+        let bound = bound.map(|most| format!("; at most {} stale in theory", percent(most)));
+        let verdict = self.verdict(points) + &bound.unwrap_or_default();
+        let is_single = points.len() == 1 && row.zones.is_empty();
+        let mut out = if is_single { String::new() } else { wrap(&name, 0, 4) };
+        for point in points {
+            let name = if is_single { name.clone() } else { format!("    {}/s", rate(point.rate)) };
+            if points.len() > 1 || is_single {
+                out += &figures(&name, point, &point.measured.all, Some(point));
+                out += &predicted(point.predicted.as_ref().map(|model| &model.all));
+            } else {
+                out += &self.zones(point);
+            }
+            out.extend(troubles(point).iter().map(|trouble| wrap(trouble, REMARK, REMARK + 2)));
+        }
+        // The verdict joins the intervals if there is room.
+        let last = out.lines().last().unwrap_or_default().chars().count();
+        if out.ends_with("%\n")
+            && is_single
+            && last <= NAME + 32
+            && NAME + 34 + verdict.chars().count() <= WIDTH
+        {
+            out.pop();
+            return format!("{out}{:1$}{verdict}\n", "", NAME + 34 - last);
+        }
+        out + &wrap(&verdict, REMARK, REMARK + 2)
+    }
+
+    /// A line for each zone that has clients.
+    fn zones(&self, point: &Point) -> String {
+        let row = self.row(point);
+        let mut out = String::new();
+        for (zone, seen) in row.zones.iter().zip(&point.measured.zones) {
+            if seen.availability().is_some() {
+                out += &figures(&format!("    {}", zone.name), point, seen, None);
+                out += &predicted(point.predicted_in(row, &zone.name));
+            }
+        }
+        out
+    }
+}
+
+fn line(name: &str, times: &[impl AsRef<str>], others: &[impl AsRef<str>]) -> String {
+    let mut out = match name.chars().count() {
+        ..=NAME => format!("{name:NAME$}"),
+        _ => format!("{}{:NAME$}", wrap(name, 0, 4), ""),
+    };
+    out.extend(times.iter().map(|time| format!("{:>8}", time.as_ref())));
+    out.extend(others.iter().map(|other| format!("{:>7}", other.as_ref())));
+    out.trim_end().to_owned() + "\n"
+}
+
+/// The figures of some clients, and a line with their intervals. `all` is the point if these are all of its clients.
+fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -> String {
+    let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
+    let percentiles = seen.percentiles();
+    let count = |seen: &ClientStats| (seen.reads.count() + seen.writes.count()) as f64;
+    let share = all.map_or_else(|| count(seen) / count(&point.measured.all).max(1.0), |_| 1.0);
+    let others = [
+        shown(value(point.measured.throughput()).map(|all| all * share), rate),
+        shown(value(seen.availability()).map(|ok| 1.0 - ok), percent),
+        shown(value(seen.stale()), percent),
+        shown(seen.ages.quantile(0.99).map(|age| age as f64), millis),
+    ];
+    let mut out = line(name, &percentiles.map(|time| shown(value(time), millis)), &others);
+    let margins = percentiles.map(margin);
+    if margins.iter().any(|margin| !margin.is_empty()) {
+        out += &line("", &margins, &[""]);
+    }
+    out
+}
+
+fn predicted(seen: Option<&ClientStats>) -> String {
+    let Some(seen) = seen else { return String::new() };
+    let [reads, writes] = [&seen.reads, &seen.writes]
+        .map(|times| shown(times.quantile(0.5).map(|time| time as f64), millis));
+    line("      predicted", &[reads, String::new(), writes], &[""])
+}

@@ -1,0 +1,111 @@
+//! The parts of an answer, so that text and Markdown say the same.
+
+use crate::output::report::{entry, wrap};
+use crate::support::escape;
+
+#[derive(Debug, Clone)]
+pub(super) enum Block {
+    /// An empty line, if anything follows.
+    Break,
+    Heading(String),
+    /// A label and its lines; nothing if there are none.
+    Entry(&'static str, Vec<String>),
+    /// Rows of cells, the header first.
+    Table(Vec<Vec<String>>),
+}
+
+impl Block {
+    pub(super) fn entry(label: &'static str, lines: impl IntoIterator<Item = String>) -> Self {
+        Self::Entry(label, lines.into_iter().collect())
+    }
+}
+
+pub(super) fn text(blocks: &[Block]) -> String {
+    let (mut out, mut is_apart) = (String::new(), false);
+    for block in blocks {
+        let mut own = String::new();
+        match block {
+            Block::Break => {}
+            Block::Heading(text) => own = wrap(&escape::line(text), 0, 2),
+            Block::Entry(label, lines) => {
+                for (place, line) in lines.iter().enumerate() {
+                    entry(&mut own, if place == 0 { label } else { "" }, &escape::line(line));
+                }
+            }
+            Block::Table(rows) => own = columns(rows),
+        }
+        is_apart |= !matches!(block, Block::Entry(..));
+        if !own.is_empty() {
+            out += &format!("{}{own}", if is_apart { "\n" } else { "" });
+            is_apart = matches!(block, Block::Table(_));
+        }
+    }
+    out
+}
+
+/// The last column is wrapped.
+fn columns(rows: &[Vec<String>]) -> String {
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].chars().count() + 2).max().unwrap_or(0);
+    let line = |row: &Vec<String>| {
+        let Some((last, first)) = row.split_last() else { return String::new() };
+        let first: Vec<String> = first
+            .iter()
+            .enumerate()
+            .map(|(column, cell)| format!("{:1$}", escape::line(cell), width(column)))
+            .collect();
+        let (first, margin) = (first.concat(), (0..first.len()).map(width).sum());
+        format!("{first}{}", &wrap(&escape::line(last), margin, margin)[margin..])
+            .trim_end()
+            .to_owned()
+            + "\n"
+    };
+    rows.iter().map(line).collect()
+}
+
+pub(super) fn markdown(headline: &str, blocks: &[Block]) -> String {
+    let mut parts = vec![format!("# {}\n", escape::markdown(headline))];
+    for block in blocks {
+        parts.push(match block {
+            Block::Break => continue,
+            Block::Heading(text) => format!("## {}\n", escape::markdown(text)),
+            Block::Entry(label, lines) => match &lines[..] {
+                [] => continue,
+                [line] => {
+                    format!("**{}:** {}\n", super::capitalised(label), escape::markdown(line))
+                }
+                _ => {
+                    let item = |line: &String| {
+                        let is_numbered = line
+                            .split_once(". ")
+                            .is_some_and(|(number, _)| number.parse::<u32>().is_ok());
+                        format!(
+                            "{}{}\n",
+                            if is_numbered { "" } else { "- " },
+                            escape::markdown(line)
+                        )
+                    };
+                    format!(
+                        "**{}:**\n\n{}",
+                        super::capitalised(label),
+                        lines.iter().map(item).collect::<String>()
+                    )
+                }
+            },
+            Block::Table(rows) => {
+                let line = |row: &Vec<String>| {
+                    format!(
+                        "| {} |\n",
+                        row.iter()
+                            .map(|cell| escape::markdown(cell))
+                            .collect::<Vec<_>>()
+                            .join(" | ")
+                    )
+                };
+                let body: String = rows[1..].iter().map(line).collect();
+                format!("{}{}|\n{body}", line(&rows[0]), "|---".repeat(rows[0].len()))
+            }
+        });
+    }
+    parts.join("\n")
+}

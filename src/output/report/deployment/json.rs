@@ -1,0 +1,107 @@
+//! An answer as JSON.
+
+use serde_json::{Map, Value, json};
+
+use super::Explained;
+use crate::explain::{Answer, Change, Group, Within};
+use crate::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure};
+
+fn service(service: Service) -> Value {
+    json!({ "reads": service.reads, "writes": service.writes })
+}
+
+fn survives((reads, writes): (usize, usize)) -> Value {
+    json!({ "reads": reads, "writes": writes })
+}
+
+fn sets(sets: &BlockingSets) -> Value {
+    let set = |domain: Domain| (format!("{}s", domain.name()), json!(sets.smallest(domain)));
+    Domain::ALL.into_iter().map(set).collect::<Map<_, _>>().into()
+}
+
+fn clients(clients: &Clients) -> Value {
+    json!({
+        "region": Some(&clients.region).filter(|region| !region.is_empty()),
+        "now": service(clients.now),
+        "stops_reads": sets(&clients.reads),
+        "stops_writes": sets(&clients.writes),
+        "loses_data": sets(&clients.data),
+        "availability": clients.availability.map(|(reads, writes)| json!({ "reads": reads, "writes": writes })),
+    })
+}
+
+fn zone(zone: &ZoneFailure) -> Value {
+    json!({
+        "kind": zone.domain.name(),
+        "name": zone.name,
+        "without": service(zone.without),
+        "alone": service(zone.alone),
+        "loses_data": zone.loses_data,
+    })
+}
+
+fn answer(Answer { guarantee, tolerance }: &Answer) -> Value {
+    let within = |one: &Within| json!({ "region": one.region, "condition": one.condition, "finds_writes_of": one.writers });
+    json!({
+        "name": guarantee.title,
+        "n": guarantee.config.replicas.total(),
+        "promise": guarantee.promise,
+        "within": guarantee.within.iter().map(within).collect::<Vec<_>>(),
+        "assumptions": guarantee.assumptions,
+        "remarks": guarantee.remarks,
+        "now": service(tolerance.now()),
+        "survives": survives(tolerance.survived()),
+        "clients": tolerance.clients.iter().map(clients).collect::<Vec<_>>(),
+        "zones": tolerance.zones.iter().map(zone).collect::<Vec<_>>(),
+    })
+}
+
+fn merged(mut into: Value, fields: Value) -> Value {
+    if let (Value::Object(into), Value::Object(fields)) = (&mut into, fields) {
+        into.extend(fields);
+    }
+    into
+}
+
+impl Explained<'_> {
+    /// The whole answer. At the top are the fields of the worst group, over those of `model`, its simulated cluster.
+    pub(crate) fn json(&self, model: Value) -> Value {
+        let group = |(place, group): (usize, &Group)| {
+            let own = json!({
+                "datasets": group.datasets,
+                "weaknesses": group.weaknesses,
+                "remedies": group.remedies.changes.iter().map(crate::output::report::promise::remedy_json).collect::<Vec<_>>(),
+                "unmet": self.gate.as_ref().map(|(_, unmet)| &unmet[place]),
+            });
+            merged(answer(&group.answer), own)
+        };
+        let groups: Vec<Value> = self.review.groups.iter().enumerate().map(group).collect();
+        let change = |Change { before, after, hazard, weakness, steps }: &Change| json!({ "before": answer(before), "after": answer(after), "hazard": hazard, "weakness": weakness, "steps": steps });
+        let invalid =
+            |(name, problem): &(String, String)| json!({ "dataset": name, "problem": problem });
+        let ([may_stop, needed], now) = (self.stoppable(), self.review.now());
+        let nodes = self.deployment.topology.nodes.iter();
+        let member = |node: &crate::model::topology::Node| {
+            let roles: Vec<&str> = node.roles.iter().map(|role| role.name()).collect();
+            json!({ "name": node.name, "region": node.region, "rack": node.rack, "roles": roles, "down": node.is_down })
+        };
+        let all = json!({
+            "summary": self.headline(),
+            "headline": self.verdict(),
+            "system": self.deployment.system,
+            "product": Some(&self.deployment.product).filter(|product| !product.is_empty()),
+            "members": nodes.clone().map(member).collect::<Vec<_>>(),
+            "now": service(now),
+            "survives": survives(self.survived()),
+            "down": nodes.filter(|node| node.is_down).map(|node| &node.name).collect::<Vec<_>>(),
+            "may_stop": if now.is_whole() { may_stop } else { Vec::new() },
+            "needed": needed,
+            "restart": self.restart,
+            "change": self.change.as_ref().map(change),
+            "invalid": self.review.invalid.iter().map(invalid).collect::<Vec<_>>(),
+            "notes": self.review.notes,
+            "groups": groups,
+        });
+        merged(merged(model, groups[0].clone()), all)
+    }
+}

@@ -1,0 +1,261 @@
+//! `report.html`: a self-contained page that needs no network.
+//!
+//! Its data is one JSON document inside the page, which programs can read as well. Histories are untrusted: the
+//! document cannot close its element, the script only inserts text nodes, and the content security policy allows no
+//! other script.
+
+mod column;
+mod proofs;
+mod sample;
+mod texts;
+
+use std::fmt::Write as _;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Value};
+use serde_json::{Value as Json, json};
+use sha2::{Digest, Sha256};
+
+use super::faults::FaultSpan;
+use super::plots::plots;
+use super::trace::{Operation, Trace, fit, fit_lines};
+use super::verdict::VerdictFile;
+use crate::worlds::TrafficTimeline;
+use column::column;
+use proofs::{Proofs, cited};
+use sample::{OPERATIONS_MAX, Sample};
+use texts::Texts;
+
+/// The version of the JSON document in the page.
+const VERSION: u32 = 1;
+/// Maximum number of counterexamples in a page.
+const VIOLATIONS_MAX: usize = 100;
+
+const STYLE: &str = concat!(
+    include_str!("../style/theme.css"),
+    include_str!("../style/base.css"),
+    include_str!("page.css"),
+    include_str!("../spacetime/picture.css"),
+);
+const SCRIPT: &str = concat!(
+    "\"use strict\";\n(() => {\n",
+    include_str!("script/document.js"),
+    include_str!("script/elements.js"),
+    include_str!("script/verdict.js"),
+    include_str!("script/counterexample.js"),
+    include_str!("script/spacetime.js"),
+    include_str!("script/lanes.js"),
+    include_str!("script/timeline.js"),
+    include_str!("script/search.js"),
+    include_str!("script/stepper.js"),
+    include_str!("script/plots.js"),
+    include_str!("script/main.js"),
+    "})();\n",
+);
+
+/// The contents of a page.
+#[derive(Debug)]
+pub struct Subject {
+    /// The title.
+    pub title: String,
+    /// The source of the history and the command that reproduces it, as names and texts.
+    pub origin: Vec<(&'static str, String)>,
+    /// The result.
+    pub result: VerdictFile,
+    /// The proofs of the verdict.
+    pub certificate: Certificate,
+    /// The history.
+    pub trace: Trace,
+    /// The traffic between nodes, if it was recorded.
+    pub traffic_timeline: Option<TrafficTimeline>,
+    /// Space-time diagrams of the counterexamples, if the run can be replayed.
+    pub spacetimes: Vec<SpaceTimePicture>,
+}
+
+/// The space-time diagram of a counterexample.
+#[derive(Debug)]
+pub struct SpaceTimePicture {
+    /// The index of its key in the certificate.
+    pub proof: usize,
+    /// An SVG element, as [`Diagram::element`](super::Diagram::element) makes it.
+    pub svg: String,
+}
+
+/// A report as an HTML page.
+pub fn page(subject: &Subject) -> String {
+    let document = inside_script(&document(subject, OPERATIONS_MAX).to_string());
+    let mut page = String::with_capacity(document.len() + SCRIPT.len() + STYLE.len() + 4096);
+    let _ = write!(
+        page,
+        include_str!("page.html"),
+        policy = policy(),
+        style = STYLE,
+        pictures = pictures(&subject.spacetimes),
+        document = document,
+        script = SCRIPT,
+    );
+    page
+}
+
+/// Each diagram as a template, which the script copies when it shows the counterexample.
+fn pictures(spacetimes: &[SpaceTimePicture]) -> String {
+    let template = |picture: &SpaceTimePicture| {
+        format!("<template id=\"spacetime-{}\">{}</template>\n", picture.proof, picture.svg)
+    };
+    spacetimes.iter().map(template).collect()
+}
+
+/// Escapes JSON so that it cannot close its `script` element. The escaped characters only occur in strings.
+fn inside_script(json: &str) -> String {
+    let mut safe = String::with_capacity(json.len());
+    for c in json.chars() {
+        match c {
+            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
+                let _ = write!(safe, "\\u{:04x}", u32::from(c));
+            }
+            c => safe.push(c),
+        }
+    }
+    safe
+}
+
+/// The content security policy of reports: only their own script and style, and no network.
+pub fn policy() -> String {
+    policy_for([&fingerprint(SCRIPT), &fingerprint(STYLE)])
+}
+
+/// The policy of a report that this or an earlier release wrote; `None` for any other page.
+pub(crate) fn policy_of(page: &str) -> Option<String> {
+    let earlier = crate::compat::run::REPORT_FINGERPRINTS.map(policy_for);
+    std::iter::once(policy()).chain(earlier).find(|policy| page.contains(policy))
+}
+
+fn policy_for([script, style]: [&str; 2]) -> String {
+    format!(
+        "default-src 'none'; script-src '{script}'; style-src '{style}'; img-src data:; base-uri 'none'; \
+         form-action 'none'"
+    )
+}
+
+/// The number of space-time diagrams in a report of any release.
+pub(crate) fn diagram_count(page: &str) -> usize {
+    page.matches("<template id=\"spacetime-").count()
+}
+
+/// The hash that identifies an inline script or style sheet in a content security policy.
+pub fn fingerprint(text: &str) -> String {
+    format!("sha256-{}", STANDARD.encode(Sha256::digest(text.as_bytes())))
+}
+
+fn document(subject: &Subject, limit: usize) -> Json {
+    let Subject { title, origin, result, certificate, trace, traffic_timeline, .. } = subject;
+    let sample = Sample::new(trace.operations.len(), &cited(trace, certificate), limit);
+    let mut texts = Texts::new(trace);
+    let columns = columns(trace, &sample, &mut texts);
+    let initial = initial(certificate);
+    let mut proofs =
+        Proofs { trace, sample: &sample, texts: &mut texts, initial: initial.as_ref() };
+    let proofs: Vec<Json> = certificate.keys.iter().map(|key| proofs.json(key)).collect();
+    json!({
+        "version": VERSION,
+        "title": fit(title),
+        "origin": origin.iter().map(|(name, text)| json!([name, fit(text)])).collect::<Vec<_>>(),
+        "cluster": result.cluster(),
+        "result": shown_result(result, certificate),
+        "object": certificate.reading.model,
+        "clock": if trace.has_times { "ns" } else { "events" },
+        "end": trace.end.saturating_sub(epoch(trace)),
+        "operations": {
+            "total": trace.operations.len(),
+            "shown": sample.kept.len(),
+            "processes": trace.processes,
+            "functions": trace.functions,
+            "texts": texts.met,
+            "columns": columns,
+        },
+        "proofs": proofs,
+        "faults": trace.faults.iter().map(|span| fault(span, epoch(trace))).collect::<Vec<_>>(),
+        "plots": plots(trace, traffic_timeline.as_ref()).iter().map(|plot| plot.json(epoch(trace))).collect::<Vec<_>>(),
+    })
+}
+
+/// The initial value of registers; `None` for other objects.
+fn initial(certificate: &Certificate) -> Option<Value> {
+    let reading = &certificate.reading;
+    (reading.model == Object::Register).then(|| Value::from_datum(&reading.initial)).flatten()
+}
+
+/// The time that the page counts from: 0, or the first invocation if times exceed the integers of JavaScript.
+fn epoch(trace: &Trace) -> i64 {
+    const EXACT_MAX: i64 = 1 << 53;
+    if trace.end < EXACT_MAX { 0 } else { trace.operations.first().map_or(0, |first| first.from) }
+}
+
+/// The operations as columns, in the order of their invocations. Pending operations have no duration.
+fn columns(trace: &Trace, sample: &Sample, texts: &mut Texts<'_>) -> Json {
+    let kept = || sample.kept.iter().map(|number| &trace.operations[*number as usize]);
+    let numbers = |number: &dyn Fn(&Operation) -> i64| {
+        column(kept().map(|operation| Some(number(operation))))
+    };
+    let mut named =
+        |text: fn(&Operation) -> u32| column(kept().map(|operation| texts.number(text(operation))));
+    let lasted = |op: &Operation| Some(op.to?.saturating_sub(op.from).max(0));
+    json!({
+        "call": numbers(&|op| op.call.into()),
+        "process": numbers(&|op| op.process.into()),
+        "function": numbers(&|op| op.function.into()),
+        "outcome": numbers(&|op| op.outcome as i64),
+        "key": named(|op| op.key),
+        "asked": named(|op| op.asked),
+        "answered": named(|op| op.answered),
+        "from": numbers(&|op| op.from.saturating_sub(epoch(trace))),
+        "duration": column(kept().map(lasted)),
+    })
+}
+
+fn fault(span: &FaultSpan, epoch: i64) -> Json {
+    json!({
+        "kind": span.kind,
+        "what": span.what,
+        "from": span.from.saturating_sub(epoch),
+        "to": span.to.saturating_sub(epoch),
+    })
+}
+
+/// The result with the index of the proof of each violation, and truncated and escaped texts.
+fn shown_result(result: &VerdictFile, certificate: &Certificate) -> Json {
+    let mut result = result.clone();
+    result.violation_count = Some(result.violations.len());
+    result.violations.truncate(VIOLATIONS_MAX);
+    for violation in &mut result.violations {
+        // The certificate covers only the values, so its proof for this key may be about something else.
+        let proves_it = |place: &usize| matches!(certificate.keys[*place].proof, KeyProof::Invalid { anomaly, .. } if anomaly == violation.anomaly);
+        violation.proof = place_of_key(certificate, &violation.key).filter(proves_it);
+    }
+    let mut json = json!(result);
+    cut(&mut json);
+    json
+}
+
+/// The index in a certificate of the key with this name in the result.
+pub(super) fn place_of_key(certificate: &Certificate, name: &str) -> Option<usize> {
+    let is_it = |key: &KeyCertificate| match &key.key {
+        Datum::Nil => name.is_empty(),
+        key => key.to_string() == name,
+    };
+    certificate.keys.iter().position(is_it)
+}
+
+/// Truncates and escapes every text in a document.
+fn cut(document: &mut Json) {
+    match document {
+        Json::String(text) => *text = fit_lines(text),
+        Json::Array(items) => items.iter_mut().for_each(cut),
+        Json::Object(entries) => entries.values_mut().for_each(cut),
+        Json::Null | Json::Bool(_) | Json::Number(_) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests;

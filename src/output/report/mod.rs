@@ -1,0 +1,68 @@
+//! Results of runs, checks, campaigns and reviews as text, JSON, HTML, SVG, CSV, JUnit XML and Markdown.
+
+mod calibration;
+mod campaign;
+mod ci;
+mod clocks;
+mod compare;
+mod data_centres;
+mod deployment;
+mod faults;
+mod html;
+mod nights;
+mod plots;
+mod promise;
+mod quorum;
+mod quorum_svg;
+mod recommend;
+mod run_gaps;
+mod runs;
+mod spacetime;
+mod staleness;
+mod tested;
+mod text;
+mod trace;
+mod verdict;
+
+pub use calibration::{calibrated, calibrated_json, detection_power};
+pub use campaign::{
+    campaign_json, campaign_junit, campaign_markdown, campaign_text, near_misses_text,
+};
+pub use ci::{junit, markdown, one_line};
+pub(crate) use compare::{Answer as PageAnswer, Baseline, Compared, HDR_HEADER, hdr_lines};
+pub use compare::{
+    comparison_csv, comparison_headline, comparison_json, comparison_page, comparison_picture,
+    comparison_table,
+};
+pub use data_centres::explained_by_data_centre;
+pub(crate) use deployment::{Explained, assumed, required};
+pub use faults::{FaultSpan, Faults};
+pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
+pub(crate) use html::{diagram_count, policy_of};
+pub(crate) use nights::{
+    NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
+    trend_policy,
+};
+pub use plots::{AxisUnit, Plot, Series, plots};
+pub use promise::{guarantee_json, guarantee_text, survival};
+pub use quorum::{explained, explained_json};
+pub use quorum_svg::drawing;
+pub use recommend::Recommendation;
+pub(crate) use recommend::{Background, measured_requirements, unmet_in_simulation};
+pub(crate) use run_gaps::{gaps_of_run, save_gaps};
+pub(crate) use runs::{ListedRun, runs_junit, runs_page};
+pub use spacetime::{Diagram, behind, script_picture};
+pub use staleness::staleness;
+pub(crate) use text::{command_entry, judged_with_timing};
+pub use text::{
+    configuration, counted, entry, entry_at, explanation, hierarchy, isolation, judged,
+    not_linearizable_either, set_columns, title, wrap,
+};
+pub(crate) use trace::Builder as TraceBuilder;
+pub use trace::{Operation, Trace, fit};
+pub use verdict::{
+    ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
+};
+
+/// The style sheet that all pages share.
+pub const STYLE: &str = concat!(include_str!("style/theme.css"), include_str!("style/base.css"));

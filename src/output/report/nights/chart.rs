@@ -1,0 +1,115 @@
+//! The trend as one picture: a column for each night, and a row for each measure and finding.
+
+use maud::{Markup, html};
+
+use super::page::tone;
+use super::{runs, sighting};
+use crate::campaigns::nightly::{Night, Status};
+use crate::campaigns::torture::grouped;
+
+/// The picture has the latest nights, and the first findings.
+const NIGHTS_MAX: usize = 90;
+const FINDINGS_MAX: usize = 30;
+/// Sizes in pixels.
+const WIDTH: usize = 1140;
+const LABELS: usize = 380;
+const ROW: usize = 26;
+const BARS: usize = 64;
+const COLUMN_MAX: usize = 72;
+/// The width of a date.
+const DATE: usize = 48;
+const LABEL_CHARS_MAX: usize = 52;
+
+/// Nights, in columns of this width.
+struct Columns<'a> {
+    nights: &'a [Night],
+    width: usize,
+}
+
+impl Columns<'_> {
+    /// Each night with the left edge of its column.
+    fn each(&self) -> impl Iterator<Item = (usize, &Night)> {
+        self.nights.iter().enumerate().map(|(place, night)| (LABELS + place * self.width, night))
+    }
+
+    /// A bar for each night; `part` is drawn over it.
+    fn bars(
+        &self,
+        top: usize,
+        name: &str,
+        value: fn(&Night) -> u64,
+        part: fn(&Night) -> u64,
+    ) -> Markup {
+        let most = self.nights.iter().map(value).max().unwrap_or_default();
+        // Whatever is there must be visible.
+        let height = |value: u64| (value * (BARS as u64 - 10)).div_ceil(most.max(1)) as usize;
+        let (bottom, gap) = (top + BARS, self.width / 8 + 1);
+        html! {
+            text x="0" y=(top + BARS / 2) { (name) }
+            text.tick x="0" y=(top + BARS / 2 + 16) { "0 to " (grouped(most)) }
+            line.level x1=(LABELS) x2=(LABELS + self.nights.len() * self.width) y1=(bottom) y2=(bottom) {}
+            @for (left, night) in self.each() {
+                @for (class, value) in [("all", value(night)), ("part", part(night))] {
+                    rect class=(class) x=(left + gap) y=(bottom - height(value)) width=(self.width - 2 * gap) height=(height(value)) {
+                        title { (night.about.day()) ": " (grouped(value)) }
+                    }
+                }
+            }
+        }
+    }
+
+    /// The nights that saw a finding.
+    fn finding(&self, top: usize, id: &str) -> Markup {
+        let (middle, radius) = (top + ROW / 2, (self.width / 2).saturating_sub(1).min(7));
+        let skipped = id.chars().count().saturating_sub(LABEL_CHARS_MAX);
+        let label: String =
+            (skipped > 0).then_some('…').into_iter().chain(id.chars().skip(skipped)).collect();
+        html! {
+            a href={ "#" (id) } { text.link x="0" y=(middle + 4) { (label) } }
+            line.level x1=(LABELS) x2=(LABELS + self.nights.len() * self.width) y1=(middle) y2=(middle) {}
+            @for (left, night) in self.each() {
+                @if let Some(finding) = night.findings.iter().find(|it| it.id == id && it.signature.is_some()) {
+                    @let title = html! { title { (night.about.day()) ": " (finding.status.name()) ", " (sighting(finding)) } };
+                    @let centre = left + self.width / 2;
+                    @match finding.status {
+                        Status::NotSeen => circle.unseen cx=(centre) cy=(middle) r=(radius.min(4)) { (title) }
+                        Status::Known => circle.known cx=(centre) cy=(middle) r=(radius) { (title) }
+                        _ => rect.failing x=(centre - radius) y=(middle - radius) width=(2 * radius) height=(2 * radius) { (title) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
+    let nights = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
+    let ids = &ids[..ids.len().min(FINDINGS_MAX)];
+    let columns = Columns {
+        nights,
+        width: ((WIDTH - LABELS - DATE / 2) / nights.len().max(1)).min(COLUMN_MAX),
+    };
+    let (width, every) = (columns.width, DATE.div_ceil(columns.width));
+    let findings = 2 * ROW + 2 * BARS + ROW / 2;
+    let (right, height) = (LABELS + nights.len() * width + DATE / 2, findings + ids.len() * ROW);
+    html! {
+        svg.trend viewBox={ "0 0 " (right) " " (height) } width=(right) height=(height) role="group" aria-label="Results, runs, coverage and findings of each night" {
+            text x="0" y=(ROW + 17) { "result" }
+            @for (place, (left, night)) in columns.each().enumerate() {
+                @if (nights.len() - 1 - place).is_multiple_of(every) {
+                    text.tick x=(left + width / 2) y="16" text-anchor="middle" { (night.about.day().get(5..).unwrap_or_default()) }
+                }
+                g class=(tone(&night.headline)) {
+                    title { (night.about.day()) ", " (runs(night.runs())) ": " (night.headline.text) }
+                    rect.result x=(left + 1) y=(ROW) width=(width - 2) height=(ROW - 2) rx="3" {}
+                    @if width >= 16 {
+                        text.sign x=(left + width / 2) y=(ROW + 17) text-anchor="middle" { (night.headline.mark.sign()) }
+                    }
+                }
+            }
+            (columns.bars(2 * ROW, "runs", Night::runs, Night::inconclusive))
+            (columns.bars(2 * ROW + BARS, "behaviours covered", |night| night.covered, |_| 0))
+            @for (place, id) in ids.iter().enumerate() { (columns.finding(findings + place * ROW, id)) }
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! The findings of a night as text, Markdown and JUnit XML, and the page with the trend over nights.
+
+mod chart;
+mod page;
+mod regressions;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+pub(super) use page::{document, tone};
+pub(crate) use page::{trend_page, trend_policy};
+pub(crate) use regressions::{regressions_junit, regressions_markdown, regressions_text};
+
+use super::ci::{TestCase, block, suite, test_case};
+use super::text::{counted, entry};
+use super::trace::fit;
+use crate::campaigns::nightly::{Finding, Night, Regression, Saved, Status};
+use crate::campaigns::torture::grouped;
+use crate::support::escape;
+
+/// The text and the Markdown name at most this many findings that were not seen, the latest ones.
+const NOT_SEEN_MAX: usize = 10;
+/// The Markdown has at most this many counterexamples, since job summaries are limited in size.
+const COUNTEREXAMPLES_MAX: usize = 10;
+
+/// A night, with what reproduces its findings.
+pub(crate) struct NightReport<'a> {
+    pub(crate) night: &'a Night,
+    pub(crate) saved: &'a BTreeMap<String, Saved>,
+    /// The folder in which they are saved.
+    pub(crate) folder: &'a Path,
+}
+
+/// A probability as a percentage that is never rounded to certainty.
+fn percent(chance: f64) -> String {
+    if chance > 0.99 {
+        "over 99 %".to_owned()
+    } else {
+        format!("{:.0} %", (100.0 * chance).floor())
+    }
+}
+
+fn day(date: &str) -> &str {
+    date.split('T').next().unwrap_or_default()
+}
+
+fn runs(count: u64) -> String {
+    format!("{} run{}", grouped(count), if count == 1 { "" } else { "s" })
+}
+
+/// How a night saw a finding, or how likely it was to.
+fn sighting(finding: &Finding) -> String {
+    match (finding.status, finding.chance) {
+        (Status::NotSeen, Some(chance)) => format!("the chance to see it was {}", percent(chance)),
+        (Status::NotSeen, None) => "no night on record has seen it".to_owned(),
+        _ if finding.is_of_killed_night => "in the night before, which was stopped".to_owned(),
+        _ if finding.failures == 0 => "in a regression test".to_owned(),
+        _ => format!("in {} of {}", grouped(finding.failures), runs(finding.runs)),
+    }
+}
+
+/// What the file of known findings says.
+fn acceptance(finding: &Finding) -> Option<String> {
+    let mut text = fit(finding.reason.as_ref()?);
+    if let Some(day) = &finding.expires {
+        text += &format!("; until {day}");
+    }
+    if let Some(rate) = finding.max_rate {
+        text += &format!("; at a rate of at most {rate}");
+    }
+    Some(text)
+}
+
+/// An entry for the file of known findings.
+fn known_entry(finding: &Finding) -> String {
+    let rate = finding.suggested_rate().map(|rate| format!("\nmax_rate = {rate}"));
+    format!("[[known]]\nid = \"{}\"\nreason = \"\"{}", finding.id, rate.unwrap_or_default())
+}
+
+impl NightReport<'_> {
+    fn command(&self, finding: &Finding) -> Option<String> {
+        let file = self.folder.join(format!("{}.toml", finding.id));
+        file.is_file().then(|| format!("quorate regress {}", escape::shell_path(&file)))
+    }
+
+    fn counterexample(&self, finding: &Finding) -> &str {
+        self.saved.get(&finding.id).map_or("", |saved| &saved.finding.counterexample)
+    }
+
+    /// The findings to list, and the number of further ones that were not seen.
+    fn listed(&self) -> (Vec<&Finding>, usize) {
+        let mut unseen: Vec<&Finding> =
+            self.night.findings.iter().filter(|it| it.status == Status::NotSeen).collect();
+        unseen.sort_by_key(|finding| {
+            std::cmp::Reverse((finding.reason.is_some(), &finding.last_seen))
+        });
+        let more = unseen.len().saturating_sub(NOT_SEEN_MAX);
+        (self.night.seen().chain(unseen.into_iter().take(NOT_SEEN_MAX)).collect(), more)
+    }
+
+    /// The regression tests in one clause; `None` if there were none.
+    fn regressions(&self) -> Option<String> {
+        let tests = &self.night.regressions;
+        let failed = if self.night.seen().any(|it| it.status.fails()) {
+            "failed"
+        } else {
+            "failed, as is known"
+        };
+        let counts = [(0, "passed"), (1, failed), (2, "inconclusive")].into_iter().filter_map(
+            |(code, what)| {
+                let count = tests.iter().filter(|test| test.headline.exit_code() == code).count();
+                (count > 0).then(|| format!("{count} {what}"))
+            },
+        );
+        (!tests.is_empty()).then(|| counts.collect::<Vec<_>>().join(", "))
+    }
+
+    /// The identifiers of the findings, for a campaign that was compared with nothing.
+    pub(crate) fn identifiers(&self) -> String {
+        let mut out = String::new();
+        for finding in self.night.seen() {
+            out += &format!("\nfinding      {}\n", finding.id);
+            out.extend(self.command(finding).map(|command| format!("test         {command}\n")));
+        }
+        out
+    }
+
+    /// The findings as text, the most urgent first.
+    pub(crate) fn text(&self) -> String {
+        let mut out = String::new();
+        if let Some(regressions) = self.regressions() {
+            entry(&mut out, "regressions", &regressions);
+        }
+        let (listed, more) = self.listed();
+        for finding in listed {
+            let Finding { id, status, .. } = finding;
+            let name = if status.fails() {
+                status.name().to_uppercase()
+            } else {
+                status.name().to_owned()
+            };
+            out += &format!("\n{name}: {id}\n");
+            entry(
+                &mut out,
+                if *status == Status::NotSeen { "tonight" } else { "seen" },
+                &sighting(finding),
+            );
+            if let (Some(first), Some(last)) = (&finding.first_seen, &finding.last_seen) {
+                entry(
+                    &mut out,
+                    "before",
+                    &format!("first seen {}, last {}", day(first), day(last)),
+                );
+            }
+            if let Some(acceptance) = acceptance(finding) {
+                entry(&mut out, "accepted", &acceptance);
+            }
+            if let Some(test) = self.night.regressions.iter().find(|test| test.id == *id) {
+                entry(&mut out, "regression", &fit(&test.headline.to_string()));
+            }
+            if status.fails() {
+                let mut lines = self.counterexample(finding).lines();
+                if let Some(title) = lines.next() {
+                    // The failure of a node ends with its log.
+                    let last = lines
+                        .last()
+                        .filter(|_| title.ends_with(':'))
+                        .map(|line| format!(" {}", line.trim()));
+                    entry(
+                        &mut out,
+                        "example",
+                        &fit(&(title.to_owned() + &last.unwrap_or_default())),
+                    );
+                }
+                out.extend(
+                    self.command(finding).map(|command| format!("reproduce    {command}\n")),
+                );
+            }
+        }
+        if more > 0 {
+            out += &format!("\nnot seen: {} from before\n", counted(more as u64, "more finding"));
+        }
+        let unlisted: Vec<String> =
+            self.night.seen().filter(|finding| finding.reason.is_none()).map(known_entry).collect();
+        if !unlisted.is_empty() {
+            out += &format!(
+                "\nTo accept a finding, give it a reason in the file of --known:\n\n{}\n",
+                unlisted.join("\n\n")
+            );
+        }
+        out
+    }
+
+    /// The night as Markdown.
+    pub(crate) fn markdown(&self) -> String {
+        let Night { headline, about, covered, missing, .. } = self.night;
+        let mut facts = vec![
+            runs(self.night.runs()),
+            format!("{} inconclusive", grouped(self.night.inconclusive())),
+        ];
+        facts.push(format!("{covered} behaviours covered"));
+        facts.extend(self.regressions().map(|text| format!("regression tests: {text}")));
+        facts.extend(missing.as_ref().map(|why| format!("incomplete: {why}")));
+        facts.extend((!about.label.is_empty()).then(|| format!("label {}", fit(&about.label))));
+        let mut out = format!(
+            "### {}\n\n{}.\n\n",
+            escape::markdown(&headline.to_string()),
+            escape::markdown(&facts.join("; "))
+        );
+        let (listed, _) = self.listed();
+        if !listed.is_empty() {
+            out +=
+                "| status | finding | tonight | first seen | accepted |\n|---|---|---|---|---|\n";
+        }
+        for finding in listed {
+            let sign = if finding.status.fails() { "✗ " } else { "" };
+            let is_seen = finding.status != Status::NotSeen;
+            out += &format!(
+                "| {sign}{} | {} | {} | {} | {} |\n",
+                finding.status.name(),
+                escape::markdown(&finding.id),
+                sighting(finding),
+                finding.first_seen.as_deref().map_or(if is_seen { about.day() } else { "" }, day),
+                escape::markdown(&acceptance(finding).unwrap_or_default())
+            );
+        }
+        out + &self.counterexamples()
+    }
+
+    /// The counterexamples of the findings that fail the night, as Markdown.
+    pub(crate) fn counterexamples(&self) -> String {
+        let section = |finding: &Finding| {
+            let mut out = format!("\n#### {}\n\n", escape::markdown(&finding.id));
+            out.extend(
+                Some(self.counterexample(finding)).filter(|text| !text.is_empty()).map(block),
+            );
+            out.extend(self.command(finding).as_deref().map(block));
+            if finding.reason.is_none() {
+                out += "To accept it, give it a reason in the file of known findings:\n\n";
+                out += &block(&known_entry(finding));
+            }
+            out
+        };
+        self.night
+            .seen()
+            .filter(|it| it.status.fails())
+            .take(COUNTEREXAMPLES_MAX)
+            .map(section)
+            .collect()
+    }
+
+    /// The night as JUnit XML: a test for each workload and regression test. Known findings are skipped tests.
+    pub(crate) fn junit(&self) -> String {
+        let Night { workloads, regressions, about, .. } = self.night;
+        let seconds =
+            (about.seconds - regressions.iter().map(|test| test.seconds).sum::<f64>()).max(0.0);
+        let details = |finding: &Finding| {
+            let command = self.command(finding).map(|command| format!("reproduce: {command}\n"));
+            let title = format!("{}: {}, {}", finding.status.name(), finding.id, sighting(finding));
+            format!("{title}\n{}\n{}\n", command.unwrap_or_default(), self.counterexample(finding))
+        };
+        let failing = || self.night.seen().filter(|finding| finding.status.fails());
+        let mut cases = Vec::new();
+        for workload in workloads {
+            let own = failing()
+                .filter(|it| it.signature.as_ref().is_some_and(|it| it.workload == workload.name));
+            let details = own.map(details).collect::<Vec<_>>().join("\n");
+            // Workloads take turns, and are not timed one by one.
+            let seconds = seconds * workload.runs as f64 / self.night.runs().max(1) as f64;
+            let headline = &workload.headline;
+            cases.push(test_case(
+                ("torture", &workload.name),
+                seconds,
+                headline,
+                &headline.text,
+                &details,
+            ));
+        }
+        for test @ Regression { id, headline, seconds, is_required, .. } in regressions {
+            let is_elsewhere = |finding: &Finding| {
+                finding
+                    .signature
+                    .as_ref()
+                    .is_some_and(|it| workloads.iter().all(|one| one.name != it.workload))
+            };
+            let counts = match headline.exit_code() {
+                1 => failing().any(|finding| finding.id == *id || is_elsewhere(finding)),
+                2 => *is_required,
+                _ => true,
+            };
+            let skipped = || TestCase::skipped(("regressions", id), *seconds, &headline.text);
+            cases.push(if counts { regressions::case(test) } else { skipped() });
+        }
+        for finding in self.night.seen().filter(|finding| finding.status == Status::Known) {
+            let why = format!("{}: {}", sighting(finding), acceptance(finding).unwrap_or_default());
+            cases.push(TestCase::skipped(("known", &finding.id), 0.0, &why));
+        }
+        suite("torture", &cases)
+    }
+}

@@ -1,0 +1,314 @@
+//! A recommendation as text and JSON.
+
+use serde_json::{Value as Json, json};
+
+use super::{assumed, entry, required, wrap};
+use crate::campaigns::compare::{Comparison, ComparisonPlan};
+use crate::campaigns::recommend::{Candidate, Missed, Ranked, Requirements};
+use crate::databases::settings::{Assumption, is_assumption};
+use crate::explain::{self, Requirement, Unmet};
+use crate::model::topology::Domain;
+use crate::runs::judge::Headline;
+use crate::support::escape::shell_word;
+use crate::support::time::{MILLISECOND, Nanos, show_duration};
+
+/// The width of the column with settings.
+const NAME: usize = 31;
+
+/// A recommendation and its evidence.
+#[derive(Debug, Clone, Copy)]
+pub struct Recommendation<'r> {
+    /// The name of the system.
+    pub system: &'r str,
+    /// What was required.
+    pub requirements: &'r Requirements,
+    /// The settings that were simulated.
+    pub candidates: &'r [Candidate],
+    /// The number of settings that miss more requirements, or were slower in a first simulation.
+    pub others: usize,
+    /// The candidates in order of preference.
+    pub ranked: &'r [Ranked],
+    /// What was simulated.
+    pub plan: &'r ComparisonPlan,
+    /// The result of the simulation.
+    pub comparison: &'r Comparison,
+}
+
+/// What a recommendation is for, beyond its requirements.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Background {
+    /// What the guarantee of the best settings takes for granted.
+    pub(crate) assumptions: Vec<Assumption>,
+    pub(crate) notes: Vec<String>,
+    /// The faults that were assumed.
+    pub(crate) nemesis: Vec<String>,
+    /// Whether the loss of a rack must be survived.
+    pub(crate) loses_rack: bool,
+}
+
+/// The requirements that only a simulation can check, in words.
+pub(crate) fn measured_requirements(requirements: &Requirements) -> Vec<String> {
+    let at = percentile(requirements.quantile);
+    let latency =
+        requirements.latency.map(|latency| format!("at most {} at p{at}", show_duration(latency)));
+    latency
+        .into_iter()
+        .chain(
+            requirements
+                .staleness
+                .map(|share| format!("at most {} of reads stale", percent(share))),
+        )
+        .collect()
+}
+
+/// The requirements that settings have missed in a simulation.
+pub(crate) fn unmet_in_simulation(one: &Ranked, candidate: &Candidate) -> Vec<Unmet> {
+    let unmet = |missed: &Missed| {
+        let (requirement, why) = match missed {
+            Missed::Latency => (Requirement::Latency, instead(*missed, one, candidate)),
+            Missed::Staleness => (Requirement::Staleness, instead(*missed, one, candidate)),
+            _ => (Requirement::Consistency, "the guarantee was violated".to_owned()),
+        };
+        Unmet { requirement, why: format!("in the simulation, {why}") }
+    };
+    one.missed.iter().map(unmet).collect()
+}
+
+impl Recommendation<'_> {
+    /// The best candidate, if it meets all requirements.
+    fn best(&self) -> Option<(&Candidate, &Ranked)> {
+        let is_best = |first: &&Ranked| first.missed.is_empty() && first.mean.is_some();
+        let first = self.ranked.first().filter(is_best)?;
+        Some((&self.candidates[first.candidate], first))
+    }
+
+    /// The recommended settings, or that there are none.
+    #[expect(clippy::disallowed_methods, reason = "a recommendation is no test")]
+    pub fn headline(&self) -> Headline {
+        if self.comparison.is_interrupted || self.comparison.rounds == 0 {
+            return Headline::inconclusive("stopped before the simulation was complete");
+        }
+        match self.best() {
+            Some((best, _)) => Headline::holds(format!("Recommended: {}", named(best))),
+            None => {
+                let text = format!("No settings of {} meet all requirements", self.system);
+                Headline::violated(text, false)
+            }
+        }
+    }
+
+    /// The recommendation as text.
+    pub fn text(&self) -> String {
+        self.text_with(&Background::default())
+    }
+
+    pub(crate) fn text_with(&self, background: &Background) -> String {
+        let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
+        entry(&mut out, "required", &self.required(background));
+        if let Some((best, _)) = self.best() {
+            entry(
+                &mut out,
+                "guaranteed",
+                &format!("{}: {}", best.promise.condition.name(), best.promise.because),
+            );
+            out += &assumed(&background.assumptions);
+            entry(&mut out, "source", best.promise.source);
+            let is_new =
+                |remark: &&&str| background.assumptions.is_empty() || !is_assumption(remark);
+            for remark in best.remarks.iter().filter(is_new) {
+                entry(&mut out, "caveat", remark);
+            }
+            let settings: Vec<String> = best.arguments.iter().map(shell_word).collect();
+            let settings = settings.join(" ");
+            let faults = match &background.nemesis[..] {
+                [] => String::new(),
+                faults if faults.iter().any(|fault| fault == "partition" || fault == "none") => {
+                    format!(" --nemesis {}", faults.join(","))
+                }
+                faults => format!(" --nemesis partition,{}", faults.join(",")),
+            };
+            super::command_entry(
+                &mut out,
+                "try it",
+                &format!("quorate run --like {} {settings}{faults} --expect promise", self.system),
+            );
+        } else if self.headline().as_expected || self.comparison.rounds > 0 {
+            for (missed, text) in self.relaxed() {
+                entry(&mut out, "or relax", &format!("{missed}: {text}"));
+            }
+        }
+        let situations: Vec<&str> =
+            self.plan.conditions.iter().map(|condition| condition.about()).collect();
+        let evidence = format!(
+            "{} of each, simulated: {}",
+            super::counted(self.comparison.rounds.into(), "round"),
+            situations.join("; ")
+        );
+        entry(&mut out, "evidence", &evidence);
+        for note in &background.notes {
+            entry(&mut out, "note", note);
+        }
+        out += &self.table();
+        out
+    }
+
+    /// The requirements in a sentence.
+    fn required(&self, background: &Background) -> String {
+        let Requirements { condition, durability, failures, data_centre, reads, .. } =
+            *self.requirements;
+        let zones = [(Domain::Rack, background.loses_rack), (Domain::Region, data_centre)];
+        let zones =
+            zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain)).collect();
+        let theory = required(&explain::Requirements {
+            condition: Some(condition),
+            durability,
+            failures,
+            zones,
+        });
+        let goal = format!("fastest for {} reads", percent(reads));
+        [theory, measured_requirements(self.requirements), vec![goal]].concat().join(", ")
+    }
+
+    /// The requirements to relax together, and the best settings that miss only these.
+    fn relaxed(&self) -> Vec<(String, String)> {
+        let fewest = self.ranked.iter().map(|one| one.missed.len()).min();
+        let mut relaxed: Vec<(String, String)> = Vec::new();
+        for one in self.ranked.iter().filter(|one| Some(one.missed.len()) == fewest) {
+            let names: Vec<&str> = one.missed.iter().map(|missed| missed.name()).collect();
+            let names = names.join(" and ");
+            if relaxed.iter().all(|(other, _)| *other != names) {
+                let candidate = &self.candidates[one.candidate];
+                let instead = one.missed.iter().map(|missed| instead(*missed, one, candidate));
+                let instead: Vec<String> = instead.collect();
+                relaxed.push((names, format!("{} ({})", named(candidate), instead.join("; "))));
+            }
+        }
+        relaxed
+    }
+
+    fn table(&self) -> String {
+        let at = format!("p{}", percentile(self.requirements.quantile));
+        let mut out = format!(
+            "\n{:NAME$}{:>7}{:>7}{:>6}\n{:NAME$}{:>7}{:>7}{:>6}{:>3}  unmet\n",
+            "", "reads", "writes", "stale", "", at, at, "reads", "f"
+        );
+        for one in self.ranked {
+            let candidate = &self.candidates[one.candidate];
+            let missed: Vec<&str> = one.missed.iter().map(|missed| missed.name()).collect();
+            let missed = match missed[..] {
+                [] => "nothing".to_owned(),
+                [_] | [_, _] => missed.join(", "),
+                _ => format!("{} requirements", missed.len()),
+            };
+            let name = named(candidate);
+            if name.chars().count() >= NAME {
+                out += &format!("{name}\n{:NAME$}", "");
+            } else {
+                out += &format!("{name:NAME$}");
+            }
+            out += &format!(
+                "{:>7}{:>7}{:>6}{:>3}  {missed}\n",
+                millis(one.reads),
+                millis(one.writes),
+                one.staleness.map_or("-".to_owned(), percent),
+                survived(candidate),
+            );
+        }
+        if self.others > 0 {
+            out += &format!("and {} more, which miss more or are slower\n", self.others);
+        }
+        out + "\nTimes are in milliseconds; f is the number of node failures survived.\n"
+    }
+
+    /// The recommendation as JSON. Times are in nanoseconds.
+    pub fn json(&self) -> Json {
+        self.json_with(&Background::default())
+    }
+
+    pub(crate) fn json_with(&self, background: &Background) -> Json {
+        let requirements = self.requirements;
+        let candidate = |one: &Ranked| {
+            let candidate = &self.candidates[one.candidate];
+            let survived = candidate.survived;
+            json!({
+                "settings": candidate.settings,
+                "arguments": candidate.arguments,
+                "promise": candidate.promise,
+                "failures_survived":
+                    survived.map(|one| json!({ "reads": one.reads, "writes": one.writes })),
+                "read_ns": one.reads,
+                "write_ns": one.writes,
+                "mean_ns": one.mean,
+                "stale": one.staleness,
+                "unmet": one.missed.iter().map(|missed| missed.name()).collect::<Vec<_>>(),
+            })
+        };
+        json!({
+            "version": 1,
+            "headline": self.headline(),
+            "system": self.system,
+            "required": {
+                "condition": requirements.condition,
+                "durability": requirements.durability,
+                "failures": requirements.failures,
+                "data_centre": requirements.data_centre,
+                "rack": background.loses_rack,
+                "latency_ns": requirements.latency,
+                "quantile": requirements.quantile,
+                "stale": requirements.staleness,
+                "read_fraction": requirements.reads,
+            },
+            "assumptions": background.assumptions,
+            "notes": background.notes,
+            "rounds": self.comparison.rounds,
+            "others": self.others,
+            "settings": self.ranked.iter().map(candidate).collect::<Vec<_>>(),
+        })
+    }
+}
+
+/// The settings, or that there is nothing to set.
+fn named(candidate: &Candidate) -> &str {
+    if candidate.settings.is_empty() { "the default settings" } else { &candidate.settings }
+}
+
+/// What settings give instead of a requirement that they miss.
+fn instead(missed: Missed, one: &Ranked, candidate: &Candidate) -> String {
+    match missed {
+        Missed::Consistency
+            if candidate.promise.condition == crate::model::promise::Condition::Linearizable =>
+        {
+            "linearizability only with perfect clocks".to_owned()
+        }
+        Missed::Consistency => candidate.promise.condition.name().to_owned(),
+        Missed::Durability => "acknowledged writes can be lost".to_owned(),
+        Missed::Failures => format!("survives {}", survived(candidate)),
+        Missed::DataCentre => "stops if a data centre is lost".to_owned(),
+        Missed::Latency => {
+            format!("reads take {} ms, writes {} ms", millis(one.reads), millis(one.writes))
+        }
+        Missed::Staleness => {
+            format!("{} of reads are stale", one.staleness.map_or("-".to_owned(), percent))
+        }
+    }
+}
+
+/// The number of failures that both reads and writes survive.
+fn survived(candidate: &Candidate) -> String {
+    let survived = candidate.survived;
+    survived.map_or("-".to_owned(), |survived| survived.reads.min(survived.writes).to_string())
+}
+
+fn millis(time: Option<Nanos>) -> String {
+    time.map_or("-".to_owned(), |time| format!("{:.2}", time as f64 / MILLISECOND as f64))
+}
+
+fn percent(share: f64) -> String {
+    let percent = share * 100.0;
+    if percent.fract() == 0.0 { format!("{percent:.0}%") } else { format!("{percent:.1}%") }
+}
+
+/// Such as 99 or 99.9.
+fn percentile(quantile: f64) -> f64 {
+    (quantile * 1e5).round() / 1e3
+}

@@ -1,0 +1,134 @@
+//! The staleness of reads as plain text.
+
+use std::fmt::Write;
+
+use quorate_checker::{Atomicity, Visibility};
+
+use super::text::counted;
+use crate::runs::judge::{OverallStaleness, quantile};
+use crate::support::time::{Nanos, show_duration};
+
+/// How many reads were stale, and how stale they were, in one sentence.
+pub(super) fn stale_reads(staleness: &OverallStaleness) -> String {
+    let mut out = format!(
+        "{} returned an overwritten value",
+        share(staleness.stale(), staleness.reads, " reads")
+    );
+    if let Some(times) = &staleness.times {
+        out += &format!("; age {}", spread(&times.ages, show_duration));
+    }
+    out + &format!("; {}", versions(staleness))
+}
+
+/// Such as `3 of 100 reads (3.00 %)`.
+fn share(part: u64, whole: u64, things: &str) -> String {
+    let percent = 100.0 * part as f64 / whole.max(1) as f64;
+    format!("{part} of {whole}{things} ({percent:.2} %)")
+}
+
+/// Median, 99th percentile and maximum.
+fn spread<T: Copy>(rising: &[T], show: impl Fn(T) -> String) -> String {
+    let at = |share| quantile(rising, share).map(&show).unwrap_or_default();
+    format!("p50 {}, p99 {}, max {}", at(0.5), at(0.99), at(1.0))
+}
+
+fn versions(staleness: &OverallStaleness) -> String {
+    let most = staleness.behind.last().copied().unwrap_or(0);
+    let most = counted(u64::from(most), "version");
+    match staleness.atomicity {
+        None => format!("at most {most} behind"),
+        Some(k) => {
+            format!("at most {most} behind ({}-atomic)", bounds(k).replace(" to", "- to"))
+        }
+    }
+}
+
+fn bounds(k: Atomicity) -> String {
+    match k.exact() {
+        Some(k) => k.to_string(),
+        None => format!("{} to {}", k.least, k.most),
+    }
+}
+
+/// The share of reads that saw the latest acknowledged write, by the time since its acknowledgement; `None` if all did.
+pub(super) fn seen_in_short(staleness: &OverallStaleness) -> Option<String> {
+    let visibility = staleness.times.as_ref()?.visibility;
+    if visibility.is_perfect() {
+        return None;
+    }
+    let shares = visibility
+        .buckets()
+        .map(|(from, to, bucket)| format!("{} {:.2} %", span(from, to), 100.0 * bucket.share()));
+    let shares: Vec<String> = shares.collect();
+    let shares = shares.join(", ");
+    Some(format!("reads that saw the latest acknowledged write, by time since: {shares}"))
+}
+
+fn span(from: Nanos, to: Option<Nanos>) -> String {
+    match to {
+        Some(to) => format!("{} to {}", show_duration(from), show_duration(to)),
+        None => format!("{} or more", show_duration(from)),
+    }
+}
+
+/// Like [`seen_in_short`], with confidence intervals and a line for each bucket.
+fn seen(visibility: &Visibility) -> Vec<String> {
+    if visibility.is_perfect() {
+        return Vec::new();
+    }
+    let mut lines = vec!["reads that saw the latest acknowledged write, by time since:".to_owned()];
+    lines.extend(visibility.buckets().map(|(from, to, bucket)| {
+        let span = span(from, to);
+        let (low, high) = bucket.interval();
+        let [share, low, high] = [bucket.share(), low, high].map(|share| 100.0 * share);
+        let of = counted(bucket.reads, "read");
+        format!("{span}: {share:.2} % ({low:.2} to {high:.2} %) of {of}")
+    }));
+    lines
+}
+
+fn last_values(k: Option<Atomicity>) -> String {
+    match k {
+        None => "for no k: a read returned a value before its write began".to_owned(),
+        Some(k) => {
+            let so_many = bounds(k);
+            format!("k = {so_many}: each read returned one of the last {so_many} values")
+        }
+    }
+}
+
+/// All staleness metrics, one per line.
+pub fn staleness(staleness: &OverallStaleness) -> String {
+    let mut out = "\nstaleness\n".to_owned();
+    let mut figure = |name: &str, text: String| {
+        let _ = writeln!(out, "  {name:17}{text}");
+    };
+    if staleness.open > 0 {
+        let keys = counted(staleness.open, "key");
+        figure("not measured", format!("{keys}: {}", staleness.why.unwrap_or_default()));
+    }
+    if staleness.reads > 0 {
+        figure("stale reads", share(staleness.stale(), staleness.reads, ""));
+    }
+    if staleness.stale() > 0 {
+        let behind = spread(&staleness.behind, |versions| versions.to_string());
+        figure("versions behind", behind);
+    }
+    if staleness.atomicity != Some(Atomicity::ATOMIC) {
+        figure("k-atomic", last_values(staleness.atomicity));
+    }
+    let Some(times) = &staleness.times else { return out };
+    if staleness.stale() > 0 {
+        figure("age", spread(&times.ages, show_duration));
+    }
+    for (number, line) in seen(&times.visibility).into_iter().enumerate() {
+        figure(if number == 0 { "t-visibility" } else { "" }, line);
+    }
+    if times.delta != Some(0) || times.gamma != 0 {
+        let delta = times.delta.map_or("infinite".to_owned(), show_duration);
+        figure("delta", format!("{delta}: how much earlier reads must begin to be atomic"));
+        let gamma = show_duration(times.gamma);
+        figure("gamma", format!("{gamma}: how much longer operations must take to be atomic"));
+    }
+    out
+}

@@ -1,0 +1,489 @@
+//! The result of a run as plain text, wrapped to the width of the terminal.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::OnceLock;
+
+use quorate_checker::{Anomaly, Decision, Explanation, Gap, Isolation, Verdict};
+
+use super::data_centres::held;
+use super::staleness::{seen_in_short, stale_reads};
+use super::tested::Tested;
+use crate::model::client::Action;
+use crate::model::promise::Condition;
+use crate::model::protocol::{Configuration, Durability, Levels, Object, Setting};
+use crate::model::quorum::Zone;
+use crate::runs::judge::{
+    DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Outcomes,
+};
+use crate::runs::run::{FinalReads, Recovery};
+use crate::runs::timing::Timing;
+use crate::support::rng::Seed;
+use crate::support::time::{Nanos, show_duration};
+use crate::workloads::{DurabilityPromise, Expectation, Workload};
+use crate::worlds::Traffic;
+
+/// The text width unless [`set_columns`] is called.
+const USUAL_COLUMNS: usize = 80;
+const MARGIN: usize = 13;
+
+/// What follows the consistency models that a run did not violate.
+const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
+                            stay with one node.";
+
+/// What follows a headline that names replicas which are behind.
+const MAY_LAG: &str = "these replicas may only lag. To fail a run in which they do not catch up in time, add a \
+                       deadline such as recovery = \"30s\" to [clients].";
+
+static COLUMNS: OnceLock<usize> = OnceLock::new();
+
+/// Sets the text width, in columns, for the whole process. Ignored if already set.
+pub fn set_columns(columns: usize) {
+    let _ = COLUMNS.set(columns);
+}
+
+pub(super) fn columns() -> usize {
+    COLUMNS.get().copied().unwrap_or(USUAL_COLUMNS)
+}
+
+/// The result of a run, headline first.
+pub fn judged(
+    workload: &Workload,
+    seed: Seed,
+    duration: Nanos,
+    traffic: Traffic,
+    result: &Judged,
+) -> String {
+    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, None)
+}
+
+/// Like [`judged`], and with the faults that were not seen to take effect, and the lost writes.
+pub(crate) fn judged_with_timing(
+    workload: &Workload,
+    seed: Seed,
+    (duration, traffic, timing): (Nanos, Traffic, &Timing),
+    result: &Judged,
+    grounds: Option<&Grounds>,
+) -> String {
+    let mut out = wrap(&result.headline.to_string(), 0, 2);
+    let _ = writeln!(out, "\n{}; seed {seed}\n", title(workload));
+    // A valid verdict means nothing if no violation could have been observed.
+    if result.verdict != Verdict::Valid || result.evidence.vacuous.is_empty() {
+        entry(&mut out, "verdict", &verdict(result));
+    }
+    let promise = &result.promise;
+    entry(&mut out, "guaranteed", &format!("{}: {}.", promise.condition.name(), promise.because));
+    entry(&mut out, "", &promise.reason);
+    for (place, line) in held(&result.in_data_centres).enumerate() {
+        entry(&mut out, if place == 0 { "within" } else { "" }, &line);
+    }
+    if !promise.remedy.is_empty() {
+        entry(&mut out, "remedy", &promise.remedy);
+    }
+    if !matches!(workload.expect, Expectation::Linearizable) {
+        let met = if result.headline.as_expected { "" } else { " (not met)" };
+        entry(&mut out, "expected", &format!("{}{met}", workload.expect));
+    }
+    if let Some(recovery) = result.recovery.as_ref().filter(|_| !result.evidence.faults.is_empty())
+    {
+        entry(&mut out, "recovery", &(recovered(recovery) + &recovery.caveat()));
+    }
+    if let Some(text) = grounds.and_then(|it| lost_writes(workload, result, it.durability)) {
+        entry(&mut out, "durability", &text);
+    }
+    let is_behind =
+        |it: &Grounds| it.guarantee.gaps().iter().any(|gap| matches!(gap, Gap::Behind { .. }));
+    if result.headline.met().is_none()
+        && workload.clients.recovery.is_none()
+        && grounds.is_some_and(is_behind)
+    {
+        entry(&mut out, "behind", MAY_LAG);
+    }
+    if result.verdict != Verdict::Valid {
+        for (name, verdict, caveat) in [
+            ("violated", Verdict::Invalid, ""),
+            ("undecided", Verdict::Unknown, ""),
+            ("not violated", Verdict::Valid, NOT_PROMISED),
+        ] {
+            let consistencies = consistencies(&result.hierarchy, verdict);
+            if !consistencies.is_empty() {
+                entry(&mut out, name, &(consistencies + caveat));
+            }
+        }
+    }
+    if result.staleness.stale() > 0 {
+        entry(&mut out, "staleness", &stale_reads(&result.staleness));
+        if let Some(seen) = seen_in_short(&result.staleness) {
+            entry(&mut out, "", &seen);
+        }
+    }
+    let symptoms: Vec<String> = (result.symptoms.iter())
+        .map(|(symptom, times)| format!("{} {times}", symptom.name()))
+        .collect();
+    if !symptoms.is_empty() {
+        entry(&mut out, "clients saw", &symptoms.join(", "));
+    }
+    evidence(&mut out, result, duration, traffic);
+    if let Some(choice) = &workload.system {
+        Tested::of(choice.system).write(&mut out);
+    }
+    untested(&mut out, workload, timing, result);
+    counterexamples(&mut out, result);
+    out
+}
+
+/// How many acknowledged writes were lost; `None` if none was, and the verdict says that already.
+fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) -> Option<String> {
+    let promise = match found.promise {
+        DurabilityPromise::Guaranteed => "; durability is guaranteed",
+        DurabilityPromise::NotGuaranteed => "; this configuration does not guarantee durability",
+        DurabilityPromise::Unstated => "",
+    };
+    if found.lost_writes > 0 {
+        let gate = if found.is_required { "" } else { " (--expect durable fails for a loss)" };
+        return Some(format!("{}{promise}{gate}", found.loss()));
+    }
+    let is_tested =
+        workload.durability().needs_final_reads() || workload.expect == Expectation::DURABLE;
+    (is_tested && found.registers_tested > 0 && result.headline.as_expected).then(|| {
+        let noun =
+            if workload.clients.registers.object == Object::List { "list" } else { "register" };
+        let registers = counted(found.registers_tested, noun);
+        format!("the final reads found the last acknowledged write to {registers}{promise}")
+    })
+}
+
+/// What a run says nothing about.
+fn untested(out: &mut String, workload: &Workload, timing: &Timing, result: &Judged) {
+    for (kind, count) in &timing.service.unconfirmed {
+        let faults = counted(*count, "fault");
+        entry(
+            out,
+            "unconfirmed",
+            &format!("{kind}: {faults} not seen to take effect, and not counted"),
+        );
+    }
+    let is_synced = workload.config.durability == Durability::SyncBeforeAck;
+    if !is_synced && !workload.hazards().lost_unsynced {
+        let untested = "power failures, which can lose writes here: writes are acknowledged before they are synced to \
+                        disk (test with --nemesis crash)";
+        entry(out, "not tested", untested);
+    }
+    if let nodes @ [_, ..] = &result.evidence.failing_nodes[..] {
+        let nodes = nodes.join(", ");
+        entry(out, "not tested", &format!("{nodes}: no operation succeeded there"));
+    }
+    let unknown_adds =
+        result.evidence.outcomes.get(Action::Add(0).name()).map_or(0, |adds| adds.info);
+    if workload.expect == Expectation::DURABLE
+        && result.object == Object::Counter
+        && unknown_adds > 0
+    {
+        let adds = counted(unknown_adds, "add");
+        entry(
+            out,
+            "not tested",
+            &format!("losses that {adds} of unknown outcome could make up for"),
+        );
+    }
+    if let count @ 1.. = result.evidence.unexplained {
+        let rejected = counted(count, "compare-and-set");
+        let untested = format!(
+            "whether {rejected} had to fail: the responses did not say which value was found"
+        );
+        entry(out, "not tested", &untested);
+    }
+}
+
+fn counterexamples(out: &mut String, result: &Judged) {
+    let mut told = "";
+    if let Some(breach) = &result.breach {
+        let _ = write!(out, "\n{}", explanation(breach));
+        told = &breach.timeline;
+    }
+    if let Some(violation) = result.violations.first() {
+        if violation.explanation.timeline != told {
+            let _ = write!(out, "\n{}", explanation(&violation.explanation));
+        }
+        let others: Vec<(String, Anomaly)> = result.violations[1..]
+            .iter()
+            .map(|violation| (violation.key.clone(), violation.anomaly))
+            .collect();
+        *out += &not_linearizable_either(&others);
+    }
+}
+
+fn recovered(recovery: &Recovery) -> String {
+    match recovery.took {
+        Some(took) => {
+            format!(
+                "every client could read and write again within {} of the last fault",
+                show_duration(took)
+            )
+        }
+        None => format!(
+            "NO: {} after the last fault, some clients still cannot read or write through {}",
+            show_duration(recovery.within),
+            recovery.stuck.join(", ")
+        ),
+    }
+}
+
+/// The name of a workload, followed by the system under test unless the name already says it.
+pub fn title(workload: &Workload) -> String {
+    if workload.is_named_after_cluster() {
+        return workload.name.clone();
+    }
+    format!("{}: {}", workload.name, subject(workload))
+}
+
+pub(super) fn subject(workload: &Workload) -> String {
+    match (&workload.system, &workload.program) {
+        (None, None) => configuration(&workload.config),
+        (None, Some(program)) => format!("{program} with N = {}", workload.config.n),
+        (Some(system), _) => format!("{system} with N = {}", workload.config.n),
+    }
+}
+
+/// A configuration in one line, such as `abd with N = 3, R = 2, W = 2`.
+pub fn configuration(config: &Configuration) -> String {
+    let mut name = config.protocol.name().to_owned();
+    if let Some(mutant) = config.mutant {
+        name += &format!(" (mutant {})", mutant.name());
+    }
+    let has = |setting| config.protocol.has(setting);
+    if let Some(Levels { read, write }) = config.levels {
+        let count = |zone: &Zone| format!("{} in {}", zone.nodes.len(), zone.name);
+        let replicas: Vec<String> = config.data_centres.iter().map(count).collect();
+        let (replicas, read, write) = (replicas.join(", "), read.name(), write.name());
+        return format!("{name} with replicas {replicas}, reads at {read}, writes at {write}");
+    }
+    match &config.system {
+        None if has(Setting::R) => {
+            format!("{name} with N = {}, R = {}, W = {}", config.n, config.r, config.w)
+        }
+        None if has(Setting::READS) => {
+            format!("{name} with N = {}, reads = {}", config.n, config.reads.name())
+        }
+        None => format!("{name} with N = {}", config.n),
+        Some(system) => format!("{name} with {system}"),
+    }
+}
+
+/// The consistency models with this verdict.
+fn consistencies(hierarchy: &Hierarchy, verdict: Verdict) -> String {
+    let rows = hierarchy.rows.iter().filter(|row| row.verdict() == verdict);
+    let names: Vec<&str> = rows.map(|row| row.consistency.name()).collect();
+    names.join(", ")
+}
+
+/// The result for every consistency model, with a counterexample for each violated one below linearizability.
+pub fn hierarchy(hierarchy: &Hierarchy) -> String {
+    let mut out = "\nconsistency models, on each key of this history\n".to_owned();
+    for row in &hierarchy.rows {
+        let keys = row.holds + row.broken + row.open;
+        let result = match row.verdict() {
+            Verdict::Valid => "holds".to_owned(),
+            Verdict::Invalid => format!("violated on {} of {}", row.broken, counted(keys, "key")),
+            Verdict::Unknown => format!("undecided: {}", row.why.unwrap_or_default()),
+        };
+        let _ = writeln!(out, "  {:21}{result}", row.consistency.name());
+    }
+    // The counterexample to linearizability is printed elsewhere; the same operations are not printed twice.
+    let mut told: Vec<&Explanation> = hierarchy.rows[0].example.iter().collect();
+    for story in hierarchy.rows[1..].iter().filter_map(|row| row.example.as_ref()) {
+        if told.iter().all(|before| before.timeline != story.timeline) {
+            out += &format!("\n{}", explanation(story));
+            told.push(story);
+        }
+    }
+    out
+}
+
+/// The result for every isolation level, with a counterexample for each violated one below the strongest.
+pub fn isolation(levels: &[(Isolation, Decision)]) -> String {
+    let mut out = "\nisolation\n".to_owned();
+    for (level, decision) in levels {
+        let result = match decision {
+            Decision::Holds => "holds".to_owned(),
+            Decision::Violated(example) => {
+                format!("violated: {}", example.title.split(':').next().unwrap_or_default())
+            }
+            Decision::Undecided(why) => format!("undecided: {why}"),
+        };
+        out += &wrap(&format!("{:36}{result}", level.name()), 2, 38);
+    }
+    let stories = levels.iter().filter_map(|(_, decision)| match decision {
+        Decision::Violated(story) => Some(story),
+        Decision::Holds | Decision::Undecided(_) => None,
+    });
+    out + &stories_once(stories)
+}
+
+/// All distinct counterexamples but the first, which is printed elsewhere.
+fn stories_once<'a>(stories: impl Iterator<Item = &'a Explanation>) -> String {
+    let (mut out, mut told): (String, Vec<&Explanation>) = Default::default();
+    for story in stories {
+        if told.iter().all(|before| before.title != story.title) {
+            if !told.is_empty() {
+                out += &format!("\n{}", explanation(story));
+            }
+            told.push(story);
+        }
+    }
+    out
+}
+
+/// A counterexample: its title, the argument, and a timeline.
+pub fn explanation(explanation: &Explanation) -> String {
+    let mut out = wrap(&explanation.title, 0, 0);
+    for line in &explanation.story {
+        out += &wrap(line, 2, 4);
+    }
+    out.push('\n');
+    for line in explanation.timeline.lines() {
+        let _ = writeln!(out, "  {line}");
+    }
+    out
+}
+
+/// Lists further keys that are not linearizable, without their counterexamples.
+pub fn not_linearizable_either(others: &[(String, Anomaly)]) -> String {
+    const LISTED_MAX: usize = 10;
+    if others.is_empty() {
+        return String::new();
+    }
+    let mut out = "\nAlso not linearizable:\n".to_owned();
+    let (listed, rest) = others.split_at(others.len().min(LISTED_MAX));
+    for (key, anomaly) in listed {
+        let _ = writeln!(out, "  key {key}: {anomaly}");
+    }
+    if !rest.is_empty() {
+        let mut counts: BTreeMap<Anomaly, u64> = BTreeMap::new();
+        for (_, anomaly) in rest {
+            *counts.entry(*anomaly).or_default() += 1;
+        }
+        let counts: Vec<String> =
+            counts.iter().map(|(anomaly, count)| format!("{count} {anomaly}")).collect();
+        let more = format!("and {}: {}", counted(rest.len() as u64, "more key"), counts.join(", "));
+        out += &wrap(&more, 2, 4);
+    }
+    out
+}
+
+fn verdict(result: &Judged) -> String {
+    let condition = result.promise.condition;
+    if matches!(condition, Condition::Correct | Condition::Isolated(_)) {
+        let (strongest, name) = (Condition::strongest(result.object), condition.name());
+        match (result.judgement, result.verdict) {
+            (Judgement::Broken, _) => return format!("invalid: {name} is violated"),
+            (_, Verdict::Valid) => return format!("valid: {} holds", strongest.name()),
+            (Judgement::WeakerByDesign, _) => {
+                return format!("invalid: not {}, but {name} holds", strongest.adjective());
+            }
+            (Judgement::NotShown, _) => return format!("valid: {name} holds"),
+            _ => {}
+        }
+    }
+    let broken = result.violations.len();
+    let all = counted(result.evidence.keys, result.object.noun());
+    let (some, words) = (format!("{broken} of {all}"), &result.object.kind().words);
+    match (result.verdict, words.valid, words.invalid) {
+        (Verdict::Valid, Some(valid), _) => format!("valid: {valid}"),
+        (Verdict::Valid, None, _) => {
+            format!("valid: every {} is linearizable", result.object.noun())
+        }
+        (Verdict::Invalid, _, Some(invalid)) => format!("invalid: {}", invalid(&some)),
+        (Verdict::Invalid, _, None) => {
+            format!("invalid: {some} {} not linearizable", if broken == 1 { "is" } else { "are" })
+        }
+        (Verdict::Unknown, ..) => {
+            format!("unknown: {}", words.undecided.unwrap_or("the budget ran out (see --budget)"))
+        }
+    }
+}
+
+fn evidence(out: &mut String, result: &Judged, duration: Nanos, traffic: Traffic) {
+    let Judged { evidence, object, .. } = result;
+    let total = |count: fn(&Outcomes) -> u64| evidence.outcomes.values().map(count).sum::<u64>();
+    let (ok, fail, info) = (total(|o| o.ok), total(|o| o.fail), total(|o| o.info));
+    let ops = ok + fail + info;
+    // Messages of external programs are not counted.
+    let messages = match traffic.messages {
+        0 => String::new(),
+        sent => format!("; {:.1} messages per operation", sent as f64 / ops.max(1) as f64),
+    };
+    let first = format!(
+        "{} on {} in {}: {ok} ok, {fail} fail, {info} info{messages}",
+        counted(ops, "operation"),
+        counted(evidence.keys, object.noun()),
+        show_duration(duration),
+    );
+    entry(out, "evidence", &first);
+    if let Some(contended) = contended(*object, evidence) {
+        entry(out, "", &contended);
+    }
+    for (kind, fault) in &evidence.faults {
+        let FaultEvidence { times, overlapping, ops } = *fault;
+        let which = if overlapping == times { String::new() } else { format!("{overlapping} of ") };
+        let (faults, ops) = (counted(times, "fault"), counted(ops, "operation"));
+        entry(out, "", &format!("{kind}: {faults}, {which}which overlapped {ops}"));
+    }
+    if let Some(reads) = result.final_reads.as_ref().filter(|_| !evidence.faults.is_empty()) {
+        let FinalReads { keys, read, .. } = *reads;
+        let all = counted(keys, object.noun());
+        entry(out, "", &format!("{read} of {all} read after the last fault"));
+    }
+}
+
+/// How many reads overlapped an update of the same object.
+fn contended(object: Object, evidence: &Evidence) -> Option<String> {
+    let look = Action::read_of(object).name();
+    let looks = evidence.outcomes.get(look).map_or(0, |outcomes| outcomes.ok);
+    let met = object.kind().words.change?;
+    Some(format!("{} of {looks} ok {look}s overlapped {met}", evidence.concurrent_reads))
+}
+
+/// Appends a wrapped text, with its label in the left margin.
+pub fn entry(out: &mut String, name: &str, text: &str) {
+    entry_at(out, MARGIN, name, text);
+}
+
+/// Like [`entry`], for a command: it stays on one line, so that it can be pasted.
+pub(crate) fn command_entry(out: &mut String, name: &str, command: &str) {
+    let _ = writeln!(out, "{name:MARGIN$}{command}");
+}
+
+/// Like [`entry`], with a margin of this many columns.
+pub fn entry_at(out: &mut String, margin: usize, name: &str, text: &str) {
+    let first = margin.max(name.len() + 1);
+    let text = wrap(text, first, margin);
+    let _ = write!(out, "{name:first$}{}", &text[first.min(text.len())..]);
+}
+
+/// A count and its noun, in the plural unless it is one.
+pub fn counted(count: u64, thing: &str) -> String {
+    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Wraps a text at the text width. The first line is indented by `first` columns, the others by `rest`.
+pub fn wrap(text: &str, first: usize, rest: usize) -> String {
+    let columns = columns();
+    let mut out = " ".repeat(first);
+    let mut column = first;
+    for word in text.split(' ') {
+        let length = word.chars().count();
+        if column + length > columns && column > rest {
+            out.truncate(out.trim_end_matches(' ').len());
+            out.push('\n');
+            out.push_str(&" ".repeat(rest));
+            column = rest;
+        }
+        out.push_str(word);
+        out.push(' ');
+        column += length + 1;
+    }
+    out.truncate(out.trim_end_matches(' ').len().max(first));
+    out.push('\n');
+    out
+}

@@ -1,0 +1,97 @@
+//! The common parts of all pages. `maud` escapes all text, and `fit` makes it safe for display.
+
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::index::{Entry, RunState};
+use crate::output::report::{STYLE, fingerprint, fit};
+use crate::runs::judge::Mark;
+
+/// Additional styles besides those of reports.
+const OWN_STYLE: &str = include_str!("page.css");
+
+pub(super) struct Page {
+    title: String,
+    body: Markup,
+    script: &'static str,
+}
+
+impl Page {
+    pub(super) fn new(title: &str, body: Markup) -> Self {
+        Self { title: fit(title), body, script: "" }
+    }
+
+    /// Adds an inline script.
+    pub(super) fn with_script(self, script: &'static str) -> Self {
+        Self { script, ..self }
+    }
+
+    /// The content security policy: only the page's own style and script, and pictures and data of this site.
+    pub(super) fn policy(&self) -> String {
+        let script = match self.script {
+            "" => "'none'".to_owned(),
+            script => format!("'{}'", fingerprint(script)),
+        };
+        format!(
+            "default-src 'none'; script-src {script}; style-src '{}'; img-src 'self'; connect-src 'self'; \
+             form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+            fingerprint(&style())
+        )
+    }
+
+    pub(super) fn html(&self) -> String {
+        let page = html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    meta name="color-scheme" content="light dark";
+                    title { "Quorate: " (self.title) }
+                    style { (PreEscaped(style())) }
+                }
+                body {
+                    main { (self.body) }
+                    @if !self.script.is_empty() { script { (PreEscaped(self.script)) } }
+                }
+            }
+        };
+        page.into_string()
+    }
+}
+
+fn style() -> String {
+    format!("{STYLE}{OWN_STYLE}")
+}
+
+/// A link to the list of runs.
+pub(super) fn way_back() -> Markup {
+    html! { p.way { a href="/" { "‹ All runs" } } }
+}
+
+/// The coloured name of a run's state.
+pub(super) fn badge(state: &RunState) -> Markup {
+    let (mood, sign) = match state {
+        RunState::Judged(result) => {
+            let headline = &result.headline;
+            let mood = match (headline.exit_code(), headline.mark) {
+                (0, Mark::Holds) => "good",
+                (1, _) => "bad",
+                _ => "open",
+            };
+            (mood, headline.mark.sign())
+        }
+        RunState::Running | RunState::Checking => ("live", '…'),
+        RunState::Aborted => ("open", '?'),
+        RunState::Unreadable(_) => ("bad", '!'),
+    };
+    html! { span class={ "badge " (mood) } { span aria-hidden="true" { (sign) } " " (state.name()) } }
+}
+
+/// The headline of a checked run, without its sign.
+pub(super) fn headline(entry: &Entry) -> String {
+    match &entry.state {
+        RunState::Judged(result) => fit(&result.headline.text),
+        RunState::Unreadable(why) => fit(why),
+        RunState::Running | RunState::Checking | RunState::Aborted => String::new(),
+    }
+}

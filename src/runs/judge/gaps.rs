@@ -1,0 +1,234 @@
+//! What a run lacks for a pass. `docs/exit-codes.md` states the thresholds.
+
+use quorate_checker::{Gap, Verdict};
+
+use super::Evidence;
+use crate::model::generator::Mix;
+use crate::model::nemesis::{FaultKind, Part};
+use crate::model::object::ObjectOp;
+use crate::runs::run::{FaultWindow, Run};
+use crate::support::time::{Nanos, show_duration};
+use crate::workloads::Workload;
+use crate::worlds::program::Interface;
+
+/// The number of acknowledged writes, and of successful reads, that a pass needs.
+const OPERATIONS_LEAST: u64 = 10;
+
+/// A run, and what is known of its operations.
+pub(super) struct Witnesses<'a> {
+    pub(super) workload: &'a Workload,
+    pub(super) run: &'a Run,
+    pub(super) evidence: &'a Evidence,
+    /// When the last successful read began.
+    pub(super) read_at: Option<i64>,
+    /// The operations on objects other than registers.
+    pub(super) operations: &'a [ObjectOp<'a>],
+}
+
+impl Witnesses<'_> {
+    /// The gaps in the evidence, the most important first.
+    pub(super) fn gaps(&self) -> Vec<Gap> {
+        if let Some(gap) = self.without_success() {
+            return vec![gap];
+        }
+        if self.workload.script.is_some() {
+            return Vec::new();
+        }
+        if self.run.stopped_at.is_some() {
+            let outcomes = self.evidence.outcomes.values();
+            let operations = outcomes.map(|count| count.ok + count.fail + count.info).sum();
+            return vec![Gap::Stopped {
+                by_violation: self.run.verdict == Some(Verdict::Invalid),
+                operations,
+            }];
+        }
+        let mut gaps = super::gaps_beyond_values(self.workload, self.run);
+        gaps.extend(self.of_the_end());
+        gaps.extend(self.of_programs());
+        gaps.extend(self.workload.clients.registers.object.kind().unmet(self.operations));
+        gaps.extend(self.of_faults());
+        if self.run.timing.service.is_known() {
+            gaps.extend(self.of_progress());
+            gaps.extend(self.too_few());
+        }
+        gaps
+    }
+
+    /// The names of the functions that read and write.
+    fn functions(&self) -> (&'static str, &'static str) {
+        let kind = self.workload.clients.registers.object.kind();
+        (kind.read.name(), (kind.write)(0).name())
+    }
+
+    /// A kind of operation that never succeeded.
+    fn without_success(&self) -> Option<Gap> {
+        let Self { workload, run, evidence, .. } = *self;
+        if let count @ 1.. = run.seen.malformed {
+            let why = format!("status 200 without a decimal integer in {count} responses to reads");
+            return Some(Gap::Untested(why));
+        }
+        let (read, write) = self.functions();
+        let ok = |function| evidence.outcomes.get(function).map_or(0, |outcomes| outcomes.ok);
+        let Mix { write: writes, cas, .. } = workload.clients.registers.mix;
+        let missing = match (ok(read) + ok("cas"), ok(write) + ok("cas")) {
+            (0, 0) => "operation",
+            (0, _) => read,
+            (_, 0) => write,
+            _ if workload.script.is_some() => return None,
+            // Only a check of the recovery has written.
+            _ if writes + cas == 0 => {
+                let write = if write == "txn" { "write" } else { write };
+                return Some(Gap::Untested(format!("no {write} in the mix of operations")));
+            }
+            _ if evidence.outcomes.contains_key("cas") && ok("cas") == 0 => "cas",
+            _ if run.seen.replacements > 0 && run.seen.replaced == 0 => "cas of an existing value",
+            _ => return None,
+        };
+        Some(Gap::NoSuccess(missing.to_owned()))
+    }
+
+    /// What is missing after the last fault.
+    fn of_the_end(&self) -> Vec<Gap> {
+        let Self { workload, run, read_at, .. } = *self;
+        let reads = run.final_reads.as_ref();
+        let silent =
+            reads.filter(|reads| !reads.silent_nodes.is_empty()).map(|reads| Gap::NoResponse {
+                nodes: reads.silent_nodes.clone(),
+                within: show_duration(reads.restart_timeout),
+            });
+        let healed_at =
+            run.faults.iter().map(|window| window.to).chain(run.timing.service.healed_at).max();
+        let unread = healed_at
+            .filter(|healed_at| read_at.is_none_or(|read_at| read_at < *healed_at as i64))
+            .map(|_| Gap::NoReadAfterFaults(self.functions().0.to_owned()));
+        // In some protocols a crash may legitimately leave an object blocked.
+        let blocks = workload.config.protocol.facts().blocks;
+        let left =
+            reads.filter(|reads| reads.read < reads.keys && !blocks).map(|reads| Gap::Unread {
+                left: reads.keys - reads.read,
+                all: reads.keys,
+                object: workload.clients.registers.object.noun().to_owned(),
+            });
+        [silent, unread, left].into_iter().flatten().collect()
+    }
+
+    /// Whether the nodes of a program took part, and talked to each other.
+    fn of_programs(&self) -> Option<Gap> {
+        let Self { workload, run, evidence, .. } = *self;
+        let interface = workload.program.as_ref()?.interface;
+        if let Interface::Maelstrom(maelstrom) = interface {
+            let failing = super::evidence::failing_nodes(workload, run);
+            if !failing.is_empty() && failing.len() + 1 == workload.node_names.len() {
+                let nodes = failing.join(", ");
+                let why =
+                    format!("only one node served clients: no operation succeeded through {nodes}");
+                return Some(Gap::Untested(why));
+            }
+            let service = &run.timing.service;
+            let is_per_node = workload.clients.registers.object.kind().is_per_node;
+            if let Some(settled_at) = service.settled_at.filter(|_| is_per_node) {
+                let served = service.during(settled_at..Nanos::MAX).nodes;
+                let silent =
+                    (0..).zip(&workload.node_names).filter(|(id, _)| !served.contains(*id));
+                if let silent @ [_, ..] =
+                    &silent.map(|(_, name)| name.as_str()).collect::<Vec<_>>()[..]
+                {
+                    let (read, nodes) = (self.functions().0, silent.join(", "));
+                    return Some(Gap::Untested(format!(
+                        "no {read} succeeded through {nodes} at the end"
+                    )));
+                }
+            }
+            if maelstrom.is_local() {
+                return None;
+            }
+        }
+        let is_stale = |window: &FaultWindow| window.kind.staleness().is_some();
+        if run.traffic.messages == 0 && !run.faults.is_empty() && run.faults.iter().all(is_stale) {
+            let why = "the nodes sent each other no message to hold back or replay; choose another --nemesis";
+            return Some(Gap::Untested(why.to_owned()));
+        }
+        (evidence.faults.contains_key(FaultKind::PARTITION.name) && run.traffic.cut == 0).then(|| {
+            let why = "the partitions blocked no message between nodes; if these never send any, choose another \
+                       --nemesis";
+            Gap::Untested(why.to_owned())
+        })
+    }
+
+    /// The configured kinds of faults that tested nothing. A single node has no links, so link faults do not count there
+    /// if other kinds are configured.
+    fn of_faults(&self) -> Vec<Gap> {
+        let Self { workload, run, evidence, .. } = *self;
+        let service = &run.timing.service;
+        let is_of_links = |kind: &FaultKind| matches!(kind.part, Part::Links | Part::LinkSpeed);
+        let is_planned =
+            |kind: &&FaultKind| workload.nemesis.iter().any(|fault| fault.kind == *kind);
+        let planned = || FaultKind::every().filter(is_planned);
+        let has_no_links = workload.config.n == 1 && !planned().all(is_of_links);
+        // Nodes that are down refuse all operations. What they kept shows afterwards.
+        let is_survived = |window: &FaultWindow| {
+            !window.down.is_empty() && service.during(window.to..service.ended_at).reads.ok > 0
+        };
+        let gap = |kind: &FaultKind| match evidence.faults.get(kind.name) {
+            _ if has_no_links && is_of_links(kind) => None,
+            Some(faults) if faults.overlapping > 0 => None,
+            _ if run.faults.iter().any(|window| window.kind == kind && is_survived(window)) => None,
+            None if service.unconfirmed.contains_key(kind.name) => Some(self.unconfirmed(kind)),
+            _ => Some(Gap::FaultMissed(kind.name.to_owned())),
+        };
+        planned().filter_map(gap).collect()
+    }
+
+    fn unconfirmed(&self, kind: &FaultKind) -> Gap {
+        let remedy = match (kind.part, &self.workload.existing) {
+            (Part::Links, Some(_)) => {
+                "check the command `cut`, or add a command `verify` that succeeds only while the link is cut"
+            }
+            (Part::Links, None) => "no packet between the nodes was dropped",
+            _ => "no node stopped answering; check the commands in the table `system`",
+        };
+        Gap::FaultUnconfirmed { fault: kind.name.to_owned(), remedy: remedy.to_owned() }
+    }
+
+    /// Whether the cluster served clients between the faults.
+    fn of_progress(&self) -> Option<Gap> {
+        let Self { workload, run, .. } = *self;
+        let service = &run.timing.service;
+        let end = service.ended_at;
+        // A cluster should serve clients while messages are stale. Such writes must not hide that other faults stop it.
+        let first = run.faults.iter().filter(|window| window.from < end);
+        let first =
+            first.min_by_key(|window| (window.kind.staleness().is_some(), window.from))?.from;
+        if service.during(first..end).writes.ok == 0 {
+            return Some(Gap::NoWriteAfterFirstFault);
+        }
+        let (mut served, mut faults) = (0, 0);
+        for kind in FaultKind::ALL {
+            let of_kind = run.faults.iter().filter(|window| window.kind == *kind);
+            let mut ends: Vec<Nanos> =
+                of_kind.map(|window| window.to).filter(|to| *to < end).collect();
+            ends.sort_unstable();
+            let schedules = workload.nemesis.iter().filter(|fault| fault.kind == *kind);
+            let interval =
+                schedules.map(|fault| fault.interval).fold(workload.sim.timeout, Nanos::max);
+            for (index, from) in ends.iter().enumerate() {
+                let next = ends.get(index + 1);
+                let after = service.during(*from..next.copied().unwrap_or(end));
+                let has_failed = after.writes.have_failed() || after.reads.have_failed();
+                // The end of the run may have left no time to recover from the last fault.
+                let had_time = next.is_some() || end - from >= interval;
+                served += u64::from(!has_failed && after.writes.ok > 0);
+                faults += u64::from(if has_failed { had_time } else { after.writes.ok > 0 });
+            }
+        }
+        (faults > 0 && 2 * served <= faults).then_some(Gap::NoProgress { served, faults })
+    }
+
+    fn too_few(&self) -> Option<Gap> {
+        let service = &self.run.timing.service;
+        let writes = service.during(0..service.ended_at.max(1)).writes.ok;
+        let counts = [("writes", writes), ("reads", service.during(0..Nanos::MAX).reads.ok)];
+        let (operations, ok) = counts.into_iter().find(|(_, ok)| *ok < OPERATIONS_LEAST)?;
+        Some(Gap::TooFew { operations: operations.to_owned(), ok, least: OPERATIONS_LEAST })
+    }
+}

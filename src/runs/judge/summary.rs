@@ -1,0 +1,225 @@
+//! A faster judgement for campaigns: single-threaded, without the details of a full report.
+
+use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Finding, Gap, Verdict};
+
+use super::beyond_values::BeyondValues;
+use super::evidence::{Evidence, Outcomes};
+use super::examine::examine_alone;
+use super::guarantee::{Guarantee, OUT_OF_BUDGET, checked, in_words, named};
+use super::{
+    End, Findings, Grounds, Headline, Hierarchy, Judgement, Prechecked, Violation, Witnesses,
+    at_promised_level, is_stuck, most_telling, until,
+};
+use crate::model::promise::Condition;
+use crate::model::protocol::Object;
+use crate::runs::run::Run;
+use crate::support::time::Nanos;
+use crate::workloads::{Expectation, Symptoms, Workload};
+
+/// The summary of a run. It agrees with the result of [`judge`](super::judge).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary {
+    /// The headline.
+    pub headline: Headline,
+    /// Whether the result was expected; `None` if inconclusive.
+    pub as_expected: Option<bool>,
+    /// Whether all objects are linearizable.
+    pub verdict: Verdict,
+    /// The findings compared with the guarantee.
+    pub judgement: Judgement,
+    /// The distinct anomalies, the most relevant first.
+    pub anomalies: Vec<Anomaly>,
+    /// How often each symptom occurred.
+    pub symptoms: Symptoms,
+    /// An object that shows the first anomaly.
+    pub key: Option<String>,
+    /// Whether some client remained unavailable although the protocol should have recovered.
+    pub is_stuck: bool,
+    /// What was tested.
+    pub evidence: Evidence,
+}
+
+/// Checks a run and judges it.
+pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
+    summarize_with_grounds(workload, run, budget).0
+}
+
+/// Like [`summarize`], but also returns what the headline follows from, and the explanation of each anomaly.
+pub(crate) fn summarize_with_grounds(
+    workload: &Workload,
+    run: Run,
+    budget: Budget,
+) -> (Summary, Grounds, Vec<Explanation>) {
+    let object = workload.clients.registers.object;
+    let promise = workload.promise();
+    let condition = promise.condition;
+    let models = checked(workload, condition);
+    let beyond_values = BeyondValues::of(workload, &run);
+    let Prechecked {
+        mut evidence,
+        gaps,
+        expect,
+        symptoms,
+        in_data_centres: within,
+        recovery,
+        recorded,
+        end,
+        ..
+    } = Prechecked::at(workload, run, budget, false);
+    let mut hierarchy = Hierarchy::default();
+    let mut verdict = Verdict::Valid;
+    let mut found: Vec<Violation> = Vec::new();
+    let results = examine_alone(&recorded, least(object, budget), until(workload));
+    for (number, result) in results.into_iter().enumerate() {
+        verdict = verdict.max(result.verdict());
+        let key = || result.key.as_ref().map(ToString::to_string).unwrap_or_default();
+        if needs_hierarchy(&models, result.verdict()) {
+            let mut consistencies = recorded.hierarchy_among(&models, number, &result, budget);
+            end.ending.decide_convergence(&key(), &mut consistencies);
+            hierarchy.add(consistencies);
+        }
+        if result.verdict() == Verdict::Invalid {
+            let key = key();
+            if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
+                found.push(end.ending.named(object, Violation { key, anomaly, explanation }));
+            }
+        }
+    }
+    found.sort_by_key(|found| most_telling(workload.expect, found.anomaly));
+    beyond_values.add_to(workload, &mut found, &mut verdict, &mut hierarchy);
+    let recovery = recovery.as_ref();
+    let (headline, judgement, grounds) = Findings {
+        expect,
+        gaps: &gaps,
+        verdict,
+        promised: at_promised_level(&recorded, condition, budget).as_ref(),
+        violations: &found,
+        symptoms: &symptoms,
+        hierarchy: &hierarchy,
+        in_data_centres: &within,
+        recovery,
+        end: &end,
+    }
+    .judge(workload, &promise, &mut evidence);
+    found.dedup_by_key(|found| found.anomaly);
+    let is_loss =
+        |found: &Violation| matches!(found.anomaly, Anomaly::LostWrite | Anomaly::LostElement);
+    // Each object has one anomaly, which may be another one than its loss.
+    if let Some(explanation) = grounds.loss.clone().filter(|_| !found.iter().any(is_loss)) {
+        // The anomaly of transactions may be one that their isolation level allows.
+        let place = if object.has_transactions() { 0 } else { found.len() };
+        found.insert(
+            place,
+            Violation { key: String::new(), anomaly: Anomaly::LostWrite, explanation },
+        );
+    }
+    let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
+    let (keys, explanations): (Vec<_>, _) =
+        found.into_iter().map(|found| (found.key, found.explanation)).unzip();
+    let summary = Summary {
+        as_expected: headline.met(),
+        headline,
+        verdict,
+        judgement,
+        key: keys.into_iter().next(),
+        is_stuck: recovery.is_some_and(|recovery| is_stuck(workload, recovery)),
+        anomalies,
+        symptoms,
+        evidence,
+    };
+    (summary, grounds, explanations)
+}
+
+/// The gaps in the evidence of a run whose history is not in memory.
+pub(crate) fn gaps_of_streamed(workload: &Workload, run: &Run) -> Vec<Gap> {
+    // Operations of scripts are not timed, and their history has all there is to know.
+    if workload.script.is_some() {
+        return Vec::new();
+    }
+    let mut evidence = Evidence::default();
+    for (function, quantiles) in run.timing.quantiles() {
+        let outcomes = Outcomes { ok: quantiles.count, ..Outcomes::default() };
+        evidence.outcomes.insert(function.into(), outcomes);
+    }
+    if workload.clients.registers.mix.cas > 0 {
+        evidence.outcomes.entry("cas".into()).or_default();
+    }
+    // Without the history, it is only known whether a fault met any operation.
+    for window in &run.faults {
+        let fault = evidence.faults.entry(window.kind.name.into()).or_default();
+        fault.times += 1;
+        fault.overlapping += u64::from(window.is_met);
+    }
+    let healed_at =
+        run.faults.iter().map(|window| window.to).chain(run.timing.service.healed_at).max();
+    let reads = run.timing.service.during(healed_at.unwrap_or(0)..Nanos::MAX).reads;
+    let read_at = (reads.ok > 0).then_some(i64::MAX);
+    Witnesses { workload, run, evidence: &evidence, read_at, operations: &run.done() }.gaps()
+}
+
+/// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
+/// recording. `None` if it was not checked, unless no operation succeeded.
+pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
+    let promise = workload.promise();
+    let verdict = match run.verdict {
+        Some(verdict) => verdict,
+        None if run.timing.is_empty() && workload.script.is_none() => Verdict::Unknown,
+        None => return None,
+    };
+    let violations = BeyondValues::of(workload, run).into_violations();
+    let anomalies: Vec<Anomaly> = violations.iter().map(|found| found.anomaly).collect();
+    let verdict = if anomalies.is_empty() { verdict } else { Verdict::Invalid };
+    let forbidden = anomalies.iter().find(|anomaly| promise.condition.forbids(**anomaly));
+    let is_named = forbidden.is_none()
+        && workload.expect.is_found()
+        && workload.expect != Expectation::Violation;
+    if verdict == Verdict::Invalid && is_named && promise.condition != Condition::Linearizable {
+        let expected = in_words(workload.expect.name());
+        return Some(Headline::inconclusive(format!(
+            "not linearizable, but only a check of the whole history can tell whether that is a {expected}"
+        )));
+    }
+    let guarantee = match verdict {
+        Verdict::Invalid if promise.condition == Condition::Linearizable => {
+            Guarantee::Violated("no valid order of the operations".to_owned())
+        }
+        Verdict::Unknown => Guarantee::Undecided(OUT_OF_BUDGET),
+        // The final reads of a linearizable history have found the last write.
+        Verdict::Valid if run.final_reads.is_some() => Guarantee::Holds,
+        _ if needs_hierarchy(&checked(workload, promise.condition), verdict) => {
+            Guarantee::Undecided("only linearizability is checked while recording")
+        }
+        Verdict::Valid | Verdict::Invalid => Guarantee::Holds,
+    };
+    let guarantee = forbidden.map_or(guarantee, |it| Guarantee::Violated(named(*it, &anomalies)));
+    let findings = Findings {
+        expect: workload.expect,
+        gaps: &gaps_of_streamed(workload, run),
+        verdict,
+        promised: None,
+        violations: &violations,
+        end: &End::default(),
+        symptoms: &Symptoms::default(),
+        hierarchy: &Hierarchy::default(),
+        in_data_centres: &[],
+        recovery: run.recovery.as_ref(),
+    };
+    Some(findings.headline(workload, &promise, &guarantee).0)
+}
+
+/// Limits the search for counters and sets: most configurations guarantee less than linearizability for them, which is
+/// checked without a search.
+fn least(object: Object, budget: Budget) -> Budget {
+    const STEPS_MOST: u64 = 20_000;
+    match object {
+        Object::Counter | Object::Set => Budget { steps: budget.steps.min(STEPS_MOST), ..budget },
+        _ => budget,
+    }
+}
+
+/// Whether the anomalies found do not suffice to decide the guarantee.
+fn needs_hierarchy(models: &[Consistency], verdict: Verdict) -> bool {
+    let is_implied = |consistency: &Consistency| consistency.is_implied_by_linearizability();
+    models != [Consistency::Linearizable]
+        && !(verdict == Verdict::Valid && models.iter().all(is_implied))
+}

@@ -1,0 +1,7 @@
+//! One run: executing it, recording its history, judging it and storing it.
+
+pub(crate) mod judge;
+pub mod record;
+pub(crate) mod run;
+pub mod store;
+pub mod timing;

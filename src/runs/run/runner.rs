@@ -1,0 +1,631 @@
+//! The main loop of a run.
+
+mod acknowledged;
+mod awaited;
+mod comparing;
+mod durability;
+mod ending;
+mod finish;
+mod load;
+mod locks;
+mod outages;
+mod pacing;
+mod phase;
+mod reading;
+mod recovery;
+mod rounds;
+mod simulated;
+mod versions;
+mod waiting;
+
+pub use finish::FinalReads;
+pub(crate) use load::{Ended, Load, Observed, Routing, Served, offer};
+pub use recovery::Recovery;
+pub use simulated::SimulatedRun;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::{ControlFlow, DerefMut};
+
+use quorate_checker::{EventKind, Verdict};
+
+use self::acknowledged::Acknowledged;
+use self::awaited::Awaited;
+use self::durability::WrittenOnce;
+use self::locks::Locks;
+use self::outages::{AFTERMATH, Outages};
+use self::pacing::Pacing;
+use self::versions::Versions;
+use super::faults::Faults;
+use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
+use crate::model::client::{Action, LockAction, Operation, Response, Version, classify};
+use crate::model::generator::{Context, Generator, Next, Registers};
+use crate::model::nemesis::{Fault, Nemesis};
+use crate::model::protocol::{Key, NodeId, NodeSet};
+use crate::runs::record::{RecordError, Recorder};
+use crate::runs::timing::{Timing, VersionedOp};
+use crate::support::rng::{Rng, Seed};
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::workloads::Workload;
+use crate::worlds::{Completion, World};
+
+/// How long a client pauses after its node refused a connection or was unavailable.
+const RECONNECT: Nanos = 20 * MILLISECOND;
+/// Fraction (1/n) of the timeout for which a client holds a lock. If it released it at once, no history could show two
+/// holders.
+const HOLD_SHARE: Nanos = 10;
+/// In real time, the longest delay before events are flushed to the history file.
+const FLUSH: Nanos = 50 * MILLISECOND;
+
+/// A wait that takes longer than this can be stopped.
+const LONG_WAIT: Nanos = 10 * SECOND;
+
+/// Called regularly with the progress of the run; returns false to stop it.
+type Watch<'a> = &'a mut dyn FnMut(Progress) -> bool;
+
+/// A client and its current or last operation.
+#[derive(Debug, Clone, Copy)]
+struct Worker {
+    process: u32,
+    /// The node that it uses.
+    node: NodeId,
+    operation: Operation,
+    /// When the operation was scheduled to begin.
+    due: Nanos,
+    /// When it did.
+    begun: Nanos,
+    /// The position of its invocation in the history.
+    call: u32,
+}
+
+/// A run in progress, in a world that it borrows or owns.
+#[derive(Clone)]
+pub(super) struct Runner<'w, 'f, W> {
+    workload: &'w Workload,
+    world: W,
+    recorder: Recorder<'f>,
+    generator: Generator,
+    generator_rng: Rng,
+    nemesis: Nemesis,
+    workers: Vec<Worker>,
+    /// Workers without an operation, in the order in which they are to begin one.
+    free: VecDeque<u32>,
+    /// Pausing workers, and the end of each pause.
+    resting: BTreeSet<(Nanos, u32)>,
+    faults: Faults,
+    /// The number of changes that the world has got.
+    applied: usize,
+    /// These are `None` unless the nodes are those of a real system.
+    pacing: Option<Pacing>,
+    outages: Option<Outages>,
+    written_once: Option<WrittenOnce>,
+    acknowledged: Option<Acknowledged>,
+    awaited: Option<Awaited>,
+    ops: u64,
+    /// The run stops after this many messages.
+    messages_most: u64,
+    timing: Timing,
+    seen: ResponseCounts,
+    /// The nodes through which an operation succeeded.
+    served: NodeSet,
+    /// The objects that clients have used.
+    keys: BTreeSet<Key>,
+    /// The offset at which each worker continues to read a log.
+    offsets: BTreeMap<(u32, Key), Version>,
+    /// `None` unless clients use locks.
+    locks: Option<Locks>,
+    /// Processes that do not use the default node of their client.
+    elsewhere: BTreeMap<u32, NodeId>,
+    /// In real time, when to call `watch` and flush the history file next.
+    flush_at: Nanos,
+    /// When `is_stopped` last called `watch`.
+    watched_at: Nanos,
+    /// Number of calls to `is_stopped`.
+    steps: u64,
+    /// The number of events when the run was stopped early; `None` if it was not.
+    stopped_at: Option<u32>,
+    stage: Stage,
+    /// After a load, the nodes through which each object is read at the end, and only a few times.
+    final_nodes: Option<NodeSet>,
+    versions: Versions,
+    /// An object of which a node said in the final reads that its table or stream does not exist.
+    denied: Option<Key>,
+}
+
+impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
+    pub(super) fn new(
+        workload: &'w Workload,
+        seed: Seed,
+        world: W,
+        recorder: Recorder<'f>,
+    ) -> Self {
+        let clients = &workload.clients;
+        let mut generator = Generator::Registers(Registers::new(clients.registers));
+        if let Some(pace) = clients.pace {
+            generator = generator.stagger(pace);
+        }
+        let n = workload.config.n;
+        let worker = |process| Worker {
+            process,
+            node: NodeAssignment::home(process, n),
+            operation: Operation { key: 0, action: Action::Read },
+            due: 0,
+            begun: 0,
+            call: 0,
+        };
+        let mut timing = Timing::default();
+        timing.service.split(0);
+        Self {
+            workload,
+            world,
+            recorder: recorder.of(clients.registers.object),
+            generator: generator.limit(clients.ops).time_limit(clients.time_limit),
+            generator_rng: seed.fork("generator"),
+            nemesis: Nemesis::new(&workload.nemesis, &workload.config, seed),
+            workers: (0..clients.count).map(worker).collect(),
+            free: (0..clients.count).collect(),
+            resting: BTreeSet::new(),
+            faults: Faults::default(),
+            applied: 0,
+            pacing: Pacing::new(workload),
+            outages: workload.system.map(|_| Outages::default()),
+            written_once: WrittenOnce::new(workload),
+            acknowledged: Acknowledged::new(workload),
+            awaited: Awaited::new(workload),
+            ops: 0,
+            messages_most: u64::MAX,
+            timing,
+            seen: ResponseCounts::default(),
+            served: NodeSet::EMPTY,
+            keys: BTreeSet::new(),
+            offsets: BTreeMap::new(),
+            locks: Locks::new(clients),
+            elsewhere: BTreeMap::new(),
+            flush_at: 0,
+            watched_at: 0,
+            steps: 0,
+            stopped_at: None,
+            stage: Stage::Faults,
+            final_nodes: None,
+            versions: Versions::default(),
+            denied: None,
+        }
+    }
+
+    pub(super) fn run(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
+        while self.advance(watch)?.is_some() {}
+        self.end(watch).map(|(run, _)| run)
+    }
+
+    /// Heals all faults, and runs the phases after them.
+    fn end(mut self, watch: Watch<'_>) -> Result<(Run, W), RunError> {
+        self.world.await_message(None);
+        let now = self.world.now();
+        self.timing.service.ended_at = now;
+        self.timing.service.split(now);
+        for fault in self.nemesis.stop() {
+            self.apply(&fault)?;
+        }
+        self.await_changes()?;
+        let (final_reads, recovery) = self.finish(watch)?;
+        self.drain(watch)?;
+        let verdict = self.verdict();
+        self.timing.service.store.contradictions = self.versions.finish();
+        let duration = self.world.now();
+        let (faults, unconfirmed) = self.faults.windows(duration, &self.world.unconfirmed());
+        for window in unconfirmed {
+            *self.timing.service.unconfirmed.entry(window.kind.name).or_default() += 1;
+        }
+        let (history, events) = self.recorder.finish();
+        let run = Run {
+            verdict,
+            history,
+            events,
+            asked: NodeAssignment::InTurn {
+                clients: self.workload.clients.count,
+                nodes: self.workload.config.n,
+                elsewhere: self.elsewhere,
+            },
+            faults,
+            duration,
+            traffic: self.world.traffic(),
+            traffic_timeline: self
+                .world
+                .traffic_timeline()
+                .map(|traffic_timeline| traffic_timeline.named(&self.workload.node_names)),
+            final_reads,
+            recovery,
+            timing: self.timing,
+            seen: self.seen,
+            stopped_at: self.stopped_at,
+            trace: None,
+            coverage: None,
+        };
+        Ok((run, self.world))
+    }
+
+    /// Begins the faults and operations that are due, and waits once. Returns until when it would have waited; `None`
+    /// if the generator is done.
+    fn advance(&mut self, watch: Watch<'_>) -> Result<Option<Nanos>, RunError> {
+        while !self.is_stopped(watch)? {
+            let now = self.world.now();
+            if self.inject(now)? {
+                continue;
+            }
+            let until = match self.ask(now) {
+                Next::Op(worker, mut operation) => {
+                    if let Action::Poll(offset) = &mut operation.action {
+                        *offset = self.offsets.get(&(worker, operation.key)).copied().unwrap_or(0);
+                    }
+                    if let Some(locks) = &mut self.locks {
+                        operation = locks.take_due(worker).unwrap_or(operation);
+                    }
+                    let once = self.written_once.as_mut();
+                    if once.is_some_and(|once| once.takes(worker, operation.action, now, self.ops))
+                    {
+                        operation.key = self.generator.take_key();
+                    }
+                    let due = self.generator.was_due().map_or(now, |due| due.min(now));
+                    let node = self.workers[worker as usize].node;
+                    self.begin(worker, node, operation, due)?;
+                    continue;
+                }
+                Next::At(at) => at,
+                Next::Wait => Nanos::MAX,
+                Next::Done => break,
+            };
+            let fault = self.nemesis.next_at().unwrap_or(Nanos::MAX);
+            let until = until.min(self.rested_at()).min(fault);
+            self.wait_watched(until, watch)?;
+            return Ok(Some(until));
+        }
+        Ok(None)
+    }
+
+    /// Begins, ends or postpones a fault that is due. Returns whether there was one.
+    fn inject(&mut self, now: Nanos) -> Result<bool, RecordError> {
+        self.start_pending_faults(now);
+        if let Some(link) = self.world.take_awaited() {
+            self.nemesis.message_arrived(now, link);
+        }
+        if self.hold_back(now) {
+            return Ok(true);
+        }
+        if self.nemesis.next_at().is_none_or(|at| at > now) {
+            return Ok(false);
+        }
+        if let Some(kind) = self.nemesis.message_to_await(self.world.message_kinds()) {
+            self.world.await_message(Some(kind));
+            return Ok(true);
+        }
+        let fault = self.nemesis.take_next(&mut || self.world.leader());
+        fault.map_or(Ok(()), |(_, fault)| self.apply(&fault))?;
+        self.nemesis.postpone_overdue(self.world.now());
+        Ok(true)
+    }
+
+    /// Whether to stop the run: `watch` returned false, there was a violation, or too many messages were sent.
+    fn is_stopped(&mut self, watch: Watch<'_>) -> Result<bool, RecordError> {
+        const WATCH_EVERY: u64 = 1024;
+        if self.stopped_at.is_some() {
+            return Ok(true);
+        }
+        let now = self.wake();
+        let is_watched = self.steps.is_multiple_of(WATCH_EVERY)
+            || self.save_history(now)?
+            || now.saturating_sub(self.watched_at) > LONG_WAIT;
+        if is_watched {
+            self.watched_at = now;
+        }
+        self.steps += 1;
+        let is_violated = self.verdict() == Some(Verdict::Invalid);
+        let is_flooded = self.world.traffic().messages > self.messages_most;
+        if is_violated || is_flooded || (is_watched && !watch(self.progress())) {
+            self.stopped_at = Some(self.recorder.position());
+        }
+        Ok(self.stopped_at.is_some())
+    }
+
+    /// Injects the remaining faults at once after half of the run, so that even a short run has operations during every
+    /// fault. A run with a schedule must not depend on its length, which a search only knows in the end.
+    fn start_pending_faults(&mut self, now: Nanos) {
+        let clients = &self.workload.clients;
+        let is_late = 2 * self.ops >= clients.ops || 2 * now >= clients.time_limit;
+        if is_late && !self.workload.schedule.is_set() {
+            self.nemesis.start_pending(now);
+        }
+    }
+
+    /// Frees workers whose pause is over. Returns the current time.
+    fn wake(&mut self) -> Nanos {
+        let now = self.world.now();
+        while let Some((until, worker)) = self.resting.first().copied()
+            && until <= now
+        {
+            self.resting.pop_first();
+            self.free.push_back(worker);
+        }
+        now
+    }
+
+    /// When the next pause of a worker ends.
+    fn rested_at(&self) -> Nanos {
+        self.resting.first().map_or(Nanos::MAX, |(until, _)| *until)
+    }
+
+    /// Waits for an operation to complete, until `until` at most.
+    fn wait(&mut self, until: Nanos) -> Result<Option<(Completion, EventKind)>, RunError> {
+        let until = match self.world.poll_interval() {
+            None => until,
+            Some(poll_interval) => until.min(self.world.now() + poll_interval),
+        };
+        while let Some((at, completion)) = self.world.next(until) {
+            let Some(completion) = self.continue_operation(completion) else { continue };
+            let kind = self.complete(at, &completion)?;
+            return Ok(Some((completion, kind)));
+        }
+        self.world.failure().map_or(Ok(None), |failure| Err(failure.into()))
+    }
+
+    /// Like [`Self::wait`], but `watch` can stop the run meanwhile: simulated nodes may exchange heartbeats for days.
+    /// Nothing else happens between the parts of the wait, so the history is the same.
+    fn wait_watched(&mut self, until: Nanos, watch: Watch<'_>) -> Result<bool, RunError> {
+        let mut part = LONG_WAIT;
+        loop {
+            let end = until.min(self.world.now().saturating_add(part));
+            let messages = self.world.traffic().messages;
+            let has_completed = self.wait(end)?.is_some();
+            if has_completed
+                || end == until
+                || self.world.now() < end
+                || self.is_told_to_stop(watch)
+            {
+                return Ok(has_completed);
+            }
+            if self.world.traffic().messages == messages {
+                part = part.saturating_mul(2);
+            }
+        }
+    }
+
+    /// Asks `watch`, and stops the run if it says so.
+    fn is_told_to_stop(&mut self, watch: Watch<'_>) -> bool {
+        let stops = !watch(self.progress());
+        if stops {
+            self.stopped_at.get_or_insert(self.recorder.position());
+        }
+        stops
+    }
+
+    /// Sends the next request of an operation that takes several. Returns its completion if there is none.
+    fn continue_operation(&mut self, completion: Completion) -> Option<Completion> {
+        let Some(locks) = &mut self.locks else { return Some(completion) };
+        let Completion { process, response } = completion;
+        let worker = process % self.workers.len() as u32;
+        let Worker { node, operation, .. } = self.workers[worker as usize];
+        match locks.step(worker, operation, response) {
+            ControlFlow::Break(response) => Some(Completion { process, response }),
+            ControlFlow::Continue(request) => {
+                self.world.invoke(process, node, request);
+                None
+            }
+        }
+    }
+
+    /// In real time, flushes the history file now and then. Returns whether it did.
+    fn save_history(&mut self, now: Nanos) -> Result<bool, RecordError> {
+        if self.world.poll_interval().is_none() || now < self.flush_at {
+            return Ok(false);
+        }
+        self.flush_at = now + FLUSH;
+        self.recorder.flush()?;
+        Ok(true)
+    }
+
+    /// Waits until no operation is in flight. If that takes long and the run is stopped, they stay incomplete.
+    fn drain(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+        let begun = self.world.now();
+        while self.free.len() + self.resting.len() < self.workers.len() {
+            self.save_history(self.world.now())?;
+            let has_happened = self.wait_watched(Nanos::MAX, watch)?;
+            let is_over = match self.world.poll_interval() {
+                None => !has_happened,
+                Some(_) => self.world.now() - begun > LONG_WAIT && self.is_told_to_stop(watch),
+            };
+            if is_over {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until the world has carried out all changes, and checked their effect.
+    fn await_changes(&mut self) -> Result<(), RunError> {
+        while self.world.is_applying() {
+            self.save_history(self.world.now())?;
+            self.wait(Nanos::MAX)?;
+        }
+        Ok(())
+    }
+
+    fn ask(&mut self, now: Nanos) -> Next {
+        let free = self.free.make_contiguous();
+        let context = Context { now, free, workers: self.workers.len() as u32 };
+        self.generator.next(&context, &mut self.generator_rng)
+    }
+
+    /// Begins an operation that was scheduled for `due` on a free worker.
+    fn begin(
+        &mut self,
+        worker: u32,
+        node: NodeId,
+        operation: Operation,
+        due: Nanos,
+    ) -> Result<(), RecordError> {
+        let taken = match self.free.iter().position(|free| *free == worker) {
+            Some(0) => self.free.pop_front(),
+            place => place.and_then(|place| self.free.remove(place)),
+        };
+        taken.expect("only free workers can begin");
+        if self.workers[worker as usize].node != node {
+            // Each process uses one node, so that the process of an operation identifies its node.
+            self.workers[worker as usize].node = node;
+            self.replace_process(worker);
+        }
+        let process = self.workers[worker as usize].process;
+        let begun = self.world.now();
+        let call = self.recorder.position() + 1;
+        self.workers[worker as usize] = Worker { process, node, operation, due, begun, call };
+        self.versions.begin(worker, operation.key);
+        self.keys.insert(operation.key);
+        if let Action::Transact(transaction) = operation.action {
+            self.keys.extend(transaction.other_keys());
+        }
+        self.recorder.invoke(begun, process, &operation)?;
+        let request = self.locks.as_ref().map_or(operation, |locks| locks.request(operation));
+        self.world.invoke(process, node, request);
+        self.ops += 1;
+        Ok(())
+    }
+
+    /// Gives a worker a new process number, which stays the same modulo the number of workers.
+    fn replace_process(&mut self, worker: u32) {
+        let count = self.workers.len() as u32;
+        let Worker { process, node, .. } = &mut self.workers[worker as usize];
+        *process += count;
+        if *node != NodeAssignment::home(worker, self.workload.config.n) {
+            self.elsewhere.insert(*process, *node);
+        }
+    }
+
+    /// Records a completion, and frees or pauses its worker.
+    fn complete(&mut self, now: Nanos, completion: &Completion) -> Result<EventKind, RecordError> {
+        let Completion { process, ref response } = *completion;
+        let worker = process % self.workers.len() as u32;
+        let Worker { operation, due, node, call, .. } = self.workers[worker as usize];
+        let classified = classify(&operation, response);
+        self.recorder.complete(now, process, &operation, &classified)?;
+        if let Some(version) = classified.version
+            && let Some((value, is_write)) =
+                VersionedOp::value_of(operation.action, classified.read)
+        {
+            let ret = self.recorder.position();
+            let op = VersionedOp { process, node, is_write, value, version, call, ret, at: now };
+            self.versions.complete(self.workload, worker, operation.key, op);
+        }
+        if self.stage == Stage::FinalReads && response.missing_container().is_some() {
+            self.denied.get_or_insert(operation.key);
+        }
+        self.seen.add(operation.action, response);
+        self.note(worker, now, classified.kind, response);
+        match classified.kind {
+            EventKind::Ok => {
+                self.timing.add(operation.action, now - due);
+                self.served.insert(node);
+                if let (Action::Poll(_), Some(offset)) = (operation.action, classified.version) {
+                    self.offsets.insert((worker, operation.key), offset + 1);
+                }
+            }
+            EventKind::Info => self.replace_process(worker),
+            EventKind::Invoke | EventKind::Fail => {}
+        }
+        let is_contending = self.stage == Stage::Faults
+            && matches!(operation.action, Action::Lock(LockAction::Acquire));
+        let is_refused = match response {
+            Response::Error(_) if *response == Response::REJECTED => is_contending,
+            Response::Refused | Response::Unavailable => true,
+            Response::Error(error) => error.is_definite,
+            _ => false,
+        };
+        if is_refused {
+            self.resting.insert((now + RECONNECT, worker));
+        } else if is_contending && classified.kind == EventKind::Ok {
+            self.resting.insert((now + self.workload.sim.timeout / HOLD_SHARE, worker));
+        } else {
+            self.release(worker);
+        }
+        Ok(classified.kind)
+    }
+
+    /// Counts a completion as evidence of what the cluster served, and of the faults.
+    fn note(&mut self, worker: u32, now: Nanos, kind: EventKind, response: &Response) {
+        let Worker { operation, begun, node, .. } = self.workers[worker as usize];
+        let action = operation.action;
+        let (is_ok, (reads, writes)) = (kind == EventKind::Ok, action.reads_and_writes());
+        // These show the state of an object, like a read.
+        let is_rejected =
+            matches!(response, Response::Differs(_)) || *response == Response::REJECTED;
+        let counts = (reads, writes && !is_rejected);
+        self.timing.service.add(begun, node, counts, is_ok || is_rejected);
+        if kind != EventKind::Fail || is_rejected {
+            self.faults.meet(begun, now);
+        }
+        if let Some(pacing) = self.pacing.as_mut().filter(|_| is_ok || is_rejected) {
+            pacing.serve(begun, now, counts);
+        }
+        if let Some(outages) = &mut self.outages {
+            outages.add(node, writes, now, is_ok || is_rejected);
+        }
+        if let Some(once) = &mut self.written_once {
+            once.complete(worker, action, is_ok);
+        }
+        if let Some(acknowledged) = &mut self.acknowledged {
+            acknowledged.add(operation, kind, begun, now);
+        }
+        if let Some(awaited) = &mut self.awaited {
+            awaited.add(operation, kind, response, begun..now);
+        }
+    }
+
+    /// Frees a worker. With a fixed pace, workers are ordered by the scheduled times of their operations, so that slow
+    /// ones keep their share.
+    fn release(&mut self, worker: u32) {
+        if self.workload.clients.pace.is_none() {
+            self.free.push_back(worker);
+            return;
+        }
+        let due = self.workers[worker as usize].due;
+        let position = self.free.partition_point(|&other| self.workers[other as usize].due <= due);
+        self.free.insert(position, worker);
+    }
+
+    fn apply(&mut self, fault: &Fault) -> Result<(), RecordError> {
+        let changed = match fault.message_action() {
+            Some(change) => self.world.apply_to_messages(&change),
+            None => self.world.apply(&fault.change),
+        };
+        let now = self.world.now();
+        self.recorder.fault(now, fault, &self.workload.node_names, changed)?;
+        tracing::debug!(at = now, fault = fault.name(), changed, "fault");
+        if fault.is_end {
+            if let Some(since) = self.outages.as_ref().and_then(Outages::since) {
+                self.faults.blame(fault, since, AFTERMATH);
+            }
+            self.pacing.iter_mut().for_each(|pacing| pacing.heal(now));
+            if changed {
+                self.timing.service.healed_at = Some(now);
+            }
+        }
+        if changed || fault.is_end {
+            self.faults.change(fault, now, self.applied);
+            self.timing.service.split(now);
+        }
+        self.applied += 1;
+        Ok(())
+    }
+
+    /// The verdict so far, if the run is checked while it is recorded.
+    fn verdict(&self) -> Option<Verdict> {
+        let of_values = self.recorder.verdict()?;
+        Some(if self.versions.is_contradicted() { Verdict::Invalid } else { of_values })
+    }
+
+    fn progress(&self) -> Progress {
+        Progress {
+            ops: self.ops,
+            now: self.world.now(),
+            faults: self.faults.now(),
+            verdict: self.verdict(),
+            stage: self.stage,
+        }
+    }
+}

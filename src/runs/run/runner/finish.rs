@@ -1,0 +1,151 @@
+//! The end of a run, after the last fault has been healed: waits for the nodes, reads every object before clients
+//! write again, and checks that the cluster recovers, if the workload asks for that.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::ops::DerefMut;
+
+use serde::Serialize;
+
+use super::waiting::Waiting;
+use super::{Recovery, RunError, Runner, Stage, Watch};
+use crate::model::client::Action;
+use crate::model::object::ReadAtTheEnd;
+use crate::model::protocol::{NodeId, NodeSet};
+use crate::support::time::{MILLISECOND, Nanos};
+use crate::worlds::World;
+
+/// Fraction (1/n) of the timeout to wait for nodes that return errors while others serve reads.
+const ERRORS_SHARE: Nanos = 12;
+
+/// How long nodes are down that crash after the last operation.
+const DOWN: Nanos = 100 * MILLISECOND;
+
+/// The reads after the last fault, before clients write again.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct FinalReads {
+    /// Number of objects that clients have used.
+    pub keys: u64,
+    /// Number of these objects that were read.
+    pub read: u64,
+    /// Time without writes and faults before the last of these reads, in nanoseconds.
+    #[serde(rename = "quiet_ns")]
+    pub quiet: Nanos,
+    /// Nodes that did not respond within the restart timeout.
+    pub silent_nodes: Vec<String>,
+    /// The restart timeout, in nanoseconds.
+    #[serde(rename = "restart_timeout_ns")]
+    pub restart_timeout: Nanos,
+}
+
+impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+    /// Runs all phases after the last fault. Returns the final reads and the recovery, if the workload asks for them.
+    pub(super) fn finish(
+        &mut self,
+        watch: Watch<'_>,
+    ) -> Result<(Option<FinalReads>, Option<Recovery>), RunError> {
+        let clients = &self.workload.clients;
+        let has_end = clients.registers.object.kind().final_reads == ReadAtTheEnd::ToTheEnd;
+        let is_read = clients.final_reads || has_end;
+        let is_unreadable = self.final_nodes.is_some_and(NodeSet::is_empty);
+        if self.stopped_at.is_some() || is_unreadable || !is_read && clients.recovery.is_none() {
+            return Ok((None, None));
+        }
+        let recovered = self.recover_without_some(watch)?;
+        let mut begun = self.world.now();
+        self.stage = Stage::Restart;
+        self.drain(watch)?;
+        let mut silent = self.wait_for_nodes(watch)?;
+        while silent.is_empty() && self.crash_again(watch)? {
+            begun = self.world.now();
+            silent = self.wait_for_nodes(watch)?;
+        }
+        self.stage = Stage::FinalReads;
+        // After a load, the store belongs to the next run, so clients write no more.
+        self.awaited.take_if(|_| self.final_nodes.is_some());
+        let waited = self.world.now() - begun;
+        let mut reads = FinalReads {
+            keys: self.keys.len() as u64,
+            silent_nodes: silent.iter().map(|node| self.name(node)).collect(),
+            restart_timeout: clients.restart_timeout,
+            ..FinalReads::default()
+        };
+        let is_read_again = clients.recovery.is_some() && recovered.is_none();
+        let mut disputed = BTreeSet::new();
+        if is_read && !has_end {
+            self.read_everything(&mut reads, &mut disputed, silent, !is_read_again, watch)?;
+        }
+        let recovery = match clients.recovery {
+            _ if recovered.is_some() => recovered,
+            Some(within) if self.stopped_at.is_none() => {
+                let recovery = self.recover(within, waited, watch)?;
+                // Clients that were stopped are not stuck.
+                Some(recovery)
+                    .filter(|recovery| recovery.took.is_some() || self.stopped_at.is_none())
+            }
+            _ => None,
+        };
+        if has_end {
+            self.read_to_the_end(&mut reads, silent, watch)?;
+        } else if is_read && is_read_again {
+            // The recovery check may have used new objects.
+            reads.keys = self.keys.len() as u64;
+            self.read_everything(&mut reads, &mut disputed, silent, true, watch)?;
+        }
+        if is_read && !has_end {
+            self.compare_nodes(begun, silent, watch)?;
+        }
+        Ok((is_read.then_some(reads), recovery))
+    }
+
+    /// Crashes and restarts nodes after the last operation, if the workload has crashes. Returns whether it did.
+    fn crash_again(&mut self, watch: Watch<'_>) -> Result<bool, RunError> {
+        // Simulated runs are short and many, so some of them end like this anyway.
+        if self.world.poll_interval().is_none()
+            || self.stopped_at.is_some()
+            || !self.has_succeeded()
+        {
+            return Ok(false);
+        }
+        let crash = self.nemesis.take_final_crash(&mut || self.world.leader());
+        let Some((crash, restart)) = crash.and_then(|crash| Some((crash.clone(), crash.undo()?)))
+        else {
+            return Ok(false);
+        };
+        self.apply(&crash)?;
+        self.await_changes()?;
+        self.be_quiet(DOWN, watch)?;
+        self.apply(&restart)?;
+        self.await_changes()?;
+        Ok(true)
+    }
+
+    fn name(&self, node: NodeId) -> String {
+        self.workload.node_names[usize::from(node)].clone()
+    }
+
+    /// Waits until every node serves reads, or the restart timeout expires. Returns the nodes that have not responded.
+    fn wait_for_nodes(&mut self, watch: Watch<'_>) -> Result<NodeSet, RunError> {
+        // Skip this without faults, and if no operation has ever succeeded.
+        if self.faults.is_none() || !self.has_succeeded() {
+            return Ok(NodeSet::EMPTY);
+        }
+        let clients = &self.workload.clients;
+        let (count, n) = (clients.count as usize, self.workload.config.n);
+        let mut left = vec![VecDeque::new(); count];
+        for reader in 0..count.max(n.into()) {
+            left[reader % count].push_back((reader % usize::from(n)) as NodeId);
+        }
+        let timeout = clients.restart_timeout.max(clients.recovery.unwrap_or(0));
+        let look = Action::read_of(clients.registers.object);
+        let keys = self.keys.iter().copied().collect();
+        let mut waiting = Waiting::new(look, keys, left, (n, self.served), timeout / ERRORS_SHARE);
+        let until = self.world.now().saturating_add(timeout);
+        self.carry_out(&mut waiting, until, watch)?;
+        Ok(waiting.silent().collect())
+    }
+
+    /// Whether any operation has succeeded.
+    pub(super) fn has_succeeded(&self) -> bool {
+        !self.timing.is_empty()
+    }
+}

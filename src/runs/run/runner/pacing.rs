@@ -1,0 +1,77 @@
+//! Keeps the nemesis from outrunning a real system: a fault waits until the cluster has served clients since the last
+//! one. Faults that hit a cluster which is still starting test nothing.
+
+use std::ops::DerefMut;
+
+use super::{RECONNECT, Runner};
+use crate::model::nemesis::FaultKind;
+use crate::support::time::{Nanos, SECOND};
+use crate::workloads::Workload;
+use crate::worlds::World;
+
+/// How long clients are served before the next fault, unless half of its interval is shorter.
+const SERVICE: Nanos = SECOND;
+
+/// What the cluster has served since the last fault ended.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Pacing {
+    healed_at: Nanos,
+    /// Whether the commands that end that fault may still be running.
+    is_healing: bool,
+    /// When the first read and the first write succeeded that began since.
+    read_at: Option<Nanos>,
+    written_at: Option<Nanos>,
+}
+
+impl Pacing {
+    /// `None` unless the nodes are those of a real system.
+    pub(super) fn new(workload: &Workload) -> Option<Self> {
+        workload.system.map(|_| Self::default())
+    }
+
+    /// Notes that a fault is being ended.
+    pub(super) fn heal(&mut self, now: Nanos) {
+        *self = Self { healed_at: now, is_healing: true, ..Self::default() };
+    }
+
+    /// Notes a successful operation.
+    pub(super) fn serve(&mut self, begun: Nanos, now: Nanos, (reads, writes): (bool, bool)) {
+        if begun >= self.healed_at {
+            self.read_at = self.read_at.or(reads.then_some(now));
+            self.written_at = self.written_at.or(writes.then_some(now));
+        }
+    }
+}
+
+impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+    /// Postpones the next fault if it is due to begin, but has to wait. Returns whether it did.
+    pub(super) fn hold_back(&mut self, now: Nanos) -> bool {
+        let Some(pacing) = &mut self.pacing else { return false };
+        let is_applying = self.world.is_applying();
+        if pacing.is_healing {
+            pacing.heal(now);
+            pacing.is_healing = is_applying;
+        }
+        let Some(schedule) = self.nemesis.due_to_begin(now) else { return false };
+        let (clients, pause) = (&self.workload.clients, SERVICE.min(schedule.interval / 2));
+        let mix = clients.registers.mix;
+        let has_lasted = |(since, weight): (Option<Nanos>, u32)| {
+            weight == 0 || since.is_some_and(|since| now >= since + pause)
+        };
+        let is_served = [(pacing.read_at, mix.read), (pacing.written_at, mix.write + mix.cas)]
+            .into_iter()
+            .all(has_lasted);
+        let is_overdue = now >= pacing.healed_at.saturating_add(clients.restart_timeout);
+        let is_ready = !is_applying && (is_served || is_overdue);
+        // The effect of a cut is only certain while no other fault could explain it.
+        let cut_first = self.workload.existing.is_some() && schedule.kind != &FaultKind::PARTITION;
+        if is_ready && !(cut_first && self.nemesis.has_pending(&FaultKind::PARTITION)) {
+            return false;
+        }
+        self.nemesis.postpone_next(now + RECONNECT);
+        if is_ready {
+            self.nemesis.start_pending_of(&FaultKind::PARTITION, now);
+        }
+        true
+    }
+}

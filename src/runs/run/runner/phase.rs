@@ -1,0 +1,92 @@
+//! The phases of a run after the last fault has been healed.
+
+use std::ops::DerefMut;
+
+use quorate_checker::EventKind;
+
+use super::{RECONNECT, RunError, Runner, Watch};
+use crate::model::client::{Operation, Response};
+use crate::model::protocol::NodeId;
+use crate::support::time::{Nanos, SECOND};
+use crate::worlds::World;
+
+/// How long a run may be idle before it checks for an interrupt.
+const WATCHED: Nanos = SECOND;
+
+/// A list of operations for each client.
+pub(super) trait Phase {
+    /// The next operation of a free client, and its node; `None` if the client is done.
+    fn next(&mut self, worker: u32) -> Option<(NodeId, Operation)>;
+
+    /// Handles the completion of the client's operation.
+    fn learn(&mut self, worker: u32, now: Nanos, kind: EventKind, response: Response);
+
+    /// Whether a rejection counts as success, since it shows the state of an object like a read.
+    fn accepts_rejections(&self) -> bool {
+        true
+    }
+
+    /// Whether the phase ends early, though some clients are not done.
+    fn is_over(&self, _now: Nanos) -> bool {
+        false
+    }
+}
+
+impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+    /// Runs a phase, until `until` at most. After an operation that did not succeed, a client pauses; the pauses grow
+    /// with the duration of the phase.
+    pub(super) fn carry_out(
+        &mut self,
+        phase: &mut impl Phase,
+        until: Nanos,
+        watch: Watch<'_>,
+    ) -> Result<(), RunError> {
+        self.drain(watch)?;
+        let begun = self.world.now();
+        let mut finished = Vec::new();
+        while finished.len() < self.workers.len() && !self.is_stopped(watch)? {
+            let now = self.world.now();
+            if now >= until || phase.is_over(now) {
+                break;
+            }
+            if let Some(worker) = self.free.front().copied() {
+                match phase.next(worker) {
+                    Some((node, operation)) => self.begin(worker, node, operation, now)?,
+                    None => finished.extend(self.free.pop_front()),
+                }
+                continue;
+            }
+            let until = until.min(self.rested_at()).min(now.saturating_add(WATCHED));
+            if let Some((completion, kind)) = self.wait(until)? {
+                let worker = completion.process % self.workers.len() as u32;
+                let now = self.world.now();
+                let is_answered =
+                    completion.response == Response::REJECTED && phase.accepts_rejections();
+                let kind = if is_answered { EventKind::Ok } else { kind };
+                if kind != EventKind::Ok {
+                    self.rest(worker, now + RECONNECT.max((now - begun) / 8));
+                }
+                phase.learn(worker, now, kind, completion.response);
+            }
+        }
+        self.free.extend(finished);
+        Ok(())
+    }
+
+    /// Pauses a worker that has no operation in flight.
+    fn rest(&mut self, worker: u32, until: Nanos) {
+        self.free.retain(|free| *free != worker);
+        self.resting.retain(|(_, resting)| *resting != worker);
+        self.resting.insert((until, worker));
+    }
+
+    /// Waits for all operations to complete, and then for `time` without new ones.
+    pub(super) fn be_quiet(&mut self, time: Nanos, watch: Watch<'_>) -> Result<(), RunError> {
+        self.drain(watch)?;
+        let until = self.world.now().saturating_add(time);
+        while !self.is_stopped(watch)? && self.world.now() < until {
+            self.wait_watched(until, watch)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,105 @@
+//! What the responses of a store showed besides values: its versions, errors that say that the test data does not exist,
+//! and whether it was still catching up at the end. The history in memory has none of these.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::model::client::{Action, Version};
+use crate::model::protocol::{Key, NodeId, Value};
+use crate::support::time::Nanos;
+
+/// The evidence of a run that its values do not carry.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct StoreEvidence {
+    /// The first contradiction of each register, in the order of their occurrence.
+    pub(crate) contradictions: Vec<Contradiction>,
+    /// `None` if all nodes ended at the same version, or if they were not compared.
+    pub(crate) disagreement: Option<Disagreement>,
+    /// `None` unless a node still denied at the end that the test data exists.
+    pub(crate) absence: Option<Absence>,
+    /// The objects, other than registers, that lacked an acknowledged write at the end while the store showed no later
+    /// one either.
+    pub(crate) lagging: BTreeSet<Key>,
+    /// For the lists and registers of transactions that were written and read at the end, what they lacked then.
+    pub(crate) remains: BTreeMap<Key, Remains>,
+}
+
+/// What the final reads found of a list or a register of transactions.
+#[derive(Debug, Clone)]
+pub(crate) struct Remains {
+    /// The acknowledged values that no read returned.
+    pub(crate) missing: Vec<Value>,
+    pub(crate) is_empty: bool,
+}
+
+/// A successful operation that returned the version of the value that it read or wrote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct VersionedOp {
+    pub(crate) process: u32,
+    pub(crate) node: NodeId,
+    pub(crate) is_write: bool,
+    pub(crate) value: Value,
+    pub(crate) version: Version,
+    /// The positions of its invocation and its completion in the history.
+    pub(crate) call: u32,
+    pub(crate) ret: u32,
+    /// The time of its completion.
+    pub(crate) at: Nanos,
+}
+
+impl VersionedOp {
+    /// The value that a successful operation on a register wrote or read, and whether it wrote it.
+    pub(crate) fn value_of(action: Action, read: Option<Value>) -> Option<(Value, bool)> {
+        match action {
+            Action::Write(value) | Action::Cas { new: value, .. } => Some((value, true)),
+            _ => read.map(|value| (value, false)),
+        }
+    }
+}
+
+/// Two operations on a register whose versions cannot both be right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Contradiction {
+    pub(crate) key: Key,
+    pub(crate) rule: BrokenRule,
+    /// In the order of their completions.
+    pub(crate) ops: [VersionedOp; 2],
+}
+
+/// How two operations contradict each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BrokenRule {
+    /// They have the same version, but different values.
+    TwoValues,
+    /// They have the same value, which was written once, but different versions.
+    TwoVersions,
+    /// The second began after the first had completed, but has a lower version.
+    Decrease,
+}
+
+/// The last reads of the register with the highest version, which did not agree.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Disagreement {
+    pub(crate) key: Key,
+    /// The nodes through which it was read, with the version; `None` if the register was empty there.
+    pub(crate) versions: Vec<(NodeId, Option<Version>)>,
+    /// The nodes through which it could not be read.
+    pub(crate) unread: Vec<NodeId>,
+    /// How long clients repeated these reads.
+    pub(crate) waited: Nanos,
+}
+
+/// The last responses of all nodes to a read, of which some say that the table or stream with the test data does not
+/// exist.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Absence {
+    /// The name of that error.
+    pub(crate) error: &'static str,
+    /// The nodes that returned it.
+    pub(crate) denying: Vec<NodeId>,
+    /// The nodes that did not respond.
+    pub(crate) silent: Vec<NodeId>,
+    /// Whether a node returned another error instead, or data in this or an earlier round of these reads.
+    pub(crate) is_disputed: bool,
+    /// The time since the last fault was healed.
+    pub(crate) waited: Nanos,
+}

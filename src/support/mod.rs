@@ -1,0 +1,13 @@
+//! Helpers that know nothing of clusters or consistency.
+
+pub mod escape;
+pub mod feature;
+pub(crate) mod format;
+pub mod leftovers;
+pub(crate) mod memory;
+pub mod process;
+pub mod rng;
+pub mod text;
+pub mod time;
+pub mod version;
+pub(crate) mod wording;

@@ -1,0 +1,128 @@
+//! The simulated cluster that models a database with its settings, and what that cluster guarantees.
+
+use std::path::Path;
+
+use super::{File, Remedies, Workload};
+use crate::databases::config_in_modes;
+use crate::databases::live::SystemWithModes;
+use crate::databases::settings::{
+    Assumption, DatabaseConfig, DatabaseSettings, Differences, Translation,
+};
+use crate::model::nemesis::{FaultKind, Targets};
+use crate::model::promise::{Condition, Hazards, Promise, Survived};
+use crate::model::protocol::Configuration;
+
+/// The properties of a system's configuration that the cluster of a workload models.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ModeledSystem {
+    /// The settings as users of the system write them.
+    pub settings: String,
+    /// The changes that would strengthen its guarantee.
+    pub remedies: Remedies,
+    /// How many failures it survives; `None` if it has too many quorums to compute this.
+    pub survived: Option<Survived>,
+    /// How it differs from the cluster that models it.
+    pub differences: Differences,
+}
+
+impl DatabaseSettings<'_> {
+    /// The cluster as the simulator configures it.
+    ///
+    /// # Errors
+    /// If the configuration is impossible.
+    pub fn config(&self) -> Result<Configuration, String> {
+        let text = format!("[cluster]\n{}", self.translate()?.cluster);
+        let file = File::parse(Path::new(self.system.name), &text);
+        let workload = file.and_then(|file| file.resolve());
+        workload.map(|workload| workload.config).map_err(|error| error.to_string())
+    }
+
+    /// What it guarantees under these hazards; `None` if it is impossible.
+    pub fn promise(&self, hazards: Hazards) -> Option<Promise> {
+        Some(self.promise_of(&self.config().ok()?, self.translate().ok()?.differences, hazards))
+    }
+
+    /// What its guarantee under these hazards, and its rule, take for granted if each replica has a node.
+    pub fn assumptions(&self, hazards: Hazards) -> Vec<Assumption> {
+        self.assumptions_of(&self.topology(), hazards, |hazards| {
+            Some(self.promise(hazards)?.condition)
+        })
+    }
+}
+
+impl Workload {
+    /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
+    pub(super) fn set_like(&mut self, terms: &DatabaseConfig) {
+        if let Ok(choice) = terms.choice()
+            && let Ok(Translation { differences, .. }) = choice.translate()
+        {
+            let (remedies, survived) = (choice.remedies(self.hazards()), choice.survived());
+            self.name = choice.to_string();
+            let settings = choice.settings();
+            self.like = Some(ModeledSystem { settings, remedies, survived, differences });
+        }
+    }
+
+    /// The simulated cluster that models this workload's real system, under the same kinds of faults.
+    ///
+    /// # Errors
+    /// If there is no such model, with the reason as a clause.
+    pub fn model(&self) -> Result<Self, String> {
+        let Some(real @ SystemWithModes { system, modes }) = self.system else {
+            return Err("the protocol of an external program is unknown".to_owned());
+        };
+        let name = system.facts().name;
+        let terms = config_in_modes(real, self.config.n).ok_or_else(|| {
+            format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
+        })?;
+        let mut file = File::default();
+        let model = file.like(&terms).and_then(|_| file.resolve());
+        let mut model = model.map_err(|error| error.to_string())?;
+        let buffers = model.like.as_ref().is_some_and(|like| like.differences.buffers_writes);
+        model.nemesis.clone_from(&self.nemesis);
+        for fault in &mut model.nemesis {
+            // The search finds the leader by its steps.
+            for targets in fault.targets.iter_mut().filter(|it| **it == Targets::Leader) {
+                *targets = Targets::One;
+            }
+            fault.value |= u64::from(buffers && fault.kind == &FaultKind::CRASH);
+        }
+        Ok(model)
+    }
+}
+
+impl SystemWithModes {
+    /// The strongest guarantee that the system documents or its settings allow, and the assumption on which the one
+    /// differs from the other; `None` if they are the same.
+    pub fn conditional_guarantee(&self) -> Option<(Condition, Assumption)> {
+        let (config, own) = (self.database_config()?, self.system.promise(self.modes).condition);
+        let choice = config.choice().ok()?;
+        let explained = choice.promise(Hazards::default())?.condition;
+        if let Some(assumption) = self.relied_on().filter(|_| own > explained) {
+            return Some((own, assumption.or_else(explained)));
+        }
+        let mut assumptions = choice.assumptions(Hazards::default()).into_iter();
+        Some((explained, assumptions.find(|one| one.otherwise == Some(own))?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::databases::MODELLED_SYSTEMS;
+
+    #[test]
+    fn every_system_means_something_that_runs() {
+        for system in MODELLED_SYSTEMS {
+            for n in ["1", "2", "3", "5"] {
+                let (name, replicas) = (system.name.to_owned(), n.parse().unwrap());
+                let config = DatabaseConfig { system: name, replicas, settings: Vec::new() };
+                config
+                    .choice()
+                    .unwrap()
+                    .config()
+                    .unwrap_or_else(|error| panic!("{config:?}: {error}"));
+            }
+        }
+    }
+}

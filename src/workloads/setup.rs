@@ -1,0 +1,226 @@
+//! The fields of the table `system` that make up the setup of a real system.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+use std::path::PathBuf;
+
+use super::WorkloadError;
+use super::file::{Field, File, Place};
+use crate::cluster::Replication;
+use crate::cluster::setup::Setup;
+use crate::databases::live::{Existing, Release, Setting, System, named};
+use crate::model::protocol::Configuration;
+use crate::model::quorum::Zone;
+use crate::model::topology::Node;
+use crate::support::wording::list;
+
+/// Their names.
+pub(super) const FIELDS: [&str; 5] = ["program", "rf", "node", "settings", "delay_links"];
+
+/// A system, and the release to run instead of the usual one.
+pub(super) type Selected = (&'static dyn System, Option<String>);
+
+/// The system with a name such as `etcd`, `etcd@3.7` or `valkey@9`, and its release if the name selects one.
+pub(super) fn release(name: &str) -> Result<Option<Selected>, String> {
+    if let Some(system) = named(name) {
+        return Ok(Some((system, None)));
+    }
+    if name.contains("://") {
+        return Err("found a URL; expected --connect for that".to_owned());
+    }
+    // `valkey-cluster@9` is a cluster of that release.
+    let (product, version) = name.split_at(name.find('@').unwrap_or(name.len()));
+    let name = product.to_ascii_lowercase() + version;
+    let product = name.replacen("-cluster", "", 1);
+    let release = match Release::parse(&product) {
+        Ok(release) => release,
+        Err(problem) if name.contains('@') => return Err(problem),
+        Err(_) => return Ok(None),
+    };
+    let system = release
+        .system()
+        .ok_or_else(|| format!("{name} is not started here; expected --connect"))?;
+    let system = if product == name { system.to_owned() } else { format!("{system}-cluster") };
+    Ok(named(&system).map(|system| (system, Some(release.to_string()))))
+}
+
+/// The name that [`release`] takes.
+pub(super) fn name(system: &dyn System) -> String {
+    let name = system.facts().name;
+    match &system.setup().release {
+        Some(release) if name.ends_with("-cluster") => {
+            let (product, version) = release.split_at(release.find('@').unwrap_or(release.len()));
+            format!("{product}-cluster{version}")
+        }
+        release => release.as_deref().unwrap_or(name).to_owned(),
+    }
+}
+
+fn setting(system: &dyn System, name: &str) -> Option<&'static Setting> {
+    let is_same = |own: &str| own.replace('-', "_").eq_ignore_ascii_case(&name.replace('-', "_"));
+    system.settings().iter().find(|setting| is_same(setting.name))
+}
+
+/// Adds the fields to a setup.
+pub(super) fn read(
+    file: &File,
+    system: &dyn System,
+    existing: Option<&Existing>,
+    setup: &mut Setup,
+) -> Result<(), WorkloadError> {
+    let (source, name) = (&file.source, system.facts().name);
+    if let Some((field, place)) = file
+        .first(["system.program", "system.node", "system.delay_links"])
+        .filter(|_| existing.is_some())
+    {
+        return Err(source.error(place, field, "does not apply to a cluster that already runs"));
+    }
+    for (field, own) in [("system.rf", Setting::REPLICAS), ("system.node", Setting::NODE)] {
+        if let Some(place) = file.place(field).filter(|_| setting(system, own).is_none()) {
+            return Err(source.error(
+                place,
+                field,
+                format!("does not apply to {name}; expected only the number of nodes, as in --n 5"),
+            ));
+        }
+    }
+    if let Some(Field { value, place }) = file.get::<PathBuf>("system.program")? {
+        if let Some(release) = &setup.release {
+            return Err(source.error(
+                &place,
+                "system.program",
+                format!("conflicts with {release}; expected one of the two"),
+            ));
+        }
+        // The workload is stored with the run, and may be repeated from another folder.
+        setup.program = Some(std::path::absolute(&value).unwrap_or(value));
+    }
+    setup.delays_links = file.get_or("system.delay_links", false)?;
+    if let Some(Field { value, place }) = file.get::<toml::Value>("system.rf")? {
+        let replicas: Result<Replication, String> = text(&value).parse();
+        let replicas = replicas.map_err(|problem| source.error(&place, "system.rf", problem))?;
+        setup.replicas = match replicas.centres() {
+            [] => vec![(String::new(), replicas.total())],
+            centres => centres.to_vec(),
+        };
+        setup.replicas.sort();
+    }
+    let in_url = existing.into_iter().flat_map(Existing::settings);
+    let in_url = in_url.filter(|(name, _)| !matches!(*name, "read" | "write"));
+    let mut given: Vec<_> =
+        in_url.map(|(name, value)| (name.to_owned(), value, "system.url")).collect();
+    let table = file.get_or::<BTreeMap<String, toml::Value>>("system.settings", BTreeMap::new())?;
+    given.extend(table.into_iter().map(|(name, value)| (name, text(&value), "system.settings")));
+    for (key, value, field) in given {
+        let wrong =
+            |problem| source.error(file.place(field).unwrap_or(&Place::Default), field, problem);
+        let Some(setting) = setting(system, &key).filter(|setting| !setting.has_option()) else {
+            let names = system.settings().iter().filter(|setting| !setting.has_option());
+            let names: Vec<&str> = names.map(|setting| setting.name).collect();
+            let expected =
+                if names.is_empty() { "only --read and --write".to_owned() } else { list(&names) };
+            return Err(wrong(format!("`{key}` cannot be set for {name}; expected {expected}")));
+        };
+        setup.settings.insert(setting.name.to_owned(), setting.parse(&value).map_err(wrong)?);
+    }
+    Ok(())
+}
+
+fn text(value: &toml::Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// The number of nodes that the replicas of a cluster to start need, if they are given.
+pub(super) fn node_count(setup: &Setup) -> Option<usize> {
+    (!setup.replicas.is_empty())
+        .then(|| setup.replicas.iter().map(|(_, count)| usize::from(*count)).sum())
+}
+
+/// Gives the nodes of a cluster to start their regions and roles.
+pub(super) fn place_nodes(
+    file: &File,
+    system: &dyn System,
+    names: &[String],
+    setup: &mut Setup,
+) -> Result<(), WorkloadError> {
+    let has_regions = setup.replicas.iter().any(|(region, _)| !region.is_empty());
+    let described = file.get::<Vec<String>>("system.node")?;
+    if let Some((count, place)) = node_count(setup).zip(file.place("system.rf"))
+        && (count > names.len() || has_regions && count < names.len())
+    {
+        let problem = format!(
+            "needs {count} nodes, but there are {}; expected no number of nodes",
+            names.len()
+        );
+        return Err(file.source.error(place, "system.rf", problem));
+    }
+    // Where nodes can have roles, the guarantee depends on them even if none has one.
+    if has_regions || setting(system, Setting::NODE).is_some() {
+        setup.nodes = names.iter().map(Node::new).collect();
+    }
+    let regions =
+        setup.replicas.iter().flat_map(|(region, count)| (0..*count).map(move |_| region));
+    for (node, region) in setup.nodes.iter_mut().zip(regions) {
+        node.region.clone_from(region);
+    }
+    let Some(Field { value, place }) = described else { return Ok(()) };
+    for text in value {
+        let wrong = |problem: String| {
+            file.source.error(&place, "system.node", format!("{text}: {problem}"))
+        };
+        let (name, role) =
+            text.split_once(":role=").ok_or_else(|| wrong("expected NAME:role=ROLE".to_owned()))?;
+        let node = setup.nodes.iter_mut().find(|node| node.name == name);
+        let node = node.ok_or_else(|| wrong(format!("no such node; expected {}", list(names))))?;
+        node.set("role", role).map_err(wrong)?;
+    }
+    Ok(())
+}
+
+/// Makes the regions of the nodes the data centres of a configuration, if there are several.
+pub(super) fn add_regions(setup: &Setup, config: &mut Configuration) {
+    let mut regions: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (place, node) in setup.nodes.iter().enumerate() {
+        regions.entry(&node.region).or_default().push(place);
+    }
+    if regions.len() > 1 && !regions.contains_key("") {
+        let zone = |(name, nodes): (&str, Vec<usize>)| Zone {
+            name: name.to_owned(),
+            nodes: nodes.into_iter().collect(),
+        };
+        config.data_centres = regions.into_iter().map(zone).collect();
+    }
+}
+
+/// Writes the fields.
+pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) -> fmt::Result {
+    if let Some(program) = &setup.program {
+        writeln!(out, "program = {}", toml::Value::from(program.to_string_lossy().into_owned()))?;
+    }
+    if !setup.replicas.is_empty() {
+        let one = |(region, count): &(String, u16)| {
+            format!("{region}={count}").trim_start_matches('=').to_owned()
+        };
+        writeln!(
+            out,
+            "rf = {}",
+            toml::Value::from(setup.replicas.iter().map(one).collect::<Vec<_>>().join(","))
+        )?;
+    }
+    let roles =
+        |node: &Node| node.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join("+");
+    let described =
+        setup.nodes.iter().filter(|node| is_started && node.roles != Node::new("").roles);
+    let described: Vec<String> =
+        described.map(|node| format!("{}:role={}", node.name, roles(node))).collect();
+    if !described.is_empty() {
+        writeln!(out, "node = {}", toml::Value::from(described))?;
+    }
+    if setup.delays_links {
+        writeln!(out, "delay_links = true")?;
+    }
+    if !setup.settings.is_empty() {
+        writeln!(out, "settings = {}", toml::Value::from(setup.settings.clone()))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,75 @@
+//! Symptoms: anomalies as users of a store describe them. The checker reports a minimal counterexample per register;
+//! symptoms count how often clients observed a problem.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::model::protocol::names;
+
+names! {
+    /// A problem that clients observed.
+    ///
+    /// Some definitions need to know which of two values is older. A value is older than another if it was read, or its
+    /// write acknowledged, before any write of the other began. Values that are written more than once have no order.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+    #[serde(rename_all = "kebab-case")]
+    Symptom => {
+        /// A write that had failed or timed out was first read after a later write had been acknowledged. Counts writes. If
+        /// the outcome was unknown, a linearizable register may show this, since such a write can take effect at any later
+        /// time.
+        ResurrectedWrite = "resurrected-write",
+        /// A read returned a value whose writes had all definitely failed. Counts reads.
+        DirtyRead = "dirty-read",
+        /// A read returned a value that was never written. Counts reads.
+        UnwrittenValue = "unwritten-value",
+        /// Several compare-and-sets replaced the same value, which was written once. Counts all but the first.
+        LostCas = "lost-cas",
+        /// Two nodes diverged: for longer than operations take (their 99th percentile), each returned only values written
+        /// through it, and ignored writes that the other had acknowledged in the meantime. Counts registers. Two nodes that
+        /// lag far behind each other look the same.
+        SplitBrain = "split-brain",
+        /// Reads alternated between nodes: one node returned a value, then another node returned a different one, then the
+        /// first node returned its value again. Counts reads of the other node.
+        NonMonotonicRead = "non-monotonic-read",
+        /// After a restart, a node returned a value older than one that it had returned or acknowledged before the crash.
+        /// Counts reads.
+        Amnesia = "amnesia",
+        /// No read of a register succeeded after all faults had ended and all writes had completed. Counts registers.
+        StuckRead = "stuck-read",
+        /// A dequeue returned an element that another had already returned. Counts dequeues after the first. A queue with
+        /// at-least-once delivery permits this.
+        DuplicateDelivery = "duplicate-delivery",
+        /// A read of a counter or set missed an add that the same process had completed before. Counts reads.
+        MissedOwnAdd = "missed-own-add",
+    }
+}
+
+/// How often clients observed each symptom.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[serde(transparent)]
+pub struct Symptoms(BTreeMap<Symptom, u64>);
+
+impl Symptoms {
+    /// Adds occurrences of a symptom.
+    pub fn add(&mut self, symptom: Symptom, times: u64) {
+        if times > 0 {
+            *self.0.entry(symptom).or_default() += times;
+        }
+    }
+
+    /// The number of occurrences of a symptom.
+    pub fn count(&self, symptom: Symptom) -> u64 {
+        self.0.get(&symptom).copied().unwrap_or(0)
+    }
+
+    /// Whether a symptom of this name was observed.
+    pub fn has(&self, name: &str) -> bool {
+        self.0.keys().any(|symptom| symptom.name() == name)
+    }
+
+    /// The observed symptoms with their counts.
+    pub fn iter(&self) -> impl Iterator<Item = (Symptom, u64)> {
+        self.0.iter().map(|(symptom, times)| (*symptom, *times))
+    }
+}

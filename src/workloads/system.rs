@@ -1,0 +1,267 @@
+//! The table `system` of a workload, which selects an installed system, or a cluster that already runs.
+
+use std::path::PathBuf;
+
+use super::file::{Field, File, Place, Source};
+use super::{WorkloadError, setup};
+use crate::cluster::endpoint::TlsFiles;
+use crate::cluster::setup::Setup;
+use crate::compat::release::before_0_2;
+use crate::databases::live::{
+    COMMAND_SETS, COMMANDS, Existing, HOSTNAME, IsolationMode, Mode, Modes, STATEMENTS, Statements,
+    System, SystemInfo, SystemWithModes, VERIFY, configured,
+};
+use crate::databases::{SERVER_SYSTEMS, Server};
+use crate::model::protocol::Object;
+use crate::support::wording::list;
+
+/// The system that the workload selects, if any, and its setup apart from the nodes that it starts.
+pub(super) fn choice(
+    file: &File,
+    existing: Option<&Existing>,
+) -> Result<Option<(SystemWithModes, Setup)>, WorkloadError> {
+    let source = &file.source;
+    let (system, release) = match (file.get("system.name")?, existing) {
+        (None, Some(existing)) => (existing.system, None),
+        (Some(name), None) => find(source, &name)?,
+        (Some(Field { place, .. }), Some(_)) => {
+            let problem = "conflicts with `url`, which names the system; expected one of the two";
+            return Err(source.error(&place, "system.name", problem));
+        }
+        (None, None) => {
+            return file.given().find(|(name, _)| name.starts_with("system.")).map_or(
+                Ok(None),
+                |(name, place)| {
+                    let problem = "has no effect without a system; expected a field `name` as well";
+                    Err(source.error(place, name, problem))
+                },
+            );
+        }
+    };
+    let with = |system: &'static dyn System| {
+        let (facts, mut setup) = (system.facts(), system.setup().clone());
+        besides_nodes(file, facts.name)?;
+        setup.release.clone_from(&release);
+        setup::read(file, system, existing, &mut setup)?;
+        let in_url = existing.map(Existing::settings).unwrap_or_default();
+        let usual = |what: &str, reported: Option<&'static str>| {
+            let given = in_url.iter().find(|(name, _)| *name == what);
+            given.map(|(_, value)| value.as_str()).or(reported).map(str::to_owned)
+        };
+        // Release 7e51d23 has the same default modes for every cluster.
+        let view = setup.view().filter(|_| !before_0_2());
+        let read = mode(
+            file,
+            facts,
+            "system.read",
+            facts.reads,
+            usual("read", view.and_then(|view| view.read)),
+        )?;
+        let write = mode(
+            file,
+            facts,
+            "system.write",
+            facts.writes,
+            usual("write", view.and_then(|view| view.write)),
+        )?;
+        let isolation = isolation(file, system)?;
+        Ok(Some((SystemWithModes { system, modes: Modes { read, write, isolation } }, setup)))
+    };
+    // Which system a URL leads to only shows once the cluster is discovered.
+    let data = system.test_data().filter(|_| existing.is_some() && file.discovered.is_none());
+    let variants = data.map_or(&[][..], |data| data.variants());
+    with(system)
+        .or_else(|error| variants.iter().find_map(|variant| with(*variant).ok()).ok_or(error))
+}
+
+/// Gives the system its complete setup, and checks that.
+pub(super) fn configure(
+    file: &File,
+    (choice, mut setup): (SystemWithModes, Setup),
+    names: &[String],
+) -> Result<SystemWithModes, WorkloadError> {
+    if file.place("system.url").is_none() {
+        setup::place_nodes(file, choice.system, names, &mut setup)?;
+    }
+    choice
+        .system
+        .check(choice.modes, &setup, names.len())
+        .map_err(|problem| file.source.problem(problem))?;
+    Ok(SystemWithModes { system: configured(choice.system, setup), ..choice })
+}
+
+/// The selected isolation level, or the default, if clients use transactions.
+fn isolation(
+    file: &File,
+    system: &dyn System,
+) -> Result<Option<&'static IsolationMode>, WorkloadError> {
+    const FIELD: &str = "system.isolation";
+    let object = file.get::<String>("clients.object")?.map(|field| field.value);
+    let are_transactions = Object::ALL.iter().any(|one| {
+        one.has_transactions()
+            && object.as_ref().is_some_and(|it| it.eq_ignore_ascii_case(one.name()))
+    });
+    let (levels, said) = (system.isolations(), file.get::<String>(FIELD)?);
+    let Some(Field { value, place }) = said else {
+        return Ok(levels.first().filter(|_| are_transactions));
+    };
+    let names: Vec<&str> = levels.iter().map(|level| level.name).collect();
+    let problem = match levels.iter().find(|level| level.name.eq_ignore_ascii_case(&value)) {
+        _ if levels.is_empty() => format!("does not apply to {}", system.facts().name),
+        Some(level) if are_transactions => return Ok(Some(level)),
+        Some(_) => "has no effect without transactions; expected object = \"rw-register\" in \
+                    [clients] as well"
+            .to_owned(),
+        None => format!("found \"{value}\"; expected {}", list(&names)),
+    };
+    Err(file.source.error(&place, FIELD, problem))
+}
+
+/// The cluster that already runs, if the workload names one, with the commands for its faults.
+pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
+    let source = &file.source;
+    let names = COMMANDS.into_iter().flat_map(|(_, begin, end)| [begin, end]).chain([VERIFY]);
+    let fields: Vec<_> = names.map(|name| (name, format!("system.{name}"))).collect();
+    let Some(url) = file.get::<String>("system.url")? else {
+        let commands = fields.iter().map(|(_, field)| field.as_str());
+        let sql = STATEMENTS.map(|(name, _)| format!("sql.{name}"));
+        let others = [
+            "system.commands",
+            "system.tls_ca",
+            "system.tls_cert",
+            "system.tls_key",
+            "system.tls_skip_hostname",
+        ];
+        let given = file.first(commands.chain(others).chain(sql.iter().map(String::as_str)));
+        return given.map_or(Ok(None), |(name, place)| {
+            let problem = "applies to a cluster that already runs; expected a field `url` as well";
+            Err(source.error(place, name, problem))
+        });
+    };
+    let wrong = |problem| source.error(&url.place, "system.url", problem);
+    let mut existing =
+        file.discovered.clone().map_or_else(|| Existing::parse(&url.value), Ok).map_err(wrong)?;
+    if let Some(place) = file.place("cluster.nodes") {
+        let problem = "conflicts with the URL of the cluster, which names its nodes";
+        return Err(source.error(place, "cluster.nodes", problem));
+    }
+    if let Some(Field { value, place }) = file.get::<String>("system.commands")? {
+        let Some(set) = COMMAND_SETS.iter().find(|set| set.name.eq_ignore_ascii_case(&value))
+        else {
+            let names: Vec<&str> = COMMAND_SETS.iter().map(|set| set.name).collect();
+            let problem = format!("found \"{value}\"; expected {}", list(&names));
+            return Err(source.error(&place, "system.commands", problem));
+        };
+        existing.commands = set.commands();
+    }
+    existing.tls = tls(file)?.or(existing.tls);
+    if let Some(Field { value: true, place }) = file.get("system.tls_skip_hostname")? {
+        if existing.tls.is_none() {
+            return Err(source.error(
+                &place,
+                "system.tls_skip_hostname",
+                "has no effect without TLS; expected `tls_ca` as well",
+            ));
+        }
+        existing.set_option(HOSTNAME, "skip").map_err(wrong)?;
+    }
+    existing.statements = statements(file, existing.system)?;
+    for (name, field) in &fields {
+        if let Some(Field { value, .. }) = file.get(field)? {
+            existing.commands.insert(name, value);
+        }
+    }
+    Ok(Some(existing))
+}
+
+/// SQL statements that replace those of Quorate.
+fn statements(file: &File, system: &dyn System) -> Result<Statements, WorkloadError> {
+    let mut statements = Statements::default();
+    for (name, _) in STATEMENTS {
+        let field = format!("sql.{name}");
+        let Some(Field { value, place }) = file.get(&field)? else { continue };
+        if !Server::of(system).is_some_and(|server| server.has_sql) {
+            let problem =
+                "needs a database with SQL; expected a URL with postgresql:// or mysql://";
+            return Err(file.source.error(&place, &field, problem));
+        }
+        statements.0.insert(name, value);
+    }
+    Ok(statements)
+}
+
+/// The files for TLS, if the cluster requires it.
+fn tls(file: &File) -> Result<Option<TlsFiles>, WorkloadError> {
+    let [ca, certificate, key] = ["system.tls_ca", "system.tls_cert", "system.tls_key"];
+    let path = |name| Ok(file.get::<PathBuf>(name)?.map(|field| field.value));
+    let identity = match (path(certificate)?, path(key)?) {
+        (Some(certificate), Some(key)) => Some((certificate, key)),
+        _ => None,
+    };
+    let missing = match (path(ca)?, &identity) {
+        (Some(ca), Some(_)) => return Ok(Some(TlsFiles { ca, identity })),
+        (Some(ca), None) if file.first([certificate, key]).is_none() => {
+            return Ok(Some(TlsFiles { ca, identity: None }));
+        }
+        (Some(_), None) => "`tls_cert` and `tls_key`",
+        (None, _) => "`tls_ca`",
+    };
+    file.first([certificate, key]).map_or(Ok(None), |(name, place)| {
+        let problem = format!("is not enough; expected {missing} as well");
+        Err(file.source.error(place, name, problem))
+    })
+}
+
+/// Rejects workloads with an installed system, where only the simulator is supported.
+pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
+    file.first(["system.name", "system.url"]).map_or(Ok(()), |(name, place)| {
+        let problem = "a real system cannot be simulated; expected `quorate run`";
+        Err(file.source.error(place, name, problem))
+    })
+}
+
+fn find(source: &Source, name: &Field<String>) -> Result<setup::Selected, WorkloadError> {
+    let system = setup::release(&name.value)
+        .map_err(|problem| source.error(&name.place, "system.name", problem))?;
+    system.ok_or_else(|| {
+        let names: Vec<&str> = SERVER_SYSTEMS.iter().map(|system| system.facts().name).collect();
+        let problem = format!("found \"{}\"; expected one of {}", name.value, names.join(", "));
+        source.error(&name.place, "system.name", problem)
+    })
+}
+
+/// The selected mode of reads or writes; otherwise the `usual` one of this cluster, or the default.
+fn mode(
+    file: &File,
+    facts: &SystemInfo,
+    what: &str,
+    modes: &'static [Mode],
+    usual: Option<String>,
+) -> Result<&'static str, WorkloadError> {
+    let usual = usual.map(|value| Field {
+        value,
+        place: file.place("system.url").cloned().unwrap_or(Place::Default),
+    });
+    let Some(field) = file.get::<String>(what)?.or(usual) else { return Ok(modes[0].name) };
+    modes
+        .iter()
+        .map(|mode| mode.name)
+        .find(|name| name.eq_ignore_ascii_case(&field.value))
+        .ok_or_else(|| {
+            let names: Vec<&str> = modes.iter().map(|mode| mode.name).collect();
+            let (system, names) = (facts.name, names.join(", "));
+            let problem =
+                format!("found \"{}\"; expected one of {names} for {system}", field.value);
+            file.source.error(&field.place, what, problem)
+        })
+}
+
+/// Rejects fields that apply only to embedded nodes.
+pub(super) fn besides_nodes(file: &File, whom: &str) -> Result<(), WorkloadError> {
+    let is_general = |name: &str| matches!(name, "nodes" | "start_timeout");
+    let is_own = |name: &str| name.strip_prefix("cluster.").is_some_and(|name| !is_general(name));
+    file.given().find(|(name, _)| is_own(name)).map_or(Ok(()), |(name, place)| {
+        let problem = format!("does not apply to {whom}; expected only `nodes` or `start_timeout`");
+        Err(file.source.error(place, name, problem))
+    })
+}

@@ -1,8 +1,0 @@
-//! The steps of a simulated run or of a script, to be replayed as a script or drawn as a space-time diagram.
-
-mod recording;
-mod spacetime;
-
-pub use crate::compat::api::paths::trace::*;
-pub use recording::{LossReason, Moment, Recording};
-pub use spacetime::{Ending, Incident, MessageSpan, OperationSpan, ReplicaValue, SpaceTime};

@@ -1,0 +1,77 @@
+//! Clients: one task each, with one operation in flight at a time.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use super::background::Background;
+use crate::model::client::{Client, Request, Response};
+use crate::support::time::Nanos;
+use crate::worlds::Completion;
+
+/// The clients of a run.
+#[derive(Debug)]
+pub struct Clients {
+    questions: Vec<mpsc::UnboundedSender<Request>>,
+    _background: Background,
+}
+
+impl Clients {
+    /// Starts the clients, in a network namespace if one is named. Operations time out after `max_wait`. `tell`
+    /// receives each completion with the time since `began`, and returns false to stop the client.
+    pub fn start(
+        clients: impl IntoIterator<Item = impl Client>,
+        namespace: Option<&str>,
+        max_wait: Nanos,
+        began: Instant,
+        tell: impl Fn(Nanos, Completion) -> bool + Clone + Send + 'static,
+    ) -> io::Result<Self> {
+        let background = Background::start("clients", namespace)?;
+        let max_wait = Duration::from_nanos(max_wait);
+        let mut questions = Vec::new();
+        for client in clients {
+            let (sender, queue) = mpsc::unbounded_channel();
+            questions.push(sender);
+            background.spawn(serve(client, queue, max_wait, began, tell.clone()));
+        }
+        Ok(Self { questions, _background: background })
+    }
+
+    /// Passes an operation to the client of its process: a client keeps its index when its process number changes.
+    pub fn invoke(&self, question: Request) {
+        let place = question.process as usize % self.questions.len();
+        // Clients only stop at the end of the run.
+        let _ = self.questions[place].send(question);
+    }
+}
+
+/// Carries out the requests of one client, until there are no more or `tell` returns false.
+pub(super) async fn serve(
+    mut client: impl Client,
+    mut queue: mpsc::UnboundedReceiver<Request>,
+    max_wait: Duration,
+    began: Instant,
+    tell: impl Fn(Nanos, Completion) -> bool,
+) {
+    loop {
+        let question = tokio::select! {
+            biased;
+            question = queue.recv() => question,
+            () = client.idle() => {
+                client.disconnect();
+                continue;
+            }
+        };
+        let Some(question) = question else { return };
+        let response = timeout(max_wait, client.invoke(question)).await.unwrap_or_else(|_| {
+            client.disconnect();
+            Response::TimedOut
+        });
+        let at = began.elapsed().as_nanos() as Nanos;
+        if !tell(at, Completion { process: question.process, response }) {
+            return;
+        }
+    }
+}

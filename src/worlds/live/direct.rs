@@ -1,0 +1,121 @@
+//! Clients on the thread of the runner. Waking another thread for every operation would cost more than sending it, and
+//! add to its latency. So this world injects no faults: commands that block would hold up the clients.
+
+use std::future::poll_fn;
+use std::io;
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+
+use super::PULSE;
+use super::alarm::Alarm;
+use super::background::Background;
+use super::clients::serve;
+use crate::databases::live::AnyClient;
+use crate::model::client::{Operation, Request};
+use crate::model::nemesis::FaultAction;
+use crate::model::protocol::NodeId;
+use crate::support::time::Nanos;
+use crate::worlds::{Completion, Traffic, World};
+
+/// The clients of a run.
+#[derive(Debug)]
+pub(super) struct Direct {
+    began: Instant,
+    clients: Vec<UnboundedSender<Request>>,
+    /// Passed on within the runtime, since waking a task from outside takes a system call.
+    unsent: Vec<Request>,
+    completions: UnboundedReceiver<(Nanos, Completion)>,
+    alarm: Alarm,
+    runtime: Runtime,
+    _helpers: Vec<Background>,
+}
+
+impl Direct {
+    /// Starts groups of clients: the first one on this thread, which must be in the namespace, and each other one on a
+    /// thread of its own. `thread_of` gives the group of a client.
+    pub(super) fn start(
+        clients: Vec<AnyClient>,
+        thread_of: impl Fn(usize) -> usize,
+        namespace: Option<&str>,
+        timeout: Nanos,
+    ) -> io::Result<Self> {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let helpers = (0..clients.len()).map(&thread_of).max().unwrap_or(0);
+        let helpers = (0..helpers).map(|_| Background::start("clients", namespace));
+        let helpers = helpers.collect::<io::Result<Vec<_>>>()?;
+        let (began, (sender, completions)) = (Instant::now(), unbounded_channel());
+        let start = |(place, client)| {
+            let ((requests, queue), sender) = (unbounded_channel(), sender.clone());
+            let tell = move |at, completion| sender.send((at, completion)).is_ok();
+            let helper = thread_of(place).checked_sub(1).map(|helper| helpers[helper].handle());
+            let task = serve(client, queue, Duration::from_nanos(timeout), began, tell);
+            helper.unwrap_or(runtime.handle()).spawn(task);
+            requests
+        };
+        let clients = clients.into_iter().enumerate().map(start).collect();
+        let alarm = runtime.block_on(async { Alarm::new() })?;
+        Ok(Self {
+            began,
+            clients,
+            unsent: Vec::new(),
+            completions,
+            alarm,
+            runtime,
+            _helpers: helpers,
+        })
+    }
+}
+
+impl World for Direct {
+    fn now(&self) -> Nanos {
+        self.began.elapsed().as_nanos() as Nanos
+    }
+
+    fn poll_interval(&self) -> Option<Nanos> {
+        Some(PULSE)
+    }
+
+    fn invoke(&mut self, process: u32, node: NodeId, operation: Operation) {
+        self.unsent.push(Request { process, node, operation });
+    }
+
+    fn apply(&mut self, _change: &FaultAction) -> bool {
+        false
+    }
+
+    fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
+        if let Ok(completion) = self.completions.try_recv() {
+            return Some(completion);
+        }
+        let Self { began, clients, unsent, completions, alarm, runtime, .. } = self;
+        let until = *began + Duration::from_nanos(until);
+        runtime.block_on(async {
+            for request in unsent.drain(..) {
+                // Clients only stop at the end of the run.
+                let _ = clients[request.process as usize % clients.len()].send(request);
+            }
+            let mut has_waited = false;
+            let completion = poll_fn(|context| match completions.poll_recv(context) {
+                Poll::Ready(completion) => Poll::Ready(completion),
+                Poll::Pending => {
+                    let alarm = alarm.poll_until(until, context);
+                    has_waited |= alarm.is_pending();
+                    alarm.map(|_| None)
+                }
+            })
+            .await;
+            if !has_waited {
+                // Clients must have their turn even if the runner is always late.
+                tokio::task::yield_now().await;
+            }
+            completion
+        })
+    }
+
+    fn traffic(&self) -> Traffic {
+        Traffic::default()
+    }
+}

@@ -1,0 +1,140 @@
+//! Errors of live worlds.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_checker::Cancel;
+
+use crate::databases::live::NotFound;
+use crate::support::process::Process;
+
+/// Why a live world cannot continue.
+#[derive(Debug, thiserror::Error)]
+pub enum LiveError {
+    /// The run directory cannot be prepared.
+    #[error("cannot prepare {}: {error}", dir.display())]
+    Dir {
+        /// The directory.
+        dir: PathBuf,
+        /// The cause.
+        error: io::Error,
+    },
+    /// A part of the environment cannot be set up.
+    #[error("cannot set up {what}: {error}")]
+    SetUp {
+        /// The part.
+        what: &'static str,
+        /// The cause.
+        error: io::Error,
+    },
+    /// A host cannot be reached or used.
+    #[error(
+        "host {host}: {error}; expected `ssh {host}` to log in without a password, as a user \
+             who may use `nft`"
+    )]
+    Host {
+        /// The host.
+        host: String,
+        /// The cause.
+        error: io::Error,
+    },
+    /// The system is not installed.
+    #[error(transparent)]
+    NotFound(#[from] NotFound),
+    /// A node cannot be started.
+    #[error("cannot start node {node}: {error}")]
+    Start {
+        /// The node.
+        node: String,
+        /// The cause.
+        error: io::Error,
+    },
+    /// A node exited unexpectedly, is not ready, or violated the protocol of its interface.
+    #[error("node {node} {problem}; {log}")]
+    Node {
+        /// The node.
+        node: String,
+        /// What it did, and what was expected.
+        problem: String,
+        /// The end of its log.
+        log: String,
+    },
+    /// A node of a cluster that already runs does not accept connections.
+    #[error(
+        "node {node} cannot be reached at {at}: {error}; expected each node in the URL to be up"
+    )]
+    Unreachable {
+        /// The node.
+        node: String,
+        /// Its address.
+        at: String,
+        /// The cause.
+        error: io::Error,
+    },
+    /// Two nodes of a URL are the same.
+    #[error("nodes {other} and {node} are both at {at}; expected each node once")]
+    SameNode {
+        /// A node.
+        node: String,
+        /// The node before it.
+        other: String,
+        /// Their address.
+        at: SocketAddr,
+    },
+    /// A cluster that already runs has registers that are not of this run.
+    #[error(
+        "the cluster already has {home}: another run uses it, or was killed; expected none. \
+         `quorate doctor --connect {}` deletes whatever has that name",
+        crate::support::escape::shell_word(.url)
+    )]
+    Occupied {
+        /// What contains the registers.
+        home: &'static str,
+        /// The URL of the cluster.
+        url: String,
+    },
+    /// A signal arrived before all nodes were ready.
+    #[error("interrupted while the nodes were starting")]
+    Interrupted,
+    /// The cluster started, but its setup failed.
+    #[error("{system} started, but its setup failed: {why}")]
+    Unprepared {
+        /// The system.
+        system: &'static str,
+        /// The cause.
+        why: String,
+    },
+}
+
+impl LiveError {
+    /// An error of a node with this process.
+    pub(super) fn node(node: &str, problem: String, process: Option<&Process>) -> Self {
+        let log = process.map_or_else(|| "it is down".to_owned(), Process::log_end);
+        Self::Node { node: node.to_owned(), problem, log }
+    }
+
+    pub(super) fn ended(node: &str, how: &str, process: &Process) -> Self {
+        Self::node(node, format!("exited unexpectedly ({how})"), Some(process))
+    }
+
+    pub(super) fn not_ready(
+        node: &str,
+        after: Duration,
+        why: &str,
+        process: Option<&Process>,
+    ) -> Self {
+        let remedy = "raise --start-timeout, or start_timeout in [cluster]";
+        Self::node(node, format!("is not ready after {after:?}: {why}; {remedy}"), process)
+    }
+
+    /// An error if a signal has arrived while nodes were starting.
+    pub(super) fn if_interrupted(cancel: Cancel) -> Result<(), Self> {
+        if cancel.is_requested() { Err(Self::Interrupted) } else { Ok(()) }
+    }
+
+    pub(super) fn partition(error: io::Error) -> Self {
+        Self::SetUp { what: "the partition", error }
+    }
+}

@@ -1,0 +1,619 @@
+//! Nodes of a cluster that already runs. Commands of the user inject faults. If the harness dies, a watchdog for each
+//! fault ends it, and another one removes the registers.
+
+mod discovery;
+mod probes;
+mod reach;
+
+pub use discovery::{Members, discover};
+pub use reach::remove_registers;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, TryRecvError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
+use self::reach::{connect, exists_at_any, from_any, remove_from_all, repeat};
+use super::background::Background;
+use super::hosts::{Hosts, LOGS, make_dir};
+use super::installed::leader;
+use super::{LiveError, LiveSettings, RunPaths};
+use crate::cluster::endpoint::TlsFiles;
+use crate::compat::names;
+use crate::databases::Server;
+use crate::databases::live::{
+    AnyClient, Cluster, Existing, PASSWORD, PASSWORD_FILE, SystemWithModes, TestData, VERIFY,
+};
+use crate::model::client::{Action, Client as _, Operation, Request, Response};
+use crate::model::nemesis::Link;
+use crate::model::protocol::{NodeId, Object, Value};
+use crate::support::process::Process;
+use crate::support::time::Nanos;
+
+/// The time limit for connecting to a node.
+const MAX_WAIT: Duration = Duration::from_secs(2);
+/// The time limit for creating or removing the registers.
+const CHANGE: Duration = Duration::from_secs(20);
+/// The time limit of a command.
+const COMMAND: Duration = Duration::from_secs(30);
+
+/// Repeats a command for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
+/// hit another run.
+const REPEAT: &str =
+    "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
+
+/// A node, and for a link also the node whose messages it no longer receives.
+type Target = (NodeId, Option<NodeId>);
+
+/// A command to execute.
+#[derive(Debug)]
+struct Order {
+    name: &'static str,
+    target: Target,
+    /// The watchdog of the fault that this ends.
+    watchdog: Option<Watchdog>,
+    /// The number of the check of its fault.
+    check: Option<usize>,
+}
+
+impl Order {
+    /// Whether one of the two must have ended before the other begins.
+    fn excludes(&self, other: &Self) -> bool {
+        let ((node, peer), (other, other_peer)) = (self.target, other.target);
+        node == other && (peer == other_peer || peer.is_none() || other_peer.is_none())
+    }
+}
+
+/// The check of a fault's effect.
+#[derive(Debug)]
+struct Check {
+    /// The number of the change that injected it.
+    number: usize,
+    probe: Probe,
+    stage: Stage,
+}
+
+#[derive(Debug)]
+enum Stage {
+    /// The commands wait for this look at the cluster.
+    Before(Receiver<Baseline>),
+    Commands(Baseline),
+    /// The commands that end the fault wait for this result.
+    During(Receiver<Observed>),
+}
+
+/// A cluster that already runs, with the registers of this run.
+#[derive(Debug)]
+pub(super) struct ExistingNodes {
+    choice: SystemWithModes,
+    existing: Existing,
+    cluster: Arc<Cluster>,
+    requests: Background,
+    log: PathBuf,
+    /// The active faults, each with the watchdog that ends it if the harness dies.
+    faults: BTreeMap<(Effect, Target), Watchdog>,
+    /// Those that the last change has begun.
+    new: Vec<(Effect, Target)>,
+    /// Commands that wait for others on the same node, in order.
+    waiting: Vec<Order>,
+    running: Vec<(Order, Process, Instant)>,
+    checks: Vec<Check>,
+    /// The numbers of the faults that were not seen to take effect.
+    unconfirmed: Vec<usize>,
+    /// The effects that were seen.
+    confirmed: BTreeSet<Effect>,
+    failure: Option<LiveError>,
+    /// Removes the registers if the harness dies; `None` if they could not be created.
+    cleaner: Option<Watchdog>,
+}
+
+/// The latencies of a node, as a client on this machine sees them, in nanoseconds.
+#[derive(Debug, Clone, Default)]
+pub struct NodeLatencies {
+    /// The times to open a TCP connection, which takes one round trip.
+    pub connects: Vec<Nanos>,
+    /// Those of successful reads.
+    pub reads: Vec<Nanos>,
+    /// Those of successful writes.
+    pub writes: Vec<Nanos>,
+}
+
+/// Measures the latencies of all nodes, one after the other, with this many operations of each kind. Calls `watch` before
+/// each node with the number of previous ones.
+pub fn measure(
+    choice: SystemWithModes,
+    existing: &Existing,
+    place: &RunPaths,
+    samples: u32,
+    watch: &mut dyn FnMut(u64),
+) -> Result<Vec<NodeLatencies>, LiveError> {
+    let nodes = ExistingNodes::start(choice, existing, place, LiveSettings::USUAL)?;
+    let (port, object) = (test_data(choice).port(), choice.system.facts().objects[0]);
+    let mut all = Vec::new();
+    for node in nodes.cluster.ids().take_while(|_| !place.cancel.is_requested()) {
+        watch(node.into());
+        let address = nodes.cluster.node(node).at(port);
+        let sampling = sample(nodes.client(), object, node, address, samples);
+        // Each operation has a time limit.
+        let answer = nodes.requests.answer(sampling, Duration::MAX).recv();
+        all.push(answer.unwrap_or_default());
+    }
+    Ok(all)
+}
+
+async fn sample(
+    mut client: AnyClient,
+    object: Object,
+    node: NodeId,
+    address: SocketAddr,
+    samples: u32,
+) -> NodeLatencies {
+    let mut latencies = NodeLatencies::default();
+    let elapsed = |begin: Instant| begin.elapsed().as_nanos() as Nanos;
+    // The first operations open connections.
+    for place in 0..=samples {
+        let begin = Instant::now();
+        if let Ok(Ok(_)) = timeout(MAX_WAIT, TcpStream::connect(address)).await {
+            latencies.connects.push(elapsed(begin));
+        }
+        let value = Value::from(place) + 1;
+        let both = [
+            (Action::write_of(object, value), &mut latencies.writes),
+            (Action::read_of(object), &mut latencies.reads),
+        ];
+        for (action, times) in both {
+            let operation = Operation { key: node.into(), action };
+            let begin = Instant::now();
+            let response =
+                timeout(MAX_WAIT, client.invoke(Request { process: 0, node, operation })).await;
+            let is_ok = matches!(
+                response,
+                Ok(Response::Value(_)
+                    | Response::ValueAt(..)
+                    | Response::Written
+                    | Response::WrittenAt(_))
+            );
+            if response.is_err() {
+                client.disconnect();
+            } else if is_ok && place > 0 {
+                times.push(elapsed(begin));
+            }
+        }
+    }
+    latencies
+}
+
+impl ExistingNodes {
+    /// Checks that all nodes accept connections, and creates the registers.
+    pub(super) fn start(
+        choice: SystemWithModes,
+        existing: &Existing,
+        place: &RunPaths,
+        live: LiveSettings,
+    ) -> Result<Self, LiveError> {
+        make_dir(&place.dir.join(LOGS))?;
+        let log = place.dir.join(LOGS).join("commands.log");
+        let existing = &match existing.system.setup().discovered {
+            Some(_) => existing.clone(),
+            None => discover(existing, Members::Listed)?,
+        };
+        let choice = SystemWithModes { system: existing.system, ..choice };
+        let (cluster, requests) = connect(choice, existing)?;
+        let (test_data, url) = (test_data(choice), &existing.url);
+        if exists_at_any(&requests, &cluster, test_data)? {
+            return Err(LiveError::Occupied { home: test_data.home(), url: url.clone() });
+        }
+        let mut remove: Vec<&OsStr> = vec![place.program.as_ref()];
+        remove.extend(["doctor", "--connect", url].map(OsStr::new));
+        if let Some(TlsFiles { ca, identity }) = &existing.tls {
+            remove.extend([OsStr::new("--tls-ca"), ca.as_ref()]);
+            if let Some((certificate, key)) = identity {
+                remove.extend([OsStr::new("--tls-cert"), certificate.as_ref()]);
+                remove.extend([OsStr::new("--tls-key"), key.as_ref()]);
+            }
+        }
+        let password = existing.login.iter().map(|login| (PASSWORD, login.password.clone()));
+        let password: Vec<_> = password.collect();
+        let cleaner = Watchdog::start(&log, REPEAT, &remove, &password)?;
+        let mut nodes = Self {
+            choice,
+            existing: existing.clone(),
+            cluster,
+            requests,
+            log,
+            faults: BTreeMap::new(),
+            waiting: Vec::new(),
+            running: Vec::new(),
+            new: Vec::new(),
+            checks: Vec::new(),
+            unconfirmed: Vec::new(),
+            confirmed: BTreeSet::new(),
+            failure: None,
+            cleaner: Some(cleaner),
+        };
+        if let Err(error) = nodes.create(live) {
+            // A user who may create nothing may not remove anything either.
+            if matches!(exists_at_any(&nodes.requests, &nodes.cluster, test_data), Ok(false)) {
+                nodes.cleaner.take().into_iter().for_each(Watchdog::dismiss);
+            }
+            return Err(error);
+        }
+        Ok(nodes)
+    }
+
+    fn create(&mut self, live: LiveSettings) -> Result<(), LiveError> {
+        let test_data = test_data(self.choice);
+        let create = |node| test_data.create(&self.cluster, node);
+        let max_wait = live.start_timeout().min(CHANGE);
+        repeat(max_wait, || from_any(&self.requests, &self.cluster, &create))?;
+        let read_back = |node| test_data.replication(&self.cluster, node);
+        if let Some(replication) =
+            repeat(max_wait, || from_any(&self.requests, &self.cluster, &read_back))?
+        {
+            let _ = self.cluster.setup().replication.set(replication);
+        }
+        Ok(())
+    }
+
+    pub(super) fn client(&self) -> AnyClient {
+        self.choice.system.client(&self.cluster)
+    }
+
+    pub(super) fn cluster(&self) -> &Arc<Cluster> {
+        &self.cluster
+    }
+
+    /// Begins a fault for each target that does not have it, once it is [watched](Hosts::watch). True if any changed.
+    fn begin(&mut self, effect: Effect, targets: &[Target]) -> bool {
+        let new = targets.iter().filter(|target| !self.faults.contains_key(&(effect, **target)));
+        let new: Vec<Target> = new.copied().collect();
+        let undo = self.existing.commands.get(effect.commands()[1]).map_or("", String::as_str);
+        for target in &new {
+            // It must be there before the fault.
+            let variables = variables(self.choice, &self.cluster, *target);
+            match Watchdog::start(&self.log, undo, &[], &variables) {
+                Ok(watchdog) => drop(self.faults.insert((effect, *target), watchdog)),
+                Err(error) => {
+                    self.failure.get_or_insert(error);
+                    return false;
+                }
+            }
+            self.new.push((effect, *target));
+        }
+        !new.is_empty()
+    }
+
+    /// Ends a fault for each target that has it. True if any changed.
+    fn end(&mut self, effect: Effect, targets: &[Target]) -> bool {
+        let mut has_changed = false;
+        for target in targets {
+            if let Some(watchdog) = self.faults.remove(&(effect, *target)) {
+                let is_its = |check: &&Check| {
+                    check.probe.effect == effect && check.probe.targets.contains(target)
+                };
+                let check = self.checks.iter().rev().find(is_its);
+                if let Some(Check { probe, .. }) = check {
+                    probe.is_ending.store(true, Ordering::Relaxed);
+                }
+                let (name, check) = (effect.commands()[1], check.map(|check| check.number));
+                self.waiting.push(Order { name, target: *target, watchdog: Some(watchdog), check });
+                has_changed = true;
+            }
+        }
+        self.poll();
+        has_changed
+    }
+
+    /// Whether a command has to wait for the check of its fault: for the look before it, or to end it, for the result.
+    fn is_checked_first(&self, order: &Order) -> bool {
+        let check = self.checks.iter().find(|check| Some(check.number) == order.check);
+        check.is_some_and(|check| {
+            order.watchdog.is_some() || matches!(check.stage, Stage::Before(_))
+        })
+    }
+
+    /// Starts the commands that need not wait, and checks those that run. Never blocks, since clients go on meanwhile.
+    fn poll(&mut self) {
+        let mut goes_on = Vec::new();
+        for (order, mut process, begin) in std::mem::take(&mut self.running) {
+            let how = match process.ended() {
+                None if begin.elapsed() < COMMAND => {
+                    goes_on.push((order, process, begin));
+                    continue;
+                }
+                None => format!("took longer than {COMMAND:?}"),
+                Some(status) if status.success() => {
+                    order.watchdog.into_iter().for_each(Watchdog::dismiss);
+                    continue;
+                }
+                Some(status) => format!("failed ({status})"),
+            };
+            let (name, node) = (order.name, &self.cluster.node(order.target.0).name);
+            let command = &self.existing.commands[name];
+            let problem = format!("has a fault command `{name}` that {how}: {command}");
+            let error = LiveError::node(node, problem, Some(&process));
+            self.fail(error);
+        }
+        self.running = goes_on;
+        let mut blocked: Vec<Order> = Vec::new();
+        for order in std::mem::take(&mut self.waiting) {
+            let mut before = self.running.iter().map(|(other, ..)| other).chain(&blocked);
+            if self.is_checked_first(&order) || before.any(|other| order.excludes(other)) {
+                blocked.push(order);
+                continue;
+            }
+            let Some(command) = self.existing.commands.get(order.name) else { continue };
+            match start(
+                shell(command, &variables(self.choice, &self.cluster, order.target)),
+                &self.log,
+            ) {
+                Ok(process) => self.running.push((order, process, Instant::now())),
+                Err(error) => {
+                    let node = self.cluster.node(order.target.0).name.clone();
+                    self.fail(LiveError::Start { node, error });
+                }
+            }
+        }
+        self.waiting = blocked;
+        for check in std::mem::take(&mut self.checks) {
+            self.advance(check);
+        }
+    }
+
+    /// Advances a check, and keeps it until it has a result. Fails if a node goes on answering, as the commands are
+    /// wrong then.
+    fn advance(&mut self, Check { number, probe, stage }: Check) {
+        let mut orders = self.running.iter().map(|(order, ..)| order).chain(&self.waiting);
+        let has_run = !orders.any(|order| order.check == Some(number) && order.watchdog.is_none());
+        let stage = match stage {
+            Stage::Before(baseline) => match baseline.try_recv() {
+                Err(TryRecvError::Empty) => Stage::Before(baseline),
+                baseline => Stage::Commands(baseline.unwrap_or_default()),
+            },
+            Stage::Commands(baseline) if has_run => {
+                Stage::During(self.requests.answer(probe.clone().during(baseline), COMMAND))
+            }
+            commands @ Stage::Commands(_) => commands,
+            Stage::During(observed) => match observed.try_recv() {
+                Err(TryRecvError::Empty) => Stage::During(observed),
+                observed => return self.conclude(number, &probe, observed.unwrap_or_default()),
+            },
+        };
+        self.checks.push(Check { number, probe, stage });
+    }
+
+    fn conclude(&mut self, number: usize, probe: &Probe, observed: Observed) {
+        if observed.is_confirmed {
+            self.unconfirmed.retain(|other| *other != number);
+            self.confirmed.insert(probe.effect);
+        }
+        if let Some(node) = observed.still_up.map(|id| self.cluster.node(id)) {
+            let (address, [name, _]) =
+                (node.at(test_data(self.choice).port()), probe.effect.commands());
+            let problem =
+                format!("still answers at {address} {STILL_UP:?} after the command `{name}`");
+            let log = "expected it to be silent until the fault ends".to_owned();
+            self.fail(LiveError::Node { node: node.name.clone(), problem, log });
+        }
+    }
+
+    fn fail(&mut self, error: LiveError) {
+        tracing::error!(%error, "the cluster may need help");
+        self.failure.get_or_insert(error);
+    }
+}
+
+/// The variables of a command.
+fn variables(
+    choice: SystemWithModes,
+    cluster: &Cluster,
+    (node, peer): Target,
+) -> Vec<(&'static str, String)> {
+    let of = |id: NodeId, [name, ip]: [&'static str; 2]| {
+        let member = cluster.node(id);
+        [(name, member.name.clone()), (ip, member.address().to_string())]
+    };
+    let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
+    variables.push(("SYSTEM", names::in_fault_commands(choice.system.facts().name).to_owned()));
+    variables.push(("UNITS", Server::units_of(choice.system)));
+    variables.extend(peer.into_iter().flat_map(|peer| of(peer, ["PEER", "PEER_IP"])));
+    if let Some(ip) = peer.and_then(|peer| cluster.node(peer).access.ipv6) {
+        variables.extend([
+            ("PEER_ID", ip.to_string().replace(':', "-")),
+            ("PEER_FAMILY", "ip6".to_owned()),
+        ]);
+    }
+    variables
+}
+
+fn test_data(choice: SystemWithModes) -> &'static dyn TestData {
+    choice.system.test_data().expect("only such systems have URLs")
+}
+
+/// A process that executes a command if the harness dies.
+#[derive(Debug)]
+struct Watchdog(Process);
+
+impl Watchdog {
+    fn start(
+        log: &Path,
+        command: &str,
+        arguments: &[&OsStr],
+        variables: &[(&'static str, String)],
+    ) -> Result<Self, LiveError> {
+        // The end of its input means that the harness has died.
+        let mut shell = shell("read -r line || exec sh -c \"$0\" sh \"$@\"", variables);
+        shell.arg(command).args(arguments).stdin(Stdio::piped());
+        start(shell, log)
+            .map(Self)
+            .map_err(|error| LiveError::SetUp { what: "the watchdog of a fault", error })
+    }
+
+    /// Makes the process execute its command, and lets it outlive the harness.
+    fn release(mut self) {
+        drop(self.0.child().stdin.take());
+        std::mem::forget(self);
+    }
+
+    /// Ends the process without executing its command.
+    fn dismiss(mut self) {
+        if let Some(mut input) = self.0.child().stdin.take() {
+            // It cannot have exited before.
+            let _ = writeln!(input);
+            self.0.wait(MAX_WAIT);
+        }
+    }
+}
+
+fn shell(command: &str, variables: &[(&'static str, String)]) -> Command {
+    let mut shell = Command::new("sh");
+    // What a command prints is logged.
+    shell.env_remove(PASSWORD).env_remove(PASSWORD_FILE);
+    shell.args(["-c", command]).envs(variables.iter().map(|(name, value)| (name, value)));
+    shell.stdin(Stdio::null());
+    shell
+}
+
+/// Starts a command with its output in `log`. What it starts in the background survives.
+fn start(mut command: Command, log: &Path) -> io::Result<Process> {
+    command.stdout(File::options().append(true).create(true).open(log)?);
+    Process::start(command, log)
+}
+
+impl Hosts for ExistingNodes {
+    fn watch(&mut self, number: usize) {
+        let Some(&(effect, _)) = self.new.first() else { return };
+        let targets: Vec<Target> = self.new.drain(..).map(|(_, target)| target).collect();
+        let (name, check) = (effect.commands()[0], Some(number));
+        self.waiting.extend(targets.iter().map(|target| Order {
+            name,
+            target: *target,
+            watchdog: None,
+            check,
+        }));
+        let probe = Probe {
+            choice: self.choice,
+            cluster: Arc::clone(&self.cluster),
+            verify: self.existing.commands.get(VERIFY).cloned(),
+            log: self.log.clone(),
+            effect,
+            targets,
+            is_ending: Arc::default(),
+            is_first: !self.confirmed.contains(&effect),
+        };
+        let stage = Stage::Before(self.requests.answer(probe.clone().before(), COMMAND));
+        self.checks.push(Check { number, probe, stage });
+        self.unconfirmed.push(number);
+    }
+
+    fn is_applying(&self) -> bool {
+        !(self.checks.is_empty() && self.waiting.is_empty() && self.running.is_empty())
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.unconfirmed.clone()
+    }
+
+    fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
+        let is_new = self.end(Effect::Kill, &[(id, None)]);
+        if is_new {
+            // A container that was down has lost the rules that cut its links.
+            let cuts = self
+                .faults
+                .keys()
+                .filter(|(effect, target)| *effect == Effect::Cut && target.0 == id);
+            let cuts: Vec<Target> = cuts.map(|(_, target)| *target).collect();
+            for (name, target) in ["heal", "cut"]
+                .into_iter()
+                .flat_map(|name| cuts.iter().map(move |cut| (name, *cut)))
+            {
+                self.waiting.push(Order { name, target, watchdog: None, check: None });
+            }
+        }
+        Ok(is_new)
+    }
+
+    fn kill(&mut self, id: NodeId, _lose_unsynced: bool) -> bool {
+        self.resume(id);
+        self.begin(Effect::Kill, &[(id, None)])
+    }
+
+    fn wipe(&mut self, _id: NodeId) -> Result<(), LiveError> {
+        Ok(())
+    }
+
+    fn pause(&mut self, id: NodeId) -> bool {
+        let is_down = self.faults.contains_key(&(Effect::Kill, (id, None)));
+        !is_down && self.begin(Effect::Pause, &[(id, None)])
+    }
+
+    fn resume(&mut self, id: NodeId) -> bool {
+        self.end(Effect::Pause, &[(id, None)])
+    }
+
+    fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
+        let links: Vec<Target> = links.iter().map(|(from, to)| (*to, Some(*from))).collect();
+        Ok(if is_cut { self.begin(Effect::Cut, &links) } else { self.end(Effect::Cut, &links) })
+    }
+
+    fn failure(&mut self) -> Option<LiveError> {
+        self.poll();
+        self.failure.take()
+    }
+
+    fn leader(&mut self) -> Option<NodeId> {
+        leader(self.choice.system, &self.cluster, &self.requests)
+    }
+
+    fn process(&self, _id: NodeId) -> Option<u32> {
+        None
+    }
+
+    fn address(&self, id: NodeId) -> Option<SocketAddr> {
+        Some(self.cluster.node(id).at(test_data(self.choice).port()))
+    }
+}
+
+impl Drop for ExistingNodes {
+    fn drop(&mut self) {
+        // Nobody waits for their results any more.
+        self.checks.clear();
+        for (effect, target) in self.faults.keys().copied().collect::<Vec<_>>() {
+            self.end(effect, &[target]);
+        }
+        while !self.running.is_empty() || !self.waiting.is_empty() {
+            thread::sleep(Duration::from_millis(5));
+            self.poll();
+        }
+        if self.cleaner.is_none() {
+            return;
+        }
+        let test_data = test_data(self.choice);
+        // A node that was killed may still be starting.
+        match repeat(CHANGE, || remove_from_all(&self.requests, &self.cluster, test_data)) {
+            Ok(()) => self.cleaner.take().into_iter().for_each(Watchdog::dismiss),
+            Err(error) => {
+                self.cleaner.take().into_iter().for_each(Watchdog::release);
+                let (home, url) =
+                    (test_data.home(), crate::support::escape::shell_word(&self.existing.url));
+                tracing::error!(
+                    %error,
+                    "{home} could not be removed yet; this is repeated in the background for a minute. Later: \
+                     quorate doctor --connect {url}"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,429 @@
+//! Nodes of an installed system, each one or more programs in its own network namespace.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, TryRecvError};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use quorate_checker::Cancel;
+
+use super::background::Background;
+use super::delay::Delays;
+use super::faketime::FakeTime;
+use super::hosts::{Hosts, LOGS, file_name, make_dir, remove_dir};
+use super::netns::Netns;
+use super::power::Disk;
+use super::{DISKS, LiveError, LiveSettings, RunPaths};
+use crate::cluster::endpoint::Access;
+use crate::cluster::setup::Setup;
+use crate::databases::live::{
+    AnyClient, Build, BuildError, Cluster, Member, Pending, Role, Service, Start, Statements,
+    System, SystemWithModes,
+};
+use crate::model::nemesis::Link;
+use crate::model::promise::Hazards;
+use crate::model::protocol::NodeId;
+use crate::support::process::{Process, Supervisor};
+use crate::worlds::each;
+use crate::worlds::sim::NetworkSettings;
+
+/// Timeout of a health check.
+const MAX_WAIT: Duration = Duration::from_millis(500);
+/// Timeout of a membership change or of the cluster setup.
+const CHANGE: Duration = Duration::from_secs(20);
+/// Polling interval for nodes that are not ready yet.
+const ASK_EVERY: Duration = Duration::from_millis(50);
+
+/// Nodes of an installed system.
+#[derive(Debug)]
+pub(super) struct Installed {
+    system: &'static dyn System,
+    cluster: Arc<Cluster>,
+    nodes: Vec<Node>,
+    /// The directory of the run, as an absolute path.
+    dir: PathBuf,
+    supervisor: Supervisor,
+    /// Time limit for a node to become ready.
+    max_wait: Duration,
+    /// Ends the wait for them.
+    cancel: Cancel,
+    /// Runs requests to the nodes, in the namespace of the clients.
+    health_checks: Background,
+    delays: Delays,
+    netns: Netns,
+    /// Present if the run skews clocks.
+    fake_time: Option<FakeTime>,
+    /// The disks of the nodes, if power failures can happen; otherwise empty.
+    disks: Vec<Disk>,
+    /// The links that the last change has cut.
+    new_cut: Option<Vec<Link>>,
+    /// The active partitions that have not dropped a packet yet, by number.
+    cuts: Vec<(usize, Vec<Link>)>,
+    /// The numbers of all partitions that have not.
+    unconfirmed: Vec<usize>,
+}
+
+/// One node; down if it has no running programs.
+#[derive(Debug, Default)]
+struct Node {
+    running: Vec<Process>,
+    /// Whether its disk was wiped since it last ran.
+    is_wiped: bool,
+    /// Clock skew in nanoseconds.
+    clock_offset: i64,
+    /// Receives the result once the other members have readmitted the node, which is down until then.
+    readmitted: Option<Receiver<Result<(), String>>>,
+}
+
+impl Installed {
+    /// Starts all nodes, and waits until the cluster is ready for clients.
+    pub(super) fn start(
+        choice: SystemWithModes,
+        place: &RunPaths,
+        names: &[String],
+        network: &NetworkSettings,
+        live: LiveSettings,
+        hazards: Hazards,
+    ) -> Result<Self, LiveError> {
+        let SystemWithModes { system, modes } = choice;
+        let found = choice.find().map_err(|error| match error {
+            BuildError::NotFound(error) => LiveError::NotFound(error),
+            error => LiveError::SetUp { what: "the programs", error: io::Error::other(error) },
+        })?;
+        if !std::ptr::eq(system.setup(), Setup::usual()) {
+            let _ = system.setup().version.set(found.version.clone());
+        }
+        tracing::info!(system = system.facts().name, version = found.version, "found");
+        make_dir(&place.dir.join(LOGS))?;
+        let no_dir = |error| LiveError::Dir { dir: place.dir.clone(), error };
+        let dir = place.dir.canonicalize().map_err(no_dir)?;
+        let set_up = |what| move |error| LiveError::SetUp { what, error };
+        let netns = Netns::start(names.len() as u16, network.loss);
+        let netns = netns.map_err(set_up("network namespaces"))?;
+        let delays = Delays::new(names.len() as u16, network, system.setup().delays_links);
+        let member = |id| {
+            let name = file_name(names, id);
+            let dir = dir.join(DISKS).join(&name);
+            Member {
+                name,
+                ip: netns.address(id),
+                dir,
+                port: None,
+                access: Arc::new(Access::of_setup(system.setup())),
+            }
+        };
+        let nodes = (0..names.len() as NodeId).map(member).collect();
+        let cluster = Arc::new(Cluster { modes, nodes, statements: Statements::default() });
+        write_hosts(&cluster, &dir).map_err(set_up("the hosts file"))?;
+        let health_checks = Background::start("health checks", Some(&netns.clients()));
+        let health_checks = health_checks.map_err(set_up("the health checks"))?;
+        let nodes = names.iter().map(|_| Node::default()).collect();
+        let fake_time = hazards.clock_skew.then(FakeTime::find).transpose();
+        let fake_time = fake_time.map_err(set_up("clock skew"))?;
+        let disks = cluster.nodes.iter().filter(|_| hazards.lost_unsynced);
+        let disks = disks.map(|node| Disk::new(node.dir.clone())).collect::<Result<_, _>>();
+        let disks = disks.map_err(set_up("power failures"))?;
+        let (supervisor, max_wait) = (Supervisor::new(&place.program), live.start_timeout());
+        let mut installed = Self {
+            system,
+            cluster,
+            nodes,
+            dir,
+            supervisor,
+            max_wait,
+            cancel: place.cancel,
+            health_checks,
+            delays,
+            netns,
+            fake_time,
+            disks,
+            new_cut: None,
+            cuts: Vec::new(),
+            unconfirmed: Vec::new(),
+        };
+        installed.delays.apply(&installed.netns).map_err(set_up("the delays of links"))?;
+        installed.start_all()?;
+        Ok(installed)
+    }
+
+    pub(super) fn client(&self) -> AnyClient {
+        self.system.client(&self.cluster)
+    }
+
+    pub(super) fn cluster(&self) -> &Arc<Cluster> {
+        &self.cluster
+    }
+
+    /// The network namespace of the clients.
+    pub(super) fn of_clients(&self) -> String {
+        self.netns.clients()
+    }
+
+    /// Starts all programs of a node.
+    fn launch(&mut self, id: NodeId, start: Start) -> Result<(), LiveError> {
+        let name = &self.cluster.node(id).name;
+        let cannot = |error| LiveError::Start { node: name.clone(), error };
+        make_dir(&self.cluster.node(id).dir)?;
+        if let Some(disk) = self.disks.get_mut(usize::from(id)) {
+            disk.mount().map_err(cannot)?;
+        }
+        let clock = self.clock(id);
+        if self.fake_time.is_some() {
+            FakeTime::set(&clock, self.nodes[usize::from(id)].clock_offset).map_err(cannot)?;
+        }
+        let services = self.system.services(&self.cluster, id, start).map_err(cannot)?;
+        let only = services.len() == 1;
+        for Service { name: service, command } in services {
+            let log = if only { format!("{name}.log") } else { format!("{name}-{service}.log") };
+            let log = self.dir.join(LOGS).join(log);
+            let mut inside = self.netns.inside(id, name, &hosts(&self.dir));
+            inside.arg(command.get_program()).args(command.get_args());
+            if let Ok(Some(build)) = Build::of(self.system.facts(), self.system.setup()) {
+                inside.env("PATH", build.search_path());
+            }
+            inside.envs(command.get_envs().filter_map(|(key, value)| Some((key, value?))));
+            inside.current_dir(&self.cluster.node(id).dir);
+            if let Some(fake_time) = &self.fake_time {
+                fake_time.load(&mut inside, &clock);
+            }
+            let process = Process::start_alone(self.supervisor.command(&inside), &log);
+            let process = process.map_err(cannot)?;
+            self.nodes[usize::from(id)].running.push(process);
+        }
+        Ok(())
+    }
+
+    /// The file with the clock skew of a node. It is outside the node's directory, which may be wiped.
+    fn clock(&self, id: NodeId) -> PathBuf {
+        self.dir.join(DISKS).join(format!("{}.clock", self.cluster.node(id).name))
+    }
+
+    /// Asks the other members to readmit a node that has lost its disk. The caller repeats this on failure.
+    fn readmit(&self, id: NodeId) -> Receiver<Result<(), String>> {
+        let readmitted = self.system.admit(&self.cluster, id, Start::Wiped);
+        let asked = async {
+            let answer = readmitted.await;
+            if answer.is_err() {
+                tokio::time::sleep(ASK_EVERY).await;
+            }
+            answer
+        };
+        self.health_checks.answer(asked, CHANGE)
+    }
+
+    /// Starts the nodes that have been readmitted.
+    fn start_readmitted(&mut self) -> Result<(), LiveError> {
+        for id in self.cluster.ids() {
+            let node = &mut self.nodes[usize::from(id)];
+            let Some(readmitted) = &node.readmitted else { continue };
+            match readmitted.try_recv() {
+                Ok(Ok(())) => {
+                    (node.readmitted, node.is_wiped) = (None, false);
+                    self.launch(id, Start::Wiped)?;
+                }
+                Err(TryRecvError::Empty) => {}
+                Ok(Err(_)) | Err(TryRecvError::Disconnected) => {
+                    self.nodes[usize::from(id)].readmitted = Some(self.readmit(id));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts all nodes, waits until they are ready, and sets up the cluster.
+    fn start_all(&mut self) -> Result<(), LiveError> {
+        for id in self.cluster.ids() {
+            let admit = |of: &Self| of.system.admit(&of.cluster, id, Start::First);
+            // Admission can only depend on the nodes started before it.
+            self.wait(id.saturating_sub(1), &admit)?;
+            self.launch(id, Start::First)?;
+        }
+        for id in self.cluster.ids() {
+            let ready = |of: &Self| of.system.ready(&of.cluster, id);
+            self.wait(id, &ready)?;
+        }
+        let (system, cluster) = (self.system.facts().name, &self.cluster);
+        let prepared = self.ask(self.system.prepare(cluster), CHANGE);
+        prepared.map_err(|why| LiveError::Unprepared { system, why })?;
+        // A power failure only loses what is written during the run, not the installation.
+        let synced = self.disks.iter().try_for_each(Disk::sync);
+        synced.map_err(|error| LiveError::SetUp { what: "the disks", error })
+    }
+
+    /// Repeats a request about a node until it succeeds, or the node's time to become ready is over.
+    fn wait(
+        &mut self,
+        id: NodeId,
+        question: &dyn Fn(&Self) -> Pending<Result<(), String>>,
+    ) -> Result<(), LiveError> {
+        let deadline = Instant::now() + self.max_wait;
+        loop {
+            self.failure().map_or(Ok(()), Err)?;
+            LiveError::if_interrupted(self.cancel)?;
+            match self.ask(question(self), MAX_WAIT) {
+                Ok(()) => return Ok(()),
+                Err(why) if Instant::now() > deadline => {
+                    let node = &self.cluster.node(id).name;
+                    let first = self.nodes[usize::from(id)].running.first();
+                    return Err(LiveError::not_ready(node, self.max_wait, &why, first));
+                }
+                Err(_) => sleep(ASK_EVERY),
+            }
+        }
+    }
+
+    /// Sends a request to the cluster, and waits for the response.
+    fn ask<T: Send + 'static>(
+        &self,
+        question: Pending<Result<T, String>>,
+        max_wait: Duration,
+    ) -> Result<T, String> {
+        let answered = self.health_checks.answer(question, max_wait).recv();
+        answered.unwrap_or_else(|_| Err(format!("no answer after {max_wait:?}")))
+    }
+}
+
+impl Hosts for Installed {
+    fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
+        let node = &self.nodes[usize::from(id)];
+        if !node.running.is_empty() || node.readmitted.is_some() {
+            return Ok(false);
+        }
+        if node.is_wiped {
+            self.nodes[usize::from(id)].readmitted = Some(self.readmit(id));
+        } else {
+            self.launch(id, Start::Again)?;
+        }
+        Ok(true)
+    }
+
+    fn kill(&mut self, id: NodeId, _lose_unsynced: bool) -> bool {
+        let Node { is_wiped, clock_offset, .. } = self.nodes[usize::from(id)];
+        let down = Node { is_wiped, clock_offset, ..Node::default() };
+        let node = std::mem::replace(&mut self.nodes[usize::from(id)], down);
+        let has_run = !node.running.is_empty() || node.readmitted.is_some();
+        for mut process in node.running {
+            process.kill();
+        }
+        has_run
+    }
+
+    fn lose_power(&mut self, id: NodeId) -> Result<(), LiveError> {
+        let failed = self.disks.get_mut(usize::from(id)).map(Disk::lose_power);
+        failed
+            .unwrap_or(Ok(()))
+            .map_err(|error| LiveError::SetUp { what: "a power failure", error })
+    }
+
+    fn wipe(&mut self, id: NodeId) -> Result<(), LiveError> {
+        self.nodes[usize::from(id)].is_wiped = true;
+        if self.disks.is_empty() {
+            return remove_dir(&self.cluster.node(id).dir);
+        }
+        self.lose_power(id)?;
+        let formatted = self.disks[usize::from(id)].format();
+        formatted.map_err(|error| LiveError::SetUp { what: "an empty disk", error })
+    }
+
+    fn pause(&mut self, id: NodeId) -> bool {
+        each(&mut self.nodes[usize::from(id)].running, Process::pause)
+    }
+
+    fn resume(&mut self, id: NodeId) -> bool {
+        each(&mut self.nodes[usize::from(id)].running, Process::resume)
+    }
+
+    fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
+        // New rules count from zero.
+        for (number, cut) in std::mem::take(&mut self.cuts) {
+            let receivers: BTreeSet<NodeId> = cut.iter().map(|(_, to)| *to).collect();
+            let mut dropped = receivers.into_iter().map(|node| self.netns.has_dropped(node));
+            if dropped.find(|dropped| !matches!(dropped, Ok(false))).transpose()?.is_some() {
+                self.unconfirmed.retain(|other| *other != number);
+            } else if is_cut || cut != links {
+                self.cuts.push((number, cut));
+            }
+        }
+        self.new_cut = is_cut.then(|| links.to_vec());
+        self.netns.set_cuts(links, is_cut)
+    }
+
+    fn set_slowness(&mut self, links: &[Link], slowness: u32) -> io::Result<bool> {
+        let has_changed = self.delays.set_slowness(links, slowness);
+        self.delays.apply(&self.netns).map(|()| has_changed)
+    }
+
+    fn watch(&mut self, number: usize) {
+        if let Some(cut) = self.new_cut.take() {
+            self.cuts.push((number, cut));
+            self.unconfirmed.push(number);
+        }
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.unconfirmed.clone()
+    }
+
+    fn set_clock_offset(&mut self, id: NodeId, offset: i64) -> bool {
+        let is_said = self.fake_time.is_some() && FakeTime::set(&self.clock(id), offset).is_ok();
+        let node = &mut self.nodes[usize::from(id)];
+        is_said && std::mem::replace(&mut node.clock_offset, offset) != offset
+    }
+
+    fn failure(&mut self) -> Option<LiveError> {
+        if let Err(error) = self.start_readmitted() {
+            return Some(error);
+        }
+        self.cluster.nodes.iter().zip(&mut self.nodes).find_map(|(member, node)| {
+            node.running.iter_mut().find_map(|process| {
+                let how = process.ended()?.to_string();
+                Some(LiveError::ended(&member.name, &how, process))
+            })
+        })
+    }
+
+    fn leader(&mut self) -> Option<NodeId> {
+        leader(self.system, &self.cluster, &self.health_checks)
+    }
+
+    fn process(&self, id: NodeId) -> Option<u32> {
+        self.nodes[usize::from(id)].running.first().map(Process::id)
+    }
+}
+
+impl Drop for Installed {
+    fn drop(&mut self) {
+        for id in self.cluster.ids() {
+            self.kill(id, false);
+        }
+    }
+}
+
+/// The first node that considers itself the leader.
+pub(super) fn leader(
+    system: &dyn System,
+    cluster: &Arc<Cluster>,
+    health_checks: &Background,
+) -> Option<NodeId> {
+    let ask = |id| (id, health_checks.answer(system.health(cluster, id), MAX_WAIT));
+    let asked: Vec<_> = cluster.ids().map(ask).collect();
+    let leads = |answer: Result<Result<Role, String>, _>| answer == Ok(Ok(Role::Leader));
+    asked.into_iter().find(|(_, told)| leads(told.recv())).map(|(id, _)| id)
+}
+
+/// The hosts file of the cluster.
+fn hosts(dir: &Path) -> PathBuf {
+    dir.join(DISKS).join("hosts")
+}
+
+fn write_hosts(cluster: &Cluster, dir: &Path) -> io::Result<()> {
+    let mut text = "127.0.0.1 localhost\n".to_owned();
+    for node in &cluster.nodes {
+        text += &format!("{} {}\n", node.ip, node.name);
+    }
+    std::fs::create_dir_all(dir.join(DISKS))?;
+    std::fs::write(hosts(dir), text)
+}

@@ -1,0 +1,385 @@
+//! Live worlds: real processes, disks, links and time.
+//!
+//! One thread drives the run and never waits for a client: it passes each operation to the client's task.
+//! Clients and links have a thread each. A completion gets its timestamp where it arrives.
+
+mod alarm;
+mod background;
+mod certificates;
+mod clients;
+mod cluster_network;
+mod connection;
+mod delay;
+mod direct;
+mod error;
+mod existing;
+mod external_store;
+mod faketime;
+mod filter;
+mod hosts;
+mod http;
+mod installed;
+mod links;
+mod maelstrom;
+pub mod netns;
+mod nodes;
+mod power;
+mod programs;
+mod remote;
+mod shared_ledger;
+mod stdout;
+mod testbed;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::time::{Duration, Instant};
+
+pub use clients::Clients;
+pub use error::LiveError;
+pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
+pub use external_store::ExternalStore;
+pub use links::{Cut, Links};
+pub use power::enter_own_mounts;
+pub use remote::RemoteSettings;
+pub(crate) use testbed::Testbed;
+
+use connection::NodeClient;
+use existing::ExistingNodes;
+use hosts::Hosts;
+use http::HttpNodes;
+use installed::Installed;
+use maelstrom::Maelstrom;
+use nodes::EmbeddedNodes;
+
+use quorate_checker::Cancel;
+
+use super::sim::SimSettings;
+use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
+use crate::databases::live::{Existing, SystemWithModes};
+use crate::model::client::{Client, Operation, Request};
+use crate::model::nemesis::{FaultAction, Link, MessageAction};
+use crate::model::promise::Hazards;
+use crate::model::protocol::NodeId;
+use crate::support::leftovers::{self, TempDir};
+use crate::support::process::end_orphans;
+use crate::support::rng::Seed;
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::worlds::program::{Interface, Program};
+
+/// The directory of the nodes' disks, relative to the run directory.
+pub const DISKS: &str = "disks";
+/// The longest wait before polling for other work.
+const PULSE: Nanos = 20 * MILLISECOND;
+
+/// Paths that the nodes of a run need.
+#[derive(Debug, Clone)]
+pub struct RunPaths {
+    /// This program, which runs a node if called with `node`.
+    pub program: PathBuf,
+    /// The run directory, for logs and disks. Created if missing.
+    pub dir: PathBuf,
+    /// The workload file.
+    pub workload: PathBuf,
+    /// The hosts of the nodes, for the `remote` world.
+    pub remote: Option<RemoteSettings>,
+    /// Ends the wait for nodes that are starting.
+    pub cancel: Cancel,
+}
+
+impl RunPaths {
+    /// Uses `dir` as the run directory, with the workload in `workload.toml`.
+    pub fn new(program: PathBuf, dir: PathBuf) -> Self {
+        let workload = dir.join("workload.toml");
+        Self { program, dir, workload, remote: None, cancel: Cancel::NEVER }
+    }
+}
+
+/// Settings of live worlds only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LiveSettings {
+    /// Whether to fsync. Without it, no write survives a power failure.
+    pub fsync: bool,
+    /// How links are cut.
+    pub cut: Cut,
+    /// Whether embedded nodes and their clients use mutual TLS.
+    pub tls: bool,
+    /// Time limit for a node to become ready, in nanoseconds.
+    pub start_timeout: Nanos,
+}
+
+impl LiveSettings {
+    /// The defaults.
+    pub const USUAL: Self =
+        Self { fsync: true, cut: Cut::Drop, tls: false, start_timeout: 120 * SECOND };
+
+    fn start_timeout(self) -> Duration {
+        Duration::from_nanos(self.start_timeout)
+    }
+}
+
+/// Removes what killed runs have left on this machine: processes, network namespaces, and node data, in `store`
+/// and in any other directory of a run. Returns what was removed.
+pub fn remove_left_behind(store: &Path) -> Vec<String> {
+    let mut left = end_orphans();
+    left.extend(netns::remove_left_behind());
+    let dirs = leftovers::remove_left_behind(store);
+    left.extend(dirs.into_iter().map(|dir| dir.display().to_string()));
+    left
+}
+
+/// Creates the directory for node data, after removing the leftovers of killed runs.
+fn make_disks(dir: &Path) -> Result<TempDir, LiveError> {
+    for left in remove_left_behind(dir.parent().unwrap_or(dir)) {
+        tracing::info!(left, "removed leftovers of a killed run");
+    }
+    let disks = dir.join(DISKS);
+    hosts::make_dir(dir)?;
+    TempDir::new(&disks).map_err(|error| LiveError::Dir { dir: disks, error })
+}
+
+/// An event from a background thread.
+#[derive(Debug)]
+enum Event {
+    /// An operation completed.
+    Learned(Nanos, Completion),
+    /// A node is listening.
+    Listens(NodeId),
+    /// A process has exited or closed its standard output.
+    Ended(NodeId, u32),
+    /// A node has sent the first message of this kind.
+    MessageKind(&'static str),
+    /// The awaited message has arrived over this link.
+    Awaited(Link),
+}
+
+/// The nodes of a live cluster.
+#[derive(Debug, Clone, Copy)]
+pub enum LiveNodes<'p> {
+    /// Embedded nodes, in a live world of this kind.
+    Embedded(WorldKind),
+    /// Nodes of an installed system, each in its own network namespace.
+    System {
+        /// The system.
+        choice: SystemWithModes,
+        /// The hazards to prepare for: clocks are skewed by a library, and power failures need separate disks.
+        hazards: Hazards,
+    },
+    /// Nodes of a cluster that already runs.
+    Existing(SystemWithModes, &'p Existing),
+    /// External programs.
+    Program(&'p Program),
+}
+
+/// A cluster of live processes under fault injection.
+#[derive(Debug)]
+pub struct Live {
+    began: Instant,
+    clients: Clients,
+    hosts: Box<dyn Hosts>,
+    /// The nodes' data, removed after the nodes have stopped.
+    _disks: TempDir,
+    events: Receiver<Event>,
+    /// The number of changes so far.
+    applied: usize,
+    /// When the nodes were last checked for unexpected exits.
+    looked_at: Nanos,
+    failure: Option<LiveError>,
+    message_kinds: Vec<&'static str>,
+    /// The link over which the awaited message has arrived.
+    awaited: Option<Link>,
+}
+
+impl Live {
+    /// Starts a cluster and `clients` clients. The latencies in `settings` are minimums: real links and disks may be
+    /// slower.
+    pub fn start(
+        place: &RunPaths,
+        nodes: LiveNodes<'_>,
+        node_names: &[String],
+        clients: u32,
+        settings: &SimSettings,
+        live: LiveSettings,
+        seed: Seed,
+    ) -> Result<Self, LiveError> {
+        let disks = make_disks(&place.dir)?;
+        let (sender, events) = channel();
+        let (network, max_wait) = (&settings.network, settings.timeout);
+        match nodes {
+            LiveNodes::Embedded(kind) => {
+                let ends = (&sender, &events);
+                let nodes =
+                    EmbeddedNodes::start(place, kind, node_names, settings, live, seed, ends)?;
+                let (addresses, namespace) = (nodes.addresses(), nodes.of_clients());
+                let outbound = nodes.outbound();
+                let all = (0..clients).map(|_| NodeClient::new(&addresses, outbound.clone()));
+                let hosts = (disks, Box::new(nodes) as Box<dyn Hosts>);
+                Self::of(hosts, all, namespace.as_deref(), max_wait, sender, events)
+            }
+            LiveNodes::System { choice, hazards } => {
+                let nodes = Installed::start(choice, place, node_names, network, live, hazards)?;
+                let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
+                let namespace = nodes.of_clients();
+                Self::of((disks, Box::new(nodes)), all, Some(&namespace), max_wait, sender, events)
+            }
+            LiveNodes::Existing(choice, existing) => {
+                let nodes = ExistingNodes::start(choice, existing, place, live)?;
+                let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
+                Self::of((disks, Box::new(nodes)), all, None, max_wait, sender, events)
+            }
+            LiveNodes::Program(program) => match program.interface {
+                Interface::Maelstrom(workload) => {
+                    let (names, settings) = ((node_names, clients), (settings, live));
+                    let (nodes, all) = Maelstrom::start(
+                        program,
+                        workload,
+                        place,
+                        names,
+                        settings,
+                        seed,
+                        sender.clone(),
+                    )?;
+                    Self::of((disks, Box::new(nodes)), all, None, max_wait, sender, events)
+                }
+                Interface::Http => {
+                    let nodes = HttpNodes::start(program, place, node_names, network, live, seed)?;
+                    let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
+                    Self::of((disks, Box::new(nodes)), all, None, max_wait, sender, events)
+                }
+            },
+        }
+    }
+
+    fn of(
+        // Nodes must stop before their disks are removed.
+        (disks, mut hosts): (TempDir, Box<dyn Hosts>),
+        clients: impl IntoIterator<Item = impl Client>,
+        namespace: Option<&str>,
+        max_wait: Nanos,
+        sender: Sender<Event>,
+        events: Receiver<Event>,
+    ) -> Result<Self, LiveError> {
+        let began = Instant::now();
+        hosts.begin(began);
+        let tell = move |at, completion| sender.send(Event::Learned(at, completion)).is_ok();
+        let clients = Clients::start(clients, namespace, max_wait, began, tell)
+            .map_err(|error| LiveError::SetUp { what: "the clients", error })?;
+        Ok(Self {
+            began,
+            clients,
+            hosts,
+            _disks: disks,
+            events,
+            applied: 0,
+            looked_at: 0,
+            failure: None,
+            message_kinds: Vec::new(),
+            awaited: None,
+        })
+    }
+
+    /// The process id of a node; `None` if it is down.
+    pub fn process(&self, node: NodeId) -> Option<u32> {
+        self.hosts.process(node)
+    }
+
+    /// The client address of a node; `None` if it is not listening.
+    pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
+        self.hosts.address(node)
+    }
+
+    /// Checks for unexpected exits, at most once per [`PULSE`].
+    fn look(&mut self) {
+        let now = self.now();
+        if now >= self.looked_at + PULSE {
+            self.looked_at = now;
+            self.failure = self.failure.take().or_else(|| self.hosts.failure());
+        }
+    }
+}
+
+impl World for Live {
+    fn now(&self) -> Nanos {
+        self.began.elapsed().as_nanos() as Nanos
+    }
+
+    fn poll_interval(&self) -> Option<Nanos> {
+        Some(PULSE)
+    }
+
+    fn failure(&mut self) -> Option<WorldError> {
+        self.failure.take().map(WorldError::from)
+    }
+
+    fn invoke(&mut self, process: u32, node: NodeId, operation: Operation) {
+        self.clients.invoke(Request { process, node, operation });
+    }
+
+    fn apply(&mut self, change: &FaultAction) -> bool {
+        let changed = self.hosts.apply(change).unwrap_or_else(|error| {
+            self.failure.get_or_insert(error);
+            false
+        });
+        self.hosts.watch(self.applied);
+        self.applied += 1;
+        changed
+    }
+
+    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
+        self.applied += 1;
+        self.hosts.apply_to_messages(change)
+    }
+
+    fn is_applying(&self) -> bool {
+        self.hosts.is_applying()
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.hosts.unconfirmed()
+    }
+
+    fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
+        loop {
+            self.look();
+            if self.failure.is_some() {
+                return None;
+            }
+            let wait = Duration::from_nanos(until.saturating_sub(self.now()));
+            match self.events.recv_timeout(wait) {
+                Ok(Event::Learned(at, completion)) => return Some((at, completion)),
+                Ok(Event::Listens(node)) => tracing::debug!(node, "listening again"),
+                Ok(Event::Ended(node, process)) => self.failure = self.hosts.ended(node, process),
+                Ok(Event::MessageKind(kind)) => self.message_kinds.push(kind),
+                Ok(Event::Awaited(link)) => {
+                    self.awaited = Some(link);
+                    return None;
+                }
+                Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => return None,
+            }
+        }
+    }
+
+    fn leader(&mut self) -> Option<NodeId> {
+        self.hosts.leader()
+    }
+
+    fn message_kinds(&self) -> &[&'static str] {
+        &self.message_kinds
+    }
+
+    fn await_message(&mut self, kind: Option<&'static str>) {
+        self.hosts.await_message(kind);
+    }
+
+    fn take_awaited(&mut self) -> Option<Link> {
+        self.awaited.take()
+    }
+
+    fn traffic(&self) -> Traffic {
+        self.hosts.traffic()
+    }
+
+    fn traffic_timeline(&self) -> Option<TrafficTimeline> {
+        self.hosts.traffic_timeline()
+    }
+}
