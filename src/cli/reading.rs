@@ -57,8 +57,8 @@ pub(super) struct FileArgs {
     /// ignore=NAME drops one. May be repeated.
     #[arg(long, value_name = "FIELD=NAME", value_delimiter = ',')]
     field: Vec<FieldName>,
-    /// Reads with this mark found no key, and count as successful reads of null. A mark is a part of the error, a
-    /// status, or FIELD=CONTENT. May be repeated.
+    /// Reads with this mark found no key, and count as successful reads of null. Dequeues with it found no element.
+    /// A mark is a part of the error, a status, or FIELD=CONTENT. May be repeated.
     #[arg(long, value_name = "MARK")]
     not_found: Vec<String>,
     /// Operations with this mark got no answer, and may or may not have taken effect. May be repeated.

@@ -3,7 +3,7 @@
 //! Each is declared once: those that several protocols share in this file, all others in the file of their protocol.
 //! From the declaration follow the fields of workload files, their errors, and the table in `workloads/README.md`.
 
-use std::fmt::{self, Debug, Display};
+use std::fmt::{self, Debug};
 
 use serde::de::DeserializeOwned;
 
