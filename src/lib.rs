@@ -10,7 +10,7 @@
 //! let text = "[cluster]\nnodes = 3\nr = 2\nw = 2\n[clients]\nops = 100\n";
 //! let workload = File::parse("majority.toml".as_ref(), text)?.resolve()?;
 //! let run = quorate::run::simulate(&workload, Seed(1), None, &mut |_| true)?;
-//! assert!(!run.history.is_empty());
+//! assert!(!run.history.keys.is_empty());
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

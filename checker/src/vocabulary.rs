@@ -8,7 +8,9 @@ use crate::datum::Datum;
 use crate::error::ReadError;
 use crate::event::{Event, EventKind, Process};
 use crate::function::Function;
-use crate::gap::DELETE_RETURNED_FALSE;
+
+/// The field that keeps the result false of a delete, which becomes a write of null.
+pub(crate) const DELETE_RETURNED_FALSE: &str = "delete-returned-false";
 
 /// The function of a register with this name in a key-value store. A delete is a write of null.
 pub(crate) fn of_register(f: &str) -> Option<Function> {

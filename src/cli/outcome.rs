@@ -115,7 +115,7 @@ impl Outcome {
             findings: dir.join(FINDINGS),
             place: None,
         };
-        let result = crate::output::earlier::json::to_json(&reported.json())?;
+        let result = crate::output::report::earlier::json::to_json(&reported.json())?;
         let Outcome { store, unsaved, .. } = &mut reported.outcome;
         unsaved.note(store.save("result.json", &result));
         // A campaign that was interrupted or not saved has no summary, so that it is continued, or concluded by the

@@ -17,7 +17,7 @@ use super::input::{File, open, run_of};
 use super::interrupt::is_over;
 use super::progress::Progress;
 use super::room::{Guard, Guarded};
-use crate::output::earlier::run::InOrder;
+use crate::output::report::earlier::run::InOrder;
 use crate::output::report::gaps_of_run;
 use crate::runs::record::gaps_beside;
 

@@ -197,11 +197,14 @@ fn only_its_folder_and_its_row_know_a_database() {
     let others = files(&src).into_iter().filter(|(path, _)| {
         !homes.iter().any(|home| path.starts_with(home)) && !path.ends_with("tests.rs")
     });
-    let naming = others.filter(|(_, text)| without_tests(text).to_lowercase().contains("mongo"));
-    // Besides the row, these are examples in the help and the sources of a protocol.
-    let mut naming: Vec<PathBuf> = naming.map(|(path, _)| path).collect();
-    naming.retain(|path| *path != src.join("databases/mod.rs"));
-    assert!(naming.len() <= 2, "{naming:?}");
+    // Examples in the help and citations may mention it. Code would name its module, its type or its name.
+    let is_naming = |text: &str| {
+        let code = without_tests(text).to_lowercase();
+        ["mongodb::", "::mongodb", "\"mongodb\""].iter().any(|name| code.contains(name))
+    };
+    let naming: Vec<PathBuf> =
+        others.filter(|(_, text)| is_naming(text)).map(|(path, _)| path).collect();
+    assert_eq!(naming, [src.join("databases/mod.rs")]);
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Notices operations that count as successful although their result says that the attempt failed, as when a script
 //! logs what `try_lock` returned.
 
-use super::{DELETE_RETURNED_FALSE, Gap, STATED, quoted};
+use super::{Gap, STATED, quoted};
 use crate::datum::Datum;
 use crate::event::{Event, EventKind, Process};
 use crate::plain::Entry;
+use crate::vocabulary::DELETE_RETURNED_FALSE;
 
 /// The results of the operations that take no argument, so that their value can only be a result.
 #[derive(Debug, Clone, Default)]

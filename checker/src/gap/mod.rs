@@ -41,8 +41,6 @@ pub(crate) const NO_ANSWER: &str = "no-answer";
 
 /// The field by which a reader marks an operation whose outcome the user has stated.
 pub(crate) const STATED: &str = "outcome-stated";
-/// The field that keeps the result false of a delete, which becomes a write of null.
-pub(crate) const DELETE_RETURNED_FALSE: &str = "delete-returned-false";
 
 /// A gap in the evidence, displayed as a clause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -89,7 +89,7 @@ pub fn campaign_json(manifest: &CampaignManifest, tally: &Tally, headline: &Head
     let is_known = headline.mark != Mark::Inconclusive;
     result["as_expected"] = json!(is_known.then_some(headline.as_expected));
     result["plateau"] = json!({ "after": PLATEAU, "reached": tally.is_plateau() });
-    crate::output::earlier::json::campaign(result, manifest, tally)
+    crate::output::report::earlier::json::campaign(result, manifest, tally)
 }
 
 /// The result of a campaign as JUnit XML, with a test case for each workload. `missing` says why the campaign is

@@ -7,6 +7,7 @@ mod clocks;
 mod compare;
 mod data_centres;
 mod deployment;
+pub(crate) mod earlier;
 mod faults;
 mod html;
 mod nights;

@@ -193,7 +193,7 @@ pub fn explained_json(explanation: &Explanation<'_>) -> Value {
     let system = &explanation.subject.system;
     let names = &system.names;
     let warnings = warnings(explanation);
-    crate::output::earlier::json::explanation(json!({
+    crate::output::report::earlier::json::explanation(json!({
         "nodes": names.iter().collect::<Vec<_>>(),
         "r": system.as_thresholds().map(|(r, _)| r),
         "w": system.as_thresholds().map(|(_, w)| w),

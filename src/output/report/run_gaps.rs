@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::Result;
 use quorate_checker::{Gap, StoredGaps};
 
-use crate::output::earlier;
+use crate::output::report::earlier;
 use crate::runs::store::RunDir;
 
 /// Stores the gaps of a run, the most important first.

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 use super::tested::Tested;
 use super::trace::Trace;
 use crate::model::protocol::{Object, Setting};
-use crate::output::earlier::json::in_verdict;
+use crate::output::report::earlier::json::in_verdict;
 use crate::runs::judge::{
     DurabilityResult, Evidence, Headline, Hierarchy, Judged, Judgement, OverallStaleness, Row,
     quantile,
@@ -30,7 +30,7 @@ const VERSION: u32 = 2;
 const FORMAT: Format = Format {
     name: "the verdict of a run",
     version: VERSION,
-    earlier: crate::output::earlier::verdict::EARLIER,
+    earlier: crate::output::report::earlier::verdict::EARLIER,
 };
 
 /// The contents of `verdict.json`. Of a history that no run made, fields that only runs have are empty. Fields of type
@@ -38,7 +38,7 @@ const FORMAT: Format = Format {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct VerdictFile {
-    #[serde(serialize_with = "crate::output::earlier::json::verdict_version")]
+    #[serde(serialize_with = "crate::output::report::earlier::json::verdict_version")]
     version: u32,
     pub(crate) workload: String,
     seed: Option<Seed>,
@@ -204,7 +204,7 @@ impl VerdictFile {
 
     /// Writes it into the directory of its run.
     pub fn save(&self, dir: &RunDir) -> Result<()> {
-        let text = crate::output::earlier::json::to_json(self)?;
+        let text = crate::output::report::earlier::json::to_json(self)?;
         dir.replace("verdict.json", |out| out.write_all(text.as_bytes()))
     }
 

@@ -2,7 +2,8 @@
 
 use crate::failure::{has_word, is_for_errors};
 use crate::gap::fields::is_among;
-use crate::gap::{COARSE_CLOCK, DELETE_RETURNED_FALSE, NO_ANSWER, STATED, unlisted};
+use crate::gap::{COARSE_CLOCK, NO_ANSWER, STATED, unlisted};
+use crate::vocabulary::DELETE_RETURNED_FALSE;
 
 /// Words for measurements, retries, and what a store derives from a value.
 const MEASUREMENTS: [&str; 24] = [

@@ -6,7 +6,7 @@ use super::names::{full_name, row_name};
 use crate::campaigns::compare::{Benchmark, ClientStats, Point, Row, stale_bound};
 use crate::campaigns::statistics::Estimate;
 use crate::compat::release::{Release, before_0_2};
-use crate::output::earlier::json::comparison_columns;
+use crate::output::report::earlier::json::comparison_columns;
 use crate::runs::judge::Judgement;
 use crate::support::time::Nanos;
 

@@ -52,7 +52,7 @@ impl Compared<'_> {
             let predicted = point.predicted_in(row, &zone.name).map(seen);
             json!({ "zone": zone.name, "nodes": nodes, "seen": seen(zone_seen), "predicted": predicted })
         });
-        crate::output::earlier::json::cell(json!({
+        crate::output::report::earlier::json::cell(json!({
             "name": full_name(row),
             "configuration": configuration(row),
             "condition": point.scenario.name(),
