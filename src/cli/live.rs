@@ -12,7 +12,7 @@ use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
 use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
 use crate::output::report::counted;
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::{Target, Workload};
 use crate::worlds::live::enter_own_mounts;
 
 /// Options, and whether each was given.
@@ -56,7 +56,7 @@ pub(super) fn prepare(
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
         reject_unsupported(workload, world_of(None, workload)?)?;
-        if let (Some(choice), None) = (&workload.system, &workload.existing) {
+        if let Target::Installed(choice) = workload.target() {
             choice.find()?;
             if workload.hazards().lost_unsynced {
                 enter_own_mounts().context("power failures need root, and a mount namespace")?;

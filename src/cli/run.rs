@@ -32,7 +32,7 @@ use crate::support::escape::{shell_path, shell_word};
 use crate::support::memory::{Limit, Memory};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration, show_duration};
-use crate::workloads::{Overrides, Workload};
+use crate::workloads::{Overrides, Target, Workload};
 use crate::worlds::WorldKind;
 use crate::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
 use crate::worlds::sim::Detail;
@@ -169,7 +169,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if args.target.dry_run {
         return plan(&workload);
     }
-    if let (Some(choice), None) = (&workload.system, &workload.existing) {
+    if let Target::Installed(choice) = workload.target() {
         choice.find()?;
     }
     if world != WorldKind::Sim {
@@ -180,8 +180,7 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if !args.keep.record_only && !args.keep.until_violation {
         ensure_for_run(&workload, seed, world)?;
     }
-    if workload.system.is_some() && workload.existing.is_none() && workload.hazards().lost_unsynced
-    {
+    if matches!(workload.target(), Target::Installed(_)) && workload.hazards().lost_unsynced {
         enter_own_mounts().context("power failures need root, and a mount namespace")?;
     }
     super::reach::announce_own(&workload, &args.hosts);

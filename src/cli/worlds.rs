@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 
 use crate::model::nemesis::Part;
 use crate::support::feature::MissingFeature;
-use crate::workloads::Workload;
+use crate::workloads::{Target, Workload};
 use crate::worlds::WorldKind;
 use crate::worlds::live::LiveSettings;
 use crate::worlds::machine::missing_for_namespaces;
@@ -12,25 +12,20 @@ use crate::worlds::program::Interface;
 
 /// The world in which a workload runs.
 pub(super) fn world_of(asked: Option<WorldKind>, workload: &Workload) -> Result<WorldKind> {
-    if let Some(program) = &workload.program {
-        return match asked {
-            None | Some(WorldKind::Processes) => Ok(WorldKind::Processes),
-            Some(world) => {
-                bail!("--world {} cannot run {program}; expected --world processes", world.name())
-            }
-        };
-    }
-    if workload.existing.is_some() {
-        return match asked {
-            None | Some(WorldKind::Processes) => Ok(WorldKind::Processes),
-            Some(world) => bail!("--world {} starts a cluster; --connect needs none", world.name()),
-        };
-    }
-    match (&workload.system, asked) {
-        (None, world) => Ok(world.unwrap_or_default()),
-        (Some(_), None | Some(WorldKind::Netns)) => Ok(WorldKind::Netns),
-        (Some(system), Some(world)) => {
+    match (workload.target(), asked) {
+        (Target::Simulated, world) => Ok(world.unwrap_or_default()),
+        (Target::Installed(_), None | Some(WorldKind::Netns)) => Ok(WorldKind::Netns),
+        (Target::Installed(system), Some(world)) => {
             bail!("--world {} cannot run {system}; expected --world netns", world.name())
+        }
+        (Target::Existing(..) | Target::Program(_), None | Some(WorldKind::Processes)) => {
+            Ok(WorldKind::Processes)
+        }
+        (Target::Existing(..), Some(world)) => {
+            bail!("--world {} starts a cluster; --connect needs none", world.name())
+        }
+        (Target::Program(program), Some(world)) => {
+            bail!("--world {} cannot run {program}; expected --world processes", world.name())
         }
     }
 }

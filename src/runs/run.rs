@@ -29,7 +29,7 @@ use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::Timing;
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
-use crate::workloads::{Clients, Workload};
+use crate::workloads::{Clients, Target, Workload};
 use crate::worlds::live::{Live, LiveError, LiveNodes, RunPaths};
 use crate::worlds::program::http::{NO_DECIMAL_INTEGER, PRECONDITION_FAILED};
 use crate::worlds::sim::{Coverage, Detail};
@@ -233,11 +233,11 @@ pub fn start_live(
     seed: Seed,
 ) -> Result<Live, LiveError> {
     let Workload { node_names: names, sim, live, .. } = workload;
-    let nodes = match (workload.system, &workload.existing, &workload.program) {
-        (Some(choice), Some(existing), _) => LiveNodes::Existing(choice, existing),
-        (Some(choice), None, _) => LiveNodes::System { choice, hazards: workload.hazards() },
-        (None, _, Some(program)) => LiveNodes::Program(program),
-        (None, _, None) => LiveNodes::Embedded(kind),
+    let nodes = match workload.target() {
+        Target::Existing(choice, existing) => LiveNodes::Existing(choice, existing),
+        Target::Installed(choice) => LiveNodes::System { choice, hazards: workload.hazards() },
+        Target::Program(program) => LiveNodes::Program(program),
+        Target::Simulated => LiveNodes::Embedded(kind),
     };
     Live::start(place, nodes, names, workload.clients.count, sim, *live, seed)
 }

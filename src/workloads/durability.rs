@@ -3,7 +3,7 @@
 use quorate_checker::{Anomaly, Isolation};
 
 use super::file::File;
-use super::{Expectation, Workload, WorkloadError};
+use super::{Expectation, Target, Workload, WorkloadError};
 use crate::model::promise::{Condition, keeps_acknowledged, reads_meet_writes};
 use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting};
 
@@ -89,10 +89,12 @@ impl Workload {
 
     /// The simulated cluster, or the one by which `quorate explain` answers for a real system.
     fn modelled_config(&self) -> Option<Configuration> {
-        match (self.system, &self.program) {
-            (Some(real), _) => real.terms(self.config.n)?.choice().ok()?.config().ok(),
-            (None, Some(_)) => None,
-            (None, None) => Some(self.config.clone()),
+        match self.target() {
+            Target::Installed(real) | Target::Existing(real, _) => {
+                real.terms(self.config.n)?.choice().ok()?.config().ok()
+            }
+            Target::Program(_) => None,
+            Target::Simulated => Some(self.config.clone()),
         }
     }
 

@@ -22,6 +22,7 @@ mod setup;
 mod standard;
 mod symptom;
 mod system;
+mod target;
 mod tls;
 mod write;
 
@@ -35,6 +36,7 @@ pub use name::slug;
 pub use remedies::{Remedies, Remedy};
 pub use schedule::{Branch, Schedule};
 pub use symptom::{Symptom, Symptoms};
+pub(crate) use target::Target;
 
 use quorate_checker::Anomaly;
 
@@ -214,10 +216,12 @@ impl Workload {
     }
 
     fn promise_of_store(&self) -> Promise {
-        match (&self.system, &self.program) {
-            (Some(system), _) => self.promise_of_system(*system),
-            (None, Some(program)) => program.promise(),
-            (None, None) => {
+        match self.target() {
+            Target::Installed(system) | Target::Existing(system, _) => {
+                self.promise_of_system(system)
+            }
+            Target::Program(program) => program.promise(),
+            Target::Simulated => {
                 let promise = promise(&self.config, self.hazards());
                 let remedy = self.like.as_ref().map(|like| like.remedies.to_string());
                 let remedy = remedy.filter(|_| self.config.levels.is_none());
@@ -230,7 +234,7 @@ impl Workload {
 
     /// Whether the nodes are those of a real system or an external program, which cannot be simulated.
     pub fn is_real(&self) -> bool {
-        self.system.is_some() || self.program.is_some()
+        !matches!(self.target(), Target::Simulated)
     }
 
     /// How many failures the cluster survives; `None` if it has too many quorums to compute this.

@@ -90,7 +90,7 @@ impl Workload {
             }
             writeln!(out, "promise = \"{}\"", word(program.promised))?;
         }
-        let is_embedded = self.system.is_none() && self.program.is_none();
+        let is_embedded = !self.is_real();
         writeln!(out, "\n[cluster]")?;
         if is_embedded {
             writeln!(out, "protocol = \"{}\"", self.config.protocol.name())?;

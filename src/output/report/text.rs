@@ -20,7 +20,7 @@ use crate::runs::run::{FinalReads, Recovery};
 use crate::runs::timing::Timing;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, show_duration};
-use crate::workloads::{DurabilityPromise, Expectation, Workload};
+use crate::workloads::{DurabilityPromise, Expectation, Target, Workload};
 use crate::worlds::Traffic;
 
 /// The text width unless [`set_columns`] is called.
@@ -238,10 +238,12 @@ pub fn title(workload: &Workload) -> String {
 }
 
 pub(super) fn subject(workload: &Workload) -> String {
-    match (&workload.system, &workload.program) {
-        (None, None) => configuration(&workload.config),
-        (None, Some(program)) => format!("{program} with N = {}", workload.config.n),
-        (Some(system), _) => format!("{system} with N = {}", workload.config.n),
+    match workload.target() {
+        Target::Simulated => configuration(&workload.config),
+        Target::Program(program) => format!("{program} with N = {}", workload.config.n),
+        Target::Installed(system) | Target::Existing(system, _) => {
+            format!("{system} with N = {}", workload.config.n)
+        }
     }
 }
 

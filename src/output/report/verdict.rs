@@ -22,7 +22,7 @@ use crate::runs::timing::{Quantiles, Timing};
 use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::{Target, Workload};
 use crate::worlds::Traffic;
 
 /// The version of `verdict.json`.
@@ -339,8 +339,8 @@ impl Subject {
     fn of(workload: &Workload) -> Self {
         let config = &workload.config;
         let n = config.n;
-        match (&workload.system, &workload.program) {
-            (Some(choice), _) => Self::System {
+        match workload.target() {
+            Target::Installed(choice) | Target::Existing(choice, _) => Self::System {
                 name: choice.system.facts().name.to_owned(),
                 read: choice.modes.read.to_owned(),
                 write: choice.modes.write.to_owned(),
@@ -348,12 +348,12 @@ impl Subject {
                 n,
                 tested: Box::new(Tested::of(choice.system)),
             },
-            (None, Some(program)) => Self::Program {
+            Target::Program(program) => Self::Program {
                 interface: program.interface.name().to_owned(),
                 start: program.start.clone(),
                 n,
             },
-            (None, None) => {
+            Target::Simulated => {
                 let has = |setting| config.protocol.has(setting);
                 Self::Cluster {
                     protocol: config.protocol.name().to_owned(),

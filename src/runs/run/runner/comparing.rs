@@ -12,6 +12,7 @@ use crate::model::client::{Action, Operation, Response, Version};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::timing::{Absence, Disagreement};
 use crate::support::time::{Nanos, SECOND};
+use crate::workloads::Target;
 use crate::worlds::World;
 
 /// The pauses between rounds of reads double up to this length.
@@ -103,7 +104,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     ) -> Result<Option<Disagreement>, RunError> {
         let begun = self.world.now();
         // Other clusters may have members that never serve reads, such as learners.
-        let is_own = self.workload.system.is_some() && self.workload.existing.is_none();
+        let is_own = matches!(self.workload.target(), Target::Installed(_));
         for number in 0.. {
             let newest = self.versions.newest().filter(|_| !self.versions.is_contradicted());
             let Some((key, readers)) = newest else { break };
