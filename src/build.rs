@@ -9,7 +9,16 @@ fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed=QUORATE_COMMIT");
     // A container is built from a copy of the source, without its repository.
     let given = env::var("QUORATE_COMMIT").ok().filter(|commit| !commit.is_empty());
-    let commit = given.or_else(packaged_commit).or_else(checked_out_commit);
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo sets it for build scripts"));
+    let fixed = given.or_else(packaged_commit);
+    // `main.rs` reads the commit from this log. Without one, it gets an empty file and the commit below.
+    let no_log = out.join("no-log");
+    if !no_log.exists() {
+        fs::write(&no_log, "")?;
+    }
+    let log = if fixed.is_none() { git_log() } else { None };
+    println!("cargo::rustc-env=QUORATE_GIT_LOG={}", log.unwrap_or(no_log).display());
+    let commit = fixed.or_else(checked_out_commit);
     let commit: String = commit.as_deref().unwrap_or("unknown").chars().take(7).collect();
     println!("cargo::rustc-env=QUORATE_COMMIT={commit}");
 
@@ -21,7 +30,6 @@ fn main() -> io::Result<()> {
             "({path:?}, include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", {path:?}))),\n"
         )
     });
-    let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo sets it for build scripts"));
     fs::write(out.join("workloads.rs"), format!("&[\n{}]\n", rows.collect::<String>()))
 }
 
@@ -32,19 +40,23 @@ fn packaged_commit() -> Option<String> {
 }
 
 fn checked_out_commit() -> Option<String> {
+    let commit = git(&["rev-parse", "HEAD"])?;
+    // The library is compiled again if these change, and then gets the commit of that time.
+    println!("cargo::rerun-if-changed=src");
+    println!("cargo::rerun-if-changed=checker/src");
+    Some(commit)
+}
+
+/// The log of HEAD, which grows with every commit and checkout.
+fn git_log() -> Option<PathBuf> {
+    fs::canonicalize(git(&["rev-parse", "--git-path", "logs/HEAD"])?).ok()
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
     // A copy of the source may lie within the repository of another project.
     if !Path::new(".git").exists() {
         return None;
     }
-    // The log of HEAD grows with every commit and checkout.
-    let log = git(&["rev-parse", "--git-path", "logs/HEAD"]).filter(|log| Path::new(log).exists());
-    if let Some(log) = log {
-        println!("cargo::rerun-if-changed={log}");
-    }
-    git(&["rev-parse", "HEAD"])
-}
-
-fn git(arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").args(arguments).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }

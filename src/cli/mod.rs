@@ -80,7 +80,7 @@ use crate::support::{escape, version};
 /// Runs concurrent clients against a quorum-replicated register store while a nemesis injects faults,
 /// records every operation, and checks whether the history is linearizable.
 #[derive(Debug, Parser)]
-#[command(name = "quorate", version = version::FULL, after_help = EXIT_CODES)]
+#[command(name = "quorate", version = version::full(), after_help = EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

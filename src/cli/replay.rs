@@ -154,7 +154,7 @@ fn goes_on_reading(
     compared: &Compared,
 ) -> Result<bool> {
     let has_ended = compared.difference.as_ref().is_some_and(|(recorded, _)| recorded.is_empty());
-    let is_of_another = build.commit.as_deref() != Some(crate::support::version::COMMIT);
+    let is_of_another = build.commit.as_deref() != Some(crate::support::version::commit());
     Ok(has_ended
         && is_of_another
         && info.status == Status::Finished

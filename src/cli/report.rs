@@ -305,7 +305,7 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
         ("object", recorded.object.name().to_owned()),
         ("initial", reading.initial.as_ref().map(ToString::to_string).unwrap_or_default()),
         ("reproduce", format!("quorate check {}", shell_path(path))),
-        ("version", format!("quorate {}", crate::support::version::FULL)),
+        ("version", format!("quorate {}", crate::support::version::full())),
     ];
     if let Some(line) = loaded.truncated {
         origin.push(("truncated", format!("the file ends in the middle of line {line}")));

@@ -221,7 +221,7 @@ impl RunDir {
             #[serde(flatten)]
             build: Build,
         }
-        let build = Build { commit: Some(version::COMMIT.to_owned()), simulator: sim::REVISION };
+        let build = Build { commit: Some(version::commit().to_owned()), simulator: sim::REVISION };
         self.replace_json("run.json", &Whole { info, build })
     }
 

@@ -49,7 +49,7 @@ impl About {
         let rows = fs::read(store.join("rows.jsonl")).unwrap_or_default();
         let (started, quorate, identity) = if rows.is_empty() {
             let identity = format!("{:?} {} {}", now(), std::process::id(), store.display());
-            (now(), version::FULL.to_owned(), hex(identity))
+            (now(), version::full().to_owned(), hex(identity))
         } else {
             // Stores of earlier releases have no date.
             let written = |name| fs::metadata(store.join(name)).and_then(|it| it.modified());
