@@ -152,7 +152,7 @@ pub fn candidates_of(
     let given: Vec<&str> = resolved
         .flatten()
         .flatten()
-        .map(|(place, _)| usual.system.settings[place].option)
+        .map(|(index, _)| usual.system.settings[index].option)
         .collect();
     let mut variations = usual.variations(|setting| !given.contains(&setting.option));
     variations.sort_by_key(|choice: &DatabaseSettings<'_>| {
@@ -160,9 +160,9 @@ pub fn candidates_of(
     });
     let (mut tried, mut distinct, mut candidates) = (Vec::new(), Vec::new(), Vec::new());
     for choice in variations {
-        let (Ok(translation), Ok(config)) = (choice.translate(), choice.config()) else { continue };
+        let (Ok(model), Ok(config)) = (choice.model(), choice.config()) else { continue };
         // Of several settings that are otherwise equal, the one with the fewest changes remains.
-        let behaviour = (config.clone(), translation.differences, choice.survived());
+        let behaviour = (config.clone(), model.differences, choice.survived());
         if tried.contains(&behaviour) {
             continue;
         }

@@ -4,7 +4,6 @@ mod lists;
 
 pub(super) use lists::{Factors, Vocabulary};
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -267,20 +266,32 @@ impl DatabaseArgs {
 
     /// Gives a real system these options, except for the levels. Fails if one only describes a deployment.
     pub(super) fn set_up(&self, file: &mut File) -> Result<()> {
-        let (set, node) = (Vec::new(), Vec::new());
-        let others =
-            Self { read: None, write: None, rf: None, min_insync: None, set, node, ..self.clone() };
+        let (set, with, node) = (Vec::new(), Vec::new(), Vec::new());
+        let others = Self {
+            read: None,
+            write: None,
+            rf: None,
+            min_insync: None,
+            set,
+            with,
+            node,
+            ..self.clone()
+        };
         if let Some(name) = others.given() {
             bail!(
-                "{name} does not apply to a real database; expected only --n, --read, --write, --rf, --node and --set"
+                "{name} does not apply to a real database; expected only --n, --read, --write, --rf, --node, --with and --set"
             );
         }
         file.set_of_system("rf", "--rf", self.rf.as_ref().map(ToString::to_string));
         file.set_of_system("node", "--node", Some(self.node.clone()).filter(|all| !all.is_empty()));
-        let min_insync =
-            self.min_insync.iter().map(|count| ("min.insync.replicas".to_owned(), count.clone()));
-        let settings: BTreeMap<String, String> = min_insync.chain(self.set.clone()).collect();
-        let option = if self.set.is_empty() { "--min-insync" } else { "--set" };
+        let without_levels = Self { read: None, write: None, ..self.clone() };
+        let settings = without_levels.of("").settings.into_iter();
+        let settings: toml::Table = settings.map(|(name, value)| (name, value.into())).collect();
+        let option = match (&self.set[..], &self.with[..]) {
+            ([], []) => "--min-insync",
+            ([], _) => "--with",
+            _ => "--set",
+        };
         file.set_of_system("settings", option, Some(settings).filter(|all| !all.is_empty()));
         Ok(())
     }

@@ -14,7 +14,7 @@ use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::output::{OutputArgs, write_file};
 use super::workloads::load;
-use crate::cluster::Deployment;
+use crate::cluster::{Deployment, Replication};
 use crate::compat::release::before_0_2;
 use crate::databases::settings::{DatabaseConfig, System};
 use crate::explain::is_deployment;
@@ -512,9 +512,8 @@ impl ExplainArgs {
         if !self.search.search.is_empty() {
             bail!("--search finds quorums, but the database has its own; expected one of the two");
         }
-        let replicas = self.system.n.map(|n| n.to_string().parse()).transpose();
-        let replicas =
-            replicas.map_err(|problem: String| anyhow!(problem))?.map(|replicas| ("--n", replicas));
+        let replicas = self.system.n.map(|n| Replication::new(n as usize)).transpose()?;
+        let replicas = replicas.map(|replicas| ("--n", replicas));
         Ok(Configured::Database(
             database.with_replicas(replicas)?.deployment(system, self.system.nodes.clone())?,
         ))

@@ -8,10 +8,11 @@ use serde_json::{Value, json};
 
 use super::Exit;
 use super::output::OutputArgs;
-use crate::databases::SERVER_SYSTEMS;
+use crate::cluster::Replication;
 use crate::databases::live::{
     BuildError, Mode, Modes, Release, System, SystemInfo, SystemWithModes, named,
 };
+use crate::databases::{Access, ModeNames, SERVER_SYSTEMS};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::output::report::entry;
 use crate::support::wording::list;
@@ -196,6 +197,11 @@ fn guarantees(system: &'static dyn System) -> Vec<Guaranteed> {
     joined
 }
 
+/// A mode as the vendor writes it, on the default number of nodes; `None` if the vendor has no other name for it.
+fn vendor_name(system: &dyn System, access: Access, mode: &Mode) -> Option<String> {
+    ModeNames::of(system, access)?.vendor_name(mode.name, Replication::default().total())
+}
+
 fn as_text(system: &'static dyn System, with_errors: bool) -> String {
     let facts = system.facts();
     let mut text = String::new();
@@ -205,9 +211,13 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
         |found| format!("{} (tested with {})", found.version, facts.tried),
     );
     entry(&mut text, "installed", &state);
-    for (what, modes) in [("read", facts.reads), ("write", facts.writes)] {
-        for mode in modes {
-            entry(&mut text, what, &format!("{}: {}", mode.name, mode.about));
+    for access in Access::BOTH {
+        for mode in access.modes(facts) {
+            let name = match vendor_name(system, access, mode) {
+                Some(name) if !mode.about.contains(&name) => format!("{} ({name})", mode.name),
+                _ => mode.name.to_owned(),
+            };
+            entry(&mut text, access.option(), &format!("{name}: {}", mode.about));
         }
     }
     for setting in system.settings() {
@@ -237,8 +247,13 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
 fn as_json(system: &'static dyn System) -> Value {
     let facts = system.facts();
     let found = facts.find();
-    let mode = |mode: &Mode| json!({ "name": mode.name, "about": mode.about });
-    let modes = |modes: &[Mode]| modes.iter().map(mode).collect::<Vec<_>>();
+    let modes = |access: Access| {
+        let mode = |mode: &Mode| {
+            let vendor_name = vendor_name(system, access, mode);
+            json!({ "name": mode.name, "vendor_name": vendor_name, "about": mode.about })
+        };
+        access.modes(facts).iter().map(mode).collect::<Vec<_>>()
+    };
     let promise = |(read, write, modes): (&Mode, &Mode, Modes)| {
         let conditional = (SystemWithModes { system, modes }).conditional_guarantee();
         let conditional = conditional.map(
@@ -264,8 +279,8 @@ fn as_json(system: &'static dyn System) -> Value {
         "install": facts.how_to_install(),
         "licence": facts.licence,
         "tried": facts.tried,
-        "reads": modes(facts.reads),
-        "writes": modes(facts.writes),
+        "reads": modes(Access::Read),
+        "writes": modes(Access::Write),
         "promises": all_modes(system).map(promise).collect::<Vec<_>>(),
         "isolations": isolations.collect::<Vec<_>>(),
         "errors": errors.collect::<Vec<_>>(),

@@ -19,7 +19,65 @@ impl Default for Replication {
     }
 }
 
+/// Why numbers are no replication factor.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ReplicationError {
+    #[error("found `{0}` replicas; expected 1 to {NODE_COUNT_MAX}")]
+    Count(String),
+    #[error("found `{0}`; expected data centres such as dc1=3,dc2=3")]
+    NoCentre(String),
+    #[error("found `{0}={1}`; expected a different name for each data centre")]
+    Name(String, u16),
+}
+
+/// A number of replicas that is in range.
+fn checked(count: usize) -> Result<u16, ReplicationError> {
+    match count {
+        1..=NODE_COUNT_MAX => Ok(count as u16),
+        _ => Err(ReplicationError::Count(count.to_string())),
+    }
+}
+
 impl Replication {
+    /// So many replicas in one data centre without a name.
+    pub(crate) fn new(total: usize) -> Result<Self, ReplicationError> {
+        Ok(Self { total: checked(total)?, centres: Vec::new() })
+    }
+
+    /// So many replicas in each data centre. A single one may have an empty name.
+    pub(crate) fn in_centres(centres: Vec<(String, u16)>) -> Result<Self, ReplicationError> {
+        match &centres[..] {
+            [(name, total)] if name.is_empty() => Self::new(usize::from(*total)),
+            _ => Self::in_named_centres(centres),
+        }
+    }
+
+    fn in_named_centres(centres: Vec<(String, u16)>) -> Result<Self, ReplicationError> {
+        for (index, (name, count)) in centres.iter().enumerate() {
+            if name.is_empty() || centres[..index].iter().any(|(other, _)| other == name) {
+                return Err(ReplicationError::Name(name.clone(), *count));
+            }
+            checked(usize::from(*count))?;
+        }
+        let total = checked(centres.iter().map(|(_, count)| usize::from(*count)).sum())?;
+        Ok(Self { total, centres })
+    }
+
+    fn parse(text: &str) -> Result<Self, ReplicationError> {
+        let count = |text: &str| {
+            let count = text.trim().parse().ok().and_then(|count| checked(count).ok());
+            count.ok_or_else(|| ReplicationError::Count(text.to_owned()))
+        };
+        if !text.contains('=') {
+            return Self::new(count(text)?.into());
+        }
+        let centre = |part: &str| match part.split_once('=') {
+            Some((name, replicas)) => Ok((name.trim().to_owned(), count(replicas)?)),
+            None => Err(ReplicationError::NoCentre(part.to_owned())),
+        };
+        Self::in_named_centres(text.split(',').map(centre).collect::<Result<_, _>>()?)
+    }
+
     /// The total number of replicas.
     pub fn total(&self) -> u16 {
         self.total
@@ -45,28 +103,7 @@ impl FromStr for Replication {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let count = |text: &str| match text.trim().parse::<u16>() {
-            Ok(count) if (1..=NODE_COUNT_MAX).contains(&usize::from(count)) => Ok(count),
-            _ => Err(format!("found `{text}` replicas; expected 1 to {NODE_COUNT_MAX}")),
-        };
-        if !text.contains('=') {
-            return Ok(Self { total: count(text)?, centres: Vec::new() });
-        }
-        let mut centres: Vec<(String, u16)> = Vec::new();
-        for part in text.split(',') {
-            let Some((name, replicas)) = part.split_once('=') else {
-                return Err(format!("found `{part}`; expected data centres such as dc1=3,dc2=3"));
-            };
-            let name = name.trim();
-            if name.is_empty() || centres.iter().any(|(other, _)| other == name) {
-                return Err(format!(
-                    "found `{part}`; expected a different name for each data centre"
-                ));
-            }
-            centres.push((name.to_owned(), count(replicas)?));
-        }
-        let total = centres.iter().map(|(_, count)| u32::from(*count)).sum::<u32>();
-        Ok(Self { total: count(&total.to_string())?, centres })
+        Self::parse(text).map_err(|error| error.to_string())
     }
 }
 

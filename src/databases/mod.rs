@@ -2,8 +2,8 @@
 //!
 //! | file of a database | contents |
 //! |---|---|
-//! | `mod.rs` | its row, and the settings that each of its modes stands for |
-//! | `settings.rs` | its settings, its own rule, and the protocol that models it |
+//! | `mod.rs` | its row |
+//! | `settings.rs` | its settings, the modes that stand for them, its own rule, and the protocol that models it |
 //! | `files.rs` | the reader of its configuration files, and of what its tools print |
 //! | `live/` | how to install, start and discover it, its client, and what its vendor guarantees |
 #![expect(clippy::unnecessary_wraps, reason = "all databases fill in the same signatures")]
@@ -32,7 +32,9 @@ mod rabbitmq;
 mod redis;
 mod zookeeper;
 
-pub(crate) use common::{Database, Server, config_in_modes, files, given, live, settings};
+pub(crate) use common::{
+    Access, Database, ModeNames, Server, config_in_modes, files, given, live, settings, settings_of,
+};
 pub use lists::{MODELLED_SYSTEMS, SERVER_SYSTEMS};
 
 /// All databases, in the order in which help and errors list them.

@@ -130,9 +130,9 @@ impl Deployment {
         let behaviour = &choice.system.behaviour;
         let modelled =
             (behaviour.weakened)(choice, &self.topology).unwrap_or_else(|| choice.clone());
-        let (translation, config) = (modelled.translate()?, modelled.config()?);
+        let (model, config) = (modelled.model()?, modelled.config()?);
         let under = |hazards: Hazards| {
-            let mut promise = modelled.promise_of(&config, translation.differences, hazards);
+            let mut promise = modelled.promise_of(&config, model.differences, hazards);
             let mut within = within(&config, hazards, promise.condition);
             if let Some(region) = &question.clients_in {
                 if let Some(own) =
@@ -173,7 +173,7 @@ impl Deployment {
             within,
             keeps_acknowledged: keeps_acknowledged(&config).filter(|_| config.n > 1),
             assumptions: choice.assumptions_of(&self.topology, question.hazards, strongest),
-            remarks: translation.remarks,
+            remarks: model.remarks,
             warnings: (behaviour.warns)(choice, &self.topology),
         })
     }

@@ -3,8 +3,8 @@
 use super::file;
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
-use crate::databases::files;
 use crate::databases::settings::{DatabaseConfig, System};
+use crate::databases::{Database, files};
 use crate::model::topology::{Placement, some_of};
 
 /// A cluster as the command line describes it. Lists of nodes, racks and regions are as the user typed them.
@@ -69,10 +69,10 @@ impl Options {
         let system =
             system(self.system.as_ref().unwrap_or(&deployment.system), self.replicas.as_ref())?;
         if !deployment.system.is_empty() {
-            let of_files = self::system(&deployment.system, None)?.name;
-            // The tools of Scylla print what those of Cassandra do.
-            if of_files != system.name && (of_files, system.name) != ("cassandra", "scylla") {
-                return Err(format!("the files are those of {of_files}, not of {}", system.name));
+            let of_files = self::system(&deployment.system, None)?;
+            if !Database::has_both(of_files, system) {
+                let (found, expected) = (of_files.name, system.name);
+                return Err(format!("the files are those of {found}, not of {expected}"));
             }
         }
         system.name.clone_into(&mut deployment.system);

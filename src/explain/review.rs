@@ -109,17 +109,16 @@ impl Reviewer {
     ) {
         let (system, mut notes, mut given) = (choice.system, Vec::new(), Vec::new());
         for setting @ (name, text) in settings {
-            match system.resolve(name, text, choice.n(), settings) {
-                Ok(Some((place, value))) => {
-                    given.push(system.settings[place].option);
-                    if !dataset.settings.contains(setting) {
-                        notes.push(format!(
-                            "The default here is {}.",
-                            system.settings[place].show(value)
-                        ));
-                    }
+            let resolved = system.resolve(name, text, choice.n(), settings).unwrap_or_default();
+            if resolved.is_empty() {
+                notes.push(format!("{name}={text} changes nothing in this answer."));
+            }
+            for (index, value) in resolved {
+                given.push(system.settings[index].option);
+                if !dataset.settings.contains(setting) {
+                    let default = system.settings[index].show(value);
+                    notes.push(format!("The default here is {default}."));
                 }
-                _ => notes.push(format!("{name}={text} changes nothing in this answer.")),
             }
         }
         let defaults =

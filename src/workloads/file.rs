@@ -11,7 +11,7 @@ use toml::Spanned;
 
 use crate::compat;
 use crate::databases::live::{COMMANDS, Existing, STATEMENTS, VERIFY};
-use crate::databases::settings::{DatabaseConfig, Translation};
+use crate::databases::settings::{DatabaseConfig, Model};
 use crate::model::latency::Latency;
 use crate::model::protocol::{Durability, Protocol, in_plain_words, typed};
 use crate::support::rng::Seed;
@@ -134,15 +134,13 @@ impl File {
 
     /// Replaces the cluster by the translation of a real system's configuration, and returns caveats about it.
     pub fn like(&mut self, terms: &DatabaseConfig) -> Result<Vec<&'static str>, WorkloadError> {
-        let translation = terms.choice().and_then(|choice| choice.translate());
-        let Translation { cluster, remarks, differences } =
-            translation.map_err(|problem| WorkloadError { place: String::new(), problem })?;
-        let path = format!("as {}", terms.system);
-        let meant = Self::parse(Path::new(&path), &format!("[cluster]\n{cluster}"))?;
+        let model = terms.choice().and_then(|choice| choice.model());
+        let model = model.map_err(|problem| WorkloadError { place: String::new(), problem })?;
+        let meant = Self::of_model(format!("as {}", terms.system), &model);
         let durability = meant.resolve()?.config.durability;
         let is_standard = self.source.path.as_os_str().is_empty();
         let needs_power_failure =
-            durability == Durability::AckBeforeSync && !differences.buffers_writes;
+            durability == Durability::AckBeforeSync && !model.differences.buffers_writes;
         if is_standard && needs_power_failure {
             // A power failure would lose acknowledged writes. Then nothing would be guaranteed, and the run would test
             // nothing else.
@@ -158,7 +156,17 @@ impl File {
             (name, Field { value, place: Place::Option("--like") })
         }));
         self.terms = Some(terms.clone());
-        Ok(remarks)
+        Ok(model.remarks)
+    }
+
+    /// A workload with nothing but the cluster that models a database. Errors start with `name`.
+    pub(super) fn of_model(name: String, model: &Model) -> Self {
+        let source = Source { path: name.into(), text: String::new() };
+        let mut file = Self { source, ..Self::default() };
+        for (name, value) in model.fields() {
+            file.set(&format!("cluster.{name}"), Place::Default, Some(value));
+        }
+        file
     }
 
     /// A field; `None` if it is absent.

@@ -1,13 +1,9 @@
 //! The simulated cluster that models a database with its settings, and what that cluster guarantees.
 
-use std::path::Path;
-
 use super::{File, Remedies, Workload};
 use crate::databases::config_in_modes;
 use crate::databases::live::SystemWithModes;
-use crate::databases::settings::{
-    Assumption, DatabaseConfig, DatabaseSettings, Differences, Translation,
-};
+use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, Differences};
 use crate::model::nemesis::{FaultKind, Targets};
 use crate::model::promise::{Condition, Hazards, Promise, Survived};
 use crate::model::protocol::Configuration;
@@ -31,15 +27,13 @@ impl DatabaseSettings<'_> {
     /// # Errors
     /// If the configuration is impossible.
     pub fn config(&self) -> Result<Configuration, String> {
-        let text = format!("[cluster]\n{}", self.translate()?.cluster);
-        let file = File::parse(Path::new(self.system.name), &text);
-        let workload = file.and_then(|file| file.resolve());
+        let workload = File::of_model(self.system.name.to_owned(), &self.model()?).resolve();
         workload.map(|workload| workload.config).map_err(|error| error.to_string())
     }
 
     /// What it guarantees under these hazards; `None` if it is impossible.
     pub fn promise(&self, hazards: Hazards) -> Option<Promise> {
-        Some(self.promise_of(&self.config().ok()?, self.translate().ok()?.differences, hazards))
+        Some(self.promise_of(&self.config().ok()?, self.model().ok()?.differences, hazards))
     }
 
     /// What its guarantee under these hazards, and its rule, take for granted if each replica has a node.
@@ -54,11 +48,11 @@ impl Workload {
     /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
     pub(super) fn set_like(&mut self, terms: &DatabaseConfig) {
         if let Ok(choice) = terms.choice()
-            && let Ok(Translation { differences, .. }) = choice.translate()
+            && let Ok(model) = choice.model()
         {
             let (remedies, survived) = (choice.remedies(self.hazards()), choice.survived());
             self.name = choice.to_string();
-            let settings = choice.settings();
+            let (settings, differences) = (choice.settings(), model.differences);
             self.like = Some(ModeledSystem { settings, remedies, survived, differences });
         }
     }
@@ -110,6 +104,7 @@ impl SystemWithModes {
 mod tests {
     use super::*;
     use crate::databases::MODELLED_SYSTEMS;
+    use crate::databases::settings::DatabaseSetting;
 
     #[test]
     fn every_system_means_something_that_runs() {
@@ -122,6 +117,24 @@ mod tests {
                     .unwrap()
                     .config()
                     .unwrap_or_else(|error| panic!("{config:?}: {error}"));
+            }
+        }
+    }
+
+    #[test]
+    fn the_text_of_a_translation_is_the_same_cluster() {
+        for system in MODELLED_SYSTEMS {
+            for replicas in ["3", "east=2,the west=3"] {
+                let (name, replicas) = (system.name.to_owned(), replicas.parse().unwrap());
+                let config = DatabaseConfig { system: name, replicas, settings: Vec::new() };
+                let levels = |setting: &DatabaseSetting| matches!(setting.option, "read" | "write");
+                for choice in config.choice().unwrap().variations(levels) {
+                    let Ok(translation) = choice.translate() else { continue };
+                    let text = format!("[cluster]\n{}", translation.cluster);
+                    let workload = File::parse("".as_ref(), &text).unwrap().resolve();
+                    let config = workload.ok().map(|workload| workload.config);
+                    assert_eq!(config, choice.config().ok(), "{choice}");
+                }
             }
         }
     }

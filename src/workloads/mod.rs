@@ -11,6 +11,7 @@ mod faults;
 mod file;
 mod levels;
 mod like;
+mod modes;
 mod name;
 mod objects;
 mod program;

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::databases::settings::{DatabaseSetting, DatabaseSettings, Translation, Value};
+use crate::databases::settings::{DatabaseSetting, DatabaseSettings, Value};
 use crate::model::promise::{Condition, Hazards, Survived, keeps_acknowledged};
 
 /// Suggested changes to a configuration.
@@ -158,10 +158,9 @@ impl<'a> DatabaseSettings<'a> {
         // Many settings translate to the same cluster.
         let mut known: BTreeMap<String, Option<Strength>> = BTreeMap::new();
         let candidate = |choice: Self| {
-            let Translation { cluster, differences, .. } = choice.translate().ok()?;
-            let strength = known
-                .entry(format!("{cluster}{differences:?}"))
-                .or_insert_with(|| Strength::of(&choice, hazards));
+            let model = choice.model().ok()?;
+            let strength =
+                known.entry(format!("{model:?}")).or_insert_with(|| Strength::of(&choice, hazards));
             let differ = choice.values.iter().zip(&self.values).filter(|(one, other)| one != other);
             Some(Candidate { strength: (*strength)?, changes: differ.count(), choice })
         };

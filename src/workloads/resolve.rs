@@ -239,7 +239,7 @@ impl File {
 }
 
 /// `needed` is the number of nodes unless the workload has another.
-fn cluster(
+pub(super) fn cluster(
     file: &File,
     existing: Option<&Existing>,
     needed: Option<usize>,

@@ -9,6 +9,7 @@ use super::file::{Field, File, Place};
 use crate::cluster::Replication;
 use crate::cluster::setup::Setup;
 use crate::databases::live::{Existing, Release, Setting, System, named};
+use crate::databases::{Access, ModeNames, settings_of};
 use crate::model::protocol::Configuration;
 use crate::model::quorum::Zone;
 use crate::model::topology::Node;
@@ -58,7 +59,32 @@ pub(super) fn name(system: &dyn System) -> String {
 
 fn setting(system: &dyn System, name: &str) -> Option<&'static Setting> {
     let is_same = |own: &str| own.replace('-', "_").eq_ignore_ascii_case(&name.replace('-', "_"));
-    system.settings().iter().find(|setting| is_same(setting.name))
+    let by_option = settings_of(system).and_then(|vendor| vendor.setting(name));
+    let is_called = |own: &str| is_same(own) || by_option.is_some_and(|one| one.name() == own);
+    system.settings().iter().find(|setting| is_called(setting.name))
+}
+
+/// Whether a setting selects the mode of reads or writes, instead of being part of the setup.
+fn is_of_mode(system: &dyn System, access: Access, name: &str) -> bool {
+    let is_part = ModeNames::of(system, access).is_some_and(|names| names.is_chosen_by(name));
+    is_part && setting(system, name).is_none()
+}
+
+/// The table `system.settings` in the order of precedence, the weakest first.
+fn settings(file: &File) -> Result<Vec<(String, String)>, WorkloadError> {
+    let table = file.get_or("system.settings", toml::Table::new())?;
+    Ok(table.into_iter().map(|(name, value)| (name, text(&value))).collect())
+}
+
+/// The settings that select the mode of reads or writes.
+pub(super) fn of_modes(
+    file: &File,
+    system: &dyn System,
+    access: Access,
+) -> Result<Vec<(String, String)>, WorkloadError> {
+    let mut settings = settings(file)?;
+    settings.retain(|(name, _)| is_of_mode(system, access, name));
+    Ok(settings)
 }
 
 /// Adds the fields to a setup.
@@ -109,8 +135,11 @@ pub(super) fn read(
     let in_url = in_url.filter(|(name, _)| !matches!(*name, "read" | "write"));
     let mut given: Vec<_> =
         in_url.map(|(name, value)| (name.to_owned(), value, "system.url")).collect();
-    let table = file.get_or::<BTreeMap<String, toml::Value>>("system.settings", BTreeMap::new())?;
-    given.extend(table.into_iter().map(|(name, value)| (name, text(&value), "system.settings")));
+    for (name, value) in settings(file)? {
+        if !Access::BOTH.iter().any(|access| is_of_mode(system, *access, &name)) {
+            given.push((name, value, "system.settings"));
+        }
+    }
     for (key, value, field) in given {
         let wrong =
             |problem| source.error(file.place(field).unwrap_or(&Place::Default), field, problem);

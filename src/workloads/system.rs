@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
-use super::file::{Field, File, Place, Source};
+use super::file::{Field, File, Source};
+use super::modes::Selection;
 use super::{WorkloadError, setup};
 use crate::cluster::endpoint::TlsFiles;
 use crate::cluster::setup::Setup;
-use crate::compat::release::before_0_2;
 use crate::databases::live::{
-    COMMAND_SETS, COMMANDS, Existing, HOSTNAME, IsolationMode, Mode, Modes, STATEMENTS, Statements,
-    System, SystemInfo, SystemWithModes, VERIFY, configured,
+    COMMAND_SETS, COMMANDS, Existing, HOSTNAME, IsolationMode, Modes, STATEMENTS, Statements,
+    System, SystemWithModes, VERIFY, configured,
 };
-use crate::databases::{SERVER_SYSTEMS, Server};
+use crate::databases::{Access, SERVER_SYSTEMS, Server};
 use crate::model::protocol::Object;
 use crate::support::wording::list;
 
@@ -43,27 +43,9 @@ pub(super) fn choice(
         besides_nodes(file, facts.name)?;
         setup.release.clone_from(&release);
         setup::read(file, system, existing, &mut setup)?;
-        let in_url = existing.map(Existing::settings).unwrap_or_default();
-        let usual = |what: &str, reported: Option<&'static str>| {
-            let given = in_url.iter().find(|(name, _)| *name == what);
-            given.map(|(_, value)| value.as_str()).or(reported).map(str::to_owned)
-        };
-        // Release 7e51d23 has the same default modes for every cluster.
-        let view = setup.view().filter(|_| !before_0_2());
-        let read = mode(
-            file,
-            facts,
-            "system.read",
-            facts.reads,
-            usual("read", view.and_then(|view| view.read)),
-        )?;
-        let write = mode(
-            file,
-            facts,
-            "system.write",
-            facts.writes,
-            usual("write", view.and_then(|view| view.write)),
-        )?;
+        let [read, write] = Access::BOTH
+            .map(|access| Selection { file, system, existing, setup: &setup, access }.mode());
+        let (read, write) = (read?, write?);
         let isolation = isolation(file, system)?;
         Ok(Some((SystemWithModes { system, modes: Modes { read, write, isolation } }, setup)))
     };
@@ -228,32 +210,6 @@ fn find(source: &Source, name: &Field<String>) -> Result<setup::Selected, Worklo
         let problem = format!("found \"{}\"; expected one of {}", name.value, names.join(", "));
         source.error(&name.place, "system.name", problem)
     })
-}
-
-/// The selected mode of reads or writes; otherwise the `usual` one of this cluster, or the default.
-fn mode(
-    file: &File,
-    facts: &SystemInfo,
-    what: &str,
-    modes: &'static [Mode],
-    usual: Option<String>,
-) -> Result<&'static str, WorkloadError> {
-    let usual = usual.map(|value| Field {
-        value,
-        place: file.place("system.url").cloned().unwrap_or(Place::Default),
-    });
-    let Some(field) = file.get::<String>(what)?.or(usual) else { return Ok(modes[0].name) };
-    modes
-        .iter()
-        .map(|mode| mode.name)
-        .find(|name| name.eq_ignore_ascii_case(&field.value))
-        .ok_or_else(|| {
-            let names: Vec<&str> = modes.iter().map(|mode| mode.name).collect();
-            let (system, names) = (facts.name, names.join(", "));
-            let problem =
-                format!("found \"{}\"; expected one of {names} for {system}", field.value);
-            file.source.error(&field.place, what, problem)
-        })
 }
 
 /// Rejects fields that apply only to embedded nodes.

@@ -11,6 +11,7 @@ use crate::campaigns::compare::{Row, Scenario};
 use crate::cli::connect::discover_for_test;
 use crate::cli::database::{DatabaseArgs, Vocabulary};
 use crate::cli::worlds::{reject_unsupported, world_of};
+use crate::databases::Server;
 use crate::databases::live::{Existing, SystemWithModes, UnderLoad, configured};
 use crate::databases::settings::System;
 use crate::model::latency::LatencyMatrix;
@@ -126,7 +127,7 @@ fn label(real: SystemWithModes, is_given: [bool; 2]) -> String {
             )
         })
         .collect();
-    if facts.name == "cassandra" {
+    if Server::of(real.system).is_some_and(|server| server.has_levels) {
         parts = vec![format!("{}/{}", real.modes.read, real.modes.write)];
     }
     let setup = real.system.setup();

@@ -19,13 +19,8 @@ pub(super) const DATABASE: Database = Database {
             ..UnderLoad::USUAL
         },
         units: |_| Some("cassandra scylla-server".to_owned()),
-        settings: |modes, _, _| {
-            Some(given(&[
-                ("read", modes.read),
-                ("write", modes.write),
-                ("commitlog_sync", "batch"),
-            ]))
-        },
+        has_levels: true,
+        started_with: |_, _, _| Some(given(&[("commitlog_sync", "batch")])),
         reported_config,
         ..Server::new(&live::Cassandra)
     }],

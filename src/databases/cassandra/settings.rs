@@ -3,10 +3,9 @@
 use crate::compat::release::before_0_2;
 use crate::databases::settings::behaviour::{Behaviour, Growth, spread};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{
-    Assumption, CLOCKS, Cluster, DatabaseSettings, NO_WRITE_BACK, Translation,
-};
+use crate::databases::settings::{Assumption, CLOCKS, DatabaseSettings, Model, NO_WRITE_BACK};
 use crate::model::protocol::Level;
+use crate::model::protocol::Protocol;
 use crate::model::quorum::{Formula, NodeSet, Zone};
 use crate::model::topology::{Domain, Replicas, Rules, Spread, Topology};
 
@@ -162,7 +161,7 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     Rules { reads: level(choice.word(&READ)), ..Rules::of_quorum(level(choice.word(&WRITE))) }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     let level = |setting| {
         let word = choice.word(setting);
         Level::ALL.into_iter().find(|level| level.name() == word)
@@ -184,36 +183,36 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     let repairs_first = !is_mixed && repairs_first(choice, read)?;
     let reads_all = !read.is_serial() && count(choice, read)? == u32::from(choice.n());
     let (protocol, remarks): (_, &[_]) = match (read.is_serial(), write.is_serial()) {
-        (true, true) => ("caspaxos", &[TRANSACTIONS_ALONE]),
-        (true, false) => ("caspaxos", &[MIXED, CLOCKS]),
-        _ if is_mixed => ("lww", &[CLOCKS, IN_PROGRESS]),
-        _ if choice.word(&READ_REPAIR) == "BLOCKING" || reads_all => ("lww", &[CLOCKS]),
-        _ => ("lww", &[CLOCKS, NO_WRITE_BACK]),
+        (true, true) => (Protocol::CasPaxos, &[TRANSACTIONS_ALONE]),
+        (true, false) => (Protocol::CasPaxos, &[MIXED, CLOCKS]),
+        _ if is_mixed => (Protocol::Lww, &[CLOCKS, IN_PROGRESS]),
+        _ if choice.word(&READ_REPAIR) == "BLOCKING" || reads_all => (Protocol::Lww, &[CLOCKS]),
+        _ => (Protocol::Lww, &[CLOCKS, NO_WRITE_BACK]),
     };
     let cluster = if choice.replicas.centres().len() > 1 {
-        in_data_centres(choice, protocol)
+        Model::new(protocol, choice.n())
             .mode("read_level", read.name())
             .mode("write_level", write.name())
     } else if read.is_serial() {
-        Cluster::new(protocol, choice.n())
+        Model::new(protocol, choice.n())
     } else {
-        Cluster::new(protocol, choice.n())
+        Model::new(protocol, choice.n())
             .set("r", count(choice, read)?)
             .set("w", count(choice, write)?)
     };
     let cluster = match (read.is_serial(), write.is_serial()) {
         (true, true) => cluster,
-        (true, false) => cluster.set("plain_writes", true),
+        (true, false) => cluster.flag("plain_writes", true),
         _ if repairs_first && before_0_2() => {
-            cluster.set("write_back", true).set("anti_entropy", true)
+            cluster.flag("write_back", true).flag("anti_entropy", true)
         }
         _ if repairs_first => cluster
-            .set("write_back", true)
+            .flag("write_back", true)
             .mode("write_back_on", "mismatch")
-            .set("anti_entropy", true),
-        _ => cluster.set("read_repair", true).set("anti_entropy", true),
+            .flag("anti_entropy", true),
+        _ => cluster.flag("read_repair", true).flag("anti_entropy", true),
     };
-    Ok(cluster.synced(is_synced(choice)).because(remarks).buffering(!has_log(choice)))
+    Ok(cluster.synced(is_synced(choice)).remarking(remarks).buffering(!has_log(choice)))
 }
 
 fn is_synced(choice: &DatabaseSettings<'_>) -> bool {
@@ -244,17 +243,17 @@ fn repairs_first(choice: &DatabaseSettings<'_>, read: Level) -> Result<bool, Str
 }
 
 /// Models the level ANY, where a hint on any node counts as a write.
-fn any(choice: &DatabaseSettings<'_>, read: Level) -> Result<Translation, String> {
+fn any(choice: &DatabaseSettings<'_>, read: Level) -> Result<Model, String> {
     let n = choice.n();
-    Ok(Cluster::new("sloppy", n + n)
+    Ok(Model::new(Protocol::Sloppy, n + n)
         .set("replicas", n)
         .set("r", count(choice, read)?)
         .set("w", 1)
         // Other nodes only stand in for writes.
         .set("pr", count(choice, read)?)
-        .set("anti_entropy", true)
+        .flag("anti_entropy", true)
         .synced(is_synced(choice))
-        .because(&[
+        .remarking(&[
             CLOCKS,
             "ANY accepts hints, which reads do not see: R + W > N guarantees nothing.",
         ])
@@ -277,8 +276,4 @@ fn count(choice: &DatabaseSettings<'_>, level: Level) -> Result<u32, String> {
         let (level, replicas) = (level.name(), choice.replicas);
         format!("{level} requires more replicas than RF {replicas} provides")
     })
-}
-
-fn in_data_centres(choice: &DatabaseSettings<'_>, protocol: &str) -> Cluster {
-    Cluster(format!("protocol = \"{protocol}\"\n{}", choice.data_centres()))
 }

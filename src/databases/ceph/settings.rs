@@ -1,11 +1,11 @@
 //! Ceph: primary-copy replication that waits for all replicas that are up, and erasure coding.
 
 use crate::cluster::Replication;
-use crate::databases::settings::behaviour::{Behaviour, Given, Growth, given, spread};
-use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{
-    Assumption, DatabaseSettings, Differences, Translation, led_from_outside,
+use crate::databases::settings::behaviour::{
+    Behaviour, Given, Growth, ModeSettings, given, spread,
 };
+use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, led_from_outside};
 use crate::model::promise::Condition;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Domain, Placement, Replicas, Role, Rules, Spread, Topology};
@@ -58,6 +58,12 @@ pub(super) static CEPH: System = System {
             )
         },
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::read("primary", &[]),
+            ModeSettings::read("replica", &[]),
+            ModeSettings::write("min-size-2", &[("min_size", "2")]),
+            ModeSettings::write("min-size-1", &[("min_size", "1")]),
+        ],
         ..Behaviour::BASE
     },
 };
@@ -84,7 +90,7 @@ fn complete(
         _ => return Err("an erasure-coded pool has k and m; expected both".to_owned()),
     };
     if replicas.is_none() {
-        *replicas = Some(size.to_string().parse()?);
+        *replicas = Some(Replication::new(size.into()).map_err(|error| error.to_string())?);
     }
     settings.retain(|(name, _)| !name.eq_ignore_ascii_case("m"));
     if given(settings, &[MIN_SIZE.option, MIN_SIZE.name()]).is_none() {
@@ -104,7 +110,7 @@ fn places(choice: &DatabaseSettings<'_>, topology: &Topology) -> Result<Placemen
     spread(Spread::Evenly)
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     let (least, k) = (choice.count(&MIN_SIZE), choice.count(&DATA_CHUNKS));
     if least < k {
         return Err(format!(
@@ -120,14 +126,14 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
         }
         _ => "Writes wait for all replicas that are up, at least min_size.",
     };
-    let translation = led_from_outside(choice)
+    let mut model = led_from_outside(choice)
         .mode("acks", "insync")
         .set("min_insync", least)
         .mode("election", "latest")
         .mode("reads", "lease")
-        .because(&[remark]);
-    let differences = Differences { refuses_reads: true, ..Differences::default() };
-    Ok(Translation { differences, ..translation })
+        .remarking(&[remark]);
+    model.differences.refuses_reads = true;
+    Ok(model)
 }
 
 /// A write has at least `min_size` chunks, and is lost once fewer than `k` remain.

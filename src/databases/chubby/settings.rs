@@ -7,6 +7,6 @@ pub(super) static CHUBBY: System = system(
     "chubby",
     "Chubby",
     &[],
-    |choice| Ok(log(choice, "lease").because(&[])),
+    |choice| Ok(log(choice, "lease")),
     ("Burrows, \"The Chubby lock service\", 2006", CAUGHT_UP),
 );

@@ -6,5 +6,5 @@ mod modes;
 mod row;
 pub(crate) mod settings;
 
-pub(crate) use modes::{config_in_modes, given};
+pub(crate) use modes::{Access, ModeNames, config_in_modes, given, settings_of};
 pub(crate) use row::{Database, Server};

@@ -21,6 +21,14 @@ pub(crate) struct Database {
 }
 
 impl Database {
+    /// Whether two products belong to one database, and so have the same files and tools.
+    pub(crate) fn has_both(one: &settings::System, other: &settings::System) -> bool {
+        DATABASES.iter().any(|database| {
+            let has = |name: &str| database.settings.iter().any(|system| system.name == name);
+            has(one.name) && has(other.name)
+        })
+    }
+
     /// A database without any part.
     pub(crate) const BASE: Self = Self { settings: &[], files: None, servers: &[], releases: &[] };
 }
@@ -38,8 +46,11 @@ pub(crate) struct Server {
     /// The names that packages give its unit of systemd, the most specific first, separated by spaces. The argument is
     /// what the cluster has reported. `None` if the unit is named like the system.
     pub(crate) units: fn(Option<&View>) -> Option<String>,
-    /// The settings with which Quorate starts a number of nodes in these modes; `None` if no model has them.
-    pub(crate) settings: fn(Modes, &Setup, u16) -> Option<Given>,
+    /// Whether its users name the modes of reads and writes together, as in `QUORUM/ONE`.
+    pub(crate) has_levels: bool,
+    /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
+    /// settings of the database cannot describe such a cluster.
+    pub(crate) started_with: fn(Modes, &Setup, u16) -> Option<Given>,
     /// Further settings that describe the cluster which Quorate starts, such as the lack of a failover.
     pub(crate) surroundings: &'static [(&'static str, &'static str)],
     /// The configuration of a number of nodes, as far as the cluster has reported it.
@@ -57,7 +68,8 @@ impl Server {
             under_load: UnderLoad::UNKNOWN,
             has_sql: false,
             units: |_| None,
-            settings: |_, _, _| None,
+            has_levels: false,
+            started_with: |_, _, _| Some(Given::new()),
             surroundings: &[],
             reported_config: super::config_in_modes,
             relies_on: &[],

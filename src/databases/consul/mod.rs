@@ -5,15 +5,11 @@ mod settings;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Database, Server, given};
+use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CONSUL],
-    servers: &[Server {
-        under_load: UnderLoad::USUAL,
-        settings: |modes, _, _| Some(given(&[("read", modes.read)])),
-        ..Server::new(&live::Consul)
-    }],
+    servers: &[Server { under_load: UnderLoad::USUAL, ..Server::new(&live::Consul) }],
     releases: &[product(
         "consul",
         &["consul"],

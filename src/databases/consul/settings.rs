@@ -1,5 +1,6 @@
 //! The settings of Consul, whose leader orders all writes in a replicated log.
 
+use crate::databases::settings::behaviour::ModeSettings;
 use crate::databases::settings::logs::{READ, reads, system, waiting};
 use crate::databases::settings::{System, Value, Weaker};
 
@@ -8,7 +9,7 @@ pub(super) static CONSUL: System = system(
     "Consul",
     &[reads(&["stale", "default", "consistent"], |_| Value::Word("default"))],
     |choice| {
-        Ok(waiting(choice).because(&[]).weaker(match choice.word(&READ) {
+        Ok(waiting(choice).weaker(match choice.word(&READ) {
             "stale" => Some(Weaker::AnyReplica),
             "default" => Some(Weaker::AnyLeader),
             _ => None,
@@ -18,4 +19,5 @@ pub(super) static CONSUL: System = system(
         "Consul documentation, \"Consensus protocol\", \"Consistency modes\"",
         "wait until `consul operator autopilot state` shows that every server is healthy",
     ),
-);
+)
+.with_modes(&[ModeSettings::write("put", &[])]);

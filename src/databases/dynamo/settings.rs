@@ -2,7 +2,8 @@
 
 use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, spread};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{CLOCKS, Cluster, DatabaseSettings, Translation, Weaker};
+use crate::databases::settings::{CLOCKS, DatabaseSettings, Model, Weaker};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Rules, Spread};
 
@@ -158,17 +159,17 @@ fn siblings(
     (pr, pw): (u16, u16),
     is_synced: bool,
     remarks: &[&'static str],
-) -> Result<Translation, String> {
-    Ok(Cluster::new("siblings", choice.n())
+) -> Result<Model, String> {
+    Ok(Model::new(Protocol::Siblings, choice.n())
         .set("r", choice.quorum(&READ)?.max(pr))
         .set("w", written(choice)?.max(pw))
-        .set("read_repair", true)
-        .set("anti_entropy", true)
+        .flag("read_repair", true)
+        .flag("anti_entropy", true)
         .synced(is_synced)
-        .because(remarks))
+        .remarking(remarks))
 }
 
-fn sloppy(choice: &DatabaseSettings<'_>, is_synced: bool) -> Result<Translation, String> {
+fn sloppy(choice: &DatabaseSettings<'_>, is_synced: bool) -> Result<Model, String> {
     let n = choice.n();
     if choice.is_on(&ALLOW_MULT) {
         let remark = "The application must merge siblings: picking one loses the others.";
@@ -176,15 +177,15 @@ fn sloppy(choice: &DatabaseSettings<'_>, is_synced: bool) -> Result<Translation,
         let translation = siblings(choice, (pr, pw), is_synced, &[remark])?;
         return Ok(translation.weaker((pr + pw <= n).then_some(Weaker::SloppyQuorums)));
     }
-    Ok(Cluster::new("sloppy", n + 2)
+    Ok(Model::new(Protocol::Sloppy, n + 2)
         .set("replicas", n)
         .set("r", choice.quorum(&READ)?)
         .set("w", written(choice)?)
         .set("pr", choice.count(&PR))
         .set("pw", choice.count(&PW))
-        .set("anti_entropy", true)
+        .flag("anti_entropy", true)
         .synced(is_synced)
-        .because(&[
+        .remarking(&[
             CLOCKS,
             "Sloppy quorums count any node that answers: only PR + PW > N ensures that reads meet writes.",
         ]))

@@ -9,7 +9,7 @@ pub(super) static DYNAMODB: System = system(
     &[reads(&["eventual", "consistent"], |_| Value::Word("eventual"))],
     |choice| {
         let reads = if choice.word(&READ) == "consistent" { "lease" } else { "any" };
-        Ok(log(choice, reads).because(&[]).switching(reads == "any"))
+        Ok(log(choice, reads).switching(reads == "any"))
     },
     ("Elhemali et al., \"Amazon DynamoDB\", 2022", CAUGHT_UP),
 );

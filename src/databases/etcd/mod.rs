@@ -6,16 +6,12 @@ mod settings;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Database, Server, given};
+use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ETCD],
     files: Some(&files::FORMAT),
-    servers: &[Server {
-        under_load: UnderLoad::USUAL,
-        settings: |modes, _, _| Some(given(&[("read", modes.read)])),
-        ..Server::new(&live::Etcd)
-    }],
+    servers: &[Server { under_load: UnderLoad::USUAL, ..Server::new(&live::Etcd) }],
     releases: &[product(
         "etcd",
         &["etcd"],

@@ -1,5 +1,6 @@
 //! The settings of etcd, whose leader orders all writes in a replicated log.
 
+use crate::databases::settings::behaviour::ModeSettings;
 use crate::databases::settings::logs::{READ, reads, system, waiting};
 use crate::databases::settings::{System, Value};
 
@@ -9,10 +10,11 @@ pub(super) static ETCD: System = system(
     &[reads(&["serializable", "linearizable"], |_| Value::Word("linearizable"))],
     |choice| {
         let is_serializable = choice.word(&READ) == "serializable";
-        Ok(waiting(choice).because(&[]).switching(is_serializable))
+        Ok(waiting(choice).switching(is_serializable))
     },
     (
         "etcd documentation, \"Failure modes\", \"Learner\", \"Runtime reconfiguration\"",
         "wait until `etcdctl endpoint status --cluster` shows that every member has caught up",
     ),
-);
+)
+.with_modes(&[ModeSettings::write("put", &[])]);

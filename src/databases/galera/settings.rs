@@ -1,9 +1,10 @@
 //! Galera (MariaDB, Percona XtraDB Cluster): totally ordered write sets, certified at each node.
 
-use crate::databases::settings::behaviour::{Behaviour, Meaning, word};
+use crate::databases::settings::behaviour::{Behaviour, Meaning, ModeSettings, word};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Assumption, Cluster, DatabaseSettings, Translation};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model};
 use crate::model::promise::Condition;
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Topology};
 
@@ -42,6 +43,11 @@ pub(super) static GALERA: System = System {
         native,
         assumes,
         leaves_quorum: true,
+        modes: &[
+            ModeSettings::read("local", &[("wsrep_sync_wait", "0")]),
+            ModeSettings::read("sync", &[("wsrep_sync_wait", "1")]),
+            ModeSettings::write("commit", &[]),
+        ],
         ..Behaviour::BASE
     },
 };
@@ -80,13 +86,13 @@ fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
     (!reads_wait(choice) && choice.n() > 1).then_some(stays).into_iter().chain([at_once]).collect()
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const CERTIFIED: &str = "Certification compares what transactions write, not what they read: if two transactions \
                              read a row and then write it, one update can be lost.";
     const LOSSES: &str = "Jepsen's analysis of MariaDB Galera Cluster 12.1.2 found that committed transactions can be lost.";
-    Ok(Cluster::new("raft", choice.n())
+    Ok(Model::new(Protocol::Raft, choice.n())
         .mode("reads", if reads_wait(choice) { "read-index" } else { "any" })
         .synced(choice.word(&FLUSH) == "1")
-        .because(&[CERTIFIED, LOSSES])
+        .remarking(&[CERTIFIED, LOSSES])
         .buffering(choice.word(&FLUSH) == "0"))
 }

@@ -1,9 +1,10 @@
 //! GlusterFS: the client writes to all bricks, if a quorum of them is up.
 
-use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning};
+use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, ModeSettings};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Cluster, DatabaseSettings, Translation, majority};
+use crate::databases::settings::{DatabaseSettings, Model, majority};
 use crate::model::promise::{Condition, Promise};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Placement, ReplicaSet, Replicas, Role, Rules, Topology};
 
@@ -15,12 +16,19 @@ const QUORUM: DatabaseSetting = DatabaseSetting {
     counts: Counts::UpToAll(1),
     default: |_| Value::Word("auto"),
 };
+const FAVORITE_CHILD: DatabaseSetting = DatabaseSetting::word(
+    "cluster.favorite-child-policy",
+    "cluster.favorite-child-policy=",
+    "which copy of a file is kept after a split brain",
+    &["none", "mtime"],
+    |_| Value::Word("none"),
+);
 
 pub(super) static GLUSTERFS: System = System {
     name: "glusterfs",
     title: "GlusterFS",
     size: Size::ReplicationFactor,
-    settings: &[QUORUM],
+    settings: &[QUORUM, FAVORITE_CHILD],
     translate,
     behaviour: Behaviour {
         rule,
@@ -29,8 +37,16 @@ pub(super) static GLUSTERFS: System = System {
         places,
         size_names: &["replica"],
         native,
+        fixed: &[FAVORITE_CHILD.option],
         reword,
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::read("read", &[]),
+            ModeSettings::write(
+                "mtime",
+                &[("write", "none"), ("cluster.favorite-child-policy", "mtime")],
+            ),
+        ],
         ..Behaviour::BASE
     },
 };
@@ -91,24 +107,29 @@ fn reword(_: &DatabaseSettings<'_>, promise: Promise) -> Promise {
     Promise { because: because.into(), reason: reason.into(), ..promise }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const SPLIT: &str = "Without a quorum both sides of a partition accept writes: split brain.";
     const TWO: &str = "With two replicas, auto accepts the first one alone as a quorum.";
     const ONE_BRICK: &str =
         "A client reads from one brick, so reads that overlap a write may go backwards.";
     const FSYNC: &str = "A write counts as acknowledged once the application's fsync returns.";
+    const REPLACED: &str = "After a split brain, the copy that was modified last replaces the others, and writes that \
+                            only they had are lost.";
     let n = choice.n();
-    let cluster = Cluster::new("abd", n).set("write_back", false).mode("query", "write-quorum");
+    let cluster =
+        Model::new(Protocol::Abd, n).flag("write_back", false).mode("query", "write-quorum");
+    let cluster =
+        cluster.remarking(if choice.word(&FAVORITE_CHILD) == "mtime" { &[REPLACED] } else { &[] });
     Ok(match choice.of(&QUORUM) {
-        Value::Word("none") => cluster.set("r", 1).set("w", 1).because(&[SPLIT, FSYNC]),
+        Value::Word("none") => cluster.set("r", 1).set("w", 1).remarking(&[SPLIT, FSYNC]),
         // With quorums of both bricks, the model would hide that a read asks only one.
         Value::Word(_) if n == 2 => {
-            cluster.set("r", 1).set("w", 2).because(&[ONE_BRICK, TWO, FSYNC])
+            cluster.set("r", 1).set("w", 2).remarking(&[ONE_BRICK, TWO, FSYNC])
         }
-        Value::Word(_) => cluster.because(&[ONE_BRICK, FSYNC]),
+        Value::Word(_) => cluster.remarking(&[ONE_BRICK, FSYNC]),
         Value::Count(w) if w < majority(n) => {
-            cluster.set("r", w).set("w", w).because(&[SPLIT, FSYNC])
+            cluster.set("r", w).set("w", w).remarking(&[SPLIT, FSYNC])
         }
-        Value::Count(w) => cluster.set("r", n + 1 - w).set("w", w).because(&[ONE_BRICK, FSYNC]),
+        Value::Count(w) => cluster.set("r", n + 1 - w).set("w", w).remarking(&[ONE_BRICK, FSYNC]),
     })
 }

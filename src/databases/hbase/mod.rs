@@ -4,15 +4,11 @@ mod live;
 mod settings;
 
 use super::settings::Assumption;
-use super::{Database, Server, given};
+use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::HBASE],
-    servers: &[Server {
-        settings: |modes, _, _| (modes.write == "put").then(|| given(&[("read", modes.read)])),
-        relies_on: &[("put", FENCING)],
-        ..Server::new(&live::HBase)
-    }],
+    servers: &[Server { relies_on: &[("put", FENCING)], ..Server::new(&live::HBase) }],
     ..Database::BASE
 };
 

@@ -1,10 +1,9 @@
 //! HBase: any region server can serve a region, whose data is in HDFS.
 
-use crate::databases::settings::behaviour::{Behaviour, Growth};
+use crate::databases::settings::behaviour::{Behaviour, Growth, ModeSettings};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{
-    Assumption, Cluster, DatabaseSettings, Translation, modelled_nodes,
-};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, modelled_nodes};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Topology};
 
@@ -20,35 +19,54 @@ const HSYNC: DatabaseSetting = DatabaseSetting::flag(
     "hbase.wal.hsync=true",
     "a datanode syncs the write-ahead log before it acknowledges a write",
 );
+const DURABILITY: DatabaseSetting = DatabaseSetting::word(
+    "durability",
+    "durability=",
+    "whether a write goes to the write-ahead log",
+    &["USE_DEFAULT", "SKIP_WAL"],
+    |_| Value::Word("USE_DEFAULT"),
+);
 
 pub(super) static HBASE: System = System {
     name: "hbase",
     title: "HBase",
     size: Size::Nodes,
-    settings: &[READ, HSYNC],
+    settings: &[READ, HSYNC, DURABILITY],
     translate,
     behaviour: Behaviour {
         rule,
         source: "HBase documentation, \"Region-RegionServer Assignment\", \"Write Ahead Log\"",
         roles: &[Role::Controller],
+        fixed: &[DURABILITY.option],
         assumes,
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::write("put", &[]),
+            ModeSettings::write("skip-wal", &[("durability", "SKIP_WAL")]),
+        ],
         ..Behaviour::BASE
     },
 };
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     // A server that was replaced keeps answering until it notices.
     let is_timeline = choice.word(&READ) == "timeline";
-    let cluster = Cluster::new("raft", modelled_nodes(choice))
+    let cluster = Model::new(Protocol::Raft, modelled_nodes(choice))
         .mode("reads", if is_timeline { "any" } else { "sync" });
-    Ok(cluster.synced(choice.is_on(&HSYNC)).because(&[]).switching(is_timeline))
+    let is_synced = choice.is_on(&HSYNC) && !skips_log(choice);
+    Ok(cluster.synced(is_synced).buffering(skips_log(choice)).switching(is_timeline))
+}
+
+fn skips_log(choice: &DatabaseSettings<'_>) -> bool {
+    choice.word(&DURABILITY) == "SKIP_WAL"
 }
 
 /// The controllers are the servers of ZooKeeper and the journal nodes.
-fn rule(_: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
+fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     let servers = replicas.data();
-    let holders = Formula::at_least(COPIES.min(servers.len()), &servers);
+    // Without the log, a write is only in the memory of its region server.
+    let copies = if skips_log(choice) { 1 } else { COPIES.min(servers.len()) };
+    let holders = Formula::at_least(copies, &servers);
     Rules { holders, ..Rules::of_quorum(Formula::any(servers).and(replicas.separate_quorum())) }
 }
 

@@ -3,13 +3,10 @@
 mod live;
 mod settings;
 
-use super::{Database, Server, given};
+use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::HDFS],
-    servers: &[Server {
-        settings: |_, _, _| Some(given(&[("read", "active")])),
-        ..Server::new(&live::Hdfs)
-    }],
+    servers: &[Server { ..Server::new(&live::Hdfs) }],
     ..Database::BASE
 };

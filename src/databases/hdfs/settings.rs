@@ -1,10 +1,8 @@
 //! HDFS: a pipeline of datanodes for each block, and namenodes that hold the metadata.
 
-use crate::databases::settings::behaviour::{Behaviour, Growth, spread};
+use crate::databases::settings::behaviour::{Behaviour, Growth, ModeSettings, spread};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{
-    Assumption, DatabaseSettings, Translation, Weaker, led_from_outside,
-};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, Weaker, led_from_outside};
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Spread};
 
@@ -50,6 +48,10 @@ pub(super) static HDFS: System = System {
             vec![Assumption::new("controllers", text)]
         },
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::read("open", &[("read", "active")]),
+            ModeSettings::write("rename", &[]),
+        ],
         ..Behaviour::BASE
     },
 };
@@ -65,7 +67,7 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const PIPELINE: &str =
         "A write waits for every datanode in the pipeline; failed datanodes are removed from it.";
     let least = choice.count(&MIN_REPLICATION);
@@ -75,6 +77,6 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
         .set("min_insync", least)
         .mode("reads", if is_active { "sync" } else { "any" })
         .synced(choice.is_on(&SYNC))
-        .because(&[PIPELINE])
+        .remarking(&[PIPELINE])
         .weaker(is_active.then_some(Weaker::AnyLeader)))
 }

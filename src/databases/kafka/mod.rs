@@ -15,7 +15,7 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     servers: &[Server {
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },
-        settings: settings_of,
+        started_with,
         ..Server::new(&live::Kafka)
     }],
     releases: &[product(
@@ -26,15 +26,12 @@ pub(super) const DATABASE: Database = Database {
     )],
 };
 
-/// The settings that a mode stands for.
-fn settings_of(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
+fn started_with(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
     const MIN_INSYNC: &str = "min.insync.replicas";
-    if modes.write == "unclean" {
-        return Some(given(&[("acks", "all"), (MIN_INSYNC, "1"), ("unclean", "on")]));
-    }
     let default = n.min(2).to_string();
-    Some(given(&[
-        ("acks", modes.write),
-        (MIN_INSYNC, setup.setting(MIN_INSYNC).unwrap_or(&default)),
-    ]))
+    let least = match setup.setting(MIN_INSYNC) {
+        _ if modes.write == "unclean" => "1",
+        given => given.unwrap_or(&default),
+    };
+    Some(given(&[(MIN_INSYNC, least)]))
 }

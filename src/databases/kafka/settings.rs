@@ -1,8 +1,10 @@
 //! Kafka: in-sync replicas, and unclean leader election.
 
-use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, spread, word};
+use crate::databases::settings::behaviour::{
+    Behaviour, Growth, Meaning, ModeSettings, spread, word,
+};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Assumption, DatabaseSettings, Translation, led_from_outside};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, led_from_outside};
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Spread, Topology};
 
@@ -33,12 +35,17 @@ const FLUSH: DatabaseSetting = DatabaseSetting::word(
     &["unset", "1"],
     |_| Value::Word("unset"),
 );
+const FOLLOWER_FETCHING: DatabaseSetting = DatabaseSetting::flag(
+    "follower-fetching",
+    "replica.selector.class=RackAwareReplicaSelector",
+    "consumers also fetch from followers, which return what they know to be committed",
+);
 
 pub(super) static KAFKA: System = System {
     name: "kafka",
     title: "Kafka",
     size: Size::ReplicationFactor,
-    settings: &[ACKS, MIN_INSYNC, UNCLEAN, FLUSH],
+    settings: &[ACKS, MIN_INSYNC, UNCLEAN, FLUSH, FOLLOWER_FETCHING],
     translate,
     behaviour: Behaviour {
         rule,
@@ -47,6 +54,7 @@ pub(super) static KAFKA: System = System {
         places: |_, _| spread(Spread::Evenly),
         size_names: &["replication.factor", "default.replication.factor"],
         native,
+        fixed: &[FOLLOWER_FETCHING.option],
         assumes: |_, topology| {
             let up = Assumption::new(
                 "controllers",
@@ -56,6 +64,13 @@ pub(super) static KAFKA: System = System {
         },
         warns,
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::read("leader", &[]),
+            ModeSettings::read("any", &[("follower-fetching", "on")]),
+            ModeSettings::write("all", &[("acks", "all")]),
+            ModeSettings::write("all", &[("acks", "-1")]),
+            ModeSettings::write("unclean", &[("acks", "all"), ("unclean", "on")]),
+        ],
         ..Behaviour::BASE
     },
 };
@@ -112,12 +127,17 @@ fn warns(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<String> {
     (least > n && waits_for_all(choice)).then_some(text).into_iter().chain(frozen).collect()
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     let least = least_in_sync(choice);
     let is_unclean = choice.is_on(&UNCLEAN);
     let cluster = led_from_outside(choice)
         .mode("election", if is_unclean { "any" } else { "latest" })
         .synced(choice.word(&FLUSH) == "1");
+    let cluster = if choice.is_on(&FOLLOWER_FETCHING) {
+        cluster.mode("reads", "any").switching(true)
+    } else {
+        cluster
+    };
     match choice.word(&ACKS) {
         "0" if choice.n() == 1 => {
             return Err(
@@ -128,7 +148,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
         }
         "0" | "1" => {
             let remark = "min.insync.replicas applies only to writes with acks=all.";
-            return Ok(cluster.set("acks", 0).because(&[remark]));
+            return Ok(cluster.set("acks", 0).remarking(&[remark]));
         }
         _ => {}
     }
@@ -137,5 +157,5 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     } else {
         "Acknowledged writes are on at least min.insync.replicas replicas."
     };
-    Ok(cluster.mode("acks", "insync").set("min_insync", least).because(&[remark]))
+    Ok(cluster.mode("acks", "insync").set("min_insync", least).remarking(&[remark]))
 }

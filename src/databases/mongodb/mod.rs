@@ -18,7 +18,7 @@ pub(super) const DATABASE: Database = Database {
     servers: &[Server {
         under_load: UnderLoad::USUAL,
         units: |_| Some("mongod mongodb".to_owned()),
-        settings: settings_of,
+        started_with,
         ..Server::new(&live::MongoDb)
     }],
     releases: &[Product {
@@ -33,14 +33,13 @@ pub(super) const DATABASE: Database = Database {
     }],
 };
 
-/// The settings that a mode stands for.
-fn settings_of(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
+fn started_with(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
     // All nodes of the model hold data and vote.
     let is_plain = |node: &Node| node.is(Role::Voter) || node.is(Role::Primary);
     if modes.write.parse().is_ok_and(|count: u16| count > n) || !setup.nodes.iter().all(is_plain) {
         return None;
     }
-    let mut settings = vec![("read", modes.read), ("write", modes.write)];
+    let mut settings = Vec::new();
     for name in ["j", "readPreference"] {
         settings.extend(setup.setting(name).map(|value| (name, value)));
     }

@@ -3,8 +3,9 @@
 use crate::cluster::Replication;
 use crate::databases::settings::behaviour::{Behaviour, Given, Growth, Meaning, given};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Assumption, Cluster, DatabaseSettings, Translation, majority};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, majority};
 use crate::model::promise::{Condition, Promise};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Node, Replicas, Role, Rules, Topology};
 
@@ -157,7 +158,7 @@ fn reword(choice: &DatabaseSettings<'_>, promise: Promise) -> Promise {
     Promise { because, reason: reason.into(), ..promise }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const ROLLBACK: &str =
         "A failover rolls back acknowledged writes that the new primary does not have.";
     const UNACKNOWLEDGED: &str = "With w=0 a client does not learn that a write failed.";
@@ -189,11 +190,11 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
         _ if needed + majority(n) <= n => &[ROLLBACK],
         _ => &[],
     };
-    Ok(Cluster::new("primary", n)
+    Ok(Model::new(Protocol::Primary, n)
         .set("acks", needed - 1)
         .mode("reads", reads)
         .synced(is_journaled)
-        .because(remarks)
+        .remarking(remarks)
         .buffering(!is_journaled)
         .switching(choice.word(&PREFERENCE) != "primary"))
 }

@@ -1,8 +1,9 @@
 //! NATS JetStream: streams of one, three or five replicas, and key-value buckets over them.
 
-use crate::databases::settings::behaviour::{Behaviour, Meaning, spread, word};
+use crate::databases::settings::behaviour::{Behaviour, Meaning, ModeSettings, spread, word};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Cluster, DatabaseSettings, Translation, Weaker};
+use crate::databases::settings::{DatabaseSettings, Model, Weaker};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Rules, Spread};
 
@@ -41,13 +42,25 @@ pub(super) static NATS: System = System {
         source: "NATS documentation, \"JetStream clustering\", \"Streams\"",
         places: |_, _| spread(Spread::Anywhere),
         size_names: &["num_replicas", "replicas"],
-        native: |name, text, _| {
-            let is_time = name == SYNC.option && crate::support::time::parse_duration(text).is_ok();
-            is_time.then(|| Meaning::Sets(SYNC.option, word(text)))
-        },
+        native,
+        modes: &[
+            ModeSettings::write("put", &[("write", "ack")]),
+            ModeSettings::write("synced", &[("write", "ack"), ("sync_interval", "always")]),
+        ],
         ..Behaviour::BASE
     },
 };
+
+/// A read that a conditional write confirms. It is a technique of clients, not a setting, so no advice leads to it.
+const CONFIRMED: &str = "confirmed";
+
+fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
+    if name == READ.option && text.eq_ignore_ascii_case(CONFIRMED) {
+        return Some(Meaning::Sets(READ.option, Value::Word(CONFIRMED)));
+    }
+    let is_time = name == SYNC.option && crate::support::time::parse_duration(text).is_ok();
+    is_time.then(|| Meaning::Sets(SYNC.option, word(text)))
+}
 
 /// Without a majority a stream stores nothing, whether or not the publisher notices.
 fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
@@ -60,7 +73,7 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const UNHEARD: &str =
         "A publisher that does not wait for acknowledgements does not notice lost messages.";
     if choice.n() > REPLICAS_MOST {
@@ -68,18 +81,19 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     }
     let waits = choice.word(&WRITE) == "ack";
     let cluster = if waits {
-        Cluster::new("raft", choice.n())
+        Model::new(Protocol::Raft, choice.n())
     } else {
         // Without an acknowledgement a message may be lost, however few servers there are.
-        Cluster::new("primary", choice.n().max(3)).set("acks", 0)
+        Model::new(Protocol::Primary, choice.n().max(3)).set("acks", 0)
+    };
+    let (reads, weaker) = match choice.word(&READ) {
+        "direct" => ("any", Some(Weaker::AnyReplica)),
+        CONFIRMED if waits => ("log", None),
+        _ => ("sync", Some(Weaker::AnyLeader)),
     };
     Ok(cluster
-        .mode("reads", if choice.word(&READ) == "direct" { "any" } else { "sync" })
+        .mode("reads", reads)
         .synced(choice.word(&SYNC) == "always")
-        .because(if waits { &[] } else { &[UNHEARD] })
-        .weaker(Some(if choice.word(&READ) == "direct" {
-            Weaker::AnyReplica
-        } else {
-            Weaker::AnyLeader
-        })))
+        .remarking(if waits { &[] } else { &[UNHEARD] })
+        .weaker(weaker))
 }

@@ -18,7 +18,7 @@ pub(super) const DATABASE: Database = Database {
         under_load: UnderLoad::USUAL,
         has_sql: true,
         units,
-        settings: settings_of,
+        started_with,
         surroundings: &[("no-failover", "on")],
         reported_config,
         relies_on: &[("off", UNSENT)],
@@ -42,11 +42,8 @@ fn units(view: Option<&View>) -> Option<String> {
     Some(format!("postgresql@{major}-main postgresql-{major} postgresql"))
 }
 
-/// The settings that a mode stands for.
-fn settings_of(modes: Modes, _: &Setup, n: u16) -> Option<Given> {
-    let read = if modes.read == "any" { "prefer-standby" } else { modes.read };
-    let standbys = format!("ANY {}", n / 2);
-    Some(given(&[("read", read), ("write", modes.write), (STANDBYS, &standbys)]))
+fn started_with(_: Modes, _: &Setup, n: u16) -> Option<Given> {
+    Some(given(&[(STANDBYS, &format!("ANY {}", n / 2))]))
 }
 
 /// The settings of the modes, with the synchronous standbys that the primary has reported.

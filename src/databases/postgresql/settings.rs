@@ -1,12 +1,13 @@
 //! PostgreSQL: streaming replication, and failover to a standby.
 
 use crate::cluster::Replication;
-use crate::databases::settings::behaviour::{Behaviour, Given, Growth, Meaning, given, word};
-use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{
-    Assumption, Cluster, DatabaseSettings, ONE_SERVER, Translation, waiting_for,
+use crate::databases::settings::behaviour::{
+    Behaviour, Given, Growth, Meaning, ModeSettings, given, word,
 };
+use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, ONE_SERVER, waiting_for};
 use crate::model::promise::{Condition, Promise};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Node, Replicas, Role, Rules, Topology};
 
@@ -64,6 +65,11 @@ pub(super) static POSTGRESQL: System = System {
         warns,
         reword,
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::read("any", &[("read", "any")]),
+            ModeSettings::read("any", &[("read", "prefer-standby")]),
+            ModeSettings::read("any", &[("read", "standby")]),
+        ],
         ..Behaviour::BASE
     },
 };
@@ -126,6 +132,10 @@ fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
         _ => None,
     };
     Some(match name {
+        // This value of `target_session_attrs` is no stronger than the others, so no advice leads to it.
+        "read" if text.eq_ignore_ascii_case("any") => {
+            Meaning::Sets(READ.option, Value::Word("any"))
+        }
         "write" => Meaning::Sets(COMMIT.option, switch?),
         "fsync" => Meaning::Sets(FSYNC.option, switch?),
         "synchronous_standby_names" => {
@@ -144,7 +154,8 @@ fn complete(
     let standbys =
         given(settings, &[STANDBYS.option]).and_then(Standbys::parse).unwrap_or_default();
     if replicas.is_none() && topology.nodes.is_empty() && !standbys.names.is_empty() {
-        *replicas = Some((standbys.names.len() + 1).to_string().parse()?);
+        *replicas =
+            Some(Replication::new(standbys.names.len() + 1).map_err(|error| error.to_string())?);
     }
     Ok(())
 }
@@ -162,7 +173,7 @@ fn label(choice: &DatabaseSettings<'_>, topology: &mut Topology) {
     }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const VISIBLE: &str = "A commit that waits for standbys becomes visible when the primary restarts or the wait is \
                            cancelled, and on a standby even earlier.";
     const ASYNCHRONOUS: &str =
@@ -197,13 +208,13 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     let cluster = if fails_over || reads != "uncommitted" {
         waiting_for(choice, standbys)
     } else {
-        Cluster::new("primary", 1).set("acks", 0)
+        Model::new(Protocol::Primary, 1).set("acks", 0)
     };
     Ok(cluster
         .mode("election", if choice.is_on(&ANY_STANDBY) { "any" } else { "latest" })
         .mode("reads", reads)
         .synced(!is_unsynced && choice.word(&FSYNC) == "on")
-        .because(remarks)
+        .remarking(remarks)
         .buffering(commit == "off"))
 }
 

@@ -1,8 +1,9 @@
 //! RabbitMQ: quorum queues, and classic queues that are mirrored.
 
-use crate::databases::settings::behaviour::{Behaviour, spread};
+use crate::databases::settings::behaviour::{Behaviour, ModeSettings, spread};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Cluster, DatabaseSettings, Translation};
+use crate::databases::settings::{DatabaseSettings, Model};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Rules, Spread};
 
@@ -13,12 +14,19 @@ const QUEUE: DatabaseSetting = DatabaseSetting::word(
     &["classic", "quorum"],
     |_| Value::Word("quorum"),
 );
+const DELIVERY_MODE: DatabaseSetting = DatabaseSetting::word(
+    "delivery_mode",
+    "delivery_mode=",
+    "whether a classic queue keeps a message on disk (2) or only in memory (1); a quorum queue ignores it",
+    &["2", "1"],
+    |_| Value::Word("2"),
+);
 
 pub(super) static RABBITMQ: System = System {
     name: "rabbitmq",
     title: "RabbitMQ",
     size: Size::Nodes,
-    settings: &[QUEUE],
+    settings: &[QUEUE, DELIVERY_MODE],
     translate,
     behaviour: Behaviour {
         rule: |choice, replicas| {
@@ -32,6 +40,7 @@ pub(super) static RABBITMQ: System = System {
         source: "RabbitMQ documentation, \"Quorum queues\", \"Classic queue mirroring\"",
         places: |_, _| spread(Spread::Anywhere),
         size_names: &["x-quorum-initial-group-size"],
+        fixed: &[DELIVERY_MODE.option],
         other_defaults: &[(
             QUEUE.option,
             "The queue is taken to be a quorum queue; RabbitMQ's default is a classic one, on one node.",
@@ -43,19 +52,27 @@ pub(super) static RABBITMQ: System = System {
                 .into_iter()
                 .collect()
         },
+        modes: &[
+            ModeSettings::read("get", &[]),
+            ModeSettings::write("mirrored", &[("write", "classic")]),
+            ModeSettings::write("transient", &[("write", "classic"), ("delivery_mode", "1")]),
+        ],
         ..Behaviour::BASE
     },
 };
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const QUORUM: &str = "This holds for the replicated log of the queue. Consumers get at-least-once delivery: a \
                           message that is not acknowledged is delivered again, possibly out of order.";
     const MIRRORED: &str = "This models a queue that is mirrored to all nodes. A mirror that takes over may lack \
                             confirmed messages, which are then lost.";
     let n = choice.n();
     Ok(if choice.word(&QUEUE) == "quorum" {
-        Cluster::new("raft", n).mode("reads", "log").because(&[QUORUM])
+        Model::new(Protocol::Raft, n).mode("reads", "log").remarking(&[QUORUM])
     } else {
-        Cluster::new("primary", n).set("acks", 0).mode("election", "any").because(&[MIRRORED])
+        let model = Model::new(Protocol::Primary, n).set("acks", 0).mode("election", "any");
+        let is_transient = choice.word(&DELIVERY_MODE) == "1";
+        if is_transient { model.synced(false).buffering(true) } else { model }
+            .remarking(&[MIRRORED])
     })
 }

@@ -1,11 +1,10 @@
 //! Redis with Sentinel: asynchronous replication, and WAIT.
 
-use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning};
+use crate::databases::settings::behaviour::{Behaviour, Growth, Meaning, ModeSettings};
 use crate::databases::settings::table::{Counts, DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{
-    Assumption, Cluster, DatabaseSettings, ONE_SERVER, Translation, waiting_for,
-};
+use crate::databases::settings::{Assumption, DatabaseSettings, Model, ONE_SERVER, waiting_for};
 use crate::model::promise::{Condition, Promise};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Topology};
 
@@ -83,12 +82,22 @@ pub(super) static REDIS: System = System {
             _ => promise,
         },
         growth: Growth::CaughtUp,
+        modes: &[
+            ModeSettings::read("any", &[("read", "replica")]),
+            ModeSettings::write("wait-one", &[("write", "1")]),
+            ModeSettings::write("wait-majority", &[("write", "majority")]),
+        ],
         ..Behaviour::BASE
     },
 };
 
 /// There may be more Sentinels than replicas, and a primary may ask for replicas that do not exist.
-fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
+fn native(name: &str, text: &str, n: u16) -> Option<Meaning> {
+    if name == WRITE.option && text.eq_ignore_ascii_case("majority") {
+        // The primary is part of the majority, and `WAIT` does not count it.
+        let replicas = if n > 1 { Value::Count(n / 2) } else { Value::Word("async") };
+        return Some(Meaning::Sets(WRITE.option, replicas));
+    }
     let count = Value::Count(text.parse().ok()?);
     Some(match name {
         "quorum" => Meaning::Sets(QUORUM.option, count),
@@ -144,7 +153,7 @@ fn assumes(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<Assumption
     }
 }
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const WAIT: &str = "WAIT reports how many replicas have a write. It does not prevent a replica that lacks it from \
                         being promoted, nor other clients from reading it early.";
     let (acks, remarks): (_, &[_]) = match choice.of(&WRITE) {
@@ -155,7 +164,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
     let has_file = choice.word(&FSYNC) != "off" && choice.word(&APPEND_ONLY) == "yes";
     let is_alone = choice.is_on(&NO_FAILOVER) && reads == "uncommitted";
     let cluster = if is_alone {
-        Cluster::new("primary", 1).set("acks", 0)
+        Model::new(Protocol::Primary, 1).set("acks", 0)
     } else {
         waiting_for(choice, acks)
     };
@@ -163,6 +172,6 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
         .mode("election", "any")
         .mode("reads", reads)
         .synced(has_file && choice.word(&FSYNC) == "always")
-        .because(remarks)
+        .remarking(remarks)
         .buffering(!has_file))
 }

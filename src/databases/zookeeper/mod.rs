@@ -6,16 +6,12 @@ mod settings;
 
 use super::live::UnderLoad;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
-use super::{Database, Server, given};
+use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ZOOKEEPER],
     files: Some(&files::FORMAT),
-    servers: &[Server {
-        under_load: UnderLoad::USUAL,
-        settings: |modes, _, _| Some(given(&[("read", modes.read)])),
-        ..Server::new(&live::ZooKeeper)
-    }],
+    servers: &[Server { under_load: UnderLoad::USUAL, ..Server::new(&live::ZooKeeper) }],
     releases: &[product(
         "zookeeper",
         &["zookeeper"],

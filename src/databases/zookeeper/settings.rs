@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::databases::settings::behaviour::Behaviour;
+use crate::databases::settings::behaviour::{Behaviour, ModeSettings};
 use crate::databases::settings::table::{DatabaseSetting, Size, System, Value};
-use crate::databases::settings::{Cluster, DatabaseSettings, Translation};
+use crate::databases::settings::{DatabaseSettings, Model};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules, Topology};
 
@@ -37,14 +38,15 @@ pub(super) static ZOOKEEPER: System = System {
         roles: &[Role::Primary, Role::Learner],
         properties: &["weight", "group"],
         complete: |_, _, topology| check_groups(topology),
+        modes: &[ModeSettings::write("set", &[])],
         ..Behaviour::BASE
     },
 };
 
-fn translate(choice: &DatabaseSettings<'_>) -> Result<Translation, String> {
+fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     let reads = if choice.word(&READ) == "sync" { "sync" } else { "any" };
-    let cluster = Cluster::new("raft", choice.n()).mode("reads", reads);
-    Ok(if choice.word(&FORCE_SYNC) == "no" { cluster.synced(false) } else { cluster }.because(&[]))
+    let cluster = Model::new(Protocol::Raft, choice.n()).mode("reads", reads);
+    Ok(if choice.word(&FORCE_SYNC) == "no" { cluster.synced(false) } else { cluster })
 }
 
 /// A quorum has more than half of the weight in more than half of the groups that have any.

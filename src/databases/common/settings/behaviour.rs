@@ -37,6 +37,8 @@ pub(crate) struct Behaviour {
     pub(crate) size_names: &'static [&'static str],
     /// Interprets a name, in lower case, or a value that its table of settings does not list.
     pub(crate) native: fn(&str, &str, u16) -> Option<Meaning>,
+    /// The settings that the modes of `--system` stand for. A mode that is named after its value needs no row.
+    pub(crate) modes: &'static [ModeSettings],
     /// Adds the number of replicas and the defaults that follow from other settings or from the nodes, if any are known.
     pub(crate) complete: Complete,
     /// Gives numbered nodes the names that the settings use.
@@ -76,6 +78,32 @@ pub(crate) enum Meaning {
     Implied(&'static str),
 }
 
+/// The settings that a mode of `--system` stands for. A mode with several rows is printed with the first one.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ModeSettings {
+    /// The option that selects it: `read` or `write`.
+    pub(crate) option: &'static str,
+    pub(crate) mode: &'static str,
+    /// Empty if no setting is needed for it.
+    pub(crate) settings: &'static [(&'static str, &'static str)],
+}
+
+impl ModeSettings {
+    pub(crate) const fn read(
+        mode: &'static str,
+        settings: &'static [(&'static str, &'static str)],
+    ) -> Self {
+        Self { option: "read", mode, settings }
+    }
+
+    pub(crate) const fn write(
+        mode: &'static str,
+        settings: &'static [(&'static str, &'static str)],
+    ) -> Self {
+        Self { option: "write", mode, settings }
+    }
+}
+
 /// When a new replica counts towards quorums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Growth {
@@ -98,6 +126,7 @@ impl Behaviour {
         counts_by_region: false,
         size_names: &[],
         native: |_, _, _| None,
+        modes: &[],
         complete: |_, _, _| Ok(()),
         label: |_, _| {},
         fixed: &[],
@@ -140,17 +169,48 @@ pub(crate) fn given<'g>(settings: &'g Given, names: &[&str]) -> Option<&'g str> 
 }
 
 impl System {
-    /// Whether two names, with their values, are those of one setting.
+    /// The same system, with the settings that its modes stand for.
+    pub(crate) const fn with_modes(mut self, modes: &'static [ModeSettings]) -> Self {
+        self.behaviour.modes = modes;
+        self
+    }
+
+    /// Whether two names, with their values, set the same setting.
     pub(crate) fn is_same_setting(&self, one: &(String, String), other: &(String, String)) -> bool {
-        let place = |(name, text): &(String, String)| {
-            let resolved = self.resolve(name, text, NODE_COUNT_MAX as u16, &Given::new());
-            resolved.ok().flatten().map(|(place, _)| place)
+        let resolve = |(name, text): &(String, String)| {
+            self.resolve(name, text, NODE_COUNT_MAX as u16, &Given::new()).unwrap_or_default()
         };
-        same(&one.0, &other.0) || place(one).is_some_and(|own| place(other) == Some(own))
+        if same(&one.0, &other.0) {
+            return true;
+        }
+        let (own, others) = (resolve(one), resolve(other));
+        own.iter().any(|(index, _)| others.iter().any(|(other, _)| other == index))
+    }
+
+    /// The settings that a name and its value stand for, each as its index and its value. There is none if they have no
+    /// effect beside `all`, and there may be several for a mode of `--system`.
+    pub(crate) fn resolve(
+        &self,
+        name: &str,
+        text: &str,
+        n: u16,
+        all: &Given,
+    ) -> Result<Vec<(usize, Value)>, String> {
+        let problem = match self.resolve_setting(name, text, n, all) {
+            Ok(setting) => return Ok(Vec::from_iter(setting)),
+            Err(problem) => problem,
+        };
+        let is_meant = |row: &&ModeSettings| same(row.option, name) && same(row.mode, text.trim());
+        let row = self.behaviour.modes.iter().find(is_meant).ok_or(problem)?;
+        let mut resolved = Vec::new();
+        for (name, text) in row.settings {
+            resolved.extend(self.resolve_setting(name, text, n, all)?);
+        }
+        Ok(resolved)
     }
 
     /// The index of the setting that a name stands for, and its value; `None` if it has no effect beside `all`.
-    pub(crate) fn resolve(
+    fn resolve_setting(
         &self,
         name: &str,
         text: &str,
@@ -252,7 +312,7 @@ impl DatabaseSettings<'_> {
         topology: &Topology,
         placement: &Placement,
     ) -> Option<Survived> {
-        self.translate().ok()?;
+        self.model().ok()?;
         let rules = self.on(topology, placement, |layout| {
             layout
                 .client_regions()

@@ -2,7 +2,8 @@
 
 use super::behaviour::{Behaviour, Growth};
 use super::table::{DatabaseSetting, Size, System, Value};
-use super::{Cluster, DatabaseSettings, Translation};
+use super::{DatabaseSettings, Model};
+use crate::model::protocol::Protocol;
 use crate::model::quorum::Formula;
 use crate::model::topology::{Replicas, Role, Rules};
 
@@ -20,7 +21,7 @@ pub(crate) const fn system(
     name: &'static str,
     title: &'static str,
     settings: &'static [DatabaseSetting],
-    translate: fn(&DatabaseSettings<'_>) -> Result<Translation, String>,
+    translate: fn(&DatabaseSettings<'_>) -> Result<Model, String>,
     (source, caught_up): (&'static str, &'static str),
 ) -> System {
     let (roles, growth) = (&[Role::Primary, Role::Learner], Growth::Joined(caught_up));
@@ -30,11 +31,11 @@ pub(crate) const fn system(
 
 pub(crate) const CAUGHT_UP: &str = "wait until every replica has caught up";
 
-pub(crate) fn log(choice: &DatabaseSettings<'_>, reads: &str) -> Cluster {
-    Cluster::new("raft", choice.n()).mode("reads", reads)
+pub(crate) fn log(choice: &DatabaseSettings<'_>, reads: &'static str) -> Model {
+    Model::new(Protocol::Raft, choice.n()).mode("reads", reads)
 }
 
-pub(crate) fn waiting(choice: &DatabaseSettings<'_>) -> Cluster {
+pub(crate) fn waiting(choice: &DatabaseSettings<'_>) -> Model {
     let reads = match choice.word(&READ) {
         "linearizable" | "consistent" => "read-index",
         // A leader that was replaced keeps answering until it notices.

@@ -7,18 +7,18 @@
 mod assumptions;
 pub(crate) mod behaviour;
 pub(crate) mod logs;
+mod model;
 pub(crate) mod table;
-
-use std::fmt::{Display, Write};
 
 pub use assumptions::Assumption;
 pub(crate) use behaviour::Growth;
+pub(crate) use model::{Model, led_from_outside, modelled_nodes, waiting_for};
 pub use table::{DatabaseSetting, DatabaseSettings, System, Value};
 
 use crate::cluster::Replication;
 use crate::databases::{MODELLED_SYSTEMS, live};
 use crate::model::promise::{Condition, Hazards, Promise, Survived, keeps_acknowledged, promise};
-use crate::model::protocol::Configuration;
+use crate::model::protocol::{Configuration, Durability};
 
 /// A configuration in the terms of a system. Missing settings have the system's defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -97,22 +97,6 @@ pub struct Translation {
     pub differences: Differences,
 }
 
-impl Translation {
-    pub(crate) fn buffering(mut self, buffers_writes: bool) -> Self {
-        self.differences.buffers_writes = buffers_writes;
-        self
-    }
-
-    pub(crate) fn weaker(mut self, why: Option<Weaker>) -> Self {
-        self.differences.weaker = why;
-        self
-    }
-
-    pub(crate) fn switching(self, switches_replicas: bool) -> Self {
-        self.weaker(switches_replicas.then_some(Weaker::AnyReplica))
-    }
-}
-
 impl System {
     /// Finds a system by name, or by a unique prefix such as `postgres`.
     pub fn named(name: &str) -> Option<&'static Self> {
@@ -173,15 +157,12 @@ impl DatabaseConfig {
         let mut values: Vec<Value> = defaults.collect();
         let mut given = vec![false; values.len()];
         for (name, text) in &self.settings {
-            let Some((place, value)) =
-                system.resolve(name, text, n, &self.settings).map_err(fault)?
-            else {
-                continue;
-            };
-            if std::mem::replace(&mut given[place], true) {
-                return Err(fault(format!("`{name}` is given twice")));
+            for (index, value) in system.resolve(name, text, n, &self.settings).map_err(fault)? {
+                if std::mem::replace(&mut given[index], true) {
+                    return Err(fault(format!("`{name}` is given twice")));
+                }
+                values[index] = value;
             }
-            values[place] = value;
         }
         Ok(DatabaseSettings { system, replicas: &self.replicas, values })
     }
@@ -193,26 +174,22 @@ impl DatabaseSettings<'_> {
     /// # Errors
     /// If the settings contradict each other.
     pub fn translate(&self) -> Result<Translation, String> {
-        let fault = |problem| format!("{}: {problem}", self.system.name);
-        let mut translation = (self.system.translate)(self).map_err(fault)?;
-        if self.replicas.centres().len() > 1 {
-            // Systems without levels need no further translation.
-            let nodes = format!("nodes = {}\n", self.n());
-            translation.cluster = translation.cluster.replacen(&nodes, &self.data_centres(), 1);
-        }
-        if translation.cluster.contains(&Cluster(String::new()).synced(false).0) {
-            let buffers = translation.differences.buffers_writes;
-            translation.remarks.push(if buffers { BUFFERED } else { UNSYNCED });
-        }
-        Ok(translation)
+        self.model().map(Translation::from)
     }
 
-    /// The field of the cluster with all data centres.
-    pub(crate) fn data_centres(&self) -> String {
-        let centres = self.replicas.centres().iter();
-        let centres =
-            centres.map(|(name, count)| format!("{} = {count}", toml::Value::String(name.clone())));
-        format!("data_centres = {{ {} }}\n", centres.collect::<Vec<_>>().join(", "))
+    /// The simulated cluster that models these settings; fails if they contradict each other.
+    pub(crate) fn model(&self) -> Result<Model, String> {
+        let fault = |problem| format!("{}: {problem}", self.system.name);
+        let mut model = (self.system.translate)(self).map_err(fault)?;
+        // A model with further nodes, such as stand-ins for a sloppy quorum, has no data centre for them.
+        if self.replicas.centres().len() > 1 && model.nodes == self.n() {
+            model.data_centres = self.replicas.centres().to_vec();
+        }
+        if model.durability == Some(Durability::AckBeforeSync) {
+            let buffers = model.differences.buffers_writes;
+            model.remarks.push(if buffers { BUFFERED } else { UNSYNCED });
+        }
+        Ok(model)
     }
 
     /// Whether its levels depend on the data centre of the client.
@@ -255,53 +232,6 @@ pub(crate) const ONE_SERVER: &str =
 /// Whether a remark only repeats an assumption.
 pub(crate) fn is_assumption(remark: &str) -> bool {
     [CLOCKS, UNSYNCED].contains(&remark)
-}
-
-/// The nodes that model replicas whose leader is chosen by others. Two cannot do that by themselves, so they get a third.
-pub(crate) fn modelled_nodes(choice: &DatabaseSettings<'_>) -> u16 {
-    if choice.n() == 2 { 3 } else { choice.n() }
-}
-
-/// Replicas whose leader is chosen by others.
-pub(crate) fn led_from_outside(choice: &DatabaseSettings<'_>) -> Cluster {
-    Cluster::new("primary", modelled_nodes(choice))
-}
-
-/// The same, where a write waits for so many other replicas. If these are all, that holds of the model, too.
-pub(crate) fn waiting_for(choice: &DatabaseSettings<'_>, others: u16) -> Cluster {
-    let is_all = others + 1 == choice.n();
-    led_from_outside(choice).set("acks", if is_all { modelled_nodes(choice) - 1 } else { others })
-}
-
-/// The table `cluster` of a workload, built line by line.
-pub(crate) struct Cluster(pub(crate) String);
-
-impl Cluster {
-    pub(crate) fn new(protocol: &str, nodes: u16) -> Self {
-        Self(format!("protocol = \"{protocol}\"\nnodes = {nodes}\n"))
-    }
-
-    pub(crate) fn set(mut self, field: &str, value: impl Display) -> Self {
-        let _ = writeln!(self.0, "{field} = {value}");
-        self
-    }
-
-    pub(crate) fn mode(self, field: &str, word: &str) -> Self {
-        self.set(field, format_args!("\"{word}\""))
-    }
-
-    /// Sets whether replicas sync a write before they acknowledge it.
-    pub(crate) fn synced(self, is_synced: bool) -> Self {
-        self.mode("durability", if is_synced { "sync-before-ack" } else { "ack-before-sync" })
-    }
-
-    pub(crate) fn because(self, remarks: &[&'static str]) -> Translation {
-        Translation {
-            cluster: self.0,
-            remarks: remarks.to_vec(),
-            differences: Differences::default(),
-        }
-    }
 }
 
 pub(crate) fn majority(n: u16) -> u16 {

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::behaviour::Behaviour;
-use super::{DatabaseConfig, Translation};
+use super::{DatabaseConfig, Model};
 use crate::cluster::Replication;
 
 /// A system whose settings can be translated.
@@ -18,7 +18,7 @@ pub struct System {
     /// The settings.
     pub settings: &'static [DatabaseSetting],
     /// Translates the settings to a cluster; fails if they contradict each other.
-    pub(crate) translate: fn(&DatabaseSettings<'_>) -> Result<Translation, String>,
+    pub(crate) translate: fn(&DatabaseSettings<'_>) -> Result<Model, String>,
     /// Its own rule, and what else no simulation tells.
     pub(crate) behaviour: Behaviour,
 }
