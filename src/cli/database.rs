@@ -12,13 +12,13 @@ use clap::Args;
 
 use crate::cluster::Deployment;
 use crate::cluster::Replication;
-use crate::databases::MODELLED_SYSTEMS;
-use crate::databases::live::Existing;
+use crate::databases::live::{Existing, SystemWithModes};
 use crate::databases::settings::{DatabaseConfig, System};
+use crate::databases::{MODELLED_SYSTEMS, settings_of};
 use crate::explain::Options;
 use crate::model::promise::Hazards;
 use crate::output::report::{assumed, wrap};
-use crate::workloads::File;
+use crate::workloads::{File, Target};
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
@@ -262,6 +262,24 @@ impl DatabaseArgs {
                 bail!("{name} is a setting of a database; expected --like SYSTEM as well")
             }
         }
+    }
+
+    /// Gives the installed system of a workload the replicas and settings of the cluster that these options describe, and
+    /// warns of what that leaves out.
+    pub(super) fn start(&self, counts: Vec<String>, file: &mut File) -> Result<()> {
+        let workload = file.resolve_to_run()?;
+        let Target::Installed(SystemWithModes { system, .. }) = workload.target() else {
+            bail!(
+                "--from conflicts with a cluster that already runs, which describes itself; expected --system"
+            );
+        };
+        let vendor = settings_of(system).map_or(system.facts().name, |vendor| vendor.name);
+        let deployment = self.deployment(Some(vendor), counts)?;
+        let left_out = deployment.start(system, file)?;
+        for note in deployment.notes.iter().chain(&left_out) {
+            tracing::warn!("{note}");
+        }
+        Ok(())
     }
 
     /// Gives a real system these options, except for the levels. Fails if one only describes a deployment.

@@ -26,7 +26,7 @@ pub(super) struct QuestionArgs {
     /// 1 if it takes several steps, guarantees less, or adds a weakness.
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, conflicts_with = "restart")]
     change: Vec<(String, String)>,
-    /// Show all datasets, names and zones, and the load and strategy of quorums.
+    /// Show all datasets, names and zones, where each fact comes from, and the load and strategy of quorums.
     #[arg(long)]
     pub(super) details: bool,
     /// Append a page for a design review to this file; without one, print it instead of the text.

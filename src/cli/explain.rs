@@ -17,7 +17,7 @@ use super::workloads::load;
 use crate::cluster::{Deployment, Replication};
 use crate::compat::release::before_0_2;
 use crate::databases::settings::{DatabaseConfig, System};
-use crate::explain::is_deployment;
+use crate::explain::{Options, is_deployment};
 use crate::model::promise::weaknesses;
 use crate::model::protocol::{Configuration, Protocol};
 use crate::model::quorum::{
@@ -30,7 +30,7 @@ use crate::output::report::{
     survival,
 };
 use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{BuiltIn, File, Overrides, Workload};
+use crate::workloads::{BuiltIn, File, Overrides, Target, Workload};
 use crate::worlds::live::{Members, discover};
 
 const EXAMPLES: &str = "Examples:
@@ -504,7 +504,35 @@ impl ExplainArgs {
             );
         }
         let n = self.system.count()?.map(|(_, n)| n.into());
-        Ok(Configured::Workload(Box::new(self.workload(load(path)?, n)?)))
+        let mut file = load(path)?;
+        if !file.has_system() {
+            return Ok(Configured::Workload(Box::new(self.workload(file, n)?)));
+        }
+        file.apply_overrides(Overrides { n, ..Overrides::default() });
+        Ok(Configured::Database(self.started(name, &file.resolve_to_run()?)?))
+    }
+
+    /// The cluster that Quorate starts for a workload with the table `system`.
+    fn started(&self, name: &str, workload: &Workload) -> Result<Deployment> {
+        let Target::Installed(real) = workload.target() else {
+            bail!("{name} is about a cluster that already runs; expected --connect with its URL");
+        };
+        // The rules of a database say nothing about its transactions.
+        let deployment =
+            real.deployment(&workload.node_names).filter(|_| real.modes.isolation.is_none());
+        let Some(mut deployment) = deployment else {
+            let system = real.system.facts().name;
+            bail!(
+                "{name}: there is no rule for {real}; `quorate systems {system}` says what it guarantees"
+            );
+        };
+        if self.nemesis.is_none() && !workload.nemesis.is_empty() {
+            let note =
+                "The faults of the workload are left out; --nemesis names the faults to assume.";
+            deployment.notes.push(note.to_owned());
+        }
+        let options = Options { discovered: Some(deployment), ..Options::default() };
+        options.deployment().map_err(|problem| anyhow!(problem))
     }
 
     fn deployment(&self, system: Option<&str>, database: &DatabaseArgs) -> Result<Configured> {

@@ -199,12 +199,16 @@ impl TargetArgs {
             Some(path) => load(path)?,
         };
         let has_system = self.system.is_some() || self.connect.is_some() || file.has_system();
+        // With files, the options change the cluster that these describe, and only that goes into the workload.
+        let starts_deployment = has_system && self.like.is_none() && !self.database.from.is_empty();
         let modelled = match self.like.as_deref() {
+            None if starts_deployment => None,
             None if has_system => self.database.set_up(&mut file).map(|()| None)?,
             None if self.maelstrom.is_some() => self.database.refuse().map(|()| None)?,
             like => self.database.simulate(like, self.cluster.counts(), &mut file)?,
         };
-        let of_system = |mode: &Option<String>| mode.clone().filter(|_| modelled.is_none());
+        let is_deployment = modelled.is_some() || starts_deployment;
+        let of_system = |mode: &Option<String>| mode.clone().filter(|_| !is_deployment);
         file.apply_overrides(more);
         file.apply_overrides(Overrides {
             start_timeout: self.start_timeout,
@@ -221,7 +225,7 @@ impl TargetArgs {
             rate: self.rate,
             nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults(path)), faults)?,
             expect: self.expect.clone(),
-            ..self.cluster.overrides(modelled.is_some())?
+            ..self.cluster.overrides(is_deployment)?
         });
         file.set_of_system(
             "program",
@@ -229,6 +233,9 @@ impl TargetArgs {
             self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
         );
         self.tls.set_up(&mut file);
+        if starts_deployment {
+            self.database.start(self.cluster.counts(), &mut file)?;
+        }
         if self.latencies.is_some() && has_system {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }

@@ -1,8 +1,21 @@
 //! The deployment that a cluster has reported.
 
-use crate::cluster::setup::{Stored, View};
+use crate::cluster::setup::{Peer, Stored, View};
 use crate::cluster::{Dataset, Deployment};
-use crate::model::topology::Topology;
+use crate::model::topology::{Node, Origin, Topology};
+
+/// A member, with the origins of what the cluster has reported about it.
+fn member(peer: &Peer) -> Node {
+    let mut node = peer.node.clone();
+    let reported = |is_reported| if is_reported { Origin::Discovered } else { Origin::Assumed };
+    (node.origins.member, node.origins.role) = (Origin::Discovered, Origin::Discovered);
+    node.origins.region = reported(!node.region.is_empty());
+    node.origins.rack = reported(!node.rack.is_empty());
+    if peer.is_up.is_some() {
+        node.origins.state = Origin::Discovered;
+    }
+    node
+}
 
 impl Deployment {
     /// The cluster as it is in a view.
@@ -20,19 +33,23 @@ impl Deployment {
         })?;
         let dataset = |stored: &Stored| {
             let replicas = stored.replicas.as_deref().map(str::parse).transpose();
-            Ok(Dataset {
-                name: stored.name.clone(),
-                replicas: replicas.map_err(|problem| format!("{}: {problem}", stored.name))?,
-                settings: stored.settings.clone(),
-                placement: stored.placement.clone(),
-            })
+            let replicas = replicas.map_err(|problem| format!("{}: {problem}", stored.name))?;
+            let mut dataset = Dataset { name: stored.name.clone(), ..Dataset::default() };
+            if let Some(replicas) = replicas {
+                dataset.set_replicas(replicas, Origin::Discovered);
+            }
+            if let Some(placement) = &stored.placement {
+                dataset.set_placement(placement.clone(), Origin::Discovered);
+            }
+            for (name, value) in &stored.settings {
+                dataset.set(name, value, Origin::Discovered);
+            }
+            Ok(dataset)
         };
         Ok(Self {
             system: system.to_owned(),
             product: view.title(),
-            topology: Topology {
-                nodes: view.members.iter().map(|peer| peer.node.clone()).collect(),
-            },
+            topology: Topology { nodes: view.members.iter().map(member).collect() },
             datasets: view.datasets.iter().map(dataset).collect::<Result<_, String>>()?,
             notes: [format!("This is the state that {} reports now.", view.title())]
                 .into_iter()

@@ -1,11 +1,12 @@
 //! A deployment as a TOML file.
 
 use serde::Deserialize;
+use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
 
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
-use crate::model::topology::{NODES_MAX, Node, Placement, ReplicaSet, Topology};
+use crate::model::topology::{NODES_MAX, Node, Origin, Placement, ReplicaSet, Topology};
 
 const VERSION: u32 = 1;
 
@@ -44,12 +45,38 @@ pub fn is_deployment(text: &str) -> bool {
     })
 }
 
+/// Turns offsets in a file into origins.
+struct Lines<'a> {
+    path: &'a str,
+    /// The offset of each line feed.
+    ends: Vec<usize>,
+}
+
+impl<'a> Lines<'a> {
+    fn new(path: &'a str, text: &str) -> Self {
+        Self { path, ends: text.match_indices('\n').map(|(offset, _)| offset).collect() }
+    }
+
+    fn at(&self, offset: usize) -> Origin {
+        let line = self.ends.partition_point(|end| *end < offset) + 1;
+        Origin::File { path: self.path.to_owned(), line }
+    }
+
+    /// The line of the value at a path of keys below `table`.
+    fn of(&self, table: Option<&DeValue<'_>>, keys: &[&str]) -> Origin {
+        let value = table.and_then(|table| table.get(*keys.first()?));
+        match (value, keys) {
+            (Some(value), [_]) => self.at(value.span().start),
+            (Some(value), [_, inner @ ..]) => self.of(Some(value.get_ref()), inner),
+            _ => Origin::Assumed,
+        }
+    }
+}
+
 pub(super) fn read(path: &str, text: &str) -> Result<Deployment, String> {
     let text = &crate::support::text::with_lower_case_keys(text);
-    let at = |offset: usize, problem: &str| {
-        let line = text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1;
-        format!("{path}:{line}: {problem}")
-    };
+    let lines = Lines::new(path, text);
+    let at = |offset: usize, problem: &str| format!("{}: {problem}", lines.at(offset));
     let file: File = toml::from_str(text).map_err(|error| {
         let problem =
             format!("{}{}", error.message(), crate::support::text::toml_hint(text, &error));
@@ -62,23 +89,29 @@ pub(super) fn read(path: &str, text: &str) -> Result<Deployment, String> {
         );
         return Err(at(version.span().start, &problem));
     }
+    // The typed tables above have lost the offsets of their values, so these come from the syntax tree.
+    let tree = DeTable::parse(text).map_err(|error| at(0, error.message()))?;
+    let tree = DeValue::Table(tree.into_inner());
+    let item = |array: &str, index: usize| Some(tree.get(array)?.get_ref().get(index)?.get_ref());
     let mut topology = Topology::default();
-    for table in &file.nodes {
-        add(&mut topology, table.get_ref()).map_err(|problem| at(table.span().start, &problem))?;
+    for (index, table) in file.nodes.iter().enumerate() {
+        let origin = |property: &str| lines.of(item("nodes", index), &[property]);
+        add(&mut topology, table.get_ref(), &lines.at(table.span().start), &origin)
+            .map_err(|problem| at(table.span().start, &problem))?;
     }
-    let replicas = file
-        .rf
-        .map(|rf| replication(rf.get_ref()).map_err(|problem| at(rf.span().start, &problem)));
-    let common = Dataset {
-        replicas: replicas.transpose()?,
-        settings: settings("", &file.settings),
-        ..Dataset::default()
-    };
-    let dataset = |data: &Spanned<Data>| {
-        dataset(data.get_ref(), &common, &topology)
-            .map_err(|problem| at(data.span().start, &problem))
-    };
-    let mut datasets = file.datasets.iter().map(dataset).collect::<Result<Vec<_>, _>>()?;
+    let mut common = Dataset::described();
+    if let Some(rf) = file.rf {
+        let replicas =
+            replication(rf.get_ref()).map_err(|problem| at(rf.span().start, &problem))?;
+        common.set_replicas(replicas, lines.at(rf.span().start));
+    }
+    add_settings(&mut common, &["settings"], &file.settings, &|keys| lines.of(Some(&tree), keys));
+    let mut datasets = Vec::new();
+    for (index, data) in file.datasets.iter().enumerate() {
+        let origin = |keys: &[&str]| lines.of(item("datasets", index), keys);
+        let dataset = dataset(data.get_ref(), &common, &topology, &origin);
+        datasets.push(dataset.map_err(|problem| at(data.span().start, &problem))?);
+    }
     if datasets.is_empty() {
         datasets.push(common);
     }
@@ -105,35 +138,50 @@ fn replication(value: &Value) -> Result<Replication, String> {
     typed(value, ",").parse().map_err(|problem| format!("rf: {problem}"))
 }
 
-/// TOML reads a name such as `min.insync.replicas` as nested tables.
-fn settings(prefix: &str, table: &Table) -> Vec<(String, String)> {
-    let setting = |(name, value): (&String, &Value)| match value {
-        Value::Table(inner) => settings(&format!("{prefix}{name}."), inner),
-        value => vec![(format!("{prefix}{name}"), typed(value, ","))],
-    };
-    table.iter().flat_map(setting).collect()
+/// The origin of the value at a path of keys.
+type Origins<'a> = &'a dyn Fn(&[&str]) -> Origin;
+
+/// Adds the settings of the table at a path of keys. TOML reads a name such as `min.insync.replicas` as nested tables.
+fn add_settings(dataset: &mut Dataset, path: &[&str], table: &Table, origin: Origins<'_>) {
+    for (key, value) in table {
+        let path = [path, &[key]].concat();
+        match value {
+            Value::Table(inner) => add_settings(dataset, &path, inner, origin),
+            value => dataset.set(&path[1..].join("."), typed(value, ","), origin(&path)),
+        }
+    }
 }
 
 /// Adds the nodes of a table: one with a `name`, or a `count` of them, which take turns among its racks.
-fn add(topology: &mut Topology, table: &Table) -> Result<(), String> {
+fn add(
+    topology: &mut Topology,
+    table: &Table,
+    start: &Origin,
+    origin: &dyn Fn(&str) -> Origin,
+) -> Result<(), String> {
     let count = match table.get("count").map(Value::as_integer) {
         None => 1,
         Some(Some(count)) if (1..=NODES_MAX as i64).contains(&count) => count as usize,
         Some(_) => return Err(format!("count: expected 1 to {NODES_MAX}")),
     };
     for number in 0..count {
-        let mut node = Node::new(match table.get("name").map(|name| typed(name, "")) {
+        let name = match table.get("name").map(|name| typed(name, "")) {
             Some(name) if count == 1 => name,
             Some(name) => format!("{name}{}", number + 1),
             None => format!("n{}", topology.nodes.len() + 1),
-        });
+        };
+        let mut node = Node::listed(name, start.clone());
         for (property, value) in table {
             match (property.as_str(), value) {
                 ("name" | "count", _) => {}
                 ("rack", Value::Array(racks)) if !racks.is_empty() => {
-                    node.rack = typed(&racks[number % racks.len()], "");
+                    node.set_from(
+                        "rack",
+                        &typed(&racks[number % racks.len()], ""),
+                        origin("rack"),
+                    )?;
                 }
-                _ => node.set(property, &typed(value, "+"))?,
+                _ => node.set_from(property, &typed(value, "+"), origin(property))?,
             }
         }
         topology.nodes.push(node);
@@ -141,12 +189,20 @@ fn add(topology: &mut Topology, table: &Table) -> Result<(), String> {
     if topology.nodes.len() > NODES_MAX { topology.check() } else { Ok(()) }
 }
 
-fn dataset(data: &Data, common: &Dataset, topology: &Topology) -> Result<Dataset, String> {
-    let own = settings("", &data.settings);
-    let inherited = common
-        .settings
-        .iter()
-        .filter(|(name, _)| own.iter().all(|(other, _)| !other.eq_ignore_ascii_case(name)));
+fn dataset(
+    data: &Data,
+    common: &Dataset,
+    topology: &Topology,
+    origin: Origins<'_>,
+) -> Result<Dataset, String> {
+    let mut own = Dataset::default();
+    add_settings(&mut own, &["settings"], &data.settings, origin);
+    let mut dataset = Dataset { name: data.name.clone(), ..common.clone() };
+    dataset.settings.retain(|(name, _)| {
+        own.settings.iter().all(|(other, _)| !other.eq_ignore_ascii_case(name))
+    });
+    dataset.settings.extend(own.settings);
+    dataset.origins.settings.extend(own.origins.settings);
     let mut replicas = data.rf.as_ref().map(replication).transpose()?;
     let index = |name: &String| {
         let found = topology.nodes.iter().position(|node| node.name == *name);
@@ -155,7 +211,8 @@ fn dataset(data: &Data, common: &Dataset, topology: &Topology) -> Result<Dataset
     let mut sets = Vec::new();
     for (number, names) in data.partitions.iter().enumerate() {
         let nodes = names.iter().map(index).collect::<Result<Vec<_>, _>>()?;
-        let expected = replicas.get_or_insert(nodes.len().to_string().parse()?).total();
+        let counted = Replication::new(nodes.len()).map_err(|error| error.to_string())?;
+        let expected = replicas.get_or_insert(counted).total();
         if nodes.iter().collect::<std::collections::BTreeSet<_>>().len() != usize::from(expected) {
             return Err(format!(
                 "partition {number} is on {}; expected {expected} distinct nodes",
@@ -164,12 +221,14 @@ fn dataset(data: &Data, common: &Dataset, topology: &Topology) -> Result<Dataset
         }
         sets.push(ReplicaSet::new(format!("{}-{number}", data.name), nodes));
     }
-    Ok(Dataset {
-        name: data.name.clone(),
-        replicas: replicas.or_else(|| common.replicas.clone()),
-        settings: inherited.chain(&own).cloned().collect(),
-        placement: (!sets.is_empty()).then_some(Placement::Listed(sets)),
-    })
+    if let Some(replicas) = replicas {
+        dataset
+            .set_replicas(replicas, origin(&[if data.rf.is_some() { "rf" } else { "partitions" }]));
+    }
+    if !sets.is_empty() {
+        dataset.set_placement(Placement::Listed(sets), origin(&["partitions"]));
+    }
+    Ok(dataset)
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@
 mod answer;
 mod change;
 mod discovered;
+mod facts;
 mod file;
 mod nodes;
 mod options;
@@ -21,10 +22,12 @@ mod requirements;
 mod restart;
 mod review;
 mod simulated;
+mod started;
 mod weakness;
 
 pub use answer::{Answer, Guarantee, Question, Within};
 pub use change::{Change, Hazard};
+pub(crate) use facts::Fact;
 pub use file::is_deployment;
 pub use options::Options;
 pub use requirements::{Requirement, Requirements, Unmet};

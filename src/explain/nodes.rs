@@ -4,7 +4,7 @@ use super::Options;
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::System;
-use crate::model::topology::{Domain, NODES_MAX, Node, Role, Topology, some_of};
+use crate::model::topology::{Domain, NODES_MAX, Node, Origin, Role, Topology, some_of};
 
 /// The region or rack of the nodes that no `--zone` names.
 const REST: &str = "other";
@@ -73,7 +73,7 @@ impl Options {
             );
         }
         let is_named = !topology.nodes.is_empty();
-        topology.nodes.extend(Topology::numbered(&counted).nodes);
+        topology.nodes.extend(Topology::numbered_from(&counted, &Origin::Given).nodes);
         for dataset in
             datasets.iter_mut().filter(|_| self.nodes.is_empty() || !system.is_sized_in_nodes())
         {
@@ -84,7 +84,12 @@ impl Options {
             )
             .map_err(in_system)?;
         }
-        let usual = Topology::numbered(&enough(datasets));
+        // Where every node has all data, the number of replicas is also the number of nodes.
+        let is_counted =
+            system.is_sized_in_nodes() || datasets[0].origins.unmentioned != Origin::Assumed;
+        let origin =
+            if is_counted { datasets[0].origins.replicas.clone() } else { Origin::Assumed };
+        let usual = Topology::numbered_from(&enough(datasets), &origin);
         let mut listed = Topology::default();
         self.describe(&mut listed)?;
         // The options list all nodes if they have voters of their own, or number them from the first one.
@@ -130,7 +135,8 @@ impl Options {
                 .named(name)
                 .or_else(|problem| numbered.named(name).map_err(|_| problem));
             for node in nodes.map_err(|problem| format!("--down: {problem}"))? {
-                deployment.topology.nodes[node].is_down = true;
+                let node = &mut deployment.topology.nodes[node];
+                (node.is_down, node.origins.state) = (true, Origin::Given);
             }
         }
         Ok(())
@@ -145,7 +151,7 @@ impl Options {
             }
             let index =
                 topology.nodes.iter().position(|node| node.name == name).unwrap_or_else(|| {
-                    topology.nodes.push(Node::new(name));
+                    topology.nodes.push(Node::listed(name, Origin::Given));
                     topology.nodes.len() - 1
                 });
             let properties = text.trim()[name.len()..].trim_start().trim_start_matches(':');
@@ -165,7 +171,9 @@ impl Options {
         let mut regions: Vec<String> =
             topology.nodes.iter().map(|node| node.region.clone()).collect();
         regions.dedup();
-        for (number, mut node) in Topology::numbered(&counted).nodes.into_iter().enumerate() {
+        for (number, mut node) in
+            Topology::numbered_from(&counted, &Origin::Given).nodes.into_iter().enumerate()
+        {
             let role = role.ok_or_else(|| {
                 format!("--controllers: {} has none, since its replicas vote", system.name)
             })?;
@@ -202,7 +210,8 @@ impl Options {
             }
         }
         for (node, zone) in topology.nodes.iter_mut().zip(zones) {
-            zone.clone_into(if are_racks { &mut node.rack } else { &mut node.region });
+            let origin = if zone == REST { Origin::Assumed } else { Origin::Given };
+            node.set_from(if are_racks { "rack" } else { "region" }, zone, origin)?;
         }
         Ok(())
     }
@@ -225,7 +234,7 @@ impl Options {
         for node in &mut topology.nodes {
             let turn: &mut usize =
                 turns.entry((node.region.clone(), node.is_member())).or_default();
-            node.rack.clone_from(&names[*turn % names.len()]);
+            node.set("rack", &names[*turn % names.len()])?;
             *turn += 1;
         }
         Ok(())
@@ -254,13 +263,19 @@ impl Options {
         let usual = usize::from(Replication::default().total());
         let is_everywhere = system.is_sized_in_nodes() || !self.counts.is_empty();
         let count = if is_everywhere { members } else { members.min(usual) };
-        let text = match &self.counts[..] {
-            [first, ..] if first.contains('=') => self.counts.join(","),
-            _ => count.to_string(),
+        let replicas = match &self.counts[..] {
+            [first, ..] if first.contains('=') => {
+                Replication::in_centres(counts("--nodes", &self.counts)?)
+            }
+            _ => Replication::new(count),
         };
         let hint =
             if system.is_sized_in_nodes() { "" } else { "; give the number of replicas with --rf" };
-        dataset.replicas = Some(text.parse().map_err(|problem| format!("{problem}{hint}"))?);
+        let origin = match topology.nodes.first() {
+            Some(node) if system.is_sized_in_nodes() => node.origins.member.clone(),
+            _ => Origin::Assumed,
+        };
+        dataset.set_replicas(replicas.map_err(|problem| format!("{problem}{hint}"))?, origin);
         let note = format!("The number of replicas is taken to be {count}{hint}.");
         if !hint.is_empty() && members > usual && !notes.contains(&note) {
             notes.push(note);

@@ -5,7 +5,7 @@ use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::{DatabaseConfig, System};
 use crate::databases::{Database, files};
-use crate::model::topology::{Placement, some_of};
+use crate::model::topology::{Origin, Placement, some_of};
 
 /// A cluster as the command line describes it. Lists of nodes, racks and regions are as the user typed them.
 #[derive(Debug, Clone, Default)]
@@ -94,7 +94,9 @@ impl Options {
             ([], _) if self.system.is_none() => {
                 Err("expected a database, or its files after --from".to_owned())
             }
-            ([], _) => Ok(Deployment::default()),
+            ([], _) => {
+                Ok(Deployment { datasets: vec![Dataset::described()], ..Deployment::default() })
+            }
             ([(path, text)], Some(_)) => file::read(path, text),
             (_, Some((path, _))) => {
                 Err(format!("{path} describes a whole deployment; expected no other file"))
@@ -133,6 +135,7 @@ impl Dataset {
         };
         for (name, text) in self.settings.extract_if(.., is_size) {
             let size: Replication = text.parse().map_err(|problem| format!("{name}: {problem}"))?;
+            self.origins.replicas = self.origins.settings.remove(&name).unwrap_or(Origin::Given);
             if let Some(other) = self.replicas.replace(size.clone()).filter(|other| *other != size)
             {
                 return Err(format!(
@@ -161,11 +164,13 @@ impl Dataset {
                     "the files say where the replicas are; expected --change rf={replicas}"
                 ));
             }
-            self.replicas = Some(replicas);
+            self.set_replicas(replicas, Origin::Given);
         }
         self.settings
             .retain(|old| !new.settings.iter().any(|new| system.is_same_setting(old, new)));
-        self.settings.extend(new.settings);
+        for (name, value) in new.settings {
+            self.set(&name, value, Origin::Given);
+        }
         Ok(())
     }
 }

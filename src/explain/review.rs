@@ -16,7 +16,7 @@ pub struct Review {
     pub groups: Vec<Group>,
     /// The datasets that the system cannot serve as they are configured, each with the reason.
     pub invalid: Vec<(String, String)>,
-    /// What the input left open or had in vain, as sentences.
+    /// Warnings about settings that are missing or that have no effect, as sentences.
     pub notes: Vec<String>,
 }
 

@@ -36,6 +36,7 @@ pub use like::ModeledSystem;
 pub use name::slug;
 pub use remedies::{Remedies, Remedy};
 pub use schedule::{Branch, Schedule};
+pub(crate) use setup::can_set;
 pub use symptom::{Symptom, Symptoms};
 pub(crate) use target::Target;
 

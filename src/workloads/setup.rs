@@ -9,6 +9,7 @@ use super::file::{Field, File, Place};
 use crate::cluster::Replication;
 use crate::cluster::setup::Setup;
 use crate::databases::live::{Existing, Release, Setting, System, named};
+use crate::databases::settings::table::same;
 use crate::databases::{Access, ModeNames, settings_of};
 use crate::model::protocol::Configuration;
 use crate::model::quorum::Zone;
@@ -58,16 +59,22 @@ pub(super) fn name(system: &dyn System) -> String {
 }
 
 fn setting(system: &dyn System, name: &str) -> Option<&'static Setting> {
-    let is_same = |own: &str| own.replace('-', "_").eq_ignore_ascii_case(&name.replace('-', "_"));
     let by_option = settings_of(system).and_then(|vendor| vendor.setting(name));
-    let is_called = |own: &str| is_same(own) || by_option.is_some_and(|one| one.name() == own);
+    let is_called = |own: &str| same(own, name) || by_option.is_some_and(|one| one.name() == own);
     system.settings().iter().find(|setting| is_called(setting.name))
 }
 
 /// Whether a setting selects the mode of reads or writes, instead of being part of the setup.
 fn is_of_mode(system: &dyn System, access: Access, name: &str) -> bool {
     let is_part = ModeNames::of(system, access).is_some_and(|names| names.is_chosen_by(name));
-    is_part && setting(system, name).is_none()
+    // Kafka's `unclean.leader.election.enable` is part of the setup under this name, and a mode as `unclean`.
+    is_part && setting(system, name).is_none_or(|setting| !same(setting.name, name))
+}
+
+/// Whether a workload can give a real system the setting with this name.
+pub(crate) fn can_set(system: &dyn System, name: &str) -> bool {
+    setting(system, name).is_some()
+        || Access::BOTH.iter().any(|access| is_of_mode(system, *access, name))
 }
 
 /// The table `system.settings` in the order of precedence, the weakest first.

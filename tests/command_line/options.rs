@@ -87,7 +87,7 @@ fn conflicting_options_are_rejected_by_name() {
         ("run --system etcd --r 2", ["--system", "--r"]),
         ("run --system etcd --w 2", ["--system", "--w"]),
         ("run --system etcd --rf 5", ["--rf", "--n"]),
-        ("run --system etcd --with unclean", ["--with", "--n"]),
+        ("run --system etcd --with unclean", ["--with", "--read"]),
         ("run --maelstrom cat --system etcd", ["--maelstrom", "--system"]),
         ("run --maelstrom cat --like etcd", ["--maelstrom", "--like"]),
         ("run --maelstrom cat --protocol raft", ["--maelstrom", "--protocol"]),

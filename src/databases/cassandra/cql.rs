@@ -8,8 +8,8 @@ use crate::databases::files::file::{File, Line, is_blank};
 #[derive(Default)]
 pub(super) struct Schema<'a> {
     pub(super) keyspaces: BTreeMap<String, Keyspace<'a>>,
-    /// Whether a table, by its keyspace and name, has `read_repair = 'NONE'`.
-    pub(super) unrepaired: BTreeMap<(String, String), bool>,
+    /// The tables with `read_repair = 'NONE'`, by keyspace and name, each with the statement that says so.
+    pub(super) unrepaired: BTreeMap<(String, String), Line<'a>>,
     /// The keyspace of the last `USE`.
     current: String,
 }
@@ -18,7 +18,8 @@ pub(super) struct Keyspace<'a> {
     /// The first line of the statement that set the replication.
     pub(super) line: Line<'a>,
     pub(super) replication: Vec<(String, String)>,
-    pub(super) is_durable: bool,
+    /// The statement that turned `durable_writes` off; `None` if it is on.
+    pub(super) not_durable: Option<Line<'a>>,
 }
 
 /// A name, a literal or a sign. Only what is quoted keeps its case.
@@ -157,8 +158,11 @@ impl<'a> Schema<'a> {
                 if verb.is("drop") {
                     self.unrepaired.remove(&table);
                 } else if let Some([value, ..]) = option(more, "read_repair") {
-                    self.unrepaired
-                        .insert(table, line.choice(&value.text, &["BLOCKING", "NONE"])? == 1);
+                    if line.choice(&value.text, &["BLOCKING", "NONE"])? == 1 {
+                        self.unrepaired.insert(table, line);
+                    } else {
+                        self.unrepaired.remove(&table);
+                    }
                 }
             }
             _ => {}
@@ -174,12 +178,13 @@ impl<'a> Schema<'a> {
             Some(tokens) => Keyspace {
                 line,
                 replication: map(tokens).ok_or_else(wrong)?,
-                is_durable: old.is_none_or(|old| old.is_durable),
+                not_durable: old.and_then(|old| old.not_durable),
             },
             None => old.ok_or_else(wrong)?,
         };
         if let Some([value, ..]) = option(options, "durable_writes") {
-            keyspace.is_durable = line.choice(&value.text, &["true", "false"])? == 0;
+            keyspace.not_durable =
+                (line.choice(&value.text, &["true", "false"])? == 1).then_some(line);
         }
         self.keyspaces.insert(name.to_owned(), keyspace);
         Ok(())

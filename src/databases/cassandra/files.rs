@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cql::{self, Keyspace, Schema};
+use super::strategy::{Strategy, StrategyError};
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::files::file::{File, Line};
-use crate::databases::files::{Format, note_on, setting};
-use crate::model::topology::{Node, Placement, Spread, Topology};
+use crate::databases::files::{Format, note_on};
+use crate::model::topology::{Node, NodeOrigins, Origin, Placement, Spread, Topology};
 
 pub(super) const FORMAT: Format = Format {
     system: "cassandra",
@@ -36,30 +37,33 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let elsewhere = elsewhere.filter(|name| !nodes.is_empty() && !centres.contains_key(name));
     let text = "Keyspaces have replicas in data centres without nodes";
     note_on(&mut notes, text, elsewhere.collect::<BTreeSet<_>>());
-    for dataset in datasets.iter_mut().filter(|set| !schema.keyspaces[&set.name].is_durable) {
-        dataset.settings.push(setting("durable_writes", false));
-    }
     if nodes.is_empty() {
         notes.push("Without `nodetool status`, each replica gets one node.".to_owned());
     }
     if datasets.is_empty() {
         notes.push("Without a keyspace, up to 3 replicas per data centre are assumed.".to_owned());
-        let counts = centres.iter().map(|(name, nodes)| format!("{name}={}", nodes.min(&3)));
-        let counts = counts.collect::<Vec<_>>().join(",");
-        let wrong = |error| format!("{}: {error}", files[0].path);
-        let replicas = (!nodes.is_empty()).then(|| counts.parse().map_err(wrong)).transpose()?;
-        datasets.push(Dataset { replicas, ..Dataset::default() });
+        let mut dataset = Dataset::default();
+        if !nodes.is_empty() {
+            let counts =
+                centres.iter().map(|(name, nodes)| ((*name).to_owned(), *nodes.min(&3) as u16));
+            let wrong = |error| format!("{}: {error}", files[0].path);
+            let replicas = Replication::in_centres(counts.collect()).map_err(wrong)?;
+            dataset.set_replicas(replicas, Origin::Assumed);
+        }
+        datasets.push(dataset);
     }
-    let unrepaired = schema.unrepaired.iter().filter(|(_, is_unrepaired)| **is_unrepaired);
-    let mut unrepaired: BTreeSet<&str> = unrepaired.map(|(table, _)| table.0.as_str()).collect();
+    let mut unrepaired: BTreeMap<&str, Line<'_>> =
+        schema.unrepaired.iter().map(|((keyspace, _), line)| (keyspace.as_str(), *line)).collect();
     let sync = commitlog_sync(files, &mut notes)?;
     for dataset in &mut datasets {
-        if unrepaired.remove(dataset.name.as_str()) {
-            dataset.settings.push(setting("read_repair", "NONE"));
+        if let Some(line) = unrepaired.remove(dataset.name.as_str()) {
+            dataset.set("read_repair", "NONE", line.origin());
         }
-        dataset.settings.extend(sync.map(|mode| setting("commitlog_sync", mode)));
+        if let Some((mode, line)) = sync {
+            dataset.set("commitlog_sync", mode, line.origin());
+        }
     }
-    if unrepaired.iter().any(|name| !schema.keyspaces.contains_key(*name)) {
+    if unrepaired.keys().any(|name| !schema.keyspaces.contains_key(*name)) {
         notes.push("A table with read_repair = 'NONE' is in none of these keyspaces.".to_owned());
     }
     Ok(Deployment { topology: Topology { nodes }, datasets, notes, ..Deployment::default() })
@@ -86,6 +90,12 @@ fn nodes(files: &[File<'_>], notes: &mut Vec<String>) -> Result<Vec<Node>, Strin
                 region: centre.to_owned(),
                 rack,
                 is_down: status != b'U',
+                origins: NodeOrigins {
+                    region: line.origin(),
+                    rack: line.origin(),
+                    state: if status == b'?' { Origin::Assumed } else { line.origin() },
+                    ..NodeOrigins::member(line.origin())
+                },
                 ..Node::new(address)
             };
             empty = None;
@@ -127,58 +137,60 @@ fn dataset(
     keyspace: &Keyspace<'_>,
     centres: &BTreeMap<&str, usize>,
 ) -> Result<Option<Dataset>, String> {
-    let (line, mut class, mut factor) = (keyspace.line, "", None);
-    let mut counts: BTreeMap<&str, u16> = BTreeMap::new();
-    for (key, value) in &keyspace.replication {
-        let count = || line.parse(value, "a number of replicas, none of them transient");
-        match key.as_str() {
-            "class" => class = value.rsplit('.').next().unwrap_or_default(),
-            "replication_factor" => factor = Some(count()?),
-            centre => drop(counts.insert(centre, count()?)),
+    let line = keyspace.line;
+    let strategy = Strategy::parse(keyspace.replication.iter().map(|(key, value)| (key, value)));
+    let strategy = strategy.map_err(|error| match error {
+        StrategyError::Count(text) => {
+            line.wrong(text, "a number of replicas, none of them transient")
         }
-    }
-    let (replicas, placement) = match (class, factor) {
-        ("LocalStrategy", _) => return Ok(None),
-        ("SimpleStrategy", Some(factor)) => {
-            (factor.to_string(), Some(Placement::Spread(Spread::Anywhere)))
+        StrategyError::NoFactor => line.wrong(line.text, "a replication_factor"),
+        StrategyError::Class(class) => {
+            line.wrong(class, "NetworkTopologyStrategy or SimpleStrategy")
         }
-        ("SimpleStrategy", None) => return Err(line.wrong(line.text, "a replication_factor")),
-        ("NetworkTopologyStrategy" | "MetaStrategy", Some(factor)) if centres.is_empty() => {
+    })?;
+    let mut dataset = Dataset { name: name.to_owned(), ..Dataset::default() };
+    let replicas = match strategy {
+        Strategy::Local => return Ok(None),
+        Strategy::Simple(count) => {
+            dataset.set_placement(Placement::Spread(Spread::Anywhere), line.origin());
+            Replication::new(count.into())
+        }
+        Strategy::NetworkTopology { counts, default: Some(count) } if centres.is_empty() => {
             if !counts.is_empty() {
                 return Err(line.wrong("replication_factor", "`nodetool status` to expand it"));
             }
-            (factor.to_string(), None)
+            Replication::new(count.into())
         }
-        ("NetworkTopologyStrategy" | "MetaStrategy", _) => {
-            for (centre, factor) in centres.keys().filter_map(|centre| Some((centre, factor?))) {
-                counts.entry(centre).or_insert(factor);
+        Strategy::NetworkTopology { mut counts, default } => {
+            for (centre, count) in centres.keys().filter_map(|centre| Some((centre, default?))) {
+                counts.entry((*centre).to_owned()).or_insert(count);
             }
-            counts.retain(|_, count| *count > 0);
-            let counts = counts.iter().map(|(centre, count)| format!("{centre}={count}"));
-            (counts.collect::<Vec<_>>().join(","), None)
+            Replication::in_centres(counts.into_iter().filter(|(_, count)| *count > 0).collect())
         }
-        _ => return Err(line.wrong(class, "NetworkTopologyStrategy or SimpleStrategy")),
     };
-    let replicas = if replicas.is_empty() { "0" } else { &replicas };
-    let replicas = Some(replicas.parse().map_err(|error| format!("{line}: {error}"))?);
-    Ok(Some(Dataset { name: name.to_owned(), replicas, placement, ..Dataset::default() }))
+    dataset.set_replicas(replicas.map_err(|error| format!("{line}: {error}"))?, line.origin());
+    match keyspace.not_durable {
+        Some(line) => dataset.set("durable_writes", false, line.origin()),
+        None => dataset.set_origin("durable_writes", line.origin()),
+    }
+    Ok(Some(dataset))
 }
 
-/// The weakest mode of any node.
-fn commitlog_sync(
-    files: &[File<'_>],
+/// The weakest mode of any node, and the first line that has it.
+fn commitlog_sync<'a>(
+    files: &[File<'a>],
     notes: &mut Vec<String>,
-) -> Result<Option<&'static str>, String> {
+) -> Result<Option<(&'static str, Line<'a>)>, String> {
     const MODES: [&str; 3] = ["periodic", "group", "batch"];
-    let mut modes = BTreeSet::new();
+    let mut modes = BTreeMap::new();
     for line in files.iter().flat_map(|file| file.lines()) {
         if let Some(value) = line.text.strip_prefix("commitlog_sync:") {
             let value = value.split('#').next().unwrap_or_default().trim();
-            modes.insert(line.choice(value.trim_matches(['"', '\'']), &MODES)?);
+            modes.entry(line.choice(value.trim_matches(['"', '\'']), &MODES)?).or_insert(line);
         }
     }
     if modes.len() > 1 {
         notes.push("The nodes differ in commitlog_sync; the weakest mode counts.".to_owned());
     }
-    Ok(modes.first().map(|mode| MODES[*mode]))
+    Ok(modes.pop_first().map(|(mode, line)| (MODES[mode], line)))
 }

@@ -4,6 +4,7 @@ mod cql;
 mod files;
 mod live;
 mod settings;
+mod strategy;
 
 use super::live::release::{Registry, ServerFile, product};
 use super::live::{SystemWithModes, UnderLoad};

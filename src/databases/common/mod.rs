@@ -5,6 +5,8 @@ pub(crate) mod live;
 mod modes;
 mod row;
 pub(crate) mod settings;
+mod started;
 
-pub(crate) use modes::{Access, ModeNames, config_in_modes, given, settings_of};
+pub(crate) use modes::{Access, ModeNames, given, settings_of};
 pub(crate) use row::{Database, Server};
+pub(crate) use started::config_in_modes;

@@ -3,11 +3,9 @@
 //! `--system` names a mode, such as `wait-one`, and `explain` names settings, such as `WAIT 1`. One table of each
 //! database (`Behaviour::modes`) translates in both directions.
 
-use super::Server;
 use super::live::{Mode, Modes, System, SystemInfo, SystemWithModes};
 use super::settings::behaviour::Given;
-use super::settings::{self, Assumption, DatabaseConfig, Value};
-use crate::cluster::Replication;
+use super::settings::{self, Value};
 
 /// What a mode applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,7 +69,7 @@ impl ModeNames {
     }
 
     /// The settings that a mode stands for.
-    fn settings(self, mode: &str) -> Given {
+    pub(super) fn settings(self, mode: &str) -> Given {
         self.alternatives(mode).swap_remove(0)
     }
 
@@ -147,44 +145,6 @@ impl SystemWithModes {
         }
         names
     }
-
-    /// The settings that `quorate explain` takes for three such nodes; `None` if it has none for these modes.
-    pub fn database_config(&self) -> Option<DatabaseConfig> {
-        let mut config = config_in_modes(*self, 3)?;
-        config.settings.extend(given(Server::of(self.system)?.surroundings));
-        Some(config)
-    }
-
-    /// The settings that `quorate explain` takes for `n` such nodes, as far as the cluster has reported them; `None` if it
-    /// has none for these modes.
-    pub(crate) fn terms(&self, n: u16) -> Option<DatabaseConfig> {
-        (Server::of(self.system)?.reported_config)(*self, n)
-    }
-
-    /// What the system relies on if it promises more in these modes than its settings do.
-    pub(crate) fn relied_on(&self) -> Option<Assumption> {
-        let all = Server::of(self.system)?.relies_on;
-        all.iter().find(|(write, _)| *write == self.modes.write).map(|(_, assumption)| *assumption)
-    }
-}
-
-/// The settings with which Quorate starts `n` nodes in these modes; `None` if no model has them.
-pub(crate) fn config_in_modes(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
-    let setup = real.system.setup();
-    // A model has a replica on each node, in one data centre.
-    if !setup.replicas.is_empty() && setup.replicas != [(String::new(), n)] {
-        return None;
-    }
-    let mut settings = Vec::new();
-    for access in Access::BOTH {
-        settings.extend(ModeNames::of(real.system, access)?.settings(access.of(real.modes)));
-    }
-    settings.extend((Server::of(real.system)?.started_with)(real.modes, setup, n)?);
-    Some(DatabaseConfig {
-        system: settings_of(real.system)?.name.to_owned(),
-        replicas: Replication::new(n.into()).ok()?,
-        settings,
-    })
 }
 
 /// Settings with these names and values.

@@ -51,6 +51,9 @@ pub(crate) struct Server {
     /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
     /// settings of the database cannot describe such a cluster.
     pub(crate) started_with: fn(Modes, &Setup, u16) -> Option<Given>,
+    /// How many of a number of nodes that Quorate starts have a replica of the test data; `None` if the settings of the
+    /// database do not describe how the data is placed.
+    pub(crate) replicas: fn(Modes, &Setup, u16) -> Option<u16>,
     /// Further settings that describe the cluster which Quorate starts, such as the lack of a failover.
     pub(crate) surroundings: &'static [(&'static str, &'static str)],
     /// The configuration of a number of nodes, as far as the cluster has reported it.
@@ -70,6 +73,7 @@ impl Server {
             units: |_| None,
             has_levels: false,
             started_with: |_, _, _| Some(Given::new()),
+            replicas: |_, _, nodes| Some(nodes),
             surroundings: &[],
             reported_config: super::config_in_modes,
             relies_on: &[],

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::cluster::Deployment;
+use crate::cluster::{Dataset, Deployment};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on, uniform};
 use crate::model::topology::{Node, Role};
@@ -54,21 +54,26 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
     let unstarted = nodes.iter().filter(|node| node.is_down).map(|node| &node.name);
     note_on(&mut notes, "Members that have never started count as down", unstarted);
-    Ok(uniform(nodes, Vec::new(), notes))
+    Ok(uniform(nodes, Dataset::default(), notes))
 }
 
-fn member(name: &str, is_learner: bool) -> Node {
+fn member(line: Line<'_>, name: &str, is_learner: bool) -> Node {
     let role = if is_learner { Role::Learner } else { Role::Voter };
-    Node { roles: vec![role], is_down: name.is_empty(), ..Node::new(name) }
+    let mut node = Node { roles: vec![role], ..Node::listed(name, line.origin()) };
+    // The list only tells whether a member has ever started, not whether it is up now.
+    if name.is_empty() {
+        (node.is_down, node.origins.state) = (true, line.origin());
+    }
+    node
 }
 
 fn row(line: Line<'_>, cells: &[&str]) -> Result<Node, String> {
     match cells {
         [_, _, name, _, _, learner, ..] => {
-            Ok(member(name, line.choice(learner, &["false", "true"])? == 1))
+            Ok(member(line, name, line.choice(learner, &["false", "true"])? == 1))
         }
         // There are no learners before version 3.4.
-        [_, _, name, _, _] | [_, "unstarted", name, _] => Ok(member(name, false)),
+        [_, _, name, _, _] | [_, "unstarted", name, _] => Ok(member(line, name, false)),
         _ => Err(line.wrong(line.text, "ID, status, name, peer URLs and client URLs")),
     }
 }
@@ -89,8 +94,10 @@ fn json(file: File<'_>, members: &mut Members) -> Result<(), String> {
         // With `--hex`, it is a string.
         let id = one["ID"].as_u64().or_else(|| u64::from_str_radix(one["ID"].as_str()?, 16).ok());
         let id = id.ok_or_else(|| start.wrong(&one.to_string(), "a member with an `ID`"))?;
-        members
-            .insert(id, member(one["name"].as_str().unwrap_or_default(), one["isLearner"] == true));
+        members.insert(
+            id,
+            member(start, one["name"].as_str().unwrap_or_default(), one["isLearner"] == true),
+        );
     }
     Ok(())
 }

@@ -7,6 +7,10 @@ use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::HDFS],
-    servers: &[Server { ..Server::new(&live::Hdfs) }],
+    servers: &[Server {
+        // The test is of the namenodes, and the settings are about datanodes.
+        replicas: |_, _, _| None,
+        ..Server::new(&live::Hdfs)
+    }],
     ..Database::BASE
 };

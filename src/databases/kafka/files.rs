@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::cluster::{Dataset, Deployment};
+use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::files::file::{File, Line, property};
-use crate::databases::files::{Format, note_on, setting};
-use crate::model::topology::{Node, Placement, ReplicaSet, Role, Topology};
+use crate::databases::files::{Format, note_on};
+use crate::model::topology::{Node, NodeOrigins, Origin, Placement, ReplicaSet, Role, Topology};
 
 pub(super) const FORMAT: Format = Format {
     system: "kafka",
@@ -48,18 +48,18 @@ fn versions(line: &str) -> Option<(&str, &str)> {
 struct Cluster<'a> {
     topics: BTreeMap<&'a str, Topic<'a>>,
     /// Whether each broker in a list of brokers is fenced.
-    listed: BTreeMap<u32, bool>,
-    racks: BTreeMap<u32, &'a str>,
-    controllers: BTreeSet<u32>,
+    listed: BTreeMap<u32, (bool, Line<'a>)>,
+    racks: BTreeMap<u32, (&'a str, Line<'a>)>,
+    controllers: BTreeMap<u32, Line<'a>>,
     /// The values that brokers have for each of `SETTINGS`.
-    defaults: [BTreeSet<u64>; 3],
+    defaults: [BTreeMap<u64, Line<'a>>; 3],
 }
 
 #[derive(Default)]
 struct Topic<'a> {
     /// The line with its number of partitions, and that number.
     partition_count: Option<(Line<'a>, usize)>,
-    settings: [Option<u64>; 3],
+    settings: [Option<(u64, Line<'a>)>; 3],
     partitions: BTreeMap<u32, Partition<'a>>,
 }
 
@@ -126,22 +126,23 @@ impl<'a> Cluster<'a> {
                 self.endpoint(line, &words)?;
             } else if let Some((id, rest)) = versions(line.text) {
                 let (rack, fenced) = rest.split_once(" isFenced: ").unwrap_or((rest, ""));
-                self.list(line.parse(id, BROKER)?, rack, fenced == "true");
+                self.list(line, id, rack, fenced == "true")?;
             } else if let Some((name, text)) = property(line.text) {
                 match name {
                     "Topic" => self.topic(line)?,
                     "node.id" | "broker.id" => ids.extend(text.parse::<u32>()),
-                    "broker.rack" => racks.push(text),
+                    "broker.rack" => racks.push((text, line)),
                     "CurrentVoters" => self.voters(line, text)?,
                     "controller.quorum.voters" => {
                         for voter in text.split(',').filter(|voter| !voter.is_empty()) {
                             let id = voter.split('@').next().unwrap_or_default();
-                            self.controllers.insert(line.parse(id, "voters such as 1@host:9093")?);
+                            self.controllers
+                                .insert(line.parse(id, "voters such as 1@host:9093")?, line);
                         }
                     }
                     _ => {
                         if let Some(index) = SETTINGS.iter().position(|names| names[1] == name) {
-                            self.defaults[index].insert(value(line, index, text)?);
+                            self.defaults[index].insert(value(line, index, text)?, line);
                         }
                     }
                 }
@@ -158,27 +159,35 @@ impl<'a> Cluster<'a> {
     fn endpoint(&mut self, line: Line<'a>, words: &[&'a str]) -> Result<(), String> {
         match words {
             [id, _, _, _, .., "controller"] => {
-                self.controllers.insert(line.parse(id, BROKER)?);
+                self.controllers.insert(line.parse(id, BROKER)?, line);
             }
             [id, _, _, rack, more @ ..] => {
-                self.list(line.parse(id, BROKER)?, rack, more.contains(&"fenced"));
+                self.list(line, id, rack, more.contains(&"fenced"))?;
             }
             _ => return Err(line.wrong(line.text, "ID, host, port and rack")),
         }
         Ok(())
     }
 
-    fn list(&mut self, id: u32, rack: &'a str, is_fenced: bool) {
-        self.listed.insert(id, is_fenced);
-        self.racks.extend((rack != "null").then_some((id, rack)));
+    fn list(
+        &mut self,
+        line: Line<'a>,
+        id: &str,
+        rack: &'a str,
+        is_fenced: bool,
+    ) -> Result<(), String> {
+        let id = line.parse(id, BROKER)?;
+        self.listed.insert(id, (is_fenced, line));
+        self.racks.extend((rack != "null").then_some((id, (rack, line))));
+        Ok(())
     }
 
     /// Reads a list of IDs, or since version 3.9 of objects.
-    fn voters(&mut self, line: Line<'_>, text: &str) -> Result<(), String> {
+    fn voters(&mut self, line: Line<'a>, text: &str) -> Result<(), String> {
         let wrong = || line.wrong(text, "a list of voters");
         for voter in serde_json::from_str::<Vec<Value>>(text).map_err(|_| wrong())? {
             let id = voter.get("id").unwrap_or(&voter).as_u64().and_then(|id| id.try_into().ok());
-            self.controllers.insert(id.ok_or_else(wrong)?);
+            self.controllers.insert(id.ok_or_else(wrong)?, line);
         }
         Ok(())
     }
@@ -198,7 +207,7 @@ impl<'a> Cluster<'a> {
             topic.partition_count = Some((line, line.parse(count, "a number of partitions")?));
             for (name, text) in field("Configs")?.split(',').filter_map(|one| one.split_once('=')) {
                 if let Some(index) = SETTINGS.iter().position(|names| names[0] == name) {
-                    topic.settings[index] = Some(value(line, index, text)?);
+                    topic.settings[index] = Some((value(line, index, text)?, line));
                 }
             }
             return Ok(());
@@ -235,43 +244,54 @@ impl<'a> Cluster<'a> {
     }
 
     fn nodes(&self, notes: &mut Vec<String>) -> BTreeMap<u32, Node> {
-        let mut brokers: BTreeSet<u32> = self.listed.keys().copied().collect();
-        let (mut working, mut stopped) = (BTreeSet::<u32>::new(), BTreeSet::<u32>::new());
+        // Each broker is in these maps with a line that shows it.
+        let mut brokers: BTreeMap<u32, Line<'_>> =
+            self.listed.iter().map(|(id, (_, line))| (*id, *line)).collect();
+        let (mut working, mut stopped) = (BTreeMap::new(), BTreeMap::new());
         for partition in self.partitions() {
-            brokers.extend(&partition.replicas);
+            let shown = |id: &u32| (*id, partition.line);
+            for id in &partition.replicas {
+                brokers.entry(*id).or_insert(partition.line);
+            }
             match partition.leader {
-                Some(_) => working.extend(&partition.in_sync),
+                Some(_) => working.extend(partition.in_sync.iter().map(shown)),
                 // Any of them would be the leader if it were up.
-                None => stopped.extend(partition.in_sync.iter().chain(&partition.eligible)),
+                None => {
+                    stopped.extend(partition.in_sync.iter().chain(&partition.eligible).map(shown))
+                }
             }
         }
-        // Lists leave out brokers that are down, unless they are asked for.
-        let is_down = |id: &u32| match self.listed.get(id) {
-            Some(is_fenced) => *is_fenced,
-            None => !working.contains(id) && (stopped.contains(id) || !self.listed.is_empty()),
+        let state = |id: &u32| match (self.listed.get(id), working.get(id), stopped.get(id)) {
+            (Some((is_fenced, line)), ..) => (*is_fenced, line.origin()),
+            (None, Some(line), _) => (false, line.origin()),
+            (None, None, Some(line)) => (true, line.origin()),
+            // Lists leave out brokers that are down, unless they are asked for.
+            (None, None, None) => (!self.listed.is_empty(), Origin::Assumed),
         };
-        let unsure = |id: &&u32| self.listed.is_empty() && !working.contains(id) && !is_down(id);
-        note_on(
-            notes,
-            "Brokers that are nowhere in sync count as up",
-            brokers.iter().filter(unsure),
-        );
+        let is_down = |id: &u32| state(id).0;
+        let unsure = brokers.keys().filter(|id| state(id) == (false, Origin::Assumed));
+        note_on(notes, "Brokers that are nowhere in sync count as up", unsure);
         let has_racks = !self.racks.is_empty()
-            && brokers.iter().all(|id| self.racks.contains_key(id) || is_down(id));
-        let node = |id: &u32| {
-            let is_broker = brokers.contains(id);
+            && brokers.keys().all(|id| self.racks.contains_key(id) || is_down(id));
+        let node = |(id, line): (&u32, &Line<'_>)| {
+            let is_broker = brokers.contains_key(id);
             let roles =
-                [(Role::Voter, is_broker), (Role::Controller, self.controllers.contains(id))];
-            let rack = self.racks.get(id).filter(|_| has_racks).copied().unwrap_or_default();
-            let node = Node {
+                [(Role::Voter, is_broker), (Role::Controller, self.controllers.contains_key(id))];
+            let mut node = Node {
                 roles: roles.into_iter().filter_map(|(role, has)| has.then_some(role)).collect(),
-                rack: rack.to_owned(),
-                is_down: is_broker && is_down(id),
+                origins: NodeOrigins::member(line.origin()),
                 ..Node::new(id.to_string())
             };
+            if let Some((rack, line)) = self.racks.get(id).filter(|_| has_racks) {
+                (node.rack, node.origins.rack) = ((*rack).to_owned(), line.origin());
+            }
+            if is_broker {
+                (node.is_down, node.origins.state) = state(id);
+            }
             (*id, node)
         };
-        let nodes: BTreeMap<u32, Node> = brokers.union(&self.controllers).map(node).collect();
+        let nodes: BTreeMap<u32, Node> =
+            brokers.iter().chain(&self.controllers).map(node).collect();
         let unplaced =
             nodes.keys().filter(|id| !self.racks.is_empty() && !self.racks.contains_key(id));
         let text = if has_racks {
@@ -291,7 +311,7 @@ impl<'a> Cluster<'a> {
     /// `ids` has the IDs of the nodes in ascending order.
     fn datasets(&self, ids: &[u32], notes: &mut Vec<String>) -> Result<Vec<Dataset>, String> {
         let [minimum, unclean, flush] = &self.defaults;
-        let weakest = [minimum.first(), unclean.last(), flush.last()];
+        let weakest = [minimum.first_key_value(), unclean.last_key_value(), flush.last_key_value()];
         let differing = SETTINGS.iter().zip(&self.defaults).filter(|(_, values)| values.len() > 1);
         let text = "Where brokers differ, the weakest value counts";
         note_on(notes, text, differing.map(|(names, _)| names[1]));
@@ -302,7 +322,6 @@ impl<'a> Cluster<'a> {
             else {
                 continue;
             };
-            let replicas = widest.replicas.len().to_string().parse();
             let set = |(number, one): (&u32, &Partition<'_>)| ReplicaSet {
                 lagging: one
                     .replicas
@@ -315,27 +334,29 @@ impl<'a> Cluster<'a> {
                     one.replicas.iter().map(index).collect(),
                 )
             };
-            let effective = |which: usize| {
-                let value = topic.settings[which].or(weakest[which].copied())?;
-                let name = SETTINGS[which][0];
-                Some(if which == UNCLEAN {
-                    setting(name, value == 1)
-                } else {
-                    setting(name, value)
-                })
-            };
             let found = topic.partitions.len();
             if let Some((line, all)) = topic.partition_count.filter(|(_, all)| found < *all) {
                 return Err(format!(
                     "{line}: found {found} partitions of {name}; expected all {all}"
                 ));
             }
-            datasets.push(Dataset {
-                name: (*name).to_owned(),
-                replicas: Some(replicas.map_err(|error| format!("{}: {error}", widest.line))?),
-                settings: (0..SETTINGS.len()).filter_map(effective).collect(),
-                placement: Some(Placement::Listed(topic.partitions.iter().map(set).collect())),
-            });
+            let mut dataset = Dataset { name: (*name).to_owned(), ..Dataset::default() };
+            let replicas = Replication::new(widest.replicas.len());
+            let replicas = replicas.map_err(|error| format!("{}: {error}", widest.line))?;
+            dataset.set_replicas(replicas, widest.line.origin());
+            let placement = Placement::Listed(topic.partitions.iter().map(set).collect());
+            dataset.set_placement(placement, widest.line.origin());
+            for (index, [name, _]) in SETTINGS.iter().enumerate() {
+                let of_brokers = weakest[index].map(|(value, line)| (*value, *line));
+                match topic.settings[index].or(of_brokers) {
+                    Some((value, line)) if index == UNCLEAN => {
+                        dataset.set(name, value == 1, line.origin())
+                    }
+                    Some((value, line)) => dataset.set(name, value, line.origin()),
+                    None => {}
+                }
+            }
+            datasets.push(dataset);
         }
         let mut note = |text, is_meant: &dyn Fn(&Topic<'_>) -> bool| {
             let topics = self.topics.iter().filter(|(_, topic)| is_meant(topic));

@@ -16,6 +16,9 @@ pub(super) const DATABASE: Database = Database {
     servers: &[Server {
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },
         started_with,
+        replicas: |modes, setup, n| {
+            Some(live::Replication::new(modes, setup, n.into()).replicas as u16)
+        },
         ..Server::new(&live::Kafka)
     }],
     releases: &[product(
@@ -27,11 +30,11 @@ pub(super) const DATABASE: Database = Database {
 };
 
 fn started_with(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
-    const MIN_INSYNC: &str = "min.insync.replicas";
-    let default = n.min(2).to_string();
-    let least = match setup.setting(MIN_INSYNC) {
-        _ if modes.write == "unclean" => "1",
-        given => given.unwrap_or(&default),
-    };
-    Some(given(&[(MIN_INSYNC, least)]))
+    let topic = live::Replication::new(modes, setup, n.into());
+    let mut settings = given(&[("min.insync.replicas", &topic.least.to_string())]);
+    // The mode `unclean` already stands for this setting.
+    if topic.is_unclean && modes.write != "unclean" {
+        settings.extend(given(&[("unclean", "on")]));
+    }
+    Some(settings)
 }

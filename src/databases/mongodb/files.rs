@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::javascript;
-use crate::cluster::Deployment;
+use crate::cluster::{Dataset, Deployment};
 use crate::databases::files::file::File;
-use crate::databases::files::{Format, note_on, setting, uniform};
-use crate::model::topology::{Node, Placement, ReplicaSet, Role};
+use crate::databases::files::{Format, note_on, uniform};
+use crate::model::topology::{Node, Origin, Placement, ReplicaSet, Role};
 
 pub(super) const FORMAT: Format = Format {
     system: "mongodb",
@@ -55,6 +55,10 @@ struct Object<'a> {
 }
 
 impl Object<'_> {
+    fn origin(self) -> Origin {
+        javascript::line(self.file, self.value).origin()
+    }
+
     fn wrong(self, field: &str, expected: &str) -> String {
         let found = self.value.get(field).map(|value| format!("{field}: {value}"));
         javascript::wrong(self.file, self.value, &found.unwrap_or_default(), expected)
@@ -103,22 +107,26 @@ fn replica_set(config: Object<'_>) -> Result<Deployment, String> {
         } else if member.is_set("hidden")? == Some(true) {
             hidden.push(host);
         }
-        nodes.push(Node { roles: vec![role], ..Node::new(host) });
+        nodes.push(Node { roles: vec![role], ..Node::listed(host, member.origin()) });
     }
     let regions = tags(members, &["region", "dc", "datacenter"], "Regions", &mut notes);
     let racks = tags(members, &["rack", "zone", "az"], "Racks", &mut notes);
     for ((node, region), rack) in nodes.iter_mut().zip(regions).zip(racks) {
-        (node.region, node.rack) = (region, rack);
+        for (property, zone) in [("region", region), ("rack", rack)] {
+            if !zone.is_empty() {
+                node.set_from(property, &zone, node.origins.member.clone())?;
+            }
+        }
     }
     let hosts = delayed.iter().map(|member| &nodes[*member].name);
     note_on(&mut notes, "Delayed members vote, but acknowledge too late to count", hosts);
     note_on(&mut notes, "Hidden members count, but drivers do not read from them", hidden);
-    let settings = settings(config, &mut notes)?;
+    let mut dataset = dataset(config, &mut notes)?;
     let set = ReplicaSet { lagging: delayed, ..ReplicaSet::new("", (0..nodes.len()).collect()) };
-    let mut deployment = uniform(nodes, settings, notes);
-    deployment.datasets[0].placement =
-        (!set.lagging.is_empty()).then(|| Placement::Listed(vec![set]));
-    Ok(deployment)
+    if !set.lagging.is_empty() {
+        dataset.set_placement(Placement::Listed(vec![set]), config.origin());
+    }
+    Ok(uniform(nodes, dataset, notes))
 }
 
 /// For each member, the first of the tags `names` that all have; else empty strings.
@@ -139,22 +147,30 @@ fn tags(members: &[Value], names: &[&str], what: &str, notes: &mut Vec<String>) 
     })
 }
 
-fn settings(config: Object<'_>, notes: &mut Vec<String>) -> Result<Vec<(String, String)>, String> {
+fn dataset(config: Object<'_>, notes: &mut Vec<String>) -> Result<Dataset, String> {
     const JOURNAL: &str = "writeConcernMajorityJournalDefault";
-    let mut settings = Vec::from_iter(config.is_set(JOURNAL)?.map(|is| setting(JOURNAL, is)));
+    let mut dataset = Dataset::default();
+    match config.is_set(JOURNAL)? {
+        Some(is_set) => dataset.set(JOURNAL, is_set, config.origin()),
+        None => dataset.set_origin(JOURNAL, Origin::VendorDefault),
+    }
     let defaults = Object { value: &config.value["settings"]["getLastErrorDefaults"], ..config };
     match defaults.value["w"].as_str() {
-        Some("majority") => settings.push(setting("w", "majority")),
+        Some("majority") => dataset.set("w", "majority", defaults.origin()),
         Some(mode) => {
             notes.push(format!("The default write concern by tags, `{mode}`, counts as w=1."));
-            settings.push(setting("w", 1));
+            dataset.set("w", 1, Origin::Assumed);
         }
-        // Every configuration has `w: 1`, which leaves the choice to the server.
         None => {
+            // Every configuration has `w: 1`, which leaves the choice to the server.
             let count = defaults.number("w")?.map(|count| count as u64);
-            settings.extend(count.filter(|count| *count != 1).map(|count| setting("w", count)));
+            if let Some(count) = count.filter(|count| *count != 1) {
+                dataset.set("w", count, defaults.origin());
+            }
         }
     }
-    settings.extend(defaults.is_set("j")?.map(|is| setting("j", is)));
-    Ok(settings)
+    if let Some(is_set) = defaults.is_set("j")? {
+        dataset.set("j", is_set, defaults.origin());
+    }
+    Ok(dataset)
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::databases::files::file::{File, is_blank};
+use crate::databases::files::file::{File, Line, is_blank};
 
 /// Each object gets this field, with the number of bytes from its start to the end of the file.
 const LEFT: &str = "\0";
@@ -21,10 +21,14 @@ pub(super) fn objects(file: File<'_>) -> Result<Vec<Value>, String> {
     Ok(objects)
 }
 
+/// The line in which an object starts.
+pub(super) fn line<'a>(file: File<'a>, object: &Value) -> Line<'a> {
+    file.line_before(object[LEFT].as_u64().map_or(usize::MAX, |left| left as usize))
+}
+
 /// An error about a part of an object.
 pub(super) fn wrong(file: File<'_>, object: &Value, found: &str, expected: &str) -> String {
-    let left = object[LEFT].as_u64().map_or(usize::MAX, |left| left as usize);
-    file.line_before(left).wrong(found, expected)
+    line(file, object).wrong(found, expected)
 }
 
 struct Parser<'a> {

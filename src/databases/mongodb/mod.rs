@@ -10,7 +10,6 @@ use super::live::{Modes, UnderLoad};
 use super::settings::behaviour::Given;
 use super::{Database, Server, given};
 use crate::cluster::setup::Setup;
-use crate::model::topology::{Node, Role};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::MONGODB],
@@ -34,9 +33,7 @@ pub(super) const DATABASE: Database = Database {
 };
 
 fn started_with(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
-    // All nodes of the model hold data and vote.
-    let is_plain = |node: &Node| node.is(Role::Voter) || node.is(Role::Primary);
-    if modes.write.parse().is_ok_and(|count: u16| count > n) || !setup.nodes.iter().all(is_plain) {
+    if modes.write.parse().is_ok_and(|count: u16| count > n) {
         return None;
     }
     let mut settings = Vec::new();

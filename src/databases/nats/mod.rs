@@ -11,6 +11,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::NATS],
     servers: &[Server {
         under_load: UnderLoad { shares_cluster: false, ..UnderLoad::USUAL },
+        replicas: |_, _, nodes| Some(nodes.min(live::REPLICAS_MAX)),
         units: |_| Some("nats nats-server".to_owned()),
 
         ..Server::new(&live::Nats)

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::Deployment;
+use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::files::file::{File, Line};
-use crate::databases::files::{Format, note_on, setting, uniform};
+use crate::databases::files::{Format, note_on, uniform};
+use crate::model::topology::Origin;
 
 pub(super) const FORMAT: Format = Format {
     system: "postgresql",
@@ -113,8 +114,17 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     };
     let standbys = values.get(STANDBYS).map(|(_, names)| names.trim());
     let standbys = standbys.filter(|names| !names.is_empty()).unwrap_or("''");
-    let mut settings = vec![setting(COMMIT, level), setting(STANDBYS, standbys)];
-    settings.extend(is_off("fsync")?.then(|| setting("fsync", "off")));
+    // An included file may have any setting that these files lack.
+    let unset = if included.is_empty() { Origin::VendorDefault } else { Origin::Assumed };
+    let origin = |name: &str| values.get(name).map_or(unset.clone(), |(line, _)| line.origin());
+    let mut dataset = Dataset::default();
+    dataset.set(COMMIT, level, origin(COMMIT));
+    dataset.set(STANDBYS, standbys, origin(STANDBYS));
+    if is_off("fsync")? {
+        dataset.set("fsync", "off", origin("fsync"));
+    } else {
+        dataset.set_origin("fsync", origin("fsync"));
+    }
     if is_off("full_page_writes")? {
         notes.push("With full_page_writes = off, a power failure can corrupt a node.".to_owned());
     }
@@ -122,13 +132,10 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let is = |name: &str, text: &str| {
         values.get(name).is_some_and(|(_, value)| value.eq_ignore_ascii_case(text))
     };
-    let is_alone = is("max_wal_senders", "0") || is("wal_level", "minimal");
-    notes.extend(
-        is_alone.then(|| {
-            "With these max_wal_senders and wal_level, no standby can connect.".to_owned()
-        }),
-    );
-    let mut deployment = uniform(Vec::new(), settings, notes);
-    deployment.datasets[0].replicas = is_alone.then(|| "1".parse()).transpose()?;
-    Ok(deployment)
+    let isolating = [("max_wal_senders", "0"), ("wal_level", "minimal")];
+    if let Some((name, _)) = isolating.into_iter().find(|(name, text)| is(name, text)) {
+        notes.push("With these max_wal_senders and wal_level, no standby can connect.".to_owned());
+        dataset.set_replicas(Replication::new(1).map_err(|error| error.to_string())?, origin(name));
+    }
+    Ok(uniform(Vec::new(), dataset, notes))
 }

@@ -3,6 +3,7 @@
 mod files;
 mod live;
 mod settings;
+mod standbys;
 
 use super::live::release::{Registry, ServerFile, product};
 use super::live::{Modes, SystemWithModes, UnderLoad};

@@ -1,5 +1,6 @@
 //! PostgreSQL: streaming replication, and failover to a standby.
 
+use super::standbys::Synchronous;
 use crate::cluster::Replication;
 use crate::databases::settings::behaviour::{
     Behaviour, Given, Growth, Meaning, ModeSettings, given, word,
@@ -74,55 +75,14 @@ pub(super) static POSTGRESQL: System = System {
     },
 };
 
-/// A value of `synchronous_standby_names`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Standbys<'t> {
-    /// How many must confirm a commit. With `FIRST`, the next one stands in for one that fails, just as with `ANY`.
-    count: u16,
-    /// Which may; empty if all.
-    names: Vec<&'t str>,
-}
-
-impl<'t> Standbys<'t> {
-    fn parse(text: &'t str) -> Option<Self> {
-        let text = text.trim().trim_matches('\'');
-        let (head, list) = match text.split_once('(') {
-            Some((head, list)) => (head, list.trim_end().strip_suffix(')')?),
-            None if text.is_empty() => return Some(Self::default()),
-            None if STANDBYS.words.contains(&text) => (text, "*"),
-            None => ("1", text),
-        };
-        let count = match head.to_ascii_lowercase().split_whitespace().collect::<Vec<_>>()[..] {
-            [count] | ["any" | "first", count] => count.parse().ok().filter(|count| *count > 0)?,
-            _ => return None,
-        };
-        let name = |name: &'t str| match name.trim().strip_prefix('"') {
-            Some(quoted) => quoted.strip_suffix('"'),
-            None => {
-                Some(name.trim()).filter(|name| !name.is_empty() && !name.contains([' ', '(', ')']))
-            }
-        };
-        let mut names = Vec::new();
-        for name in list.split(',').map(name).collect::<Option<Vec<&str>>>()? {
-            if !names.iter().any(|known: &&str| known.eq_ignore_ascii_case(name)) {
-                names.push(name);
-            }
-        }
-        Some(Self { count, names: if names.contains(&"*") { Vec::new() } else { names } })
-    }
-
-    fn of(choice: &DatabaseSettings<'_>) -> Self {
-        Self::parse(choice.word(&STANDBYS)).unwrap_or_default()
-    }
-
-    fn lists(&self, node: &Node) -> bool {
-        self.names.is_empty() || self.names.iter().any(|name| name.eq_ignore_ascii_case(&node.name))
-    }
+/// The standbys that may confirm a commit. With `FIRST`, the next one stands in for one that fails, just as with `ANY`.
+fn standbys(choice: &DatabaseSettings<'_>) -> Synchronous {
+    Synchronous::parse(choice.word(&STANDBYS)).unwrap_or_default()
 }
 
 /// How many standbys a commit waits for.
-fn awaited(choice: &DatabaseSettings<'_>) -> u16 {
-    if matches!(choice.word(&COMMIT), "off" | "local") { 0 } else { Standbys::of(choice).count }
+fn awaited(choice: &DatabaseSettings<'_>) -> usize {
+    if matches!(choice.word(&COMMIT), "off" | "local") { 0 } else { standbys(choice).count }
 }
 
 fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
@@ -139,7 +99,7 @@ fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
         "write" => Meaning::Sets(COMMIT.option, switch?),
         "fsync" => Meaning::Sets(FSYNC.option, switch?),
         "synchronous_standby_names" => {
-            Meaning::Sets(STANDBYS.option, Standbys::parse(text).map(|_| word(text))?)
+            Meaning::Sets(STANDBYS.option, Synchronous::parse(text).map(|_| word(text))?)
         }
         _ => return None,
     })
@@ -152,19 +112,20 @@ fn complete(
     topology: &Topology,
 ) -> Result<(), String> {
     let standbys =
-        given(settings, &[STANDBYS.option]).and_then(Standbys::parse).unwrap_or_default();
-    if replicas.is_none() && topology.nodes.is_empty() && !standbys.names.is_empty() {
+        given(settings, &[STANDBYS.option]).and_then(Synchronous::parse).unwrap_or_default();
+    if replicas.is_none() && topology.nodes.is_empty() && !standbys.named().is_empty() {
         *replicas =
-            Some(Replication::new(standbys.names.len() + 1).map_err(|error| error.to_string())?);
+            Some(Replication::new(standbys.named().len() + 1).map_err(|error| error.to_string())?);
     }
     Ok(())
 }
 
 /// A list that is as long as the cluster names the primary, too.
 fn label(choice: &DatabaseSettings<'_>, topology: &mut Topology) {
-    let Standbys { names, .. } = Standbys::of(choice);
+    let standbys = standbys(choice);
+    let names = standbys.named();
     let is_node =
-        |name: &&str| topology.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name));
+        |name: &String| topology.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name));
     if !names.iter().any(is_node) {
         let first = usize::from(names.len() < topology.nodes.len());
         for (node, name) in topology.nodes.iter_mut().skip(first).zip(names) {
@@ -179,10 +140,11 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     const ASYNCHRONOUS: &str =
         "Commits wait for standbys only if synchronous_standby_names is set.";
     let (n, commit) = (choice.n(), choice.word(&COMMIT));
-    let Standbys { count: named, names } = Standbys::of(choice);
+    let list = standbys(choice);
+    let (named, names) = (list.count, list.named());
     let there =
         if names.is_empty() { usize::from(n - 1) } else { names.len().min(usize::from(n - 1)) };
-    if usize::from(named) > there {
+    if named > there {
         return Err(format!(
             "commits would wait forever for {named} standbys, since only {there} can confirm them"
         ));
@@ -206,7 +168,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
     // Every mode but `off` flushes the log of the primary, so `remote_write` only matters once a standby is promoted.
     let is_unsynced = commit == "off" || (commit == "remote_write" && standbys > 0 && fails_over);
     let cluster = if fails_over || reads != "uncommitted" {
-        waiting_for(choice, standbys)
+        waiting_for(choice, standbys as u16)
     } else {
         Model::new(Protocol::Primary, 1).set("acks", 0)
     };
@@ -220,11 +182,13 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
 
 /// Only listed standbys confirm a commit, and a promoted one keeps the list.
 fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
-    let (all, listed) = (replicas.data(), replicas.such(|node| Standbys::of(choice).lists(node)));
+    let list = standbys(choice);
+    let is_listed = |node: &Node| list.named().is_empty() || list.lists(&node.name);
+    let (all, listed) = (replicas.data(), replicas.such(is_listed));
     let beside = |nodes: &[usize], primary: usize| -> Vec<usize> {
         nodes.iter().copied().filter(|node| *node != primary).collect()
     };
-    let count = usize::from(awaited(choice));
+    let count = awaited(choice);
     let commits =
         |primary: usize| Formula::at_least(count, beside(&listed, primary)).and(primary.into());
     let Some(primary) = replicas.primary() else {
@@ -267,8 +231,9 @@ fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
 
 fn warns(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<String> {
     let is_unknown =
-        |name: &&str| !topology.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name));
-    let unknown = Standbys::of(choice).names.into_iter().filter(is_unknown);
+        |name: &&String| !topology.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name));
+    let list = standbys(choice);
+    let unknown = list.named().iter().filter(is_unknown);
     unknown.map(|name| format!("synchronous_standby_names lists {name}, which is no node, and so never confirms a commit")).collect()
 }
 
@@ -281,40 +246,4 @@ fn reword(choice: &DatabaseSettings<'_>, promise: Promise) -> Promise {
         };
     }
     promise
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    #[test]
-    fn every_form_of_the_list_is_read() {
-        for (text, count, names) in [
-            ("''", 0, &[][..]),
-            ("*", 1, &[]),
-            ("ANY 2", 2, &[]),
-            ("s1,s2", 1, &["s1", "s2"]),
-            ("2 (s1,s2, S1)", 2, &["s1", "s2"]),
-            ("any 1(\"db 1\", *)", 1, &[]),
-            ("FIRST 1 (\"db-1\")", 1, &["db-1"]),
-        ] {
-            assert_eq!(
-                Standbys::parse(text),
-                Some(Standbys { count, names: names.to_vec() }),
-                "{text}"
-            );
-        }
-        for wrong in ["ANY (s1)", "0 (s1)", "ANY 1 (s1", "ANY 1 ()", "s1 s2", "SOME 1 (s1)"] {
-            assert_eq!(Standbys::parse(wrong), None, "{wrong}");
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn no_text_gives_a_list_without_a_count(text in "[aAnNyY12 ,()*\"']{0,12}") {
-            prop_assert!(Standbys::parse(&text).is_none_or(|list| list.count > 0 || list.names.is_empty()));
-        }
-    }
 }

@@ -1,7 +1,10 @@
 //! Parses the configuration of one Redis server or Sentinel.
 
+use std::collections::BTreeMap;
+
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::is_loopback;
+use crate::model::topology::Origin;
 
 /// A host and a port.
 pub(super) type Address<'a> = (&'a str, u16);
@@ -27,6 +30,8 @@ pub(super) struct Process<'a> {
     /// The greatest lag of these replicas, where 0 turns the minimum off.
     pub(super) max_lag: Option<u32>,
     pub(super) included: Vec<&'a str>,
+    /// The last line of each directive, by its name. `slave` in a name has become `replica`.
+    lines: BTreeMap<String, Line<'a>>,
 }
 
 #[derive(Default)]
@@ -42,9 +47,9 @@ pub(super) struct Storage {
 pub(super) struct Sentinel<'a> {
     pub(super) id: Option<&'a str>,
     pub(super) quorum: u32,
-    pub(super) replicas: Vec<Address<'a>>,
+    pub(super) replicas: Vec<(Address<'a>, Line<'a>)>,
     /// The other Sentinels, with their IDs.
-    pub(super) peers: Vec<(Address<'a>, Option<&'a str>)>,
+    pub(super) peers: Vec<(Address<'a>, Option<&'a str>, Line<'a>)>,
 }
 
 /// The processes in a file. In concatenated files, the next one starts with a second `bind` or `port`, or
@@ -67,6 +72,7 @@ pub(super) fn processes(file: File<'_>) -> Result<Vec<Process<'_>>, String> {
             all.push(std::mem::replace(&mut process, next));
         }
         process.set(line, &name, values)?;
+        process.lines.insert(name, line);
     }
     all.push(process);
     Ok(all)
@@ -138,10 +144,10 @@ impl<'a> Process<'a> {
                 return Err(line.wrong(line.text, "a name, a host, a port and a quorum"));
             }
             ("known-replica", [_, host, port]) => {
-                sentinel.replicas.push(address(line, host, port)?);
+                sentinel.replicas.push((address(line, host, port)?, line));
             }
             ("known-sentinel", [_, host, port, id @ ..]) => {
-                sentinel.peers.push((address(line, host, port)?, id.first().copied()));
+                sentinel.peers.push((address(line, host, port)?, id.first().copied(), line));
             }
             ("known-replica" | "known-sentinel", _) => {
                 return Err(line.wrong(line.text, "a name, a host and a port"));
@@ -152,6 +158,21 @@ impl<'a> Process<'a> {
             _ => {}
         }
         Ok(())
+    }
+
+    /// The line that has a directive, or else the default of Redis.
+    pub(super) fn origin(&self, directive: &str) -> Origin {
+        match self.lines.get(directive) {
+            Some(line) => line.origin(),
+            None if self.included.is_empty() => Origin::VendorDefault,
+            // An included file may have it.
+            None => Origin::Assumed,
+        }
+    }
+
+    /// The line that shows the process to be a replica or a Sentinel.
+    pub(super) fn membership(&self) -> Origin {
+        self.primary.map_or(Origin::Assumed, |(line, _)| line.origin())
     }
 
     fn is_server(&self) -> bool {

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conf::{self, Address, Process, SYNCS};
-use crate::cluster::Deployment;
-use crate::databases::files::file::File;
-use crate::databases::files::{Format, is_loopback, note_on, setting, uniform};
-use crate::model::topology::{Node, Role};
+use crate::cluster::{Dataset, Deployment};
+use crate::databases::files::file::{File, Line};
+use crate::databases::files::{Format, is_loopback, note_on, uniform};
+use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const FORMAT: Format =
     Format { system: "redis", kinds: "redis.conf, sentinel.conf", is_typical, read };
@@ -60,7 +60,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             return Err(line.wrong(line.text, &format!("the same primary as in {first}")));
         }
         members.is_local = is_loopback(primary.0);
-        members.known.insert((primary, false), Role::Primary);
+        members.known.insert((primary, false), (Role::Primary, first.origin()));
         members.add_replicas(&sentinels, &servers, &mut notes);
         members.add_sentinels(&sentinels, &mut notes);
     } else {
@@ -68,17 +68,17 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             "No file has `replicaof` or `sentinel monitor`, so the nodes are unknown.".to_owned(),
         );
     }
-    let settings = settings(&sentinels, &servers, &mut notes);
+    let dataset = dataset(&sentinels, &servers, &mut notes);
     let included = processes.iter().flat_map(|process| &process.included);
     note_on(&mut notes, "Included files are left out", included.collect::<BTreeSet<_>>());
-    Ok(uniform(members.nodes(&mut notes), settings, notes))
+    Ok(uniform(members.nodes(&mut notes), dataset, notes))
 }
 
 #[derive(Default)]
 struct Members<'a> {
     is_local: bool,
     /// The processes by their addresses, and by whether they are Sentinels.
-    known: BTreeMap<(Address<'a>, bool), Role>,
+    known: BTreeMap<(Address<'a>, bool), (Role, Origin)>,
     /// Those without a known address, named after their files.
     unknown: Vec<Node>,
 }
@@ -91,9 +91,13 @@ impl<'a> Members<'a> {
         notes: &mut Vec<String>,
     ) {
         let seen = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.replicas);
-        let mut unclaimed: BTreeSet<Address<'a>> = seen.copied().collect();
-        unclaimed.retain(|address| !self.known.contains_key(&(*address, false)));
-        self.known.extend(unclaimed.iter().map(|address| ((*address, false), Role::Voter)));
+        let mut unclaimed: BTreeMap<Address<'a>, Line<'a>> = seen.copied().collect();
+        unclaimed.retain(|address, _| !self.known.contains_key(&(*address, false)));
+        self.known.extend(
+            unclaimed
+                .iter()
+                .map(|(address, line)| ((*address, false), (Role::Voter, line.origin()))),
+        );
         let mut replicas: Vec<_> =
             servers.iter().filter(|server| server.primary.is_some()).collect();
         replicas.sort_by_key(|replica| replica.address(self.is_local).is_none());
@@ -102,15 +106,22 @@ impl<'a> Members<'a> {
             let role = if replica.is_passive { Role::Passive } else { Role::Voter };
             // A file that does not tell its host is one of the replicas that Sentinels know, while there are any.
             let own = replica.address(self.is_local);
-            let Some(address) = own.or(unclaimed.last().copied()) else {
-                self.unknown.push(Node { roles: vec![role], ..Node::new(&replica.name) });
+            let Some(address) = own.or(unclaimed.keys().next_back().copied()) else {
+                self.unknown.push(Node {
+                    roles: vec![role],
+                    ..Node::listed(&replica.name, replica.membership())
+                });
                 continue;
             };
             unclaimed.remove(&address);
             guessed.extend((own.is_none() && replica.is_passive).then_some(address.0));
-            let known = self.known.entry((address, false)).or_insert(role);
+            let (known, origin) =
+                self.known.entry((address, false)).or_insert((role, replica.membership()));
             if *known == Role::Voter {
                 *known = role;
+                if own.is_none() && replica.is_passive {
+                    *origin = Origin::Assumed;
+                }
             }
         }
         note_on(notes, "The files do not tell which replicas have priority 0; assumed", guessed);
@@ -122,14 +133,20 @@ impl<'a> Members<'a> {
 
     fn add_sentinels(&mut self, sentinels: &[&Process<'a>], notes: &mut Vec<String>) {
         let peers = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.peers);
-        self.known.extend(peers.clone().map(|(address, _)| ((*address, true), Role::Sentinel)));
+        self.known.extend(
+            peers
+                .clone()
+                .map(|(address, _, line)| ((*address, true), (Role::Sentinel, line.origin()))),
+        );
         let by_id: BTreeMap<_, _> =
-            peers.filter_map(|(address, id)| Some(((*id)?, *address))).collect();
+            peers.filter_map(|(address, id, _)| Some(((*id)?, *address))).collect();
         let mut homeless = Vec::new();
         for process in sentinels {
             let seen = process.sentinel.as_ref().and_then(|one| by_id.get(one.id?).copied());
             match seen.or(process.address(self.is_local)) {
-                Some(address) => drop(self.known.insert((address, true), Role::Sentinel)),
+                Some(address) => {
+                    drop(self.known.insert((address, true), (Role::Sentinel, process.membership())))
+                }
                 None => homeless.push(*process),
             }
         }
@@ -143,23 +160,25 @@ impl<'a> Members<'a> {
             && !watched.is_disjoint(&servers)
         {
             notes.push(format!("The Sentinel of {} is assumed to run on {host}.", own.name));
-            self.known.insert(((**host, own.port()), true), Role::Sentinel);
+            self.known.insert(((**host, own.port()), true), (Role::Sentinel, Origin::Assumed));
             return;
         }
         let text = "Sentinels whose hosts are unknown count as nodes of their own";
         note_on(notes, text, homeless.iter().map(|process| &process.name));
-        let node =
-            |one: &&Process<'_>| Node { roles: vec![Role::Sentinel], ..Node::new(&one.name) };
+        let node = |one: &&Process<'_>| Node {
+            roles: vec![Role::Sentinel],
+            ..Node::listed(&one.name, one.membership())
+        };
         self.unknown.extend(homeless.iter().map(node));
     }
 
     /// One node for each host. Processes on loopback addresses stand for machines, so each is a node.
     fn nodes(self, notes: &mut Vec<String>) -> Vec<Node> {
         let (mut nodes, mut crowded) = (Vec::<Node>::new(), BTreeSet::new());
-        for (((host, port), _), role) in self.known {
+        for (((host, port), _), (role, origin)) in self.known {
             let name = if is_loopback(host) { format!("{host}:{port}") } else { host.to_owned() };
             let Some(node) = nodes.last_mut().filter(|node| node.name == name) else {
-                nodes.push(Node { roles: vec![role], ..Node::new(name) });
+                nodes.push(Node { roles: vec![role], ..Node::listed(name, origin) });
                 continue;
             };
             match node.roles.iter_mut().find(|other| other.has_data() == role.has_data()) {
@@ -170,6 +189,9 @@ impl<'a> Members<'a> {
                 None => node.roles.push(role),
             }
             node.roles.sort_unstable();
+            if origin == Origin::Assumed {
+                node.origins.role = origin;
+            }
         }
         note_on(notes, "Several servers or several Sentinels on a host count as one", crowded);
         nodes.extend(self.unknown);
@@ -177,31 +199,40 @@ impl<'a> Members<'a> {
     }
 }
 
-fn settings(
+fn dataset(
     sentinels: &[&Process<'_>],
     servers: &[&Process<'_>],
     notes: &mut Vec<String>,
-) -> Vec<(String, String)> {
+) -> Dataset {
     // Any server can become the primary, so the weakest counts.
     let mut differing = Vec::new();
     let mut weakest = |name, value: fn(&Process<'_>) -> usize| {
-        let values: BTreeSet<usize> = servers.iter().map(|server| value(server)).collect();
+        let mut values: BTreeMap<usize, Origin> =
+            servers.iter().map(|server| (value(server), server.origin(name))).collect();
         differing.extend((values.len() > 1).then_some(name));
-        values.first().copied().unwrap_or_else(|| value(&Process::default()))
+        values.pop_first().unwrap_or_else(|| (value(&Process::default()), Origin::Assumed))
     };
-    let appends = weakest("appendonly", |one| one.storage.is_append_only.into());
-    let sync = SYNCS[weakest("appendfsync", |one| one.storage.sync.unwrap_or(1))];
-    let minimum = weakest("min-replicas-to-write", |one| {
-        if one.max_lag == Some(0) { 0 } else { one.min_replicas as usize }
-    });
+    let mut dataset = Dataset::default();
+    let (appends, origin) = weakest("appendonly", |one| one.storage.is_append_only.into());
+    dataset.set("appendonly", ["no", "yes"][appends], origin);
+    let (sync, origin) = weakest("appendfsync", |one| one.storage.sync.unwrap_or(1));
+    dataset.set("appendfsync", SYNCS[sync], origin);
+    let least =
+        |one: &Process<'_>| if one.max_lag == Some(0) { 0 } else { one.min_replicas as usize };
+    match weakest("min-replicas-to-write", least) {
+        (0, origin) => dataset.set_origin("min-replicas-to-write", origin),
+        (minimum, origin) => dataset.set("min-replicas-to-write", minimum, origin),
+    }
     note_on(notes, "Where servers differ, the weakest value counts", differing);
-    let mut settings =
-        vec![setting("appendonly", ["no", "yes"][appends]), setting("appendfsync", sync)];
-    settings.extend((minimum > 0).then(|| setting("min-replicas-to-write", minimum)));
-    let quorums: BTreeSet<u32> =
-        sentinels.iter().flat_map(|one| &one.sentinel).map(|one| one.quorum).collect();
-    settings
-        .push(quorums.last().map_or(setting("no-failover", "on"), |most| setting("quorum", most)));
+    let quorum = |one: &&Process<'_>| Some((one.sentinel.as_ref()?.quorum, one.membership()));
+    let quorums: BTreeMap<u32, Origin> = sentinels.iter().filter_map(quorum).collect();
+    match quorums.last_key_value() {
+        Some((greatest, origin)) => {
+            dataset.set("quorum", greatest, origin.clone());
+            dataset.set_origin("no-failover", origin.clone());
+        }
+        None => dataset.set("no-failover", "on", Origin::Assumed),
+    }
     let storages = || servers.iter().map(|server| &server.storage);
     let remarks = [
         (sentinels.is_empty(), "Without a sentinel.conf, nothing replaces a failed primary."),
@@ -218,5 +249,5 @@ fn settings(
     ];
     notes
         .extend(remarks.iter().filter(|(applies, _)| *applies).map(|(_, text)| (*text).to_owned()));
-    settings
+    dataset
 }

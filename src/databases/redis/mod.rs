@@ -16,6 +16,8 @@ pub(super) const DATABASE: Database = Database {
     servers: &[
         Server { under_load: UnderLoad::USUAL, units, ..Server::new(&live::Redis) },
         Server {
+            // The settings are those of Redis with Sentinel, which has no shards.
+            replicas: |_, _, _| None,
             under_load: UnderLoad { shards: Shards::Modulo(live::HASHES), ..UnderLoad::USUAL },
             units,
 

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::Deployment;
+use super::server::ServerLine;
+use crate::cluster::{Dataset, Deployment};
 use crate::databases::files::file::{File, Line, property};
-use crate::databases::files::{Format, is_loopback, setting, uniform};
-use crate::model::topology::{Node, Role};
+use crate::databases::files::{Format, is_loopback, uniform};
+use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const FORMAT: Format =
     Format { system: "zookeeper", kinds: "zoo.cfg, its dynamic file", is_typical, read };
@@ -43,7 +44,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         if !hosts.iter().all(|host| is_loopback(host)) {
             notes.push("Some servers share a host, so each host counts as a rack.".to_owned());
             for (_, node) in servers.values_mut() {
-                node.rack.clone_from(&node.name);
+                (node.rack, node.origins.rack) = (node.name.clone(), node.origins.member.clone());
             }
         }
         for (id, (_, node)) in &mut servers {
@@ -57,43 +58,36 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         }
         nodes.push(Node::new("standalone"));
     }
-    let mut settings = Vec::new();
+    let mut dataset = Dataset::default();
     if let Some((line, value)) = properties.get(READ_ONLY) {
         let is_enabled = line.choice(value, &["false", "true"])? == 1;
-        settings.push(setting(READ_ONLY, is_enabled));
+        dataset.set(
+            READ_ONLY,
+            is_enabled,
+            if is_enabled { Origin::Assumed } else { line.origin() },
+        );
         // The server puts `zookeeper.` before the names in this file, but looks for this one without it.
         if is_enabled {
             notes.push(format!("{READ_ONLY} only works as an option of Java, which is assumed."));
         }
     }
-    if properties.get("forceSync").is_some_and(|(_, value)| *value == "no") {
-        settings.push(setting("forceSync", "no"));
+    match properties.get("forceSync") {
+        Some((line, "no")) => dataset.set("forceSync", "no", line.origin()),
+        Some((line, _)) => dataset.set_origin("forceSync", line.origin()),
+        // An option of Java can set it, too, so it is not known to have its default.
+        None => {}
     }
     if properties.contains_key("oraclePath") {
         notes.push("The oracle (oraclePath) is left out, so a majority is needed.".to_owned());
     }
-    Ok(uniform(nodes, settings, notes))
+    Ok(uniform(nodes, dataset, notes))
 }
 
-/// Parses `host:port:port[:role]`, of which there may be several between `|`, and then `;` and an address for clients.
 fn server(line: Line<'_>, value: &str) -> Result<Node, String> {
     let wrong = || line.wrong(value, "host:port:port, optionally with :observer or :participant");
-    let mut node = Node::new("");
-    for address in value.split(';').next().unwrap_or_default().rsplit('|').map(str::trim) {
-        let parts = match address.strip_prefix('[') {
-            Some(bracketed) => bracketed.split_once("]:"),
-            None => address.split_once(':'),
-        };
-        let (host, rest) = parts.filter(|(host, _)| !host.is_empty()).ok_or_else(wrong)?;
-        host.clone_into(&mut node.name);
-        match rest.to_ascii_lowercase().split(':').collect::<Vec<_>>()[..] {
-            [_, _, "observer"] => node.roles = vec![Role::Learner],
-            [_, _, "participant"] => {}
-            [_, port] if port.parse::<u16>().is_ok() => {}
-            _ => return Err(wrong()),
-        }
-    }
-    Ok(node)
+    let server = ServerLine::parse(value).ok_or_else(wrong)?;
+    let role = if server.is_observer { Role::Learner } else { Role::Voter };
+    Ok(Node { roles: vec![role], ..Node::listed(server.host, line.origin()) })
 }
 
 /// Sets groups and weights. If there are any, the server does not start unless each voter is in one group.
@@ -108,6 +102,7 @@ fn weigh(
         for id in if kind == "group" { value } else { number }.split(':') {
             let server = servers.get_mut(&line.parse(id, ID)?);
             let (_, node) = server.ok_or_else(|| line.wrong(id, ID))?;
+            node.origins.role = line.origin();
             if kind == "weight" {
                 node.weight = line.parse(value, "a weight from 0")?;
             } else if node.group.is_empty() {

@@ -2,6 +2,7 @@
 
 mod files;
 mod live;
+mod server;
 mod settings;
 
 use super::live::UnderLoad;

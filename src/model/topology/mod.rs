@@ -5,6 +5,7 @@
 
 mod layout;
 mod node;
+mod origin;
 mod placement;
 mod rules;
 #[cfg(test)]
@@ -13,6 +14,7 @@ mod tolerance;
 
 pub use layout::Layout;
 pub use node::{Node, Role};
+pub(crate) use origin::{NodeOrigins, Origin};
 pub use placement::{Placement, ReplicaSet, Spread};
 pub use rules::{Replicas, Rules};
 pub use tolerance::{BlockingSets, Clients, Service, Tolerance, ZoneFailure};
@@ -80,6 +82,18 @@ impl Topology {
             ..Node::new(format!("n{}", index + 1))
         };
         Self { nodes: regions.enumerate().map(node).collect() }
+    }
+
+    /// Like [`numbered`](Self::numbered), where the counts come from `origin`.
+    pub(crate) fn numbered_from(counts: &[(String, u16)], origin: &Origin) -> Self {
+        let mut topology = Self::numbered(counts);
+        for node in &mut topology.nodes {
+            node.origins = NodeOrigins::member(origin.clone());
+            if !node.region.is_empty() {
+                node.origins.region = origin.clone();
+            }
+        }
+        topology
     }
 
     /// The indices of the nodes with a property.

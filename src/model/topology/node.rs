@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use super::{NodeOrigins, Origin};
+
 /// What a node does. It may have several roles, such as a broker of Kafka that is a controller, too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -84,6 +86,7 @@ pub struct Node {
     pub group: String,
     /// Whether it is down at present.
     pub is_down: bool,
+    pub(crate) origins: NodeOrigins,
 }
 
 impl Node {
@@ -97,7 +100,13 @@ impl Node {
             weight: 1,
             group: String::new(),
             is_down: false,
+            origins: NodeOrigins::default(),
         }
+    }
+
+    /// A voter that is up, whose membership and role come from `origin`.
+    pub(crate) fn listed(name: impl Into<String>, origin: Origin) -> Self {
+        Self { origins: NodeOrigins::member(origin), ..Self::new(name) }
     }
 
     /// Whether it has this role.
@@ -125,15 +134,28 @@ impl Node {
     /// # Errors
     /// If the property or its value is unknown.
     pub fn set(&mut self, property: &str, value: &str) -> Result<(), String> {
+        self.set_from(property, value, Origin::Given)
+    }
+
+    /// Like [`set`](Self::set), where the value comes from `origin`.
+    pub(crate) fn set_from(
+        &mut self,
+        property: &str,
+        value: &str,
+        origin: Origin,
+    ) -> Result<(), String> {
         let value = value.trim();
         match property.trim().to_ascii_lowercase().as_str() {
-            "region" | "dc" => value.clone_into(&mut self.region),
-            "rack" => value.clone_into(&mut self.rack),
-            "group" => value.clone_into(&mut self.group),
-            "role" => self.roles = value.split('+').map(str::parse).collect::<Result<_, _>>()?,
+            "region" | "dc" => (self.region, self.origins.region) = (value.to_owned(), origin),
+            "rack" => (self.rack, self.origins.rack) = (value.to_owned(), origin),
+            "group" => (self.group, self.origins.role) = (value.to_owned(), origin),
+            "role" => {
+                self.roles = value.split('+').map(str::parse).collect::<Result<_, _>>()?;
+                self.origins.role = origin;
+            }
             "weight" => {
                 let wrong = |_| format!("found the weight `{value}`; expected a number from 0");
-                self.weight = value.parse().map_err(wrong)?;
+                (self.weight, self.origins.role) = (value.parse().map_err(wrong)?, origin);
             }
             "state" => {
                 self.is_down = match value.to_ascii_lowercase().as_str() {
@@ -141,6 +163,7 @@ impl Node {
                     "down" => true,
                     _ => return Err(format!("found the state `{value}`; expected up or down")),
                 };
+                self.origins.state = origin;
             }
             _ => {
                 return Err(format!(

@@ -126,6 +126,10 @@ pub(crate) fn judged_with_timing(
     evidence(&mut out, result, duration, traffic);
     if let Some(choice) = &workload.system {
         Tested::of(choice.system).write(&mut out);
+        let names = choice.vendor_names(workload.config.n);
+        if !names.is_empty() {
+            entry(&mut out, "modes", &names.join("; "));
+        }
     }
     untested(&mut out, workload, timing, result);
     counterexamples(&mut out, result);

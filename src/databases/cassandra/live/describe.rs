@@ -11,9 +11,10 @@ use super::error::{ServerError, UNAUTHORIZED};
 use super::keyspace;
 use super::replicas::Replicas;
 use super::session::Session;
+use crate::cluster::Replication;
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::setup::{Discovered, Peer, Setup, Stored, View};
-use crate::model::protocol::NODE_COUNT_MAX;
+use crate::databases::cassandra::strategy::Strategy;
 use crate::model::topology::{Placement, Spread};
 
 const SCYLLA: &str = "ScyllaDB";
@@ -95,22 +96,20 @@ impl Host {
 }
 
 impl Keyspace {
-    fn strategy(&self) -> &str {
-        self.replication.get("class").and_then(|class| class.rsplit('.').next()).unwrap_or_default()
+    fn strategy(&self) -> Option<Strategy> {
+        Strategy::parse(&self.replication).ok()
     }
 
     /// Its replicas as `--rf` takes them; `None` if it has none, or transient ones, or another strategy.
     pub(super) fn replicas(&self) -> Option<String> {
-        let counts = self.replication.iter().filter(|(key, _)| *key != "class");
-        let counts = counts.map(|(key, count)| Some((key.clone(), count.parse().ok()?)));
-        let mut counts = Replicas(counts.collect::<Option<_>>()?);
-        counts.0.retain(|_, count| *count > 0);
-        match self.strategy() {
-            _ if !(1..=NODE_COUNT_MAX).contains(&counts.total()) => None,
-            "SimpleStrategy" => Some(counts.total().to_string()),
-            "NetworkTopologyStrategy" => Some(counts.to_string()),
-            _ => None,
-        }
+        let replicas = match self.strategy()? {
+            Strategy::Local => return None,
+            Strategy::Simple(count) => Replication::new(count.into()),
+            Strategy::NetworkTopology { counts, .. } => Replication::in_centres(
+                counts.into_iter().filter(|(_, count)| *count > 0).collect(),
+            ),
+        };
+        Some(replicas.ok()?.to_string())
     }
 
     fn is_of_user(&self) -> bool {
@@ -131,7 +130,7 @@ impl Keyspace {
             name: self.name.clone(),
             replicas: Some(self.replicas()?),
             settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
-            placement: (self.strategy() == "SimpleStrategy")
+            placement: matches!(self.strategy(), Some(Strategy::Simple(_)))
                 .then_some(Placement::Spread(Spread::Anywhere)),
         })
     }

@@ -1,7 +1,9 @@
-//! A file and its lines, which know where they are for the sake of errors.
+//! A file and its lines, which know where they are, for errors and for the origins of facts.
 
 use std::fmt;
 use std::str::FromStr;
+
+use crate::model::topology::Origin;
 
 #[derive(Clone, Copy)]
 pub(crate) struct File<'a> {
@@ -36,7 +38,7 @@ impl<'a> File<'a> {
         self.text.lines().zip(1..).map(line)
     }
 
-    /// The line in which the last `left` bytes start. This takes linear time, so it is only for errors.
+    /// The line in which the last `left` bytes start. This takes linear time.
     pub(crate) fn line_before(self, left: usize) -> Line<'a> {
         let before = self.text.bytes().take(self.text.len().saturating_sub(left));
         let index = before.filter(|byte| *byte == b'\n').count();
@@ -46,6 +48,11 @@ impl<'a> File<'a> {
 }
 
 impl Line<'_> {
+    /// The origin of a fact that was read from this line.
+    pub(crate) fn origin(self) -> Origin {
+        Origin::File { path: self.path.to_owned(), line: self.number }
+    }
+
     /// An error about a part of this line.
     pub(crate) fn wrong(self, found: &str, expected: &str) -> String {
         let found = found.lines().next().unwrap_or_default().trim();

@@ -63,17 +63,13 @@ fn expected() -> String {
 }
 
 /// A cluster whose settings apply to all of its data.
-pub(crate) fn uniform(
-    nodes: Vec<Node>,
-    settings: Vec<(String, String)>,
-    notes: Vec<String>,
-) -> Deployment {
-    let datasets = vec![Dataset { settings, ..Dataset::default() }];
-    Deployment { topology: Topology { nodes }, datasets, notes, ..Deployment::default() }
-}
-
-pub(crate) fn setting(name: &str, value: impl std::fmt::Display) -> (String, String) {
-    (name.to_owned(), value.to_string())
+pub(crate) fn uniform(nodes: Vec<Node>, dataset: Dataset, notes: Vec<String>) -> Deployment {
+    Deployment {
+        topology: Topology { nodes },
+        datasets: vec![dataset],
+        notes,
+        ..Deployment::default()
+    }
 }
 
 /// Adds a note that ends with the first few `names`, unless there are none.

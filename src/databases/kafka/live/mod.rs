@@ -8,6 +8,8 @@ mod replication;
 mod session;
 mod topics;
 
+pub(super) use self::replication::Replication;
+
 use std::io;
 use std::process::Command;
 use std::sync::Arc;

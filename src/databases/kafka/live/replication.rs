@@ -28,10 +28,10 @@ pub(super) const SETTINGS: &[Setting] = &[
 
 /// The settings that every topic of a test is created with, so that the guarantee never rests on a broker's defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Replication {
-    pub(super) replicas: usize,
-    pub(super) least: usize,
-    pub(super) is_unclean: bool,
+pub(crate) struct Replication {
+    pub(crate) replicas: usize,
+    pub(crate) least: usize,
+    pub(crate) is_unclean: bool,
 }
 
 impl Replication {
@@ -44,7 +44,7 @@ impl Replication {
         Self::new(modes, setup, if setup.nodes.is_empty() { usize::MAX } else { setup.nodes.len() })
     }
 
-    fn new(modes: Modes, setup: &Setup, nodes: usize) -> Self {
+    pub(crate) fn new(modes: Modes, setup: &Setup, nodes: usize) -> Self {
         // With two replicas, the death of one leaves the other alone in sync.
         let usual = nodes.min(if modes.write == UNCLEAN { 2 } else { 3 });
         let replicas = setup.replicas.first().map_or(usual, |(_, count)| usize::from(*count));

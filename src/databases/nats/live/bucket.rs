@@ -16,7 +16,7 @@ use crate::model::protocol::NodeId;
 /// The stream of the bucket.
 pub(super) const STREAM: &str = "KV_quorate";
 /// The most replicas that a stream can have.
-pub(super) const REPLICAS_MAX: u16 = 5;
+pub(crate) const REPLICAS_MAX: u16 = 5;
 
 /// The time limit of a request. It is lost without an error while a leader is elected.
 const ANSWER: Duration = Duration::from_secs(4);

@@ -16,7 +16,8 @@ use hyper::Request as HttpRequest;
 use serde_json::{Value as Json, json};
 use tokio::time::timeout;
 
-use self::bucket::{REPLICAS_MAX, STREAM};
+pub(super) use self::bucket::REPLICAS_MAX;
+use self::bucket::STREAM;
 use self::connection::Connection;
 use crate::cluster::http::Http;
 use crate::cluster::setup::{Discovered, Setup, View};

@@ -9,10 +9,10 @@ use std::net::IpAddr;
 use tokio_postgres::{Error, SimpleQueryRow};
 
 use super::session::{Session, column, text};
-use super::standbys::Synchronous;
 use super::{COMMIT, FACTS, FAILOVER, FSYNC, PORT, PRODUCT, STANDBYS};
 use crate::cluster::setup::{Peer, View};
 use crate::databases::live::{Cluster, Member};
+use crate::databases::postgresql::standbys::Synchronous;
 use crate::model::topology::Role;
 
 const SERVER: &str = "SELECT pg_is_in_recovery(), pg_postmaster_start_time(), current_setting('cluster_name'), \
@@ -103,7 +103,11 @@ impl Asking<'_> {
         let Some(server) = self.rows("The settings", SERVER).await?.pop() else { return Ok(()) };
         let [is_standby, started, name, ip, commit, standbys, fsync, user, sees_all] =
             std::array::from_fn(|index| column(&server, index));
-        let (is_standby, synchronous) = (is_standby == "t", Synchronous::parse(standbys));
+        let Some(synchronous) = Synchronous::parse(standbys) else {
+            self.view.notes.push(format!("The value of {STANDBYS} is not understood: {standbys}."));
+            return Ok(());
+        };
+        let is_standby = is_standby == "t";
         // Standbys are copies of the primary, so nothing on their disks tells them apart.
         self.view.own = format!("started at {started}");
         self.view.rule = Some(FACTS.name);

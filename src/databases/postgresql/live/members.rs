@@ -1,9 +1,9 @@
 //! Matches the views of all servers. A server may be known twice: from its own answer, and from another server that
 //! has no address for it, or a different one.
 
-use super::standbys::Synchronous;
 use super::{COMMIT, FAILOVER, FSYNC, STANDBYS};
 use crate::cluster::setup::{Discovered, Peer, Stored, View};
+use crate::databases::postgresql::standbys::Synchronous;
 use crate::model::topology::Role;
 
 /// Whether it is the view of a primary.
@@ -13,7 +13,7 @@ pub(super) fn is_of_primary(view: &View) -> bool {
 
 /// The standbys that commits wait for; `None` if that is unknown.
 pub(super) fn synchronous(view: &View) -> Option<Synchronous> {
-    view.settings.get(STANDBYS).map(|text| Synchronous::parse(text.trim_matches('\'')))
+    view.settings.get(STANDBYS).and_then(|text| Synchronous::parse(text))
 }
 
 pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {

@@ -7,7 +7,6 @@ mod guarantee;
 mod members;
 mod own;
 mod session;
-mod standbys;
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -11,6 +11,7 @@ use super::wire::{Ask, Grant, NO_AUTH, NO_NODE};
 use super::{PREFIX, sasl};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::setup::{Discovered, Peer, Stored, View, host_and_port};
+use crate::databases::zookeeper::server::ServerLine;
 use crate::model::topology::Role;
 
 /// The entry in the settings of a view that says why the user cannot run a test. `quorate explain` still works.
@@ -202,28 +203,19 @@ fn servers(config: &str) -> Option<Vec<Server>> {
     Some(servers)
 }
 
-/// Parses `host:port:port:role`, with further addresses after `|`, and then perhaps `;` and the address for clients.
 fn server(number: &str, value: &str) -> Option<Server> {
-    let mut parts = value.split(';');
-    let (addresses, role) = parts.next()?.rsplit_once(':')?;
-    let (address, _election) = addresses.split('|').next()?.rsplit_once(':')?;
-    let (host, port) = address.rsplit_once(':')?;
-    let host = host.trim_matches(['[', ']']);
+    let ServerLine { host, quorum_port, is_observer, clients } = ServerLine::parse(value)?;
     let mut peer = Peer::new(number, "", host);
-    if let Some((own, port)) = parts.next().and_then(host_and_port) {
+    if let Some((own, port)) = clients.and_then(host_and_port) {
         peer.port = port;
         if !own.is_empty() && !is_wildcard(own) {
             own.clone_into(&mut peer.host);
         }
     }
-    if role == "observer" {
+    if is_observer {
         peer.node.roles = vec![Role::Learner];
     }
-    Some(Server {
-        number: number.parse().ok()?,
-        address: (host.to_owned(), port.parse().ok()?),
-        peer,
-    })
+    Some(Server { number: number.parse().ok()?, address: (host.to_owned(), quorum_port), peer })
 }
 
 /// Refuses servers of different ensembles, whose numbers are alike.

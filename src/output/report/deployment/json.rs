@@ -100,6 +100,7 @@ impl Explained<'_> {
             "change": self.change.as_ref().map(change),
             "invalid": self.review.invalid.iter().map(invalid).collect::<Vec<_>>(),
             "notes": self.review.notes,
+            "origins": self.origins_json(),
             "groups": groups,
         });
         merged(merged(model, groups[0].clone()), all)

@@ -1,6 +1,7 @@
 //! What holds for a deployment, as text, Markdown and JSON.
 
 mod blocks;
+mod facts;
 mod group;
 mod json;
 
@@ -299,6 +300,7 @@ impl Explained<'_> {
             }
         }
         blocks.extend([Block::Break, Block::entry("notes", self.review.notes.clone())]);
+        blocks.extend(self.origins());
         blocks
     }
 

@@ -4,7 +4,7 @@ use super::{Asked, Members, Search, is_final, refused};
 use crate::cluster::setup::{Discovered, Peer, Setup, View};
 use crate::databases::live::{Address, Existing, MEMBERS, System, configured};
 use crate::model::protocol::NODE_COUNT_MAX;
-use crate::model::topology::{Node, Role};
+use crate::model::topology::{Node, Origin, Role};
 use crate::worlds::live::LiveError;
 
 impl Search<'_> {
@@ -88,6 +88,9 @@ impl Search<'_> {
             }
             let error = asked.and_then(|asked| asked.view.as_ref().err());
             peer.node.is_down = !peer.is_up.unwrap_or(error.is_none_or(is_final));
+            if asked.is_some() && error.is_none() {
+                peer.node.origins.state = Origin::Discovered;
+            }
             if peer.is_up.is_none() && asked.is_none() && peer.node.has_data() {
                 merged.notes.push(format!(
                     "{} counts as up, though it has no address at which to ask it.",

@@ -1,0 +1,74 @@
+//! The facts that an answer rests on, and their origins.
+
+use serde_json::{Value, json};
+
+use super::Explained;
+use super::blocks::Block;
+use crate::explain::{Fact, Group};
+use crate::model::topology::Origin;
+
+/// Facts in a line. Neighbours with the same origin name it once.
+fn line(facts: &[Fact]) -> String {
+    let with_origin = |facts: &[Fact]| {
+        let values: Vec<String> = facts.iter().map(value).collect();
+        format!("{} ({})", values.join(", "), facts[0].origin)
+    };
+    let parts = facts.chunk_by(|one, next| one.origin == next.origin).map(with_origin);
+    parts.collect::<Vec<_>>().join("; ")
+}
+
+fn value(fact: &Fact) -> String {
+    match fact.name {
+        "member" | "role" | "state" => fact.value.clone(),
+        name => format!("{name}={}", fact.value),
+    }
+}
+
+impl Explained<'_> {
+    /// The facts about the first dataset of a group.
+    fn facts_of(&self, group: &Group) -> Vec<Fact> {
+        let name = group.datasets.first().map_or("", String::as_str);
+        let dataset = self.deployment.datasets.iter().find(|dataset| dataset.name == name);
+        dataset.and_then(|dataset| self.deployment.facts(dataset)).unwrap_or_default()
+    }
+
+    /// Where the facts come from; nothing unless details are asked for.
+    pub(super) fn origins(&self) -> Vec<Block> {
+        if !self.is_detailed {
+            return Vec::new();
+        }
+        let mut blocks = vec![Block::Heading("Where the facts come from".to_owned())];
+        let nodes = self.deployment.topology.nodes.iter().map(|node| {
+            let mut facts = node.facts();
+            // A node that nothing is said about is up, which would fill every line.
+            facts.retain(|fact| {
+                fact.origin != Origin::Assumed || fact.name != "state" || node.is_down
+            });
+            line(&facts)
+        });
+        blocks.push(Block::entry("nodes", nodes));
+        let nodes = &self.deployment.topology.nodes;
+        if nodes.iter().any(|node| !node.is_down && node.origins.state == Origin::Assumed) {
+            blocks
+                .push(Block::entry("", ["Nodes without a state are assumed to be up.".to_owned()]));
+        }
+        for group in &self.review.groups {
+            let name = group.datasets.first().map_or(String::new(), |name| format!("{name}: "));
+            blocks.push(Block::entry("settings", [name + &line(&self.facts_of(group))]));
+        }
+        blocks
+    }
+
+    /// The same as JSON; `null` unless details are asked for.
+    pub(super) fn origins_json(&self) -> Value {
+        if !self.is_detailed {
+            return Value::Null;
+        }
+        let nodes = self.deployment.topology.nodes.iter();
+        let nodes = nodes.map(|node| json!({ "name": node.name, "facts": node.facts() }));
+        let datasets = self.deployment.datasets.iter();
+        let datasets =
+            datasets.map(|one| json!({ "name": one.name, "facts": self.deployment.facts(one) }));
+        json!({ "nodes": nodes.collect::<Vec<_>>(), "datasets": datasets.collect::<Vec<_>>() })
+    }
+}
