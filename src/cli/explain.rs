@@ -517,10 +517,15 @@ impl ExplainArgs {
         let Target::Installed(real) = workload.target() else {
             bail!("{name} is about a cluster that already runs; expected --connect with its URL");
         };
-        // The rules of a database say nothing about its transactions.
-        let deployment =
-            real.deployment(&workload.node_names).filter(|_| real.modes.isolation.is_none());
-        let Some(mut deployment) = deployment else {
+        // The rules of a database are about its plain reads and writes, not about transactions or locks.
+        let object = workload.clients.registers.object;
+        if Some(&object) != real.system.facts().objects.first() {
+            let (object, system) = (object.name(), real.system.facts().name);
+            bail!(
+                "{name}: there is no rule for the object {object}; `quorate explain {system}` answers for plain reads and writes"
+            );
+        }
+        let Some(mut deployment) = real.deployment(&workload.node_names) else {
             let system = real.system.facts().name;
             bail!(
                 "{name}: there is no rule for {real}; `quorate systems {system}` says what it guarantees"

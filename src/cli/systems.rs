@@ -197,9 +197,12 @@ fn guarantees(system: &'static dyn System) -> Vec<Guaranteed> {
     joined
 }
 
-/// A mode as the vendor writes it, on the default number of nodes; `None` if the vendor has no other name for it.
+/// A mode as the vendor writes it; `None` if the vendor has no other name for it.
 fn vendor_name(system: &dyn System, access: Access, mode: &Mode) -> Option<String> {
-    ModeNames::of(system, access)?.vendor_name(mode.name, Replication::default().total())
+    let (names, n) = (ModeNames::of(system, access)?, Replication::default().total());
+    let name = names.vendor_name(mode.name, n)?;
+    let depends_on_nodes = names.vendor_name(mode.name, n + 2).as_ref() != Some(&name);
+    Some(if depends_on_nodes { format!("{name} on {n} nodes") } else { name })
 }
 
 fn as_text(system: &'static dyn System, with_errors: bool) -> String {

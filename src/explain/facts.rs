@@ -53,9 +53,10 @@ impl Deployment {
     }
 }
 
-/// The name of a setting in the system, or its option if the system has no such setting.
+/// The name of a setting in the system, or its option if the system has no setting with the same values.
 pub(super) fn name(setting: &DatabaseSetting) -> &'static str {
-    if setting.written.contains('=') { setting.name() } else { setting.option }
+    let is_native = setting.written.ends_with('=') || setting.written.ends_with("=true");
+    if is_native { setting.name() } else { setting.option }
 }
 
 impl Dataset {

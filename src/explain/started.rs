@@ -61,9 +61,9 @@ impl Deployment {
         // A setting can change the default of another one, as Kafka's `acks` does that of `min.insync.replicas`.
         for _ in 0..2 {
             let settable = differences(&wanted, file)?.into_iter();
-            let settable = settable.filter(|one| can_set(system, one.setting.name()));
+            let settable = settable.filter(|one| can_set(system, name(one.setting)));
             let settings: toml::Table =
-                settable.map(|one| (one.setting.name().to_owned(), native(&one).into())).collect();
+                settable.map(|one| (name(one.setting).to_owned(), native(&one).into())).collect();
             file.set_of_system("settings", "--from", Some(settings).filter(|all| !all.is_empty()));
         }
         let differences = differences(&wanted, file)?;

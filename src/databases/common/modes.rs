@@ -132,7 +132,7 @@ pub(crate) fn settings_of(system: &dyn System) -> Option<&'static settings::Syst
 }
 
 impl SystemWithModes {
-    /// The modes for which the vendor has other names, on `n` nodes, such as `write = wait-one is WAIT 1`.
+    /// The modes for which the vendor has other names, on `n` nodes, such as `write wait-one (WAIT 1)`.
     pub(crate) fn vendor_names(&self, n: u16) -> Vec<String> {
         let mut names = Vec::new();
         for access in Access::BOTH {
@@ -140,7 +140,7 @@ impl SystemWithModes {
                 (access.of(self.modes), access.modes(self.system.facts()).len() > 1);
             let name = ModeNames::of(self.system, access).and_then(|all| all.vendor_name(mode, n));
             if let Some(name) = name.filter(|_| has_choice) {
-                names.push(format!("{} = {mode} is {name}", access.option()));
+                names.push(format!("{} {mode} ({name})", access.option()));
             }
         }
         names

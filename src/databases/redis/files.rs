@@ -6,7 +6,7 @@ use super::conf::{self, Address, Process, SYNCS};
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, is_loopback, note_on, uniform};
-use crate::model::topology::{Node, Origin, Role};
+use crate::model::topology::{Node, NodeOrigins, Origin, Role};
 
 pub(super) const FORMAT: Format =
     Format { system: "redis", kinds: "redis.conf, sentinel.conf", is_typical, read };
@@ -60,7 +60,9 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             return Err(line.wrong(line.text, &format!("the same primary as in {first}")));
         }
         members.is_local = is_loopback(primary.0);
-        members.known.insert((primary, false), (Role::Primary, first.origin()));
+        members
+            .known
+            .insert((primary, false), (Role::Primary, NodeOrigins::member(first.origin())));
         members.add_replicas(&sentinels, &servers, &mut notes);
         members.add_sentinels(&sentinels, &mut notes);
     } else {
@@ -78,7 +80,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
 struct Members<'a> {
     is_local: bool,
     /// The processes by their addresses, and by whether they are Sentinels.
-    known: BTreeMap<(Address<'a>, bool), (Role, Origin)>,
+    known: BTreeMap<(Address<'a>, bool), (Role, NodeOrigins)>,
     /// Those without a known address, named after their files.
     unknown: Vec<Node>,
 }
@@ -93,11 +95,9 @@ impl<'a> Members<'a> {
         let seen = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.replicas);
         let mut unclaimed: BTreeMap<Address<'a>, Line<'a>> = seen.copied().collect();
         unclaimed.retain(|address, _| !self.known.contains_key(&(*address, false)));
-        self.known.extend(
-            unclaimed
-                .iter()
-                .map(|(address, line)| ((*address, false), (Role::Voter, line.origin()))),
-        );
+        self.known.extend(unclaimed.iter().map(|(address, line)| {
+            ((*address, false), (Role::Voter, NodeOrigins::member(line.origin())))
+        }));
         let mut replicas: Vec<_> =
             servers.iter().filter(|server| server.primary.is_some()).collect();
         replicas.sort_by_key(|replica| replica.address(self.is_local).is_none());
@@ -115,12 +115,15 @@ impl<'a> Members<'a> {
             };
             unclaimed.remove(&address);
             guessed.extend((own.is_none() && replica.is_passive).then_some(address.0));
-            let (known, origin) =
-                self.known.entry((address, false)).or_insert((role, replica.membership()));
+            let (known, origins) = self
+                .known
+                .entry((address, false))
+                .or_insert((role, NodeOrigins::member(replica.membership())));
             if *known == Role::Voter {
                 *known = role;
-                if own.is_none() && replica.is_passive {
-                    *origin = Origin::Assumed;
+                if replica.is_passive {
+                    let line = replica.origin("replica-priority");
+                    origins.role = if own.is_some() { line } else { Origin::Assumed };
                 }
             }
         }
@@ -133,20 +136,19 @@ impl<'a> Members<'a> {
 
     fn add_sentinels(&mut self, sentinels: &[&Process<'a>], notes: &mut Vec<String>) {
         let peers = sentinels.iter().flat_map(|one| &one.sentinel).flat_map(|one| &one.peers);
-        self.known.extend(
-            peers
-                .clone()
-                .map(|(address, _, line)| ((*address, true), (Role::Sentinel, line.origin()))),
-        );
+        self.known.extend(peers.clone().map(|(address, _, line)| {
+            ((*address, true), (Role::Sentinel, NodeOrigins::member(line.origin())))
+        }));
         let by_id: BTreeMap<_, _> =
             peers.filter_map(|(address, id, _)| Some(((*id)?, *address))).collect();
         let mut homeless = Vec::new();
         for process in sentinels {
             let seen = process.sentinel.as_ref().and_then(|one| by_id.get(one.id?).copied());
             match seen.or(process.address(self.is_local)) {
-                Some(address) => {
-                    drop(self.known.insert((address, true), (Role::Sentinel, process.membership())))
-                }
+                Some(address) => drop(self.known.insert(
+                    (address, true),
+                    (Role::Sentinel, NodeOrigins::member(process.membership())),
+                )),
                 None => homeless.push(*process),
             }
         }
@@ -160,7 +162,10 @@ impl<'a> Members<'a> {
             && !watched.is_disjoint(&servers)
         {
             notes.push(format!("The Sentinel of {} is assumed to run on {host}.", own.name));
-            self.known.insert(((**host, own.port()), true), (Role::Sentinel, Origin::Assumed));
+            self.known.insert(
+                ((**host, own.port()), true),
+                (Role::Sentinel, NodeOrigins::member(Origin::Assumed)),
+            );
             return;
         }
         let text = "Sentinels whose hosts are unknown count as nodes of their own";
@@ -175,10 +180,10 @@ impl<'a> Members<'a> {
     /// One node for each host. Processes on loopback addresses stand for machines, so each is a node.
     fn nodes(self, notes: &mut Vec<String>) -> Vec<Node> {
         let (mut nodes, mut crowded) = (Vec::<Node>::new(), BTreeSet::new());
-        for (((host, port), _), (role, origin)) in self.known {
+        for (((host, port), _), (role, origins)) in self.known {
             let name = if is_loopback(host) { format!("{host}:{port}") } else { host.to_owned() };
             let Some(node) = nodes.last_mut().filter(|node| node.name == name) else {
-                nodes.push(Node { roles: vec![role], ..Node::listed(name, origin) });
+                nodes.push(Node { roles: vec![role], origins, ..Node::new(name) });
                 continue;
             };
             match node.roles.iter_mut().find(|other| other.has_data() == role.has_data()) {
@@ -189,8 +194,8 @@ impl<'a> Members<'a> {
                 None => node.roles.push(role),
             }
             node.roles.sort_unstable();
-            if origin == Origin::Assumed {
-                node.origins.role = origin;
+            if origins.role == Origin::Assumed {
+                node.origins.role = Origin::Assumed;
             }
         }
         note_on(notes, "Several servers or several Sentinels on a host count as one", crowded);

@@ -77,7 +77,7 @@ fn a_deployment_has_its_lines_and_options_replace_them() {
         min.insync.replicas 1: d.toml:4
         unclean.leader.election.enable off: the vendor's default
         flush.messages 1: d.toml:11
-        replica.selector.class off: the vendor's default
+        follower-fetching off: the vendor's default
     "#]]
     .assert_eq(&show(&options));
 }

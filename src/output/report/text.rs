@@ -128,7 +128,7 @@ pub(crate) fn judged_with_timing(
         Tested::of(choice.system).write(&mut out);
         let names = choice.vendor_names(workload.config.n);
         if !names.is_empty() {
-            entry(&mut out, "modes", &names.join("; "));
+            entry(&mut out, "modes", &names.join(", "));
         }
     }
     untested(&mut out, workload, timing, result);
