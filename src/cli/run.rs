@@ -348,7 +348,7 @@ pub(super) fn again(dir: &RunDir, info: &RunInfo) -> String {
 /// Operations per second of real time, and the active faults.
 fn pace_and_faults(now: run::Progress, passed: Duration) -> String {
     let pace = now.ops as f64 / passed.as_secs_f64().max(1e-3);
-    let on = FaultKind::ALL.iter().zip(now.faults).filter(|(_, count)| *count > 0);
+    let on = FaultKind::KINDS.iter().zip(now.faults).filter(|(_, count)| *count > 0);
     let faults = on.map(|(kind, count)| match count {
         1 => kind.name.to_owned(),
         _ => format!("{count} {}", kind.name),

@@ -157,7 +157,7 @@ impl<'f> Recorder<'f> {
     }
 
     /// Records a fault or its end. `changed` is false if the fault had no effect.
-    pub fn fault(
+    pub(crate) fn nemesis(
         &mut self,
         time: Nanos,
         fault: &Fault,

@@ -13,6 +13,7 @@ mod script;
 pub use assignment::NodeAssignment;
 pub(crate) use bounds::{Bounds, Cut, Extent, GRACE};
 pub use faults::FaultWindow;
+pub(crate) use faults::{COUNTED_KINDS, Faults};
 pub(crate) use runner::{Ended, Load, Observed, Routing, Served, offer};
 pub use runner::{FinalReads, Recovery, SimulatedRun};
 
@@ -23,7 +24,6 @@ use runner::Runner;
 use script::perform;
 
 use crate::model::client::{Action, KnownError, Response};
-use crate::model::nemesis::FaultKind;
 pub use crate::model::object::ObjectOp;
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::Timing;
@@ -118,8 +118,8 @@ pub struct Progress {
     pub ops: u64,
     /// The current time of the world.
     pub now: Nanos,
-    /// The number of active faults of each kind, in the order of [`FaultKind::ALL`].
-    pub faults: [usize; FaultKind::ALL.len()],
+    /// The number of active faults of each kind, in the order of [`FaultKind::ALL`](crate::model::nemesis::FaultKind::ALL).
+    pub faults: [usize; COUNTED_KINDS],
     /// The verdict so far, if the run is checked while it is recorded.
     pub verdict: Option<Verdict>,
     /// What the run is doing.
@@ -243,7 +243,7 @@ pub fn start_live(
 }
 
 /// Runs a workload without a script in any world.
-pub fn run_in(
+pub(crate) fn run_in(
     world: &mut impl World,
     recorder: Recorder<'_>,
     workload: &Workload,

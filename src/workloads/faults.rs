@@ -4,7 +4,9 @@ use serde::de::DeserializeOwned;
 
 use super::file::{Duration, Field, RawFault, Source};
 use super::resolve::{Kind, NodeTraits, Resolved, duration, many_of, one_of, within};
-use crate::model::nemesis::{FaultKind, FaultSchedule, FaultSetting, Part, SettingUnit, Targets};
+use crate::model::nemesis::{
+    FaultKind, FaultSchedule, FaultSetting, NodeKind, Part, SettingUnit, Targets,
+};
 use crate::model::protocol::typed;
 use crate::support::wording::list;
 use crate::worlds::program::Interface;
@@ -19,12 +21,14 @@ pub(super) fn fault(
     traits: &NodeTraits,
     has_data_centres: bool,
 ) -> Resolved<FaultSchedule> {
-    let is_maelstrom = matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
+    let nodes = node_kind(traits);
     let name = raw.fault.value.to_ascii_lowercase();
-    // Errors only suggest faults of single messages where they are possible.
-    let is_offered =
-        |kind: &&FaultKind| is_maelstrom || kind.staleness().is_none() || kind.name == name;
-    let offered: Vec<_> = FaultKind::every().filter(is_offered).collect();
+    // Errors only suggest a fault that the simulator lacks where it is possible.
+    let is_offered = |kind: &&FaultKind| {
+        let is_supported = |nodes| kind.unsupported_by(nodes).is_none();
+        is_supported(NodeKind::Embedded) || is_supported(nodes) || kind.name == name
+    };
+    let offered: Vec<_> = FaultKind::KINDS.iter().copied().filter(is_offered).collect();
     // `kill` is an alias for `crash`.
     let kind = match name.as_str() {
         "kill" => &FaultKind::CRASH,
@@ -64,7 +68,7 @@ pub(super) fn fault(
             raw.get(source, name)?.map_or(usual, |field| field.value).into()
         }
     };
-    let has_messages = is_maelstrom || traits.kind == Kind::ProtocolSettings;
+    let has_messages = matches!(nodes, NodeKind::Embedded | NodeKind::MaelstromProgram);
     let at_message = match raw.get(source, AT_MESSAGE)? {
         Some(Field { value: true, place }) if !has_messages => {
             let problem = "the messages of these nodes are unknown; expected false";
@@ -79,6 +83,15 @@ pub(super) fn fault(
     };
     let duration = time("duration", traits.duration)?;
     Ok(FaultSchedule { kind, targets, value, interval, duration, at_message })
+}
+
+fn node_kind(traits: &NodeTraits) -> NodeKind {
+    match traits.kind {
+        Kind::ProtocolSettings => NodeKind::Embedded,
+        Kind::Installed => NodeKind::System,
+        Kind::Program(Interface::Maelstrom(_)) => NodeKind::MaelstromProgram,
+        Kind::Program(Interface::Http) => NodeKind::HttpProgram,
+    }
 }
 
 impl RawFault {
@@ -135,23 +148,19 @@ fn refuse_impossible(
     traits: &NodeTraits,
 ) -> Resolved<()> {
     let whom = match traits.kind {
-        Kind::ProtocolSettings if fault.staleness().is_none() => return Ok(()),
+        Kind::ProtocolSettings if fault.unsupported_by(NodeKind::Embedded).is_none() => {
+            return Ok(());
+        }
         Kind::ProtocolSettings => "Quorate's own nodes",
         Kind::Installed => traits.name.as_str(),
         Kind::Program(_) => "an external program",
     };
     let why_not = |kind: &FaultKind| match kind.part {
-        _ if kind.staleness().is_some() => {
-            let is_maelstrom = matches!(traits.kind, Kind::Program(Interface::Maelstrom(_)));
-            (!is_maelstrom).then_some("it needs a program that speaks Maelstrom's protocol")
-        }
-        _ if traits.kind == Kind::ProtocolSettings => None,
-        Part::Nodes | Part::Links | Part::LinkSpeed => None,
-        Part::Clocks => traits.clock_skew_unsupported,
-        Part::Disks => Some("it uses the machine's disk"),
+        Part::Clocks if traits.clock_skew_unsupported.is_some() => traits.clock_skew_unsupported,
+        _ => kind.unsupported_by(node_kind(traits)),
     };
     if let Some(why) = why_not(fault) {
-        let able = FaultKind::every().filter(|kind| why_not(kind).is_none());
+        let able = FaultKind::KINDS.iter().filter(|kind| why_not(kind).is_none());
         let able: Vec<&str> = able.map(|kind| kind.name).collect();
         let (fault, able) = (fault.name, list(&able));
         let problem = format!("\"{fault}\" cannot be injected into {whom}: {why}; expected {able}");

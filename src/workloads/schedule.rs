@@ -61,7 +61,7 @@ pub(super) fn schedule(file: &File, traits: &NodeTraits) -> Resolved<Schedule> {
     let mut schedule = Schedule::default();
     if let Some(Field { value, place }) = file.get("schedule.change_points")? {
         let count = within(source, &place, "schedule.change_points", value, 0, 100)?;
-        let mut slowdowns = FaultKind::ALL.iter().filter(|kind| kind.is_slowdown());
+        let mut slowdowns = FaultKind::KINDS.iter().filter(|kind| kind.is_slowdown());
         if let Some(kind) =
             slowdowns.find(|kind| file.nemesis.iter().any(|raw| raw.fault.value == kind.name))
         {

@@ -15,12 +15,12 @@ pub use bandwidth::Bandwidth;
 pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
 use crate::model::client::{Operation, Response};
-use crate::model::nemesis::{FaultAction, Link, MessageAction};
+use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{NodeId, RequestId};
 use crate::support::time::Nanos;
 
 /// A cluster and its clients, simulated or real.
-pub trait World {
+pub(crate) trait World {
     /// Nanoseconds since the run began.
     fn now(&self) -> Nanos;
 
@@ -29,12 +29,7 @@ pub trait World {
     fn invoke(&mut self, process: u32, node: NodeId, operation: Operation);
 
     /// Injects a part of a fault, or ends it. False if that changed nothing, or if this world does not support it.
-    fn apply(&mut self, change: &FaultAction) -> bool;
-
-    /// Like [`apply`](Self::apply), for a fault that affects single messages.
-    fn apply_to_messages(&mut self, _change: &MessageAction) -> bool {
-        false
-    }
+    fn apply(&mut self, change: &Change) -> bool;
 
     /// Whether changes are still being carried out or checked. Only worlds in real time may say so.
     fn is_applying(&self) -> bool {

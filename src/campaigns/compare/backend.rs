@@ -48,7 +48,7 @@ impl Backend {
                 .fault(trial.victim, n)
                 .filter(|_| trial.scenario == Scenario::NodeDown)
             {
-                world.apply(&kill);
+                world.apply(&kill.change);
             }
             offer(world, &workload, &load, trial.seed, &mut |_| !cancel.is_requested())
         };

@@ -1,7 +1,7 @@
 //! The conditions under which configurations are compared.
 
 use crate::model::latency::Latency;
-use crate::model::nemesis::{FaultAction, FaultKind, FaultSchedule, Targets};
+use crate::model::nemesis::{Change, Fault, FaultKind, FaultSchedule, Targets};
 use crate::model::protocol::NodeId;
 use crate::workloads::Workload;
 
@@ -93,15 +93,20 @@ impl Scenario {
     }
 
     /// The lasting fault of a node among `n`.
-    pub(super) fn fault(self, node: NodeId, n: u16) -> Option<FaultAction> {
+    pub(super) fn fault(self, node: NodeId, n: u16) -> Option<Fault> {
         let others = (0..n).filter(|other| *other != node);
         let links = others.flat_map(|other| [(other, node), (node, other)]).collect();
-        match self {
-            Self::Healthy => None,
-            Self::Partitioned => Some(FaultAction::Cut(links)),
-            Self::OneSlowNode => Some(FaultAction::SlowLinks { links, factor: SLOWNESS as u32 }),
-            Self::NodeDown => Some(FaultAction::Kill { nodes: vec![node], lose_unsynced: false }),
-        }
+        let (kind, change) = match self {
+            Self::Healthy => return None,
+            Self::Partitioned => (&FaultKind::PARTITION, Change::Cut(links)),
+            Self::OneSlowNode => {
+                (&FaultKind::SLOW_LINKS, Change::SlowLinks { links, factor: SLOWNESS as u32 })
+            }
+            Self::NodeDown => {
+                (&FaultKind::CRASH, Change::Kill { nodes: vec![node], lose_unsynced: false })
+            }
+        };
+        Some(Fault { kind, targets: Targets::One, is_end: false, change })
     }
 
     /// The workload with the faults of this scenario instead of its own, as far as a workload can have them.

@@ -9,10 +9,11 @@ use super::plan::Trial;
 use super::sample::{Bottleneck, Sample};
 use super::{Benchmark, Row, Scenario};
 use crate::databases::live::{SystemWithModes, UnderLoad};
+use crate::model::nemesis::Fault;
 use crate::model::protocol::{Key, NodeId};
-use crate::runs::run::{Load, RunError, offer};
-use crate::worlds::WorldError;
+use crate::runs::run::{Faults, Load, RunError, offer};
 use crate::worlds::live::{LiveError, RunPaths, Testbed};
+use crate::worlds::{World as _, WorldError};
 
 /// Systems prepare their first key when they start.
 const FIRST_KEY: Key = 1;
@@ -35,11 +36,20 @@ pub(super) struct RealCluster<'b> {
 #[derive(Debug)]
 struct Running<'b> {
     testbed: Testbed,
+    faults: Faults,
     /// The configuration that it was started with.
     row: &'b Row,
     scenario: Scenario,
     victim: NodeId,
     next_key: Key,
+}
+
+impl Running<'_> {
+    /// Injects or heals a fault, and waits until that is carried out.
+    fn inject(&mut self, fault: &Fault) -> Result<(), LiveError> {
+        self.faults.inject(self.testbed.nodes(), fault);
+        self.testbed.settle()
+    }
 }
 
 fn system(row: &Row) -> SystemWithModes {
@@ -96,7 +106,7 @@ impl<'b> RealCluster<'b> {
         });
         let (run, observed) = ran.map_err(WorldError::from)??;
         // The figures of a cluster that has lost a node are not those of its condition.
-        running.testbed.check().map_err(WorldError::from)?;
+        running.testbed.settle().map_err(WorldError::from)?;
         let mut sample = Sample::of(&trial, (&workload, &load), run, &observed, cancel);
         if let Some(sample) = &mut sample {
             sample.blame(&observed, threads);
@@ -128,6 +138,7 @@ impl<'b> RealCluster<'b> {
                 )?;
                 Running {
                     testbed,
+                    faults: Faults::default(),
                     row,
                     scenario: Scenario::Healthy,
                     victim: 0,
@@ -137,28 +148,31 @@ impl<'b> RealCluster<'b> {
         };
         if running.scenario != scenario {
             // Without its leader, a system is in a passing state, or stops for good.
-            let (n, leader) = (workload.config.n, running.testbed.leader());
+            let (n, leader) = (workload.config.n, running.testbed.nodes().leader());
             let victim = (0..n).rev().find(|node| Some(*node) != leader).unwrap_or(0);
             (running.scenario, running.victim) = (scenario, victim);
             self.victims.push((scenario, workload.node_names[usize::from(victim)].clone()));
-            scenario.fault(victim, n).map_or(Ok(()), |fault| running.testbed.apply(&fault))?;
+            scenario.fault(victim, n).map_or(Ok(()), |fault| running.inject(&fault))?;
         }
         Ok(self.running.insert(running))
     }
 
     /// Ends the condition, and notes whether it took effect. A node that is down stays so until the cluster is dropped.
     pub(super) fn heal(&mut self) -> Result<(), LiveError> {
-        let Some(Running { testbed, row, scenario, victim, .. }) = &mut self.running else {
-            return Ok(());
-        };
-        let fault = scenario.fault(*victim, row.workload.config.n);
-        if let Some(fault) = fault.filter(|_| *scenario != Scenario::NodeDown) {
-            testbed.apply(&fault.undo())?;
+        let Some(running) = &mut self.running else { return Ok(()) };
+        let (scenario, n) = (running.scenario, running.row.workload.config.n);
+        let Some(fault) = scenario.fault(running.victim, n) else { return Ok(()) };
+        if let Some(end) = fault.undo().filter(|_| scenario != Scenario::NodeDown) {
+            running.inject(&end)?;
         }
-        if !testbed.take_confirmation() {
-            self.unconfirmed.push(*scenario);
+        let nodes = running.testbed.nodes();
+        let windows = running.faults.take_windows(nodes.now(), &nodes.unconfirmed());
+        // Beside larger clusters, a single node is also measured under conditions that would affect its links.
+        let is_unaffected = n == 1 && scenario != Scenario::NodeDown;
+        if windows.confirmed.is_empty() && !is_unaffected {
+            self.unconfirmed.push(scenario);
         }
-        *scenario = Scenario::Healthy;
+        running.scenario = Scenario::Healthy;
         Ok(())
     }
 }

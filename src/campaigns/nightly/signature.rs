@@ -10,10 +10,6 @@ use crate::model::nemesis::FaultKind;
 use crate::workloads::{Workload, slug};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
-/// The faults that change the state of a node. All others only delay or lose messages, and one stands in for another.
-const STATE_FAULTS: [&FaultKind; 4] =
-    [&FaultKind::CRASH, &FaultKind::WIPE, &FaultKind::CLOCK_SKEW, &FaultKind::FULL_DISKS];
-
 /// The number of words of an error message that identify it.
 const WORDS_MAX: usize = 6;
 
@@ -24,7 +20,7 @@ pub(crate) struct Signature {
     pub(crate) workload: String,
     /// The name of an anomaly, `unavailable`, `node-failure` or `unexpected`.
     pub(crate) anomaly: String,
-    /// The [`STATE_FAULTS`] without which it was not seen.
+    /// The faults that change the state of a node, and without which it was not seen.
     #[serde(default)]
     pub(crate) needs: BTreeSet<String>,
     /// The error with which a node failed, or the mutant that a simulated cluster runs.
@@ -69,7 +65,7 @@ impl Signature {
 
     /// Whether a run with this kind of fault, and with no other, would have this signature or one that explains it.
     pub(super) fn allows(&self, kind: &FaultKind) -> bool {
-        !STATE_FAULTS.contains(&kind) || self.needs.contains(kind.name)
+        !kind.changes_state || self.needs.contains(kind.name)
     }
 
     /// Its anomaly, followed by those whose bugs show as this one in some runs.
@@ -111,7 +107,7 @@ impl Signature {
     }
 }
 
-/// The names of the [`STATE_FAULTS`] that a workload injects.
+/// The names of the faults of a workload that change the state of a node.
 pub(super) fn state_faults(workload: &Workload) -> BTreeSet<String> {
     let of_script = workload.script.iter().flat_map(Script::lines).filter_map(|line| match line {
         ScriptLine::Crash { .. } => Some(&FaultKind::CRASH),
@@ -120,7 +116,7 @@ pub(super) fn state_faults(workload: &Workload) -> BTreeSet<String> {
         _ => None,
     });
     let kinds = workload.nemesis.iter().map(|fault| fault.kind).chain(of_script);
-    kinds.filter(|kind| STATE_FAULTS.contains(kind)).map(|kind| kind.name.to_owned()).collect()
+    kinds.filter(|kind| kind.changes_state).map(|kind| kind.name.to_owned()).collect()
 }
 
 /// The words that identify the failure of a node: of the last line that it logged before it exited, or else of what it

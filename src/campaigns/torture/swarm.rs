@@ -9,7 +9,7 @@ use rand::seq::SliceRandom as _;
 
 use crate::model::generator::{Mix, Pace, Values};
 use crate::model::latency::Latency;
-use crate::model::nemesis::{FaultKind, FaultSchedule, SettingUnit, Targets};
+use crate::model::nemesis::{FaultKind, FaultSchedule, NodeKind, SettingUnit, Targets};
 use crate::model::promise::{data_centre_guarantees, promise, survived_for_good};
 use crate::model::protocol::NodeId;
 use crate::support::rng::{Rng, Seed};
@@ -188,7 +188,9 @@ pub(super) fn possible(workload: &Workload) -> Vec<FaultSchedule> {
         (promise(&workload.config, hazards).condition, within)
     };
     let hazards = workload.hazards();
-    for kind in FaultKind::ALL.iter().copied().filter(|kind| kind.in_torture) {
+    let is_added =
+        |kind: &&FaultKind| kind.in_torture && kind.unsupported_by(NodeKind::Embedded).is_none();
+    for kind in FaultKind::KINDS.iter().copied().filter(is_added) {
         let more = FaultSchedule {
             kind,
             targets: Targets::of(kind.targets, false, false),

@@ -310,7 +310,8 @@ pub(in crate::campaigns) fn evidence_of<'e>(
 /// Hashes of each combination of active faults, operation and outcome.
 pub(super) fn overlaps(run: &Run) -> FxHashSet<u64> {
     let mut covered = FxHashSet::default();
-    let place = |window: &FaultWindow| FaultKind::every().position(|kind| kind == window.kind);
+    let place =
+        |window: &FaultWindow| FaultKind::KINDS.iter().position(|kind| *kind == window.kind);
     let mut cover = |function: &str, outcome: Outcome, (from, to): (i64, i64)| {
         let meets = |window: &&FaultWindow| (window.from as i64) < to && from < window.to as i64;
         let windows = run.faults.iter().filter(meets);

@@ -8,7 +8,7 @@ use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
 use crate::model::client::{Action, Operation, Response, Transaction, Version};
-use crate::model::nemesis::FaultAction;
+use crate::model::nemesis::Change;
 use crate::model::protocol::{Key, NodeId, Object, Value};
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
 use crate::worlds::{Completion, Traffic, World};
@@ -195,7 +195,7 @@ impl World for Journal {
         self.completions.push_back((self.now + 20 * MILLISECOND, Completion { process, response }));
     }
 
-    fn apply(&mut self, _: &FaultAction) -> bool {
+    fn apply(&mut self, _: &Change) -> bool {
         true
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::client::{Action, Operation, Response, Version};
-use crate::model::nemesis::FaultAction;
+use crate::model::nemesis::Change;
 use crate::model::protocol::{Key, NodeId, Value};
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
 use crate::worlds::{Completion, Traffic, World};
@@ -285,10 +285,10 @@ impl World for Store {
         self.completions.insert((at, self.ops), Completion { process, response });
     }
 
-    fn apply(&mut self, change: &FaultAction) -> bool {
+    fn apply(&mut self, change: &Change) -> bool {
         match change {
-            FaultAction::Kill { nodes, .. } => self.down.extend(nodes),
-            FaultAction::Start(nodes) => {
+            Change::Kill { nodes, .. } => self.down.extend(nodes),
+            Change::Start(nodes) => {
                 self.down.retain(|node| !nodes.contains(node));
                 if self.design == Design::ForgetsOnRestart {
                     self.erase();

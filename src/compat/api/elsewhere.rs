@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::{fmt, io};
 
 use super::displaced::Fault;
+use super::world::World;
 use crate::model::client::{Client, Operation};
 use crate::model::nemesis::FaultAction;
 use crate::model::protocol::NodeId;
 use crate::support::time::Nanos;
 use crate::worlds::live::ExternalStore;
-use crate::worlds::{Completion, Traffic, World};
+use crate::worlds::{Completion, Traffic};
 
 type WithoutFaults = fn(&FaultAction) -> bool;
 

@@ -21,4 +21,6 @@ macro_rules! renamed {
 pub mod displaced;
 mod elsewhere;
 mod members;
+mod nemesis;
 pub(crate) mod paths;
+mod world;

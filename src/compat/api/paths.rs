@@ -110,6 +110,8 @@ pub mod latency {
 pub mod nemesis {
     pub use crate::model::nemesis::*;
 
+    pub use crate::compat::api::nemesis::{Fault, Nemesis};
+
     renamed! {
         type Disturbance = FaultSchedule;
         type Shape = Targets;
@@ -245,6 +247,8 @@ pub mod report {
 pub mod run {
     pub use crate::runs::run::*;
 
+    pub use crate::compat::api::world::run_in;
+
     use crate::runs::record::Recorder;
     use crate::support::rng::Seed;
     use crate::workloads::Workload;
@@ -297,6 +301,8 @@ pub mod workload {
 /// Where a cluster runs: the simulator, processes or scripts.
 pub mod world {
     pub use crate::worlds::*;
+
+    pub use crate::compat::api::world::World;
 
     renamed! {
         type Account = NodeTraffic;

@@ -2,7 +2,7 @@
 
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
-use super::action::Link;
+use super::change::{Change, Link, MessageAction, Staleness};
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::Rng;
 
@@ -113,6 +113,11 @@ impl Draw<'_> {
         let (hit, n) = (self.nodes(), self.config.n);
         let pairs = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
         pairs.filter(|(from, to)| from != to && (hit.contains(from) || hit.contains(to))).collect()
+    }
+
+    /// Draws the affected nodes, and makes the messages from and to them stale.
+    pub(super) fn stale_messages(&mut self, staleness: Staleness) -> Change {
+        Change::Messages(MessageAction { staleness, links: self.links(), is_on: true })
     }
 
     /// Draws one of the targets that `affects` any part of this cluster: two nodes have no minority to crash, for

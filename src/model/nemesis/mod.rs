@@ -1,12 +1,17 @@
 //! Faults as data, and the schedules that decide when faults happen and which nodes they affect. Worlds apply the
-//! [`FaultAction`]s that faults consist of.
+//! changes that faults consist of.
 
-mod action;
+mod change;
 mod draw;
+mod earlier;
 mod faults;
 mod schedule;
 
-pub use action::{FaultAction, Link, MessageAction, Staleness};
+pub(crate) use change::Change;
+pub use change::{Link, MessageAction, Staleness};
 pub use draw::Targets;
+pub use earlier::FaultAction;
+pub(crate) use faults::NodeKind;
 pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
-pub use schedule::{Fault, FaultSchedule, Nemesis};
+pub use schedule::FaultSchedule;
+pub(crate) use schedule::{Fault, Nemesis};

@@ -3,7 +3,7 @@
 use quorate_checker::Datum;
 use rand::RngExt as _;
 
-use super::action::{FaultAction, Link, MessageAction};
+use super::change::{Change, Link};
 use super::draw::{Draw, Targets};
 use super::faults::FaultKind;
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
@@ -30,80 +30,38 @@ pub struct FaultSchedule {
 
 /// A fault that begins or ends.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Fault {
+pub(crate) struct Fault {
     /// The kind of fault.
-    pub kind: &'static FaultKind,
+    pub(crate) kind: &'static FaultKind,
     /// The targets that were drawn.
-    pub targets: Targets,
+    pub(crate) targets: Targets,
     /// Whether it ends.
-    pub is_end: bool,
-    /// What changes, unless the fault has a [`message_action`](Self::message_action).
-    pub change: FaultAction,
+    pub(crate) is_end: bool,
+    /// What changes.
+    pub(crate) change: Change,
 }
 
 impl Fault {
     /// The end of this fault; `None` if this is an end.
-    pub fn undo(&self) -> Option<Self> {
+    pub(crate) fn undo(&self) -> Option<Self> {
         let end = || Self { is_end: true, change: self.change.undo(), ..*self };
         (!self.is_end).then(end)
     }
 
-    /// What changes if the fault affects single messages. `change` then only names the links, and is not applied:
-    /// [`FaultAction`] is exhaustive, so a new variant would break the worlds of other crates.
-    pub fn message_action(&self) -> Option<MessageAction> {
-        let FaultAction::SlowLinks { links, .. } = &self.change else { return None };
-        let staleness = self.kind.staleness()?;
-        Some(MessageAction { staleness, links: links.clone(), is_on: !self.is_end })
-    }
-
     /// The name of its event in a history.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         self.kind.events[usize::from(self.is_end)]
     }
 
     /// The value of its event in a history, with nodes by name: what is affected and, at the beginning, how.
-    pub fn to_datum(&self, names: &[String]) -> Datum {
-        let name = |node: &NodeId| Datum::text(&names[usize::from(*node)]);
-        let nodes = |nodes: &[NodeId]| ("nodes", Datum::List(nodes.iter().map(name).collect()));
-        let links = |links: &[Link]| {
-            let link = |(from, to): &Link| Datum::List(vec![name(from), name(to)]);
-            ("links", Datum::List(links.iter().map(link).collect()))
-        };
-        let factor = |factor: u32| ("factor", Datum::Int(i64::from(factor)));
-        let mut entries = match &self.change {
-            FaultAction::Cut(cuts) => {
-                vec![("shape", Datum::text(self.targets.name())), ("cuts", links(cuts).1)]
-            }
-            FaultAction::SetClocks(offsets) if self.is_end => {
-                vec![nodes(&offsets.iter().map(|(node, _)| *node).collect::<Vec<_>>())]
-            }
-            FaultAction::SetClocks(offsets) => {
-                let offset = |(node, offset): &(NodeId, i64)| (name(node), Datum::Int(*offset));
-                vec![("offsets-ns", Datum::Map(offsets.iter().map(offset).collect()))]
-            }
-            FaultAction::Kill { nodes: hit, lose_unsynced } => {
-                vec![nodes(hit), ("lose-unsynced", Datum::Bool(*lose_unsynced))]
-            }
-            FaultAction::SlowLinks { links: hit, factor: by } => vec![links(hit), factor(*by)],
-            FaultAction::SlowDisks { nodes: hit, factor: by } => vec![nodes(hit), factor(*by)],
-            FaultAction::Heal(hit) => vec![links(hit)],
-            FaultAction::Wipe(hit)
-            | FaultAction::Start(hit)
-            | FaultAction::Pause(hit)
-            | FaultAction::Resume(hit)
-            | FaultAction::FillDisks(hit)
-            | FaultAction::FreeDisks(hit) => vec![nodes(hit)],
-        };
-        if self.is_end || self.kind.staleness().is_some() {
-            entries.truncate(1);
-        }
-        Datum::Map(entries.into_iter().map(|(key, value)| (Datum::text(key), value)).collect())
+    pub(crate) fn to_datum(&self, names: &[String]) -> Datum {
+        self.change.to_datum(self.targets, self.is_end, names)
     }
 }
 
 /// The schedules of all recurring faults of a run.
 #[derive(Debug, Clone)]
-pub struct Nemesis {
+pub(crate) struct Nemesis {
     config: Configuration,
     plans: Vec<Plan>,
 }
@@ -123,7 +81,7 @@ struct Plan {
     link: Option<Link>,
     /// Whether the next fault begins as soon as the current one ends.
     is_replaced: bool,
-    /// The action that ends the current fault.
+    /// The end of the current fault.
     undo: Option<Fault>,
     /// The nodes that crashed after the last operation.
     crashed: NodeSet,
@@ -165,7 +123,7 @@ impl Plan {
 
 impl Nemesis {
     /// Creates the schedules for a cluster.
-    pub fn new(schedules: &[FaultSchedule], config: &Configuration, seed: Seed) -> Self {
+    pub(crate) fn new(schedules: &[FaultSchedule], config: &Configuration, seed: Seed) -> Self {
         let plan = |(i, schedule): (usize, &FaultSchedule)| {
             let name = format!("nemesis/{i}/{}", schedule.kind.name);
             let mut plan = Plan {
@@ -187,13 +145,13 @@ impl Nemesis {
     }
 
     /// When the next fault starts or ends; `None` if there are no more.
-    pub fn next_at(&self) -> Option<Nanos> {
+    pub(crate) fn next_at(&self) -> Option<Nanos> {
         self.plans.iter().map(|plan| plan.next_at).min()
     }
 
     /// The kind of message that the next fault waits for, drawn from `kinds`; `None` if it is due now. The wait is at
     /// most 1.5 times the longer of `interval` and `duration`.
-    pub fn message_to_await(&mut self, kinds: &[&'static str]) -> Option<&'static str> {
+    pub(crate) fn message_to_await(&mut self, kinds: &[&'static str]) -> Option<&'static str> {
         let plan = self.plans.iter_mut().min_by_key(|plan| plan.next_at)?;
         if !std::mem::take(&mut plan.needs_message) || kinds.is_empty() {
             return None;
@@ -204,7 +162,7 @@ impl Nemesis {
     }
 
     /// The awaited message has arrived over this link: all faults that wait for one are due.
-    pub fn message_arrived(&mut self, now: Nanos, link: Link) {
+    pub(crate) fn message_arrived(&mut self, now: Nanos, link: Link) {
         let waits = |plan: &&mut Plan| plan.schedule.at_message && !plan.needs_message;
         for plan in self.plans.iter_mut().filter(waits) {
             (plan.next_at, plan.link) = (now, Some(link));
@@ -212,7 +170,7 @@ impl Nemesis {
     }
 
     /// The next fault, or the end of one, and when it is due. `leader` is called if the fault targets the leader.
-    pub fn take_next(
+    pub(crate) fn take_next(
         &mut self,
         leader: &mut dyn FnMut() -> Option<NodeId>,
     ) -> Option<(Nanos, Fault)> {
@@ -239,21 +197,21 @@ impl Nemesis {
 
     /// Makes the schedule with this index due now. Its current fault ends; if there is none, or it `is_replaced`, a new
     /// one begins, which affects `node`.
-    pub fn aim(&mut self, schedule: usize, now: Nanos, node: NodeId, is_replaced: bool) {
+    pub(crate) fn aim(&mut self, schedule: usize, now: Nanos, node: NodeId, is_replaced: bool) {
         let plan = &mut self.plans[schedule];
         (plan.next_at, plan.link, plan.needs_message) = (now, Some((node, node)), false);
         plan.is_replaced = is_replaced && plan.undo.is_some();
     }
 
     /// Draws all further faults from another source of randomness.
-    pub fn reseed(&mut self, rng: &mut Rng) {
+    pub(crate) fn reseed(&mut self, rng: &mut Rng) {
         for plan in &mut self.plans {
             plan.rng = rng.split();
         }
     }
 
     /// Moves the first fault of each schedule that has not begun forward to `now`.
-    pub fn start_pending(&mut self, now: Nanos) {
+    pub(crate) fn start_pending(&mut self, now: Nanos) {
         for plan in self.plans.iter_mut().filter(|plan| !plan.has_begun) {
             plan.next_at = plan.next_at.min(now.max(plan.held_until));
         }
@@ -287,21 +245,21 @@ impl Nemesis {
 
     /// Postpones all faults if they are long overdue. If real faults take longer to inject than their schedule allows,
     /// one would otherwise always be due, and the run would neither begin an operation nor end.
-    pub fn postpone_overdue(&mut self, now: Nanos) {
+    pub(crate) fn postpone_overdue(&mut self, now: Nanos) {
         let late = self.next_at().map_or(0, |at| now.saturating_sub(at));
         if late > 2 * SECOND {
             self.plans.iter_mut().for_each(|plan| plan.next_at += late + SECOND / 2);
         }
     }
 
-    /// Stops all schedules, and returns the actions that end the current faults.
-    pub fn stop(&mut self) -> Vec<Fault> {
+    /// Stops all schedules, and returns the ends of the current faults.
+    pub(crate) fn stop(&mut self) -> Vec<Fault> {
         self.plans.iter_mut().filter_map(|plan| plan.undo.take()).collect()
     }
 
     /// The next crash after the last operation, of as many nodes as the schedule allows; `None` if there are no more.
     /// If clients wrote again after a crash, they may have replaced everything that it lost.
-    pub fn take_final_crash(
+    pub(crate) fn take_final_crash(
         &mut self,
         leader: &mut dyn FnMut() -> Option<NodeId>,
     ) -> Option<Fault> {

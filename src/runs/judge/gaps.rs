@@ -163,7 +163,7 @@ impl Witnesses<'_> {
         let is_of_links = |kind: &FaultKind| matches!(kind.part, Part::Links | Part::LinkSpeed);
         let is_planned =
             |kind: &&FaultKind| workload.nemesis.iter().any(|fault| fault.kind == *kind);
-        let planned = || FaultKind::every().filter(is_planned);
+        let planned = || FaultKind::KINDS.iter().copied().filter(is_planned);
         let has_no_links = workload.config.n == 1 && !planned().all(is_of_links);
         // Nodes that are down refuse all operations. What they kept shows afterwards.
         let is_survived = |window: &FaultWindow| {
@@ -203,7 +203,7 @@ impl Witnesses<'_> {
             return Some(Gap::NoWriteAfterFirstFault);
         }
         let (mut served, mut faults) = (0, 0);
-        for kind in FaultKind::ALL {
+        for kind in FaultKind::KINDS.iter().filter(|kind| kind.staleness().is_none()) {
             let of_kind = run.faults.iter().filter(|window| window.kind == *kind);
             let mut ends: Vec<Nanos> =
                 of_kind.map(|window| window.to).filter(|to| *to < end).collect();

@@ -1,8 +1,13 @@
-//! The faults of a run over time.
+//! Injects faults, and knows when each was active and whether it was seen to take effect. Runs and benchmarks both
+//! inject theirs here.
 
-use crate::model::nemesis::{Fault, FaultAction, FaultKind};
+use crate::model::nemesis::{Change, Fault, FaultKind};
 use crate::model::protocol::NodeSet;
 use crate::support::time::Nanos;
+use crate::worlds::World;
+
+/// The number of kinds whose active faults a `Progress` counts. It is part of that public type.
+pub(crate) const COUNTED_KINDS: usize = 8;
 
 /// The period during which a fault was active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,16 +45,48 @@ struct Active {
 
 /// All faults so far.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Faults {
+pub(crate) struct Faults {
     on: Vec<Active>,
     /// In the order of their ends.
     over: Vec<Injected>,
+    /// The number of changes that the world has got.
+    applied: usize,
+}
+
+/// The result of injecting or healing a fault.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Applied {
+    /// When the world had got the change.
+    pub(super) at: Nanos,
+    /// Whether that changed anything.
+    pub(super) changed: bool,
+}
+
+/// The periods of faults.
+#[derive(Debug, Default)]
+pub(crate) struct Windows {
+    /// Those of the faults that were seen to take effect.
+    pub(crate) confirmed: Vec<FaultWindow>,
+    pub(super) unconfirmed: Vec<FaultWindow>,
 }
 
 impl Faults {
-    /// Records an injected or healed fault. `number` counts the changes that the world has got before.
-    pub(super) fn change(&mut self, fault: &Fault, now: Nanos, number: usize) {
+    /// Injects or heals a fault. One that changes nothing gets no window. Worlds name unconfirmed faults by the number
+    /// of the change, so all changes of a world must pass through the same `Faults`.
+    pub(crate) fn inject(&mut self, world: &mut (impl World + ?Sized), fault: &Fault) -> Applied {
+        let changed = world.apply(&fault.change);
+        let at = world.now();
+        if changed || fault.is_end {
+            self.record(fault, at);
+        }
+        self.applied += 1;
+        Applied { at, changed }
+    }
+
+    /// Records that a fault has begun or ended.
+    pub(super) fn record(&mut self, fault: &Fault, now: Nanos) {
         if let Some(undo) = fault.undo() {
+            let number = self.applied;
             let down = undo.change.down().iter().copied().collect();
             let window =
                 FaultWindow { kind: undo.kind, from: now, to: Nanos::MAX, down, is_met: false };
@@ -81,7 +118,7 @@ impl Faults {
     }
 
     /// The end of the active fault that `change` undoes.
-    pub(super) fn end_by(&self, change: &FaultAction) -> Option<Fault> {
+    pub(super) fn end_by(&self, change: &Change) -> Option<Fault> {
         self.on
             .iter()
             .find(|active| active.undo.change == *change)
@@ -93,26 +130,52 @@ impl Faults {
         self.on.is_empty() && self.over.is_empty()
     }
 
-    /// The number of active faults of each kind.
-    pub(super) fn now(&self) -> [usize; FaultKind::ALL.len()] {
+    /// The number of active faults of each of the first kinds.
+    pub(super) fn now(&self) -> [usize; COUNTED_KINDS] {
         std::array::from_fn(|place| {
-            self.on.iter().filter(|active| active.undo.kind == FaultKind::ALL[place]).count()
+            self.on.iter().filter(|active| active.undo.kind == FaultKind::KINDS[place]).count()
         })
     }
 
-    /// The windows of the faults that took effect, and of the others: those with these numbers, unless clients saw
-    /// their effect. Active faults end with the run.
-    pub(super) fn windows(
-        self,
-        end: Nanos,
-        unconfirmed: &[usize],
-    ) -> (Vec<FaultWindow>, Vec<FaultWindow>) {
-        let (mut confirmed, mut others) = (Vec::new(), Vec::new());
-        for one in self.over.into_iter().chain(self.on.into_iter().map(|active| active.injected)) {
+    /// Removes the faults so far, and returns their windows; active ones last until `end`. `unconfirmed` is what the
+    /// world [says](World::unconfirmed), which does not count if clients saw the effect of the fault.
+    pub(crate) fn take_windows(&mut self, end: Nanos, unconfirmed: &[usize]) -> Windows {
+        let mut windows = Windows::default();
+        for one in self.over.drain(..).chain(self.on.drain(..).map(|active| active.injected)) {
             let is_confirmed = one.is_felt || !unconfirmed.contains(&one.number);
-            let windows = if is_confirmed { &mut confirmed } else { &mut others };
-            windows.push(FaultWindow { to: one.window.to.min(end), ..one.window });
+            let list = if is_confirmed { &mut windows.confirmed } else { &mut windows.unconfirmed };
+            list.push(FaultWindow { to: one.window.to.min(end), ..one.window });
         }
-        (confirmed, others)
+        windows
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::nemesis::Targets;
+    use crate::support::rng::Seed;
+    use crate::workloads::File;
+    use crate::worlds::sim::Simulation;
+
+    #[test]
+    fn a_fault_counts_if_it_changes_something_and_the_world_confirms_it() {
+        let workload = File::standard().resolve().expect("it is valid");
+        let mut world = Simulation::new(workload.config, &workload.sim, Seed(1));
+        let pause = |node| Fault {
+            kind: &FaultKind::PAUSE,
+            targets: Targets::One,
+            is_end: false,
+            change: Change::Pause(vec![node]),
+        };
+        let counts = |windows: Windows| (windows.confirmed.len(), windows.unconfirmed.len());
+        let mut faults = Faults::default();
+        let changed = [0, 0, 1].map(|node| faults.inject(&mut world, &pause(node)).changed);
+        assert_eq!(changed, [true, false, true]);
+        assert_eq!(counts(faults.take_windows(0, &[2])), (1, 1));
+        // The numbers go on, as in a cluster that serves one run after another.
+        faults.inject(&mut world, &pause(2));
+        assert_eq!(counts(faults.clone().take_windows(0, &[0, 2])), (1, 0));
+        assert_eq!(counts(faults.take_windows(0, &[2, 3])), (0, 1));
     }
 }

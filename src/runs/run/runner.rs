@@ -35,7 +35,7 @@ use self::locks::Locks;
 use self::outages::{AFTERMATH, Outages};
 use self::pacing::Pacing;
 use self::versions::Versions;
-use super::faults::Faults;
+use super::faults::{Applied, Faults};
 use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
 use crate::model::client::{Action, LockAction, Operation, Response, Version, classify};
 use crate::model::generator::{Context, Generator, Next, Registers};
@@ -92,8 +92,6 @@ pub(super) struct Runner<'w, 'f, W> {
     /// Pausing workers, and the end of each pause.
     resting: BTreeSet<(Nanos, u32)>,
     faults: Faults,
-    /// The number of changes that the world has got.
-    applied: usize,
     /// These are `None` unless the nodes are those of a real system.
     pacing: Option<Pacing>,
     outages: Option<Outages>,
@@ -165,7 +163,6 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             free: (0..clients.count).collect(),
             resting: BTreeSet::new(),
             faults: Faults::default(),
-            applied: 0,
             pacing: Pacing::new(workload),
             outages: workload.system.map(|_| Outages::default()),
             written_once: WrittenOnce::new(workload),
@@ -211,8 +208,8 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let verdict = self.verdict();
         self.timing.service.store.contradictions = self.versions.finish();
         let duration = self.world.now();
-        let (faults, unconfirmed) = self.faults.windows(duration, &self.world.unconfirmed());
-        for window in unconfirmed {
+        let windows = self.faults.take_windows(duration, &self.world.unconfirmed());
+        for window in windows.unconfirmed {
             *self.timing.service.unconfirmed.entry(window.kind.name).or_default() += 1;
         }
         let (history, events) = self.recorder.finish();
@@ -225,7 +222,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                 nodes: self.workload.config.n,
                 elsewhere: self.elsewhere,
             },
-            faults,
+            faults: windows.confirmed,
             duration,
             traffic: self.world.traffic(),
             traffic_timeline: self
@@ -589,27 +586,23 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
     }
 
     fn apply(&mut self, fault: &Fault) -> Result<(), RecordError> {
-        let changed = match fault.message_action() {
-            Some(change) => self.world.apply_to_messages(&change),
-            None => self.world.apply(&fault.change),
-        };
-        let now = self.world.now();
-        self.recorder.fault(now, fault, &self.workload.node_names, changed)?;
+        if fault.is_end
+            && let Some(since) = self.outages.as_ref().and_then(Outages::since)
+        {
+            self.faults.blame(fault, since, AFTERMATH);
+        }
+        let Applied { at: now, changed } = self.faults.inject(&mut *self.world, fault);
+        self.recorder.nemesis(now, fault, &self.workload.node_names, changed)?;
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");
         if fault.is_end {
-            if let Some(since) = self.outages.as_ref().and_then(Outages::since) {
-                self.faults.blame(fault, since, AFTERMATH);
-            }
             self.pacing.iter_mut().for_each(|pacing| pacing.heal(now));
             if changed {
                 self.timing.service.healed_at = Some(now);
             }
         }
         if changed || fault.is_end {
-            self.faults.change(fault, now, self.applied);
             self.timing.service.split(now);
         }
-        self.applied += 1;
         Ok(())
     }
 

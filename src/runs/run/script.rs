@@ -8,7 +8,7 @@ use quorate_checker::Verdict;
 use super::faults::Faults;
 use super::{NodeAssignment, ResponseCounts, Run};
 use crate::model::client::{Operation, classify};
-use crate::model::nemesis::{Fault, FaultAction, FaultKind, Targets};
+use crate::model::nemesis::{Change, Fault, FaultKind, Targets};
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::Timing;
 use crate::support::time::Nanos;
@@ -52,8 +52,8 @@ fn record(
             asked.insert(recorder.position(), *node);
         }
         if let Some(fault) = fault_of(step, &faults) {
-            recorder.fault(*at, &fault, &workload.node_names, true)?;
-            faults.change(&fault, *at, 0);
+            recorder.nemesis(*at, &fault, &workload.node_names, true)?;
+            faults.record(&fault, *at);
         }
         for Completion { process, response } in completions {
             let (operation, begun) = under_way.remove(process).expect("it has begun");
@@ -68,7 +68,7 @@ fn record(
         history,
         events,
         asked: NodeAssignment::EachTime(asked),
-        faults: faults.windows(script_run.duration, &[]).0,
+        faults: faults.take_windows(script_run.duration, &[]).confirmed,
         duration: script_run.duration,
         traffic: script_run.traffic,
         traffic_timeline: None,
@@ -87,12 +87,12 @@ fn fault_of(step: &Step, faults: &Faults) -> Option<Fault> {
     let (kind, is_end, change) = match step {
         Step::Crash { node, lose_unsynced } => {
             let (nodes, lose_unsynced) = (vec![*node], *lose_unsynced);
-            (&FaultKind::CRASH, false, FaultAction::Kill { nodes, lose_unsynced })
+            (&FaultKind::CRASH, false, Change::Kill { nodes, lose_unsynced })
         }
-        Step::Wipe { node } => (&FaultKind::WIPE, false, FaultAction::Wipe(vec![*node])),
-        Step::Restart { node } => return faults.end_by(&FaultAction::Start(vec![*node])),
+        Step::Wipe { node } => (&FaultKind::WIPE, false, Change::Wipe(vec![*node])),
+        Step::Restart { node } => return faults.end_by(&Change::Start(vec![*node])),
         Step::SetClock { node, offset } => {
-            (&FaultKind::CLOCK_SKEW, *offset == 0, FaultAction::SetClocks(vec![(*node, *offset)]))
+            (&FaultKind::CLOCK_SKEW, *offset == 0, Change::SetClocks(vec![(*node, *offset)]))
         }
         _ => return None,
     };

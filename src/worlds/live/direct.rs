@@ -15,7 +15,7 @@ use super::background::Background;
 use super::clients::serve;
 use crate::databases::live::AnyClient;
 use crate::model::client::{Operation, Request};
-use crate::model::nemesis::FaultAction;
+use crate::model::nemesis::Change;
 use crate::model::protocol::NodeId;
 use crate::support::time::Nanos;
 use crate::worlds::{Completion, Traffic, World};
@@ -82,7 +82,7 @@ impl World for Direct {
         self.unsent.push(Request { process, node, operation });
     }
 
-    fn apply(&mut self, _change: &FaultAction) -> bool {
+    fn apply(&mut self, _change: &Change) -> bool {
         false
     }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::PULSE;
 use super::clients::Clients;
 use crate::model::client::{Client, Operation, Request};
-use crate::model::nemesis::FaultAction;
+use crate::model::nemesis::{Change, FaultAction};
 use crate::model::protocol::NodeId;
 use crate::support::time::Nanos;
 use crate::worlds::{Completion, Traffic, World};
@@ -53,8 +53,8 @@ impl<B: FnMut(&FaultAction) -> bool> World for ExternalStore<B> {
         self.clients.invoke(Request { process, node, operation });
     }
 
-    fn apply(&mut self, change: &FaultAction) -> bool {
-        (self.breaks)(change)
+    fn apply(&mut self, change: &Change) -> bool {
+        change.to_action().is_some_and(|action| (self.breaks)(&action))
     }
 
     fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {

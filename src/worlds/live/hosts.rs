@@ -1,4 +1,5 @@
 //! The interface of live nodes for fault injection.
+#![allow(clippy::match_wildcard_for_single_variants, reason = "a new change needs no arm here")]
 
 use std::fmt::Debug;
 use std::io;
@@ -7,7 +8,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use super::LiveError;
-use crate::model::nemesis::{FaultAction, Link, MessageAction};
+use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::NodeId;
 use crate::worlds::{Traffic, TrafficTimeline, each};
 
@@ -18,15 +19,15 @@ pub(super) const LOGS: &str = "log";
 /// whether that changed anything; the defaults are for faults that the nodes do not support.
 pub(super) trait Hosts: Debug {
     /// Applies a change.
-    fn apply(&mut self, change: &FaultAction) -> Result<bool, LiveError> {
+    fn apply(&mut self, change: &Change) -> Result<bool, LiveError> {
         match change {
-            FaultAction::Cut(links) => self.set_cuts(links, true).map_err(LiveError::partition),
-            FaultAction::Heal(links) => self.set_cuts(links, false).map_err(LiveError::partition),
-            FaultAction::SlowLinks { links, factor } => {
+            Change::Cut(links) => self.set_cuts(links, true).map_err(LiveError::partition),
+            Change::Heal(links) => self.set_cuts(links, false).map_err(LiveError::partition),
+            Change::SlowLinks { links, factor } => {
                 let slowed = self.set_slowness(links, *factor);
                 slowed.map_err(|error| LiveError::SetUp { what: "slow links", error })
             }
-            FaultAction::Kill { nodes, lose_unsynced } => {
+            Change::Kill { nodes, lose_unsynced } => {
                 let killed: Vec<NodeId> =
                     nodes.iter().copied().filter(|node| self.kill(*node, *lose_unsynced)).collect();
                 if *lose_unsynced {
@@ -34,27 +35,28 @@ pub(super) trait Hosts: Debug {
                 }
                 Ok(!killed.is_empty())
             }
-            FaultAction::Wipe(nodes) => try_each(nodes, |node| {
+            Change::Wipe(nodes) => try_each(nodes, |node| {
                 let has_run = self.kill(node, true);
                 if has_run { self.wipe(node).map(|()| true) } else { Ok(false) }
             }),
-            FaultAction::Start(nodes) => try_each(nodes, |node| self.start(node)),
-            FaultAction::Pause(nodes) => Ok(each(nodes, |node| self.pause(*node))),
-            FaultAction::Resume(nodes) => Ok(each(nodes, |node| self.resume(*node))),
-            FaultAction::SetClocks(offsets) => {
+            Change::Start(nodes) => try_each(nodes, |node| self.start(node)),
+            Change::Pause(nodes) => Ok(each(nodes, |node| self.pause(*node))),
+            Change::Resume(nodes) => Ok(each(nodes, |node| self.resume(*node))),
+            Change::SetClocks(offsets) => {
                 Ok(each(offsets, |(node, offset)| self.set_clock_offset(*node, *offset)))
             }
-            FaultAction::SlowDisks { nodes, factor } => {
+            Change::SlowDisks { nodes, factor } => {
                 Ok(each(nodes, |node| self.set_disk_slowness(*node, *factor)))
             }
-            FaultAction::FillDisks(nodes) => Ok(each(nodes, |node| self.fill_disk(*node))),
-            FaultAction::FreeDisks(nodes) => try_each(nodes, |node| self.free_disk(node)),
+            Change::FillDisks(nodes) => Ok(each(nodes, |node| self.fill_disk(*node))),
+            Change::FreeDisks(nodes) => try_each(nodes, |node| self.free_disk(node)),
+            special => self.apply_special(special),
         }
     }
 
-    /// Applies a change to single messages.
-    fn apply_to_messages(&mut self, _change: &MessageAction) -> bool {
-        false
+    /// Applies a change that only one kind of nodes has, and that therefore has no method here.
+    fn apply_special(&mut self, _change: &Change) -> Result<bool, LiveError> {
+        Ok(false)
     }
 
     /// Begins to check the effect of the change that was just applied, which has this number.
@@ -159,7 +161,7 @@ pub(super) trait Hosts: Debug {
 }
 
 /// Changes every node, up to the first error. True if any changed.
-fn try_each(
+pub(super) fn try_each(
     nodes: &[NodeId],
     mut change: impl FnMut(NodeId) -> Result<bool, LiveError>,
 ) -> Result<bool, LiveError> {

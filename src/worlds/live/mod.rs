@@ -58,7 +58,7 @@ use super::sim::SimSettings;
 use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
 use crate::databases::live::{Existing, SystemWithModes};
 use crate::model::client::{Client, Operation, Request};
-use crate::model::nemesis::{FaultAction, Link, MessageAction};
+use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
 use crate::model::protocol::NodeId;
 use crate::support::leftovers::{self, TempDir};
@@ -288,12 +288,17 @@ impl Live {
         self.hosts.address(node)
     }
 
+    /// Fails if a change has failed, or a node has exited by itself.
+    fn check(&mut self) -> Result<(), LiveError> {
+        self.failure.take().or_else(|| self.hosts.failure()).map_or(Ok(()), Err)
+    }
+
     /// Checks for unexpected exits, at most once per [`PULSE`].
     fn look(&mut self) {
         let now = self.now();
         if now >= self.looked_at + PULSE {
             self.looked_at = now;
-            self.failure = self.failure.take().or_else(|| self.hosts.failure());
+            self.failure = self.check().err();
         }
     }
 }
@@ -315,7 +320,7 @@ impl World for Live {
         self.clients.invoke(Request { process, node, operation });
     }
 
-    fn apply(&mut self, change: &FaultAction) -> bool {
+    fn apply(&mut self, change: &Change) -> bool {
         let changed = self.hosts.apply(change).unwrap_or_else(|error| {
             self.failure.get_or_insert(error);
             false
@@ -323,11 +328,6 @@ impl World for Live {
         self.hosts.watch(self.applied);
         self.applied += 1;
         changed
-    }
-
-    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
-        self.applied += 1;
-        self.hosts.apply_to_messages(change)
     }
 
     fn is_applying(&self) -> bool {

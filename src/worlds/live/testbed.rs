@@ -1,6 +1,7 @@
 //! A cluster of a real system that serves many runs, each with clients of its own in any modes.
 
 use std::sync::Arc;
+use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
@@ -10,13 +11,10 @@ use super::existing::ExistingNodes;
 use super::filter::joined;
 use super::hosts::Hosts;
 use super::installed::Installed;
-use super::{LiveError, LiveSettings, RunPaths, make_disks};
+use super::{Live, LiveError, LiveSettings, RunPaths, make_disks};
 use crate::cluster::endpoint::Access;
-use crate::databases::live::{Cluster, Existing, Member, SystemWithModes};
-use crate::model::nemesis::FaultAction;
+use crate::databases::live::{AnyClient, Cluster, Existing, Member, SystemWithModes};
 use crate::model::promise::Hazards;
-use crate::model::protocol::NodeId;
-use crate::support::leftovers::TempDir;
 use crate::support::time::Nanos;
 use crate::worlds::World;
 use crate::worlds::sim::NetworkSettings;
@@ -24,16 +22,11 @@ use crate::worlds::sim::NetworkSettings;
 /// Dropping it stops the nodes, or ends all faults and removes the test data.
 #[derive(Debug)]
 pub(crate) struct Testbed {
-    hosts: Box<dyn Hosts>,
+    /// The nodes, as a world without clients.
+    nodes: Live,
     cluster: Arc<Cluster>,
     /// That of the clients.
     namespace: Option<String>,
-    /// The number of changes so far.
-    applied: usize,
-    /// Their number when their effect was last asked for.
-    asked_at: usize,
-    /// The nodes' data, removed after the nodes have stopped.
-    _disks: TempDir,
 }
 
 impl Testbed {
@@ -58,35 +51,23 @@ impl Testbed {
                 (Arc::clone(nodes.cluster()), Some(nodes.of_clients()), Box::new(nodes))
             }
         };
-        Ok(Self { hosts, cluster, namespace, applied: 0, asked_at: 0, _disks: disks })
+        let ((sender, events), no_clients) = (channel(), Vec::<AnyClient>::new());
+        let nodes = Live::of((disks, hosts), no_clients, None, 0, sender, events)?;
+        Ok(Self { nodes, cluster, namespace })
     }
 
-    /// Applies a change, and waits until it is carried out.
-    pub(crate) fn apply(&mut self, change: &FaultAction) -> Result<(), LiveError> {
-        self.hosts.apply(change)?;
-        self.hosts.watch(self.applied);
-        self.applied += 1;
-        while self.hosts.is_applying() {
-            self.check()?;
+    /// The world into which faults are injected, as in any run. It has no clients, so it takes no operations.
+    pub(crate) fn nodes(&mut self) -> &mut impl World {
+        &mut self.nodes
+    }
+
+    /// Waits until all changes are carried out and checked. Fails if one has failed, or a node has exited by itself.
+    pub(crate) fn settle(&mut self) -> Result<(), LiveError> {
+        while self.nodes.is_applying() {
+            self.nodes.check()?;
             thread::sleep(Duration::from_millis(5));
         }
-        self.check()
-    }
-
-    /// Whether every fault since the last call was seen to take effect.
-    pub(crate) fn take_confirmation(&mut self) -> bool {
-        let since = std::mem::replace(&mut self.asked_at, self.applied);
-        self.hosts.unconfirmed().iter().all(|number| *number < since)
-    }
-
-    /// Fails if a node has exited by itself.
-    pub(crate) fn check(&mut self) -> Result<(), LiveError> {
-        self.hosts.failure().map_or(Ok(()), Err)
-    }
-
-    /// The current leader, if the system reports one.
-    pub(crate) fn leader(&mut self) -> Option<NodeId> {
-        self.hosts.leader()
+        self.nodes.check()
     }
 
     /// Calls `work` with a world of `count` new clients on so many threads.

@@ -1,8 +1,12 @@
 //! Faults of the simulated world.
+#![allow(
+    clippy::match_wildcard_for_single_variants,
+    reason = "a change for real systems needs no arm here"
+)]
 
 use super::{Event, Simulation};
 use crate::model::client::Response;
-use crate::model::nemesis::FaultAction;
+use crate::model::nemesis::Change;
 use crate::model::protocol::NodeId;
 use crate::worlds::each;
 use crate::worlds::host::Host;
@@ -10,32 +14,32 @@ use crate::worlds::scheduler::Step;
 
 impl Simulation {
     /// Applies a change. False if that changed nothing.
-    pub(super) fn change(&mut self, change: &FaultAction) -> bool {
+    pub(super) fn change(&mut self, change: &Change) -> bool {
         match change {
-            FaultAction::Cut(links) => {
-                each(links, |(from, to)| self.network.set_cut(*from, *to, true))
-            }
-            FaultAction::Heal(links) => {
+            Change::Cut(links) => each(links, |(from, to)| self.network.set_cut(*from, *to, true)),
+            Change::Heal(links) => {
                 each(links, |(from, to)| self.network.set_cut(*from, *to, false))
             }
-            FaultAction::SlowLinks { links, factor } => {
+            Change::SlowLinks { links, factor } => {
                 each(links, |(from, to)| self.network.set_slowness(*from, *to, *factor))
             }
-            FaultAction::Kill { nodes, lose_unsynced } => {
+            Change::Kill { nodes, lose_unsynced } => {
                 each(nodes, |node| self.crash(*node, *lose_unsynced))
             }
-            FaultAction::Wipe(nodes) => each(nodes, |node| self.wipe(*node)),
-            FaultAction::Start(nodes) => each(nodes, |node| self.restart(*node)),
-            FaultAction::Pause(nodes) => each(nodes, |node| self.host(*node).pause()),
-            FaultAction::Resume(nodes) => each(nodes, |node| self.resume(*node)),
-            FaultAction::SetClocks(offsets) => {
+            Change::Wipe(nodes) => each(nodes, |node| self.wipe(*node)),
+            Change::Start(nodes) => each(nodes, |node| self.restart(*node)),
+            Change::Pause(nodes) => each(nodes, |node| self.host(*node).pause()),
+            Change::Resume(nodes) => each(nodes, |node| self.resume(*node)),
+            Change::SetClocks(offsets) => {
                 each(offsets, |(node, offset)| self.set_clock(*node, *offset))
             }
-            FaultAction::SlowDisks { nodes, factor } => {
+            Change::SlowDisks { nodes, factor } => {
                 each(nodes, |node| self.host(*node).set_disk_slowness(*factor))
             }
-            FaultAction::FillDisks(nodes) => each(nodes, |node| self.host(*node).fill_disk()),
-            FaultAction::FreeDisks(nodes) => each(nodes, |node| self.free_disk(*node)),
+            Change::FillDisks(nodes) => each(nodes, |node| self.host(*node).fill_disk()),
+            Change::FreeDisks(nodes) => each(nodes, |node| self.free_disk(*node)),
+            // Workloads refuse the faults that the simulator lacks.
+            _ => false,
         }
     }
 

@@ -34,7 +34,7 @@ use rand::RngExt as _;
 
 use crate::model::client::{Operation, Response};
 use crate::model::latency::{Latency, Sampler};
-use crate::model::nemesis::{FaultAction, Link};
+use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{
     ClientRequest, Configuration, Effect, Input, Message, NodeId, RequestId, Timer,
 };
@@ -513,10 +513,10 @@ impl World for Simulation {
             .push(self.now + latency, Event::Input { to: node, input: Input::Request(request) });
     }
 
-    fn apply(&mut self, change: &FaultAction) -> bool {
+    fn apply(&mut self, change: &Change) -> bool {
         let changed = self.change(change);
         if let (true, Some(recording)) = (changed, &mut self.recording) {
-            recording.faults.push((self.now, change.clone()));
+            recording.faults.extend(change.to_action().map(|action| (self.now, action)));
         }
         changed
     }

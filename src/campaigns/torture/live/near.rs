@@ -7,7 +7,7 @@ use quorate_checker::EventKind;
 use serde::{Deserialize, Serialize};
 
 use crate::model::client::{Action, Operation, classify};
-use crate::model::nemesis::{FaultAction, Link, MessageAction};
+use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{Key, NodeId, Value};
 use crate::support::time::Nanos;
 use crate::worlds::{Completion, Traffic, World, WorldError};
@@ -76,10 +76,10 @@ impl Meter {
             self.nearest.nearer(NearMisses { stale_margin_ns, versions, split_brain_ns: 0 });
     }
 
-    fn apply(&mut self, now: Nanos, change: &FaultAction) {
+    fn apply(&mut self, now: Nanos, change: &Change) {
         match change {
-            FaultAction::Cut(links) => self.cuts.extend(links),
-            FaultAction::Heal(links) => self.cuts.retain(|link| !links.contains(link)),
+            Change::Cut(links) => self.cuts.extend(links),
+            Change::Heal(links) => self.cuts.retain(|link| !links.contains(link)),
             _ => return,
         }
         self.changed_at = now;
@@ -153,14 +153,10 @@ impl World for Measured {
         self.world.invoke(process, node, operation);
     }
 
-    fn apply(&mut self, change: &FaultAction) -> bool {
+    fn apply(&mut self, change: &Change) -> bool {
         let has_changed = self.world.apply(change);
         self.meter.apply(self.now(), change);
         has_changed
-    }
-
-    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
-        self.world.apply_to_messages(change)
     }
 
     fn is_applying(&self) -> bool {
@@ -228,7 +224,7 @@ mod tests {
     fn only_nodes_without_a_path_are_a_split_brain() {
         let split_brain = |cuts: &[Link]| {
             let mut meter = Meter::default();
-            meter.apply(10, &FaultAction::Cut(cuts.to_vec()));
+            meter.apply(10, &Change::Cut(cuts.to_vec()));
             for (node, from) in [(1, 9), (0, 20), (1, 30), (0, 70), (1, 90)] {
                 meter.serve(node, 3, from, from + 2);
             }

@@ -194,8 +194,9 @@ fn stale_messages(base: &Workload, others: &[FaultSchedule], turn: u64) -> Vec<F
             && allows(base, &FaultKind::REPLAY_MESSAGES)
     };
     let is_new = |kind: &FaultKind| others.iter().all(|fault| fault.kind != kind);
-    let kinds = FaultKind::OF_MESSAGES
+    let kinds = FaultKind::KINDS
         .iter()
+        .filter(|kind| kind.staleness().is_some())
         .filter(|kind| allows(base, kind) && is_new(kind) && !is_spare(kind));
     let schedule = |kind: &&'static FaultKind| FaultSchedule {
         kind,

@@ -3,7 +3,7 @@
 use rand::RngExt as _;
 
 use super::{FaultKind, FaultSetting, Part, SettingUnit};
-use crate::model::nemesis::{FaultAction, Targets};
+use crate::model::nemesis::{Change, Targets};
 use crate::support::time::MILLISECOND;
 
 impl FaultKind {
@@ -20,11 +20,12 @@ impl FaultKind {
             usual: 200 * MILLISECOND,
         }),
         endangers: |hazards, _| hazards.clock_skew = true,
+        changes_state: true,
         draw: |draw| {
             let magnitude = draw.value as i64;
             let skewed = draw.nodes().into_iter();
             let offset = |node| (node, draw.rng.random_range(-magnitude..=magnitude));
-            FaultAction::SetClocks(skewed.map(offset).collect())
+            Change::SetClocks(skewed.map(offset).collect())
         },
         ..Self::BASE
     };

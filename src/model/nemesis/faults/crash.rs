@@ -1,7 +1,7 @@
 //! Nodes crash, and restart with the data on their disks.
 
 use super::{FaultKind, FaultSetting, SettingUnit};
-use crate::model::nemesis::{FaultAction, Targets};
+use crate::model::nemesis::{Change, Targets};
 
 impl FaultKind {
     /// Nodes are down.
@@ -11,7 +11,8 @@ impl FaultKind {
         usual: &[Targets::One, Targets::Minority, Targets::Majority, Targets::All],
         setting: Some(FaultSetting { name: "lose_unsynced", unit: SettingUnit::Flag, usual: 1 }),
         endangers: |hazards, lose_unsynced| hazards.lost_unsynced |= lose_unsynced != 0,
-        draw: |draw| FaultAction::Kill { nodes: draw.nodes(), lose_unsynced: draw.value != 0 },
+        changes_state: true,
+        draw: |draw| Change::Kill { nodes: draw.nodes(), lose_unsynced: draw.value != 0 },
         ..Self::BASE
     };
 }

@@ -1,7 +1,7 @@
 //! Disks are full: a node stops at its next write, and restarts when there is space again.
 
-use super::{FaultKind, Part};
-use crate::model::nemesis::FaultAction;
+use super::{FaultKind, Part, Restriction};
+use crate::model::nemesis::Change;
 
 impl FaultKind {
     /// Disks are full.
@@ -11,7 +11,9 @@ impl FaultKind {
         part: Part::Disks,
         // It stops a node like a crash.
         in_torture: false,
-        draw: |draw| FaultAction::FillDisks(draw.nodes()),
+        changes_state: true,
+        restriction: Some(Restriction::OWN_DISKS),
+        draw: |draw| Change::FillDisks(draw.nodes()),
         ..Self::BASE
     };
 }

@@ -1,4 +1,4 @@
-//! The kinds of faults: one file for each, and a row in [`FaultKind::ALL`] or [`FaultKind::OF_MESSAGES`].
+//! The kinds of faults: one file for each, and a row in [`FaultKind::KINDS`].
 
 mod clock_skew;
 mod crash;
@@ -13,7 +13,7 @@ mod wipe;
 
 use std::fmt;
 
-use super::action::{FaultAction, Staleness};
+use super::change::{Change, Staleness};
 use super::draw::{Draw, Targets};
 use crate::model::promise::Hazards;
 
@@ -39,13 +39,17 @@ pub struct FaultKind {
     pub in_torture: bool,
     /// Adds what it endangers, given the value of its setting.
     pub endangers: fn(&mut Hazards, u64),
+    /// Whether it changes the state of a node. Other faults only delay or lose messages, so one stands in for another.
+    pub(crate) changes_state: bool,
+    /// The nodes that it is limited to; `None` if it can be injected into all.
+    pub(crate) restriction: Option<Restriction>,
     /// Draws an occurrence.
-    pub(super) draw: fn(&mut Draw<'_>) -> FaultAction,
+    pub(super) draw: fn(&mut Draw<'_>) -> Change,
 }
 
 impl FaultKind {
-    /// All kinds that the simulator has.
-    pub const ALL: &[&Self] = &[
+    /// All kinds. A new one goes last, since `Progress` counts faults by their position here.
+    pub(crate) const KINDS: &[&Self] = &[
         &Self::PARTITION,
         &Self::CRASH,
         &Self::WIPE,
@@ -54,10 +58,9 @@ impl FaultKind {
         &Self::CLOCK_SKEW,
         &Self::SLOW_DISKS,
         &Self::FULL_DISKS,
+        &Self::HOLD_MESSAGES,
+        &Self::REPLAY_MESSAGES,
     ];
-
-    /// The kinds that affect single messages, which only the network of Maelstrom programs has.
-    pub const OF_MESSAGES: &[&Self] = &[&Self::HOLD_MESSAGES, &Self::REPLAY_MESSAGES];
 
     /// The properties that most kinds share.
     const BASE: Self = Self {
@@ -71,25 +74,30 @@ impl FaultKind {
         needs_majority: false,
         in_torture: true,
         endangers: |_, _| {},
-        draw: |draw| FaultAction::Pause(draw.nodes()),
+        changes_state: false,
+        restriction: None,
+        draw: |draw| Change::Pause(draw.nodes()),
     };
 
-    /// The properties that the kinds in [`Self::OF_MESSAGES`] share.
+    /// The properties that the faults of single messages share.
     const BASE_OF_MESSAGES: Self = Self {
         part: Part::Links,
         usual: &[Targets::All],
         in_torture: false,
-        // This only names the links: see `Fault::message_action`.
-        draw: |draw| FaultAction::SlowLinks { links: draw.links(), factor: 1 },
+        restriction: Some(Restriction {
+            nodes: &[NodeKind::MaelstromProgram],
+            reason: "it needs a program that speaks Maelstrom's protocol",
+        }),
         ..Self::BASE
     };
 
-    /// The kinds in [`Self::ALL`], then those in [`Self::OF_MESSAGES`].
-    pub fn every() -> impl Iterator<Item = &'static Self> {
-        Self::ALL.iter().chain(Self::OF_MESSAGES).copied()
+    /// Why it cannot be injected into such nodes; `None` if it can.
+    pub(crate) fn unsupported_by(&self, nodes: NodeKind) -> Option<&'static str> {
+        let Restriction { nodes: supported, reason } = self.restriction?;
+        (!supported.contains(&nodes)).then_some(reason)
     }
 
-    /// What it does to single messages, if it is one of [`Self::OF_MESSAGES`].
+    /// What it does to single messages, if it holds them back or replays them.
     pub fn staleness(&self) -> Option<Staleness> {
         let held = (*self == Self::HOLD_MESSAGES).then_some(Staleness::Held);
         held.or((*self == Self::REPLAY_MESSAGES).then_some(Staleness::Replayed))
@@ -113,6 +121,31 @@ impl fmt::Debug for FaultKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
     }
+}
+
+/// What runs as the nodes of a cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeKind {
+    /// Quorate's own protocols, simulated or as processes.
+    Embedded,
+    /// The servers of a real system. A cluster that already runs only has the faults for which there are commands.
+    System,
+    MaelstromProgram,
+    HttpProgram,
+}
+
+/// The only nodes into which a fault can be injected.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Restriction {
+    nodes: &'static [NodeKind],
+    /// Why others are refused, as a clause.
+    reason: &'static str,
+}
+
+impl Restriction {
+    /// For faults that change how a disk behaves.
+    const OWN_DISKS: Self =
+        Self { nodes: &[NodeKind::Embedded], reason: "it uses the machine's disk" };
 }
 
 /// A part of a cluster that faults change, and that worlds may not be able to.

@@ -4,7 +4,7 @@ use super::{FaultKind, Part};
 use crate::model::nemesis::Targets::{
     self, Bridge, DataCentre, Halves, Leader, MajorityRing, One, OneWay,
 };
-use crate::model::nemesis::{FaultAction, Link};
+use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::NodeId;
 
 impl FaultKind {
@@ -19,7 +19,7 @@ impl FaultKind {
         draw: |draw| {
             let (nodes, count) =
                 draw.order(|shape, nodes, count| !cuts(shape, nodes, count).is_empty());
-            FaultAction::Cut(cuts(draw.drawn, &nodes, count))
+            Change::Cut(cuts(draw.drawn, &nodes, count))
         },
         ..Self::BASE
     };

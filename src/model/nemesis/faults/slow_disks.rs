@@ -1,7 +1,7 @@
 //! Disks take longer to sync.
 
-use super::{FaultKind, FaultSetting, Part};
-use crate::model::nemesis::FaultAction;
+use super::{FaultKind, FaultSetting, Part, Restriction};
+use crate::model::nemesis::Change;
 
 impl FaultKind {
     /// Disks are slow.
@@ -12,7 +12,8 @@ impl FaultKind {
         setting: Some(FaultSetting::SLOWNESS),
         // Torture draws latencies for disks.
         in_torture: false,
-        draw: |draw| FaultAction::SlowDisks { nodes: draw.nodes(), factor: draw.value as u32 },
+        restriction: Some(Restriction::OWN_DISKS),
+        draw: |draw| Change::SlowDisks { nodes: draw.nodes(), factor: draw.value as u32 },
         ..Self::BASE
     };
 }

@@ -1,7 +1,7 @@
 //! Nodes crash and lose their disks, and restart empty.
 
 use super::FaultKind;
-use crate::model::nemesis::{FaultAction, Targets};
+use crate::model::nemesis::{Change, Targets};
 
 impl FaultKind {
     /// Nodes are down and have lost their disks.
@@ -13,7 +13,8 @@ impl FaultKind {
         // It voids every guarantee.
         in_torture: false,
         endangers: |hazards, _| hazards.wiped = true,
-        draw: |draw| FaultAction::Wipe(draw.nodes()),
+        changes_state: true,
+        draw: |draw| Change::Wipe(draw.nodes()),
         ..Self::BASE
     };
 }

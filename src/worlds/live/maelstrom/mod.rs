@@ -23,7 +23,7 @@ use observer::Observer;
 use super::hosts::Hosts;
 use super::programs::Programs;
 use super::{Event, LiveError, LiveSettings, RunPaths};
-use crate::model::nemesis::{Link, MessageAction};
+use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::NodeId;
 use crate::support::rng::Seed;
 use crate::worlds::program::Program;
@@ -149,8 +149,9 @@ impl Hosts for Maelstrom {
         Ok(self.network.change(links, |network, from, to| network.set_slowness(from, to, slowness)))
     }
 
-    fn apply_to_messages(&mut self, change: &MessageAction) -> bool {
-        self.network.change_messages(change)
+    fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
+        let Change::Messages(action) = change else { return Ok(false) };
+        Ok(self.network.change_messages(action))
     }
 
     fn failure(&mut self) -> Option<LiveError> {

@@ -1,27 +1,28 @@
 //! The changes to a cluster that worlds implement, and that all faults consist of.
 
+use quorate_checker::Datum;
+
+use super::draw::Targets;
 use crate::model::protocol::NodeId;
 
 /// One direction of a link: the sender and the receiver.
 pub type Link = (NodeId, NodeId);
 
-/// A change to nodes, links, disks or clocks.
+/// A change to nodes, links, disks, clocks or messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FaultAction {
+pub(crate) enum Change {
     /// Cuts links: messages sent over them are lost.
     Cut(Vec<Link>),
     /// Restores cut links.
     Heal(Vec<Link>),
     /// Slows links down.
     SlowLinks {
-        /// The affected links.
         links: Vec<Link>,
         /// The factor on their usual latency; 1 restores their speed.
         factor: u32,
     },
     /// Kills nodes.
     Kill {
-        /// The affected nodes.
         nodes: Vec<NodeId>,
         /// Whether unsynced writes are lost, as in a power failure.
         lose_unsynced: bool,
@@ -39,7 +40,6 @@ pub enum FaultAction {
     SetClocks(Vec<(NodeId, i64)>),
     /// Slows disks down.
     SlowDisks {
-        /// The affected nodes.
         nodes: Vec<NodeId>,
         /// The factor on the usual duration of a sync; 1 restores the speed.
         factor: u32,
@@ -48,12 +48,13 @@ pub enum FaultAction {
     FillDisks(Vec<NodeId>),
     /// Frees disk space, and restarts the nodes that stopped for lack of it.
     FreeDisks(Vec<NodeId>),
+    /// Begins or ends holding messages back, or replaying them.
+    Messages(MessageAction),
 }
 
-impl FaultAction {
+impl Change {
     /// The change that restores the normal state of everything that this one affects.
-    #[must_use]
-    pub fn undo(&self) -> Self {
+    pub(crate) fn undo(&self) -> Self {
         match self.clone() {
             Self::Cut(links) | Self::Heal(links) => Self::Heal(links),
             Self::SlowLinks { links, .. } => Self::SlowLinks { links, factor: 1 },
@@ -64,11 +65,12 @@ impl FaultAction {
             }
             Self::SlowDisks { nodes, .. } => Self::SlowDisks { nodes, factor: 1 },
             Self::FillDisks(nodes) | Self::FreeDisks(nodes) => Self::FreeDisks(nodes),
+            Self::Messages(action) => Self::Messages(MessageAction { is_on: false, ..action }),
         }
     }
 
     /// The nodes that this stops or starts.
-    pub fn down(&self) -> &[NodeId] {
+    pub(crate) fn down(&self) -> &[NodeId] {
         match self {
             Self::Kill { nodes, .. }
             | Self::Wipe(nodes)
@@ -77,6 +79,47 @@ impl FaultAction {
             | Self::FreeDisks(nodes) => nodes,
             _ => &[],
         }
+    }
+
+    /// The value of its event in a history, with nodes by name: what is affected and, unless the change ends a fault,
+    /// how. `shape` is that of a partition.
+    pub(crate) fn to_datum(&self, shape: Targets, is_end: bool, names: &[String]) -> Datum {
+        let name = |node: &NodeId| Datum::text(&names[usize::from(*node)]);
+        let nodes = |nodes: &[NodeId]| ("nodes", Datum::List(nodes.iter().map(name).collect()));
+        let links = |links: &[Link]| {
+            let link = |(from, to): &Link| Datum::List(vec![name(from), name(to)]);
+            ("links", Datum::List(links.iter().map(link).collect()))
+        };
+        let factor = |factor: u32| ("factor", Datum::Int(i64::from(factor)));
+        let mut entries = match self {
+            Self::Cut(cuts) => {
+                vec![("shape", Datum::text(shape.name())), ("cuts", links(cuts).1)]
+            }
+            Self::SetClocks(offsets) if is_end => {
+                vec![nodes(&offsets.iter().map(|(node, _)| *node).collect::<Vec<_>>())]
+            }
+            Self::SetClocks(offsets) => {
+                let offset = |(node, offset): &(NodeId, i64)| (name(node), Datum::Int(*offset));
+                vec![("offsets-ns", Datum::Map(offsets.iter().map(offset).collect()))]
+            }
+            Self::Kill { nodes: hit, lose_unsynced } => {
+                vec![nodes(hit), ("lose-unsynced", Datum::Bool(*lose_unsynced))]
+            }
+            Self::SlowLinks { links: hit, factor: by } => vec![links(hit), factor(*by)],
+            Self::SlowDisks { nodes: hit, factor: by } => vec![nodes(hit), factor(*by)],
+            Self::Heal(hit) => vec![links(hit)],
+            Self::Messages(action) => vec![links(&action.links)],
+            Self::Wipe(hit)
+            | Self::Start(hit)
+            | Self::Pause(hit)
+            | Self::Resume(hit)
+            | Self::FillDisks(hit)
+            | Self::FreeDisks(hit) => vec![nodes(hit)],
+        };
+        if is_end {
+            entries.truncate(1);
+        }
+        Datum::Map(entries.into_iter().map(|(key, value)| (Datum::text(key), value)).collect())
     }
 }
 
