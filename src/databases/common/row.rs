@@ -1,12 +1,15 @@
 //! What Quorate knows of a database: its row in [`DATABASES`].
 
+use std::sync::Arc;
+
 use super::files::Format;
 use super::live::release::Product;
-use super::live::{Modes, System, SystemWithModes, UnderLoad};
+use super::live::{Cluster, Modes, Pending, System, SystemWithModes, UnderLoad};
 use super::settings::behaviour::Given;
 use super::settings::{self, Assumption, DatabaseConfig};
 use crate::cluster::setup::{Setup, View};
 use crate::databases::DATABASES;
+use crate::model::protocol::NodeId;
 
 /// A database, or a family of databases that share their settings. Each part may be missing.
 pub(crate) struct Database {
@@ -25,12 +28,17 @@ impl Database {
     pub(crate) const BASE: Self = Self { settings: &[], files: None, servers: &[], releases: &[] };
 }
 
+/// A request about one member of a cluster. It is repeated if it fails.
+type MemberRequest = fn(&Arc<Cluster>, NodeId) -> Pending<Result<(), String>>;
+
 /// One way in which a database runs, such as Redis with Sentinel.
 pub(crate) struct Server {
     /// How to start, discover and query it.
     pub(crate) system: &'static dyn System,
     /// Whether Quorate can start it. Otherwise it is a variant that only discovery finds.
     pub(crate) can_start: bool,
+    /// Makes the other members forget one, the opposite of [`System::admit`]; `None` if they are not told.
+    pub(crate) dismiss: Option<MemberRequest>,
     /// What a benchmark needs to know.
     pub(crate) under_load: UnderLoad,
     /// Whether its clients send SQL, which a user may replace.
@@ -54,6 +62,7 @@ impl Server {
         Self {
             system,
             can_start: true,
+            dismiss: None,
             under_load: UnderLoad::UNKNOWN,
             has_sql: false,
             units: |_| None,

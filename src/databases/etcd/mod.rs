@@ -12,6 +12,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ETCD],
     files: Some(&files::FORMAT),
     servers: &[Server {
+        dismiss: Some(live::dismiss),
         under_load: UnderLoad::USUAL,
         settings: |modes, _, _| Some(given(&[("read", modes.read)])),
         ..Server::new(&live::Etcd)

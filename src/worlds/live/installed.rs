@@ -1,15 +1,19 @@
 //! Nodes of an installed system, each one or more programs in its own network namespace.
 
+mod members;
+mod reconfiguration;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, TryRecvError};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
 
+use self::members::Members;
+use self::reconfiguration::Reconfiguration;
 use super::background::Background;
 use super::delay::Delays;
 use super::faketime::FakeTime;
@@ -41,7 +45,10 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(super) struct Installed {
     system: &'static dyn System,
+    /// All nodes of the run, by id, as clients address them.
     cluster: Arc<Cluster>,
+    /// Those of them that the system consists of now.
+    members: Members,
     nodes: Vec<Node>,
     /// The directory of the run, as an absolute path.
     dir: PathBuf,
@@ -74,8 +81,18 @@ struct Node {
     is_wiped: bool,
     /// Clock skew in nanoseconds.
     clock_offset: i64,
-    /// Receives the result once the other members have readmitted the node, which is down until then.
-    readmitted: Option<Receiver<Result<(), String>>>,
+    reconfiguration: Reconfiguration,
+}
+
+impl Node {
+    /// Kills its programs. False if it had none.
+    fn stop(&mut self) -> bool {
+        let has_run = !self.running.is_empty();
+        for mut process in self.running.drain(..) {
+            process.kill();
+        }
+        has_run
+    }
 }
 
 impl Installed {
@@ -129,6 +146,7 @@ impl Installed {
         let (supervisor, max_wait) = (Supervisor::new(&place.program), live.start_timeout());
         let mut installed = Self {
             system,
+            members: Members::none_of(&cluster),
             cluster,
             nodes,
             dir,
@@ -162,7 +180,7 @@ impl Installed {
         self.netns.clients()
     }
 
-    /// Starts all programs of a node.
+    /// Starts all programs of a member.
     fn launch(&mut self, id: NodeId, start: Start) -> Result<(), LiveError> {
         let name = &self.cluster.node(id).name;
         let cannot = |error| LiveError::Start { node: name.clone(), error };
@@ -174,7 +192,8 @@ impl Installed {
         if self.fake_time.is_some() {
             FakeTime::set(&clock, self.nodes[usize::from(id)].clock_offset).map_err(cannot)?;
         }
-        let services = self.system.services(&self.cluster, id, start).map_err(cannot)?;
+        let (members, position) = (self.members.cluster(), self.members.position(id));
+        let services = self.system.services(&members, position, start).map_err(cannot)?;
         let only = services.len() == 1;
         for Service { name: service, command } in services {
             let log = if only { format!("{name}.log") } else { format!("{name}-{service}.log") };
@@ -201,69 +220,42 @@ impl Installed {
         self.dir.join(DISKS).join(format!("{}.clock", self.cluster.node(id).name))
     }
 
-    /// Asks the other members to readmit a node that has lost its disk. The caller repeats this on failure.
-    fn readmit(&self, id: NodeId) -> Receiver<Result<(), String>> {
-        let readmitted = self.system.admit(&self.cluster, id, Start::Wiped);
-        let asked = async {
-            let answer = readmitted.await;
-            if answer.is_err() {
-                tokio::time::sleep(ASK_EVERY).await;
-            }
-            answer
-        };
-        self.health_checks.answer(asked, CHANGE)
-    }
-
-    /// Starts the nodes that have been readmitted.
-    fn start_readmitted(&mut self) -> Result<(), LiveError> {
-        for id in self.cluster.ids() {
-            let node = &mut self.nodes[usize::from(id)];
-            let Some(readmitted) = &node.readmitted else { continue };
-            match readmitted.try_recv() {
-                Ok(Ok(())) => {
-                    (node.readmitted, node.is_wiped) = (None, false);
-                    self.launch(id, Start::Wiped)?;
-                }
-                Err(TryRecvError::Empty) => {}
-                Ok(Err(_)) | Err(TryRecvError::Disconnected) => {
-                    self.nodes[usize::from(id)].readmitted = Some(self.readmit(id));
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Starts all nodes, waits until they are ready, and sets up the cluster.
+    /// Adds all nodes to the cluster, waits until they are ready, and sets up the cluster.
     fn start_all(&mut self) -> Result<(), LiveError> {
+        // The first members are configured to know each other before any of them runs.
+        self.cluster.ids().for_each(|id| self.members.insert(id));
         for id in self.cluster.ids() {
-            let admit = |of: &Self| of.system.admit(&of.cluster, id, Start::First);
+            self.add_member(id, Start::First);
             // Admission can only depend on the nodes started before it.
-            self.wait(id.saturating_sub(1), &admit)?;
-            self.launch(id, Start::First)?;
+            self.await_reconfiguration(id, id.saturating_sub(1))?;
         }
-        for id in self.cluster.ids() {
-            let ready = |of: &Self| of.system.ready(&of.cluster, id);
-            self.wait(id, &ready)?;
-        }
-        let (system, cluster) = (self.system.facts().name, &self.cluster);
-        let prepared = self.ask(self.system.prepare(cluster), CHANGE);
+        self.cluster.ids().try_for_each(|id| self.await_ready(id))?;
+        let system = self.system.facts().name;
+        let prepared = self.ask(self.system.prepare(&self.members.cluster()), CHANGE);
         prepared.map_err(|why| LiveError::Unprepared { system, why })?;
         // A power failure only loses what is written during the run, not the installation.
         let synced = self.disks.iter().try_for_each(Disk::sync);
         synced.map_err(|error| LiveError::SetUp { what: "the disks", error })
     }
 
-    /// Repeats a request about a node until it succeeds, or the node's time to become ready is over.
+    /// Waits until a member is ready for clients.
+    fn await_ready(&mut self, id: NodeId) -> Result<(), LiveError> {
+        let (members, position) = (self.members.cluster(), self.members.position(id));
+        self.wait(id, |this| Ok(this.ask(this.system.ready(&members, position), MAX_WAIT)))
+    }
+
+    /// Repeats an attempt until it succeeds, or the time of a node to become ready is over. The inner error of an
+    /// attempt says why it is too early; the outer one ends the wait.
     fn wait(
         &mut self,
         id: NodeId,
-        question: &dyn Fn(&Self) -> Pending<Result<(), String>>,
+        attempt: impl Fn(&mut Self) -> Result<Result<(), String>, LiveError>,
     ) -> Result<(), LiveError> {
         let deadline = Instant::now() + self.max_wait;
         loop {
             self.failure().map_or(Ok(()), Err)?;
             LiveError::if_interrupted(self.cancel)?;
-            match self.ask(question(self), MAX_WAIT) {
+            match attempt(self)? {
                 Ok(()) => return Ok(()),
                 Err(why) if Instant::now() > deadline => {
                     let node = &self.cluster.node(id).name;
@@ -289,11 +281,14 @@ impl Installed {
 impl Hosts for Installed {
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
         let node = &self.nodes[usize::from(id)];
-        if !node.running.is_empty() || node.readmitted.is_some() {
+        let is_down = node.running.is_empty() && !node.reconfiguration.is_pending();
+        if !is_down || !self.members.ids().contains(id) {
             return Ok(false);
         }
         if node.is_wiped {
-            self.nodes[usize::from(id)].readmitted = Some(self.readmit(id));
+            self.remove_member(id);
+            self.add_member(id, Start::Wiped);
+            self.reconfigure(id, Duration::ZERO)?;
         } else {
             self.launch(id, Start::Again)?;
         }
@@ -301,14 +296,10 @@ impl Hosts for Installed {
     }
 
     fn kill(&mut self, id: NodeId, _lose_unsynced: bool) -> bool {
-        let Node { is_wiped, clock_offset, .. } = self.nodes[usize::from(id)];
-        let down = Node { is_wiped, clock_offset, ..Node::default() };
-        let node = std::mem::replace(&mut self.nodes[usize::from(id)], down);
-        let has_run = !node.running.is_empty() || node.readmitted.is_some();
-        for mut process in node.running {
-            process.kill();
-        }
-        has_run
+        let node = &mut self.nodes[usize::from(id)];
+        // A node that waits to be replaced stays down, too. Its next start begins the replacement anew.
+        let was_returning = node.is_wiped && std::mem::take(&mut node.reconfiguration).is_pending();
+        node.stop() || was_returning
     }
 
     fn lose_power(&mut self, id: NodeId) -> Result<(), LiveError> {
@@ -374,10 +365,14 @@ impl Hosts for Installed {
     }
 
     fn failure(&mut self) -> Option<LiveError> {
-        if let Err(error) = self.start_readmitted() {
+        if let Err(error) =
+            self.cluster.ids().try_for_each(|id| self.reconfigure(id, Duration::ZERO))
+        {
             return Some(error);
         }
-        self.cluster.nodes.iter().zip(&mut self.nodes).find_map(|(member, node)| {
+        let nodes = self.cluster.nodes.iter().zip(&mut self.nodes);
+        // A member that learns of its removal may exit by itself.
+        nodes.filter(|(_, node)| !node.reconfiguration.is_leaving()).find_map(|(member, node)| {
             node.running.iter_mut().find_map(|process| {
                 let how = process.ended()?.to_string();
                 Some(LiveError::ended(&member.name, &how, process))
@@ -386,7 +381,7 @@ impl Hosts for Installed {
     }
 
     fn leader(&mut self) -> Option<NodeId> {
-        leader(self.system, &self.cluster, &self.health_checks)
+        self.members.at(leader(self.system, &self.members.cluster(), &self.health_checks)?)
     }
 
     fn process(&self, id: NodeId) -> Option<u32> {

@@ -176,7 +176,7 @@ impl System for Etcd {
     ) -> Pending<Result<(), String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move {
-            if start == Start::Wiped { readmit(&cluster, node).await } else { Ok(()) }
+            if start == Start::Wiped { set_member(&cluster, node, true).await } else { Ok(()) }
         })
     }
 
@@ -263,13 +263,19 @@ async fn log_in(server: &Endpoint) -> io::Result<Http> {
     Ok(http)
 }
 
-/// Replaces a member that has lost its disk: removes the old one and adds a new one, through any node that knows a
-/// leader.
-async fn readmit(cluster: &Cluster, node: NodeId) -> Result<(), String> {
+/// Removes a member from the cluster.
+pub(super) fn dismiss(cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+    let cluster = Arc::clone(cluster);
+    Box::pin(async move { set_member(&cluster, node, false).await })
+}
+
+/// Makes a node a new member, or no member, through any other node that knows a leader.
+async fn set_member(cluster: &Cluster, node: NodeId, is_member: bool) -> Result<(), String> {
     let mut failure = "there is no other node".to_owned();
     for other in cluster.ids().filter(|other| *other != node) {
-        let readmitted = tokio::time::timeout(MAX_WAIT, readmit_by(cluster, node, other)).await;
-        match readmitted.unwrap_or_else(|_| Err(format!("no answer after {MAX_WAIT:?}"))) {
+        let set =
+            tokio::time::timeout(MAX_WAIT, set_member_by(cluster, node, is_member, other)).await;
+        match set.unwrap_or_else(|_| Err(format!("no answer after {MAX_WAIT:?}"))) {
             Ok(()) => return Ok(()),
             Err(error) => failure = error,
         }
@@ -277,14 +283,22 @@ async fn readmit(cluster: &Cluster, node: NodeId) -> Result<(), String> {
     Err(failure)
 }
 
-async fn readmit_by(cluster: &Cluster, node: NodeId, other: NodeId) -> Result<(), String> {
+async fn set_member_by(
+    cluster: &Cluster,
+    node: NodeId,
+    is_member: bool,
+    other: NodeId,
+) -> Result<(), String> {
     let url = format!("http://{}", cluster.node(node).at(PEERS));
     let listed = call(cluster, other, "/v3/cluster/member/list", &json!({})).await?;
     let members = listed["members"].as_array().into_iter().flatten();
+    // This also comes before adding, since an earlier attempt may have added it without an answer.
     for old in members.filter(|member| member["peerURLs"][0] == url.as_str()) {
         call(cluster, other, "/v3/cluster/member/remove", &json!({ "ID": old["ID"] })).await?;
     }
-    call(cluster, other, "/v3/cluster/member/add", &json!({ "peerURLs": [url] })).await?;
+    if is_member {
+        call(cluster, other, "/v3/cluster/member/add", &json!({ "peerURLs": [url] })).await?;
+    }
     Ok(())
 }
 
