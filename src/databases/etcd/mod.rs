@@ -11,7 +11,11 @@ use super::{Database, Server};
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ETCD],
     files: Some(&files::FORMAT),
-    servers: &[Server { under_load: UnderLoad::USUAL, ..Server::new(&live::Etcd) }],
+    servers: &[Server {
+        dismiss: Some(live::dismiss),
+        under_load: UnderLoad::USUAL,
+        ..Server::new(&live::Etcd)
+    }],
     releases: &[product(
         "etcd",
         &["etcd"],
