@@ -243,6 +243,84 @@ fn files(folder: &Path) -> Vec<(PathBuf, String)> {
     files
 }
 
+/// Whether a line of code has a tag of HTML or XML. Placeholders such as `<FILE>` and types look different.
+fn has_tag(line: &str) -> bool {
+    let begins_tag = |rest: &str| {
+        let after =
+            rest.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "/{}".contains(c));
+        let name = &rest[..rest.len() - after.len()];
+        let attribute =
+            after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || " -".contains(c));
+        let has_attribute = after.starts_with(' ')
+            && ["=\\\"", "=\"", "='"].iter().any(|it| attribute.starts_with(it));
+        !name.is_empty() && (has_attribute || name.contains('/') && after.starts_with('>'))
+    };
+    line.split('<').skip(1).any(begins_tag)
+}
+
+#[test]
+fn tags_are_told_from_other_angle_brackets() {
+    for line in
+        [r#"format!("<p class=\"{a}\">")"#, r#"out += "</svg>""#, r#""<br/>""#, "<{a} b='c'"]
+    {
+        assert!(has_tag(line), "{line}");
+    }
+    for line in
+        ["Vec<u8>", "a < b / c && d > e", r#""run <FILE> <name>""#, "impl Iterator<Item = u8>"]
+    {
+        assert!(!has_tag(line), "{line}");
+    }
+}
+
+#[test]
+fn only_maud_writes_markup() {
+    let src = root().join("src");
+    // These insert the program's own style sheets and scripts, its diagrams, escaped JSON, and the XML declaration.
+    let trusted = ["report/ci.rs", "report/document.rs", "report/html/mod.rs", "serve/page.rs"];
+    let (mut found, mut writers) = (Vec::new(), 0);
+    for (path, text) in files(&src) {
+        if path.ends_with("tests.rs") || path.extension().is_some_and(|end| end == "md") {
+            continue;
+        }
+        writers += usize::from(text.contains("html! {"));
+        let is_trusted = trusted.iter().any(|file| path.ends_with(file));
+        for line in without_tests(&text).lines() {
+            let only_reads =
+                [".matches(\"<", ".contains(\"<"].iter().any(|call| line.contains(call));
+            let is_template = line.contains("include_str!")
+                && [".html", ".svg"].iter().any(|it| line.contains(it));
+            if has_tag(line) && !only_reads
+                || is_template
+                || line.contains("PreEscaped") && !is_trusted
+            {
+                found.push(format!("{}: {}", path.display(), line.trim()));
+            }
+        }
+    }
+    assert!(writers > 10, "too few files with markup found");
+    assert!(found.is_empty(), "use `maud::html!`, which escapes text:\n{}", found.join("\n"));
+}
+
+#[test]
+fn only_the_theme_has_colours() {
+    let (mut open, mut found) = (vec![root().join("src/output")], Vec::new());
+    let has_colour = |text: &str| {
+        let digits = |rest: &str| rest.chars().take_while(char::is_ascii_hexdigit).count();
+        text.contains("rgba(") || text.split('#').skip(1).any(|rest| [6, 8].contains(&digits(rest)))
+    };
+    while let Some(path) = open.pop() {
+        if path.is_dir() {
+            let entries = fs::read_dir(&path).expect("it is readable");
+            open.extend(entries.map(|entry| entry.expect("an entry").path()));
+        } else if !path.ends_with("tests.rs")
+            && has_colour(&fs::read_to_string(&path).expect("it is text"))
+        {
+            found.push(path);
+        }
+    }
+    assert_eq!(found, [root().join("src/output/report/style/theme.css")]);
+}
+
 #[test]
 fn only_a_protocol_knows_its_own_settings() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");

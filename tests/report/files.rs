@@ -17,7 +17,7 @@ fn regenerating_a_report_gives_the_same_file() {
         let svg = fs::read_to_string(run.join(format!("plots/{plot}.svg"))).expect(plot);
         assert!(svg.starts_with("<svg "), "{plot}: {svg}");
         // It has a title and a blue line.
-        assert!(svg.contains("<text ") && svg.contains("#0072B2"), "{plot}: {svg}");
+        assert!(svg.contains("<text ") && svg.contains("#1468ad"), "{plot}: {svg}");
     }
     let made = fs::read_to_string(&page).expect("there is a report");
     // The page contains the path of the run as given on the command line.
@@ -43,7 +43,7 @@ fn every_plot_is_also_saved_as_png() {
         assert_eq!((frame.width, frame.height), (960, 320));
         // Only the title is in the top rows.
         let has_title = pixels[..3 * 960 * 32].iter().any(|brightness| *brightness < 64);
-        let has_blue = pixels.chunks(3).any(|pixel| pixel == [0, 114, 178]);
+        let has_blue = pixels.chunks(3).any(|pixel| pixel == [0x14, 0x68, 0xad]);
         assert!(has_title && has_blue, "{}", plot.display());
     }
 }

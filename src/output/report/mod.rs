@@ -2,11 +2,13 @@
 
 mod calibration;
 mod campaign;
+mod chart;
 mod ci;
 mod clocks;
 mod compare;
 mod data_centres;
 mod deployment;
+mod document;
 pub(crate) mod earlier;
 mod faults;
 mod html;
@@ -37,6 +39,7 @@ pub use compare::{
 };
 pub use data_centres::explained_by_data_centre;
 pub(crate) use deployment::{Explained, assumed, required};
+pub(crate) use document::Head;
 pub use faults::{FaultSpan, Faults};
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
 pub(crate) use html::{diagram_count, policy_of};

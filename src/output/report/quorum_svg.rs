@@ -1,10 +1,11 @@
 //! A quorum system as SVG: nodes as columns and quorums as rows, below the read and the write quorum with the smallest
 //! intersection. Follows the reader's preference for dark or light.
 
-use std::fmt::Write;
+use maud::{Markup, html};
 
+use super::chart::svg::{Picture, circle, line, path, rect, text};
+use super::chart::{THEME, Xy};
 use crate::model::quorum::{Explanation, Intersection, Names, NodeSet, QuorumProperties, TooMany};
-use crate::support::escape::xml;
 
 /// At most this many read quorums are drawn, and as many write quorums.
 const ROWS_MAX: usize = 14;
@@ -16,36 +17,6 @@ const RIGHT: usize = 80;
 const ROW: usize = 26;
 /// Narrower pictures would truncate most titles.
 const WIDTH_MIN: usize = 640;
-
-const STYLE: &str = "
-  svg { --paper: #ffffff; --ink: #1b1f24; --soft: #6b7280; --faint: #e3e6ea;
-    --read: #1f6feb; --write: #d9730d; --both: #1a7f4b; --miss: #c62828; }
-  @media (prefers-color-scheme: dark) {
-    svg { --paper: #14171c; --ink: #eceff3; --soft: #9aa3af; --faint: #2c323a;
-      --read: #6aa8ff; --write: #ffa657; --both: #4cc38a; --miss: #ff7b72; } }
-  text { font: 14px system-ui, -apple-system, 'Segoe UI', Roboto, 'DejaVu Sans', sans-serif;
-    fill: var(--ink); }
-  .paper { fill: var(--paper); }
-  .title { font-size: 20px; font-weight: 600; }
-  .verdict { font-size: 15px; font-weight: 600; }
-  .good { fill: var(--both); }
-  .bad { fill: var(--miss); }
-  .soft { fill: var(--soft); font-size: 12px; }
-  .name { text-anchor: middle; dominant-baseline: central; font-weight: 600; }
-  .on { fill: var(--paper); }
-  .end { text-anchor: end; }
-  .faint { fill: var(--faint); }
-  .read { fill: var(--read); }
-  .write { fill: var(--write); }
-  .both { fill: var(--both); }
-  .bar { stroke-width: 6; stroke-linecap: round; opacity: 0.35; }
-  .bar.read { stroke: var(--read); }
-  .bar.write { stroke: var(--write); }
-  .pair { fill: none; stroke: var(--miss); stroke-width: 1.5; stroke-dasharray: 4 3; }
-  .pair.meets { stroke: var(--both); }
-  .node { fill: none; stroke: var(--soft); stroke-width: 1.5; }
-  .line { stroke: var(--faint); stroke-width: 1; }
-";
 
 /// The system as an SVG document.
 pub fn drawing(explanation: &Explanation<'_>) -> String {
@@ -76,7 +47,7 @@ struct Drawing<'a> {
     width: usize,
     /// Where the next part begins.
     y: usize,
-    out: String,
+    parts: Vec<Markup>,
 }
 
 impl<'a> Drawing<'a> {
@@ -85,7 +56,7 @@ impl<'a> Drawing<'a> {
         let longest = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
         let column = (9 * longest + 16).clamp(if names.len() > 16 { 34 } else { 64 }, 160);
         let width = (LEFT + column * names.len() + RIGHT).max(WIDTH_MIN);
-        Self { explanation, names, column, width, y: 0, out: String::new() }
+        Self { explanation, names, column, width, y: 0, parts: Vec::new() }
     }
 
     fn draw(mut self) -> String {
@@ -94,14 +65,10 @@ impl<'a> Drawing<'a> {
         let explanation = self.explanation;
         self.matrix(Kind::Read, &explanation.reads);
         self.matrix(Kind::Write, &explanation.writes);
-        let (width, height) = (self.width, self.y + 8);
-        format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" \
-             height=\"{height}\" role=\"img\">\n<title>{}</title>\n<style>{STYLE}</style>\n\
-             <rect class=\"paper\" width=\"{width}\" height=\"{height}\"/>\n{}</svg>\n",
-            xml(&self.explanation.subject.system.to_string()),
-            self.out
-        )
+        let label = self.explanation.subject.system.to_string();
+        let content = html! { title { (label) } @for part in &self.parts { "\n" (part) } };
+        Picture { class: "quorums", label, size: xy(self.width, self.y + 8), content }
+            .file(&[THEME, include_str!("style/quorum.css")].concat())
     }
 
     /// The middle of a node's column.
@@ -114,14 +81,12 @@ impl<'a> Drawing<'a> {
         LEFT + self.column * self.names.len() + 56
     }
 
-    fn text(&mut self, x: usize, y: usize, class: &str, text: &str) {
-        let text = xml(text);
-        let _ = writeln!(self.out, "<text x=\"{x}\" y=\"{y}\" class=\"{class}\">{text}</text>");
+    fn text(&mut self, x: usize, y: usize, class: &str, words: &str) {
+        self.parts.push(text(class, xy(x, y), words));
     }
 
     fn dot(&mut self, x: usize, y: usize, radius: usize, class: &str) {
-        let _ =
-            writeln!(self.out, "<circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\" class=\"{class}\"/>");
+        self.parts.push(circle(class, xy(x, y), radius as f64));
     }
 
     fn heading(&mut self) {
@@ -183,21 +148,15 @@ impl<'a> Drawing<'a> {
     fn frame(&mut self, y: usize, height: usize, meets: bool) {
         let class = if meets { "pair meets" } else { "pair" };
         let (x, width) = (LEFT - 4, self.column * self.names.len() + 8);
-        let _ = writeln!(
-            self.out,
-            "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" rx=\"12\" class=\"{class}\"/>"
-        );
+        self.parts.push(rect(class, xy(x, y), xy(width, height), 12));
     }
 
     /// A node in both quorums: the left half is the read quorum, the right half the write quorum.
     fn halves(&mut self, x: usize, y: usize, radius: usize) {
         let (top, bottom) = (y - radius, y + radius);
         for (kind, sweep) in [(Kind::Read, 0), (Kind::Write, 1)] {
-            let class = kind.class();
-            let _ = writeln!(
-                self.out,
-                "<path d=\"M{x} {top} A{radius} {radius} 0 0 {sweep} {x} {bottom} Z\" class=\"{class}\"/>"
-            );
+            let half = format!("M{x} {top} A{radius} {radius} 0 0 {sweep} {x} {bottom} Z");
+            self.parts.push(path(kind.class(), &half));
         }
     }
 
@@ -212,12 +171,7 @@ impl<'a> Drawing<'a> {
 
     /// A row for each minimal quorum.
     fn matrix(&mut self, kind: Kind, side: &QuorumProperties) {
-        let right = self.width - 24;
-        let _ = writeln!(
-            self.out,
-            "<line x1=\"24\" y1=\"{0}\" x2=\"{right}\" y2=\"{0}\" class=\"line\"/>",
-            self.y
-        );
+        self.parts.push(line("line", xy(24, self.y), xy(self.width - 24, self.y)));
         let Ok(quorums) = &side.quorums else {
             let name = format!("{} quorums: too many to draw", kind.class());
             self.text(24, self.y + 26, "soft", &name);
@@ -253,11 +207,11 @@ impl<'a> Drawing<'a> {
             self.dot(self.x(node), y, 3, "faint");
         }
         if let Some((first, last)) = quorum.iter().next().zip(quorum.iter().last()) {
-            let (from, to) = (self.x(first), self.x(last));
-            let _ = writeln!(
-                self.out,
-                "<line x1=\"{from}\" y1=\"{y}\" x2=\"{to}\" y2=\"{y}\" class=\"bar {class}\"/>"
-            );
+            self.parts.push(line(
+                &format!("bar {class}"),
+                xy(self.x(first), y),
+                xy(self.x(last), y),
+            ));
         }
         for node in quorum.iter() {
             self.dot(self.x(node), y, 8, class);
@@ -279,6 +233,10 @@ impl<'a> Drawing<'a> {
         let choice = if kind == Kind::Read { &strategy.reads } else { &strategy.writes };
         choice.iter().find(|(set, _)| *set == quorum).map(|(_, probability)| *probability)
     }
+}
+
+fn xy(x: usize, y: usize) -> Xy {
+    (x as f64, y as f64)
 }
 
 /// The quorums to draw: `seen`, and as many others as fit.

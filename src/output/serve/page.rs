@@ -1,9 +1,9 @@
 //! The common parts of all pages. `maud` escapes all text, and `fit` makes it safe for display.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 
 use super::index::{Entry, RunState};
-use crate::output::report::{STYLE, fingerprint, fit};
+use crate::output::report::{Head, STYLE, fingerprint, fit};
 use crate::runs::judge::Mark;
 
 /// Additional styles besides those of reports.
@@ -39,23 +39,12 @@ impl Page {
     }
 
     pub(super) fn html(&self) -> String {
-        let page = html! {
-            (DOCTYPE)
-            html lang="en" {
-                head {
-                    meta charset="utf-8";
-                    meta name="viewport" content="width=device-width, initial-scale=1";
-                    meta name="color-scheme" content="light dark";
-                    title { "Quorate: " (self.title) }
-                    style { (PreEscaped(style())) }
-                }
-                body {
-                    main { (self.body) }
-                    @if !self.script.is_empty() { script { (PreEscaped(self.script)) } }
-                }
-            }
+        let body = html! {
+            main { (self.body) }
+            @if !self.script.is_empty() { script { (PreEscaped(self.script)) } }
         };
-        page.into_string()
+        Head { title: &format!("Quorate: {}", self.title), style: &style(), policy: None }
+            .page(&body)
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Names, keys, values and errors come from users, their files and their servers. Wherever they end up, they must
 //! stay text: no command, markup, formula or path. Ordinary words pass through every function unchanged.
+//! HTML, SVG and XML are escaped by `maud`.
 
 #[cfg(test)]
 mod tests;
@@ -118,12 +119,6 @@ pub(crate) fn shell_path(path: impl AsRef<Path>) -> String {
 /// One word of a command that any `sh` runs, and nobody reads.
 pub(crate) fn sh_word(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
-}
-
-/// Text for an element or a quoted attribute of XML, SVG or HTML.
-pub(crate) fn xml(text: &str) -> String {
-    let text = terminal(text).replace('&', "&amp;");
-    text.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// Text for a paragraph, heading, list item or table cell of Markdown.

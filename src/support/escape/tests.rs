@@ -92,13 +92,6 @@ proptest! {
     }
 
     #[test]
-    fn xml_is_well_formed(text in texts()) {
-        let document = format!("<a b=\"{0}\">{0}</a>", xml(&text));
-        let document = roxmltree::Document::parse(&document).unwrap();
-        prop_assert_eq!(document.root_element().text().unwrap_or_default(), terminal(&text));
-    }
-
-    #[test]
     fn markdown_shows_the_text_and_no_markup(text in texts()) {
         let (shown, escaped) = (line(&text), markdown(&text));
         let in_table = |cell: &str| format!("| {cell} |\n|---|\n");
@@ -183,7 +176,7 @@ fn ordinary_words_stay_as_they_are() {
     for word in ["store/20260101T000000-raft-n5-7", "dc1=3,dc2=3", "me@host:22", "größe", "--seed"]
     {
         assert_eq!(shell_word(word), word);
-        assert_eq!((xml(word), &*terminal(word)), (word.to_owned(), word));
+        assert_eq!(terminal(word), word);
     }
     assert_eq!(markdown("R + W > N, -1"), "R + W > N, -1");
     assert_eq!(["-1", "-0.5", "-1e9", "a=b"].map(csv_cell), ["-1", "-0.5", "-1e9", "a=b"]);

@@ -1,19 +1,20 @@
 //! Heat maps over R and W, as SVG that uses the style sheet around it. All maps of a quantity have the same scale.
 
-use std::fmt::Write;
+use maud::{Markup, html};
 
 use super::Compared;
 use super::names::Group;
 use crate::campaigns::compare::{Point, Scenario};
 use crate::model::protocol::Configuration;
-use crate::support::escape::xml;
+use crate::output::report::chart::Xy;
+use crate::output::report::chart::svg::{Picture, text};
 use crate::support::time::MILLISECOND;
 
-const TILE: usize = 50;
-const LEFT: usize = 42;
-const TOP: usize = 34;
+const TILE: f64 = 50.0;
+const LEFT: f64 = 42.0;
+const TOP: f64 = 34.0;
 /// Width of the longest title.
-const TITLE: usize = 208;
+const TITLE: f64 = 208.0;
 
 /// A metric that is shown as a heat map.
 pub(super) struct Metric {
@@ -86,12 +87,6 @@ impl Compared<'_> {
         })
     }
 
-    /// Width and height of the heat maps of a group.
-    pub(super) fn heat_size(&self, group: &Group) -> (usize, usize) {
-        let [rs, ws] = self.sizes(group);
-        ((LEFT + rs.len() * TILE + 8).max(TITLE), TOP + ws.len() * TILE + 30)
-    }
-
     /// How bad a value is, from 0 to 1: linear for shares, and otherwise logarithmic.
     fn badness(&self, quantity: Quantity, number: f64) -> f64 {
         let metrics = || METRICS.iter().filter(|metric| metric.quantity == quantity);
@@ -110,52 +105,39 @@ impl Compared<'_> {
     }
 
     /// The configurations of a group as tiles, with R on the horizontal and W on the vertical axis.
-    pub(super) fn heat_map(&self, metric: &Metric, group: &Group, scenario: Scenario) -> String {
-        let ([rs, ws], (width, height)) = (self.sizes(group), self.heat_size(group));
-        let mut out = format!(
-            "<svg class=\"heat\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
-             role=\"img\" aria-label=\"{0} over R and W\"><text x=\"{LEFT}\" y=\"18\" class=\"title\">{0}</text>",
-            metric.title
-        );
-        for (place, r) in rs.iter().enumerate() {
-            let (x, y) = (LEFT + place * TILE + TILE / 2, height - 10);
-            let _ = write!(out, "<text x=\"{x}\" y=\"{y}\" class=\"middle soft\">R={r}</text>");
-        }
-        for (place, w) in ws.iter().enumerate() {
-            let (x, y) = (LEFT - 8, TOP + place * TILE + TILE / 2 + 5);
-            let _ = write!(out, "<text x=\"{x}\" y=\"{y}\" class=\"end soft\">W={w}</text>");
-        }
-        for point in
-            self.results.first(scenario).into_iter().filter(|point| group.rows.contains(&point.row))
-        {
-            let (Some(number), config) = ((metric.number)(point), self.config(point)) else {
-                continue;
-            };
-            let (column, line) =
-                (rs.partition_point(|r| *r < config.r), ws.partition_point(|w| *w < config.w));
-            let corner = (LEFT + column * TILE, TOP + line * TILE);
-            out += &tile(
-                corner,
-                config,
-                self.badness(metric.quantity, number),
-                &(metric.show)(number),
-            );
-        }
-        out + "</svg>"
+    pub(super) fn heat_map(&self, metric: &Metric, group: &Group, scenario: Scenario) -> Picture {
+        let [rs, ws] = self.sizes(group);
+        let left = |column: usize| LEFT + column as f64 * TILE;
+        let top = |line: usize| TOP + line as f64 * TILE;
+        let size = ((left(rs.len()) + 8.0).max(TITLE), top(ws.len()) + 30.0);
+        let mut points = self.results.first(scenario);
+        points.retain(|point| group.rows.contains(&point.row));
+        let content = html! {
+            (text("title", (LEFT, 18.0), metric.title))
+            @for (column, r) in rs.iter().enumerate() {
+                (text("middle soft", (left(column) + TILE / 2.0, size.1 - 10.0), &format!("R={r}")))
+            }
+            @for (line, w) in ws.iter().enumerate() {
+                (text("end soft", (LEFT - 8.0, top(line) + TILE / 2.0 + 5.0), &format!("W={w}")))
+            }
+            @for point in points {
+                @if let Some(number) = (metric.number)(point) {
+                    @let config = self.config(point);
+                    @let x = left(rs.partition_point(|r| *r < config.r));
+                    @let y = top(ws.partition_point(|w| *w < config.w));
+                    (tile((x, y), config, self.badness(metric.quantity, number), &(metric.show)(number)))
+                }
+            }
+        };
+        Picture { class: "heat", label: format!("{} over R and W", metric.title), size, content }
     }
 }
 
-fn tile((x, y): (usize, usize), config: &Configuration, badness: f64, text: &str) -> String {
-    let ink = if badness > 0.55 { " on" } else { "" };
-    let edge = if config.r + config.w > config.n { "meets" } else { "misses" };
-    format!(
-        "<rect x=\"{}\" y=\"{}\" width=\"{3}\" height=\"{3}\" rx=\"4\" class=\"tile {edge}\" \
-         style=\"--heat:{badness:.3}\"/><text x=\"{4}\" y=\"{5}\" class=\"middle small{ink}\">{2}</text>",
-        x + 2,
-        y + 2,
-        xml(text),
-        TILE - 4,
-        x + TILE / 2,
-        y + TILE / 2 + 4
-    )
+fn tile((x, y): Xy, config: &Configuration, badness: f64, figure: &str) -> Markup {
+    let class = if badness > 0.55 { "middle small on" } else { "middle small" };
+    html! {
+        rect.tile.meets[config.r + config.w > config.n] x=(x + 2.0) y=(y + 2.0) width=(TILE - 4.0)
+            height=(TILE - 4.0) rx="4" style=(format!("--heat:{badness:.3}")) {}
+        (text(class, (x + TILE / 2.0, y + TILE / 2.0 + 4.0), figure))
+    }
 }

@@ -1,30 +1,27 @@
 //! A comparison as a self-contained page without scripts: the recommendation, and then charts and all figures for each
 //! condition.
 
-use std::fmt::Write;
+use maud::{Markup, html};
 
-use super::chart::{inked, path, svg};
+use super::chart::inked;
 use super::heat::{LEGEND, METRICS};
 use super::names::{row_name, troubles};
 use super::{Compared, margin, millis, percent, rate, shown};
 use crate::campaigns::compare::{ClientStats, Point, Scenario};
 use crate::campaigns::statistics::Estimate;
+use crate::output::report::chart::dark_style;
+use crate::output::report::chart::svg::{Picture, path};
+use crate::output::report::{Head, STYLE};
 use crate::runs::judge::Mark;
-use crate::support::escape::xml;
+use crate::support::escape;
 
-const STYLE: &str = concat!(
-    include_str!("../style/theme.css"),
-    include_str!("../style/base.css"),
-    include_str!("page.css"),
-    include_str!("heat.css"),
-);
+const OWN_STYLE: &str = concat!(include_str!("page.css"), include_str!("heat.css"));
 
 /// The top of a page.
 #[derive(Debug, Clone)]
 pub(crate) struct Answer {
     title: String,
-    /// As HTML.
-    body: String,
+    body: Markup,
     /// The row that is marked in the charts.
     chosen: Option<usize>,
 }
@@ -45,36 +42,24 @@ impl Answer {
     }
 }
 
-fn definitions(entries: &[(&str, String)]) -> String {
-    let entries = entries
-        .iter()
-        .map(|(label, text)| format!("<dt>{}</dt><dd>{}</dd>\n", xml(label), xml(text)));
-    format!("<dl>\n{}</dl>\n", entries.collect::<String>())
-}
-
-fn paragraph(class: &str, text: &str) -> String {
-    format!("<p class=\"{class}\">{}</p>\n", xml(text))
+fn definitions(entries: &[(&str, String)]) -> Markup {
+    html! { dl { @for (label, text) in entries { dt { (label) } dd { (text) } } } }
 }
 
 impl Compared<'_> {
     /// `answer` replaces the headline and the recommendation.
     pub(crate) fn page(&self, answer: Option<Answer>) -> String {
         let Answer { title, body, chosen } = answer.unwrap_or_else(|| self.answer());
-        let sections: String = self
-            .plan
-            .scenarios
-            .iter()
-            .map(|scenario| self.section_of_page(*scenario, chosen))
-            .collect();
-        format!(
-            "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-             <meta name=\"color-scheme\" content=\"light dark\">\n\
-             <title>Quorate: comparison</title>\n<style>{STYLE}</style>\n</head>\n<body>\n<main>\n\
-             <header>\n<h1>{}</h1>\n{body}{}</header>\n{sections}</main>\n</body>\n</html>\n",
-            xml(&title),
-            definitions(&self.facts()),
-        )
+        let body = html! {
+            main {
+                header { h1 { (title) } (body) (definitions(&self.facts())) }
+                @for scenario in &self.plan.scenarios { "\n" (self.section_of_page(*scenario, chosen)) }
+            }
+        };
+        let style = [STYLE, OWN_STYLE, &dark_style(&body.0)].concat();
+        let page = Head { title: "Quorate: comparison", style: &style, policy: None }.page(&body);
+        // Names may have hidden characters, which `maud` lets through.
+        escape::terminal(&page).into_owned()
     }
 
     fn answer(&self) -> Answer {
@@ -89,94 +74,92 @@ impl Compared<'_> {
             Some(row) => format!("Recommended: {}", self.title(row)),
             None => "Latency and consistency by configuration".to_owned(),
         };
-        let mut body = String::new();
-        if let Some((_, choice, more)) = advice {
+        let recommendation = advice.map(|(_, choice, more)| {
             let own = chosen.and_then(|row| choice.strip_prefix(&format!("{}: ", self.title(row))));
             let why =
                 own.map_or_else(|| format!("Recommended: {choice}"), |why| format!("It is {why}"));
-            body += &paragraph("answer", &format!("{why} {}", more.join(" ")));
-        }
-        if let Some((name, (label, text))) = self.grounds() {
-            body += &paragraph("note", &format!("{name}, {label}: {text}"));
-        }
-        body += &paragraph(tone, &headline.to_string());
-        body.extend(
-            self.regressions
-                .iter()
-                .flat_map(|all| all.lines())
-                .map(|line| paragraph("answer", &line)),
-        );
+            format!("{why} {}", more.join(" "))
+        });
+        let body = html! {
+            @if let Some(text) = recommendation { p.answer { (text) } }
+            @if let Some((name, (label, text))) = self.grounds() {
+                p.note { (name) ", " (label) ": " (text) }
+            }
+            p class=(tone) { (headline.to_string()) }
+            @for line in self.regressions.iter().flat_map(|all| all.lines()) { p.answer { (line) } }
+        };
         Answer { title, body, chosen }
     }
 
-    fn section_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> String {
-        let mut out = format!(
-            "<section>\n<h2>{}</h2>\n{}",
-            scenario.name(),
-            paragraph("note", &self.condition(scenario))
-        );
-        if let Some((heading, capacities)) = self.capacities(scenario) {
-            let lines = capacities
-                .iter()
-                .map(|(row, rate)| format!("<li>{}: {rate}</li>", xml(&self.name(*row))));
-            let _ = writeln!(out, "<h3>{heading}</h3>\n<ul>{}</ul>", lines.collect::<String>());
-            out +=
-                &paragraph("note", "Charts without an axis for throughput show the lowest rate.");
-        }
-        let _ = writeln!(out, "<div class=\"wide\">{}</div>", self.overview(scenario, chosen).0);
-        out.extend(self.ties(scenario).map(|ties| paragraph("note", &ties)));
-        let key = (0..self.plan.rows.len()).map(|row| {
-            let line = svg(
-                "key",
-                "",
-                (26.0, 10.0),
-                &inked(row, &self.name(row), &path("curve", "M0 5 H26")),
-            );
-            format!("<li>{line} {}&ensp;{}</li>", row + 1, xml(&self.name(row)))
-        });
-        let charts = [self.load_curves(scenario), self.percentile_curves(scenario)].concat();
-        let charts: String =
-            charts.into_iter().chain(self.staleness_chart(scenario, chosen)).collect();
-        let _ = writeln!(
-            out,
-            "<ul class=\"keys\">{}</ul>\n<div class=\"maps\">{charts}</div>",
-            key.collect::<String>()
-        );
+    fn section_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> Markup {
         let mut groups = self.groups();
         groups.retain(|group| group.is_counted && group.rows.len() > 1);
-        for group in &groups {
-            let maps: Vec<String> =
-                METRICS.iter().map(|metric| self.heat_map(metric, group, scenario)).collect();
-            let _ = writeln!(
-                out,
-                "<h3>{}</h3>\n<div class=\"maps\">{}</div>",
-                xml(&group.name),
-                maps.join("\n")
-            );
-        }
-        out.extend(groups.first().map(|_| paragraph("note", LEGEND)));
-        out + &self.figures_of_page(scenario, chosen) + "</section>\n"
-    }
-
-    fn figures_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> String {
-        let mut out = "<h3>All figures</h3>\n<div class=\"wide\"><table>\n<thead>\n\
-                       <tr><th rowspan=\"2\">configuration</th><th colspan=\"2\">per second</th>\
-                       <th colspan=\"3\">reads, ms</th><th colspan=\"3\">writes, ms</th><th rowspan=\"2\">errors</th>\
-                       <th colspan=\"2\">stale reads</th><th rowspan=\"2\">guarantee and verdict</th></tr>\n\
-                       <tr><th>offered</th><th>achieved</th><th>p50</th><th>p99</th><th>p99.9</th>\
-                       <th>p50</th><th>p99</th><th>p99.9</th><th>share</th><th>by, ms</th></tr>\n</thead>\n"
-            .to_owned();
-        for group in self.groups() {
-            let _ = writeln!(out, "<tr><th colspan=\"13\">{}</th></tr>", xml(&group.name));
-            for point in group.rows.iter().flat_map(|row| self.results.of(*row, scenario)) {
-                out += &self.lines(point, chosen == Some(point.row));
+        html! {
+            section {
+                h2 { (scenario.name()) }
+                p.note { (self.condition(scenario)) }
+                @if let Some((heading, capacities)) = self.capacities(scenario) {
+                    h3 { (heading) }
+                    ul { @for (row, rate) in capacities { li { (self.name(row)) ": " (rate) } } }
+                    p.note { "Charts without an axis for throughput show the lowest rate." }
+                }
+                div.wide { (self.overview(scenario, chosen).element()) }
+                @if let Some(ties) = self.ties(scenario) { p.note { (ties) } }
+                ul.keys { @for row in 0..self.plan.rows.len() { (self.key(row)) } }
+                div.maps {
+                    @for chart in self.load_curves(scenario) { (chart) }
+                    @for chart in self.percentile_curves(scenario) { (chart) }
+                    @if let Some(chart) = self.staleness_chart(scenario, chosen) { (chart) }
+                }
+                @for group in &groups {
+                    h3 { (group.name) }
+                    div.maps { @for metric in &METRICS { (self.heat_map(metric, group, scenario).element()) } }
+                }
+                @if !groups.is_empty() { p.note { (LEGEND) } }
+                h3 { "All figures" }
+                div.wide { (self.figures_of_page(scenario, chosen)) }
             }
         }
-        out + "</table></div>\n"
+    }
+
+    /// The entry of a configuration in the legend of the charts.
+    fn key(&self, row: usize) -> Markup {
+        let content = inked(row, &self.name(row), &path("curve", "M0 5 H26"));
+        let sample = Picture { class: "key", label: String::new(), size: (26.0, 10.0), content };
+        html! { li { (sample.element()) " " (row + 1) "\u{2002}" (self.name(row)) } }
+    }
+
+    fn figures_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> Markup {
+        html! {
+            table {
+                thead {
+                    tr {
+                        th rowspan="2" { "configuration" }
+                        th colspan="2" { "per second" }
+                        th colspan="3" { "reads, ms" }
+                        th colspan="3" { "writes, ms" }
+                        th rowspan="2" { "errors" }
+                        th colspan="2" { "stale reads" }
+                        th rowspan="2" { "guarantee and verdict" }
+                    }
+                    tr {
+                        th { "offered" } th { "achieved" }
+                        @for _ in ["reads", "writes"] { th { "p50" } th { "p99" } th { "p99.9" } }
+                        th { "share" } th { "by, ms" }
+                    }
+                }
+                @for group in self.groups() {
+                    tr { th colspan="13" { (group.name) } }
+                    @for point in group.rows.iter().flat_map(|row| self.results.of(*row, scenario)) {
+                        (self.lines(point, chosen == Some(point.row)))
+                    }
+                }
+            }
+        }
     }
 
     /// A line for a point, followed by one for each zone and each prediction.
-    fn lines(&self, point: &Point, is_chosen: bool) -> String {
+    fn lines(&self, point: &Point, is_chosen: bool) -> Markup {
         let row = self.row(point);
         let rates = [
             rate(point.rate),
@@ -189,38 +172,37 @@ impl Compared<'_> {
         let remarks: Vec<String> =
             [self.verdict(&[point])].into_iter().chain(troubles(point)).chain(messages).collect();
         let class = if is_chosen { "chosen" } else { "" };
-        let mut out = line(class, &row_name(row), rates, &point.measured.all, &remarks.join("; "));
-        let predicted = |seen: Option<&ClientStats>| {
-            seen.map(|seen| line("predicted", "predicted", Default::default(), seen, "simulated"))
-                .unwrap_or_default()
-        };
-        out += &predicted(point.predicted.as_ref().map(|model| &model.all));
-        for (zone, seen) in row
-            .zones
-            .iter()
-            .zip(&point.measured.zones)
-            .filter(|(_, seen)| seen.availability().is_some())
-        {
-            out += &line("zone", &format!("in {}", zone.name), Default::default(), seen, "");
-            out += &predicted(point.predicted_in(row, &zone.name));
+        let predicted =
+            |seen| line("predicted", "predicted", Default::default(), seen, "simulated");
+        let zones = row.zones.iter().zip(&point.measured.zones);
+        html! {
+            (line(class, &row_name(row), rates, &point.measured.all, &remarks.join("; ")))
+            @if let Some(model) = &point.predicted { (predicted(&model.all)) }
+            @for (zone, seen) in zones.filter(|(_, seen)| seen.availability().is_some()) {
+                (line("zone", &format!("in {}", zone.name), Default::default(), seen, ""))
+                @if let Some(seen) = point.predicted_in(row, &zone.name) { (predicted(seen)) }
+            }
         }
-        out
     }
 }
 
-fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark: &str) -> String {
+fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark: &str) -> Markup {
     let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
-    let mut cells: Vec<String> = [xml(name)].into_iter().chain(rates).collect();
-    for times in [&seen.reads, &seen.writes] {
-        cells.extend(
-            times.percentiles().map(|time| {
-                format!("{} <small>{}</small>", shown(value(time), millis), margin(time))
-            }),
-        );
-        cells.push(shown(times.quantile(0.999).map(|time| time as f64), millis));
+    html! {
+        tr class=(class) {
+            td { (name) }
+            @for rate in rates { td { (rate) } }
+            @for times in [&seen.reads, &seen.writes] {
+                @for time in times.percentiles() {
+                    td { (shown(value(time), millis)) " " small { (margin(time)) } }
+                }
+                td { (shown(times.quantile(0.999).map(|time| time as f64), millis)) }
+            }
+            td { (shown(value(seen.availability()).map(|ok| 1.0 - ok), percent)) }
+            td { (shown(value(seen.stale()), percent)) }
+            td { (shown(seen.ages.quantile(0.99).map(|age| age as f64), millis)) }
+            td { (remark) }
+        }
+        "\n"
     }
-    let shares = [value(seen.availability()).map(|ok| 1.0 - ok), value(seen.stale())];
-    cells.extend(shares.map(|share| xml(&shown(share, percent))));
-    cells.extend([shown(seen.ages.quantile(0.99).map(|age| age as f64), millis), xml(remark)]);
-    format!("<tr class=\"{class}\"><td>{}</td></tr>\n", cells.join("</td><td>"))
 }

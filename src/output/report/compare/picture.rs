@@ -1,14 +1,12 @@
 //! A comparison as one SVG file.
 
-use super::Compared;
-use super::chart::{LETTER, text};
-use super::heat::METRICS;
+use maud::html;
 
-const STYLE: &str = concat!(
-    include_str!("../style/theme.css"),
-    "svg { font-family: system-ui, \"DejaVu Sans\", sans-serif; }\n.paper { fill: var(--surface); }\n",
-    include_str!("heat.css"),
-);
+use super::Compared;
+use super::heat::METRICS;
+use crate::output::report::chart::svg::{Picture, moved, text};
+use crate::output::report::chart::{LETTER, THEME};
+
 /// Space around the picture and between its parts.
 const MARGIN: f64 = 12.0;
 const HEADING: f64 = 30.0;
@@ -17,45 +15,36 @@ impl Compared<'_> {
     /// For each condition, a row of heat maps for each protocol and N. Other configurations have their overview.
     pub(crate) fn picture(&self) -> String {
         let (groups, chosen) = (self.groups(), self.advice().and_then(|(chosen, ..)| chosen));
-        // Each row has a heading, and parts of one size.
-        let mut rows: Vec<(String, Vec<String>, (f64, f64))> = Vec::new();
+        let mut rows: Vec<(String, Vec<Picture>)> = Vec::new();
         for scenario in &self.plan.scenarios {
             for group in groups.iter().filter(|group| group.is_counted) {
                 let maps = METRICS.iter().map(|metric| self.heat_map(metric, group, *scenario));
-                let (across, down) = self.heat_size(group);
-                rows.push((
-                    format!("{}: {}", scenario.name(), group.name),
-                    maps.collect(),
-                    (across as f64, down as f64),
-                ));
+                rows.push((format!("{}: {}", scenario.name(), group.name), maps.collect()));
             }
             if let Some(group) = groups.iter().find(|group| !group.is_counted) {
-                let (overview, size) = self.overview(*scenario, chosen);
                 let name =
                     if groups.len() == 1 { format!("{}; ", group.name) } else { String::new() };
                 rows.push((
                     format!("{name}{}: {}", scenario.name(), self.condition(*scenario)),
-                    vec![overview],
-                    size,
+                    vec![self.overview(*scenario, chosen)],
                 ));
             }
         }
-        let (mut out, mut y, mut width) = (String::new(), MARGIN, 0.0_f64);
-        for (heading, parts, (across, down)) in rows {
-            out += &text((MARGIN, y + 16.0), "title", &heading);
-            width =
-                width.max((2.0 * MARGIN + 1.1 * LETTER * heading.chars().count() as f64).round());
-            for (place, part) in parts.iter().enumerate() {
-                let x = MARGIN + place as f64 * (across + MARGIN);
-                out += &format!("\n<g transform=\"translate({x} {})\">{part}</g>\n", y + HEADING);
-                width = width.max(x + across + MARGIN);
+        let (mut parts, mut y, mut width) = (Vec::new(), MARGIN, 0.0_f64);
+        for (heading, pictures) in rows {
+            parts.push(text("title", (MARGIN, y + 16.0), &heading));
+            let (mut x, mut height) = (MARGIN, 0.0_f64);
+            for picture in pictures {
+                parts.push(moved((x, y + HEADING), &picture.element()));
+                x += picture.size.0 + MARGIN;
+                height = height.max(picture.size.1);
             }
-            y += HEADING + down + MARGIN;
+            width = width.max(x).max(2.0 * MARGIN + 1.1 * LETTER * heading.chars().count() as f64);
+            y += HEADING + height + MARGIN;
         }
-        format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {y}\" width=\"{width}\" height=\"{y}\" \
-             role=\"img\" aria-label=\"Latency and consistency by configuration\">\n<style>\n{STYLE}</style>\n\
-             <rect class=\"paper\" width=\"{width}\" height=\"{y}\"/>\n{out}</svg>\n"
-        )
+        let label = "Latency and consistency by configuration".to_owned();
+        let content = html! { @for part in parts { (part) } };
+        Picture { class: "comparison", label, size: (width, y), content }
+            .file(&[THEME, include_str!("heat.css")].concat())
     }
 }

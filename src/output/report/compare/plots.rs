@@ -1,10 +1,14 @@
 //! The charts of a comparison. A configuration has the same colour and number in all of them.
 
+use maud::{Markup, html};
+
 use super::answer::{Of, READS, WRITES};
-use super::chart::{Axis, Chart, LETTER, bar_across, cross, dot, inked, path, svg, text};
+use super::chart::{Chart, bar_across, dot, inked};
 use super::{Compared, percent, percentile, shown};
 use crate::campaigns::compare::{ClientStats, Point, Scenario, Times};
 use crate::campaigns::statistics::Estimate;
+use crate::output::report::chart::svg::{Picture, circle, cross, rect, text};
+use crate::output::report::chart::{Axis, LETTER, Scale, name_within};
 use crate::support::time::MILLISECOND;
 
 const FUNCTIONS: [(&str, Of); 2] = [("Reads", READS), ("Writes", WRITES)];
@@ -30,24 +34,26 @@ fn quantile(times: &Times, share: f64) -> Option<f64> {
     times.quantile(share).map(|time| time as f64 / MILLISECOND as f64)
 }
 
-fn shortened(name: &str) -> String {
-    match name.chars().count().checked_sub(NAME_MOST) {
-        Some(excess @ 1..) => format!("…{}", name.chars().skip(excess + 1).collect::<String>()),
-        _ => name.to_owned(),
+/// The median and the 99th percentile of some operations, above and below a height, and the predicted median.
+fn latencies(axis: &Axis, point: &Point, times: Of, y: f64) -> Markup {
+    let measured = times(&point.measured.all).percentiles().into_iter().flatten().map(in_millis);
+    let predicted = point.predicted.as_ref().and_then(|model| quantile(times(&model.all), 0.5));
+    html! {
+        @for (time, (y, is_median)) in measured.zip([(y - 5.0, true), (y + 5.0, false)]) {
+            (bar_across(axis, time, y))
+            (dot((axis.at(time.value), y), is_median))
+        }
+        @if let Some(time) = predicted { (cross((axis.at(time), y - 5.0), 4.0)) }
     }
 }
 
 impl Compared<'_> {
-    /// A line for each configuration: its latencies with their intervals, its stale reads and its guarantee. Returns the
-    /// size, too.
-    pub(super) fn overview(
-        &self,
-        scenario: Scenario,
-        chosen: Option<usize>,
-    ) -> (String, (f64, f64)) {
+    /// A line for each configuration: its latencies with their intervals, its stale reads and its guarantee.
+    pub(super) fn overview(&self, scenario: Scenario, chosen: Option<usize>) -> Picture {
         let points = self.results.first(scenario);
-        let name =
-            |point: &Point| format!("{}  {}", point.row + 1, shortened(&self.name(point.row)));
+        let name = |point: &Point| {
+            format!("{}  {}", point.row + 1, name_within(&self.name(point.row), NAME_MOST))
+        };
         let guarantee = |point: &Point| self.row(point).guarantee(scenario).name();
         let widest = |letters: &dyn Fn(&Point) -> usize| {
             points.iter().map(|point| letters(point)).max().unwrap_or(0) as f64 * LETTER
@@ -60,47 +66,8 @@ impl Compared<'_> {
             bottom + 66.0,
         );
         let all = points.iter().flat_map(|point| point.measured.all.percentiles()).flatten();
-        let axis = Axis::of(all.map(|time| in_millis(time).value), true, [0.0, PANEL]);
+        let axis = Axis::suiting(&all.map(|time| in_millis(time).value).collect::<Vec<_>>());
         let middle = |place: usize| top + LINE * (place as f64 + 0.5);
-        let mut out = String::new();
-        if let Some(place) = points.iter().position(|point| Some(point.row) == chosen) {
-            out += &path(
-                "chosen",
-                &format!("M0 {} h{} v{LINE} H0 z", top + LINE * place as f64, size.0),
-            );
-        }
-        for (start, (title, times)) in [left, left + PANEL + GAP].into_iter().zip(FUNCTIONS) {
-            let axis = axis.moved([start, start + PANEL]);
-            out +=
-                &(text((start, 20.0), "title", title) + &axis.across("latency, ms", [top, bottom]));
-            for (place, point) in points.iter().enumerate() {
-                let mut marks = String::new();
-                let heights = [(middle(place) - 5.0, true), (middle(place) + 5.0, false)];
-                for (time, (y, is_median)) in
-                    times(&point.measured.all).percentiles().into_iter().flatten().zip(heights)
-                {
-                    marks += &(bar_across(&axis, in_millis(time), y)
-                        + &dot((axis.at(in_millis(time).value), y), is_median));
-                }
-                let predicted =
-                    point.predicted.as_ref().and_then(|model| quantile(times(&model.all), 0.5));
-                marks.extend(predicted.map(|time| cross((axis.at(time), heights[0].0))));
-                out += &inked(point.row, &self.name(point.row), &marks);
-            }
-        }
-        out += &(text((right + 40.0, 20.0), "title end", "Stale")
-            + &text((right + 60.0, 20.0), "title", "Guarantee"));
-        for (place, point) in points.iter().enumerate() {
-            let (y, weight) =
-                (middle(place) + 4.0, if Some(point.row) == chosen { "strong" } else { "" });
-            out += &text((6.0, y), weight, &name(point));
-            out += &text(
-                (right + 40.0, y),
-                "end",
-                &shown(point.measured.all.stale().map(|stale| stale.value), percent),
-            );
-            out += &text((right + 60.0, y), weight, guarantee(point));
-        }
         let predicted = if points.iter().any(|point| point.predicted.is_some()) {
             "   × predicted median"
         } else {
@@ -109,12 +76,36 @@ impl Compared<'_> {
         let how = if self.plan.is_simulated() { "Simulated" } else { "Measured" };
         let key = format!("{how}: ● median   ○ p99   ⊢⊣ 95 % interval{predicted}")
             .replace("  ", "\u{2003}");
-        out += &text((6.0, bottom + 58.0), "soft", &key);
-        (svg("overview", "Latency, stale reads and guarantee by configuration", size, &out), size)
+        let content = html! {
+            @if let Some(place) = points.iter().position(|point| Some(point.row) == chosen) {
+                (rect("chosen", (0.0, middle(place) - LINE / 2.0), (size.0, LINE), 0))
+            }
+            @for (start, (title, times)) in [left, left + PANEL + GAP].into_iter().zip(FUNCTIONS) {
+                @let axis = axis.clone().placed([start, start + PANEL]);
+                (text("title", (start, 20.0), title))
+                @for shape in axis.across("latency, ms", [top, bottom]) { (shape) }
+                @for (place, point) in points.iter().enumerate() {
+                    (inked(point.row, &self.name(point.row), &latencies(&axis, point, times, middle(place))))
+                }
+            }
+            (text("title end", (right + 40.0, 20.0), "Stale"))
+            (text("title", (right + 60.0, 20.0), "Guarantee"))
+            @for (place, point) in points.iter().enumerate() {
+                @let y = middle(place) + 4.0;
+                @let weight = if Some(point.row) == chosen { "strong" } else { "" };
+                @let stale = point.measured.all.stale().map(|stale| stale.value);
+                (text(weight, (6.0, y), &name(point)))
+                (text("end", (right + 40.0, y), &shown(stale, percent)))
+                (text(weight, (right + 60.0, y), guarantee(point)))
+            }
+            (text("soft", (6.0, bottom + 58.0), &key))
+        };
+        let label = "Latency, stale reads and guarantee by configuration".to_owned();
+        Picture { class: "overview", label, size, content }
     }
 
     /// With several rates, the latency of reads and of writes against the achieved throughput.
-    pub(super) fn load_curves(&self, scenario: Scenario) -> Vec<String> {
+    pub(super) fn load_curves(&self, scenario: Scenario) -> Vec<Markup> {
         let share = self.plan.objective.map_or(0.99, |objective| objective.quantile);
         let points: Vec<&Point> =
             self.results.points.iter().filter(|point| point.scenario == scenario).collect();
@@ -126,19 +117,19 @@ impl Compared<'_> {
         let latencies = points.iter().flat_map(|point| {
             FUNCTIONS.map(|(_, times)| quantile(times(&point.measured.all), share))
         });
-        let x = Axis::of(points.iter().filter_map(|point| achieved(point)), true, Chart::ACROSS);
-        let y = Axis::of(latencies.flatten().chain(limit), true, Chart::UP);
+        let x =
+            Axis::suiting(&points.iter().filter_map(|point| achieved(point)).collect::<Vec<_>>());
+        let y = Axis::suiting(&latencies.flatten().chain(limit).collect::<Vec<_>>());
         let chart = |(title, times): (&str, fn(&ClientStats) -> &Times)| {
             let (title, label) = (
                 format!("{title}: latency against throughput"),
                 format!("{}, ms", percentile(share)),
             );
             let across = "operations per second achieved; hollow: could not keep up";
-            let mut chart = Chart::new(&title, (x.clone(), across), (y.clone(), &label));
-            let [left, right] = Chart::ACROSS;
-            chart.content.extend(
-                limit.map(|limit| path("limit", &format!("M{left} {:.1} H{right}", y.at(limit)))),
-            );
+            let mut chart = Chart::new(&title, (&x, across), (&y, &label));
+            if let Some(limit) = limit {
+                chart.add_limit(limit);
+            }
             for row in 0..self.plan.rows.len() {
                 let place = |point: &Point| {
                     achieved(point).zip(quantile(times(&point.measured.all), share))
@@ -149,15 +140,17 @@ impl Compared<'_> {
                     .into_iter()
                     .filter_map(|point| Some((point, place(point)?)))
                     .collect();
-                let mut marks = chart.curve(own.iter().map(|(_, place)| *place));
-                for (point, place) in &own {
-                    let p99 = times(&point.measured.all).percentiles()[1]
-                        .filter(|_| (share - 0.99).abs() < 1e-9);
-                    marks.extend(p99.map(|time| chart.bar_up(place.0, in_millis(time))));
-                    marks += &dot(chart.at(*place), point.measured.bottleneck().is_none());
-                }
-                chart.content += &inked(row, &self.name(row), &marks);
-                own.last().into_iter().for_each(|(_, place)| chart.label(chart.at(*place), row));
+                let marks = html! {
+                    (chart.curve(own.iter().map(|(_, place)| *place)))
+                    @for (point, place) in &own {
+                        @let p99 = times(&point.measured.all).percentiles()[1];
+                        @if let Some(time) = p99.filter(|_| (share - 0.99).abs() < 1e-9) {
+                            (chart.bar_up(place.0, in_millis(time)))
+                        }
+                        (dot(chart.at(*place), point.measured.bottleneck().is_none()))
+                    }
+                };
+                chart.add(row, &self.name(row), &marks, own.last().map(|(_, place)| *place));
             }
             chart.finish()
         };
@@ -165,7 +158,7 @@ impl Compared<'_> {
     }
 
     /// The latency of reads and of writes by percentile, as far as the number of operations supports it.
-    pub(super) fn percentile_curves(&self, scenario: Scenario) -> Vec<String> {
+    pub(super) fn percentile_curves(&self, scenario: Scenario) -> Vec<Markup> {
         const NINES: [&str; 6] = ["0", "90", "99", "99.9", "99.99", "99.999"];
         let points = self.results.first(scenario);
         let curve = |times: &Times| -> Vec<(f64, f64)> {
@@ -181,26 +174,24 @@ impl Compared<'_> {
             .flat_map(|point| FUNCTIONS.map(|(_, times)| curve(times(&point.measured.all))))
             .flatten()
             .collect();
-        let count = all.iter().map(|(nines, _)| nines.ceil() as usize).max().unwrap_or(1) + 1;
-        let x = Axis::with_ticks(
-            (0..).map(f64::from).zip(NINES.map(str::to_owned)).take(count).collect(),
-            Chart::ACROSS,
-        );
-        let y = Axis::of(all.iter().map(|(_, time)| *time), true, Chart::UP);
+        let most = all.iter().map(|(nines, _)| nines.ceil() as u32).max().unwrap_or(1);
+        let x =
+            Axis::between(0, most.into(), most).labelled(&|nines| NINES[nines as usize].to_owned());
+        let y = Axis::suiting(&all.iter().map(|(_, time)| *time).collect::<Vec<_>>());
         let chart = |(title, times): (&str, fn(&ClientStats) -> &Times)| {
             let title = format!("{title}: latency by percentile");
-            let mut chart =
-                Chart::new(&title, (x.clone(), "percentile"), (y.clone(), "latency, ms"));
+            let mut chart = Chart::new(&title, (&x, "percentile"), (&y, "latency, ms"));
             for point in &points {
                 let (times, own) = (times(&point.measured.all), curve(times(&point.measured.all)));
-                let mut marks = chart.curve(own.iter().copied());
                 let estimates =
                     times.percentiles().into_iter().flatten().zip([libm::log10(2.0), 2.0]);
                 let estimates = estimates
                     .filter(|(_, nines)| own.last().is_some_and(|(most, _)| most >= nines));
-                marks.extend(estimates.map(|(time, nines)| chart.bar_up(nines, in_millis(time))));
-                chart.content += &inked(point.row, &self.name(point.row), &marks);
-                own.last().into_iter().for_each(|place| chart.label(chart.at(*place), point.row));
+                let marks = html! {
+                    (chart.curve(own.iter().copied()))
+                    @for (time, nines) in estimates { (chart.bar_up(nines, in_millis(time))) }
+                };
+                chart.add(point.row, &self.name(point.row), &marks, own.last().copied());
             }
             chart.finish()
         };
@@ -212,7 +203,7 @@ impl Compared<'_> {
         &self,
         scenario: Scenario,
         chosen: Option<usize>,
-    ) -> Option<String> {
+    ) -> Option<Markup> {
         let figures = |point: &Point| {
             let (seen, value) = (&point.measured.all, point.wait()?);
             let medians = [&seen.reads, &seen.writes]
@@ -231,26 +222,23 @@ impl Compared<'_> {
         let points = self.results.first(scenario).into_iter();
         let points: Vec<(&Point, (Estimate, Estimate))> =
             points.filter_map(|point| Some((point, figures(point)?))).collect();
-        let x = Axis::of(points.iter().map(|(_, (wait, _))| wait.value), true, Chart::ACROSS);
-        let y = Axis::of(
-            points
-                .iter()
-                .flat_map(|(_, (_, stale))| [stale.value, stale.high.min(2.0 * stale.value)]),
-            false,
-            Chart::UP,
-        );
+        let x = Axis::suiting(&points.iter().map(|(_, (wait, _))| wait.value).collect::<Vec<_>>());
+        let shares = points
+            .iter()
+            .flat_map(|(_, (_, stale))| [stale.value, stale.high.min(2.0 * stale.value)]);
+        let y = Axis::covering(&shares.collect::<Vec<_>>(), Scale::Linear);
         let across = "expected wait per operation, ms; filled: on the Pareto front";
-        let mut chart = Chart::new("Staleness against latency", (x, across), (y, "stale reads, %"));
+        let mut chart =
+            Chart::new("Staleness against latency", (&x, across), (&y, "stale reads, %"));
         for (point, (wait, stale)) in &points {
             let (x, y) = chart.at((wait.value, stale.value));
-            let mut marks = bar_across(&chart.x, *wait, y)
-                + &chart.bar_up(wait.value, *stale)
-                + &dot((x, y), point.is_best);
-            if chosen == Some(point.row) {
-                marks += &format!("<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"8\" class=\"ring\"/>");
-            }
-            chart.content += &inked(point.row, &self.name(point.row), &marks);
-            chart.label((x, y), point.row);
+            let marks = html! {
+                (bar_across(&chart.x, *wait, y))
+                (chart.bar_up(wait.value, *stale))
+                (dot((x, y), point.is_best))
+                @if chosen == Some(point.row) { (circle("ring", (x, y), 8.0)) }
+            };
+            chart.add(point.row, &self.name(point.row), &marks, Some((wait.value, stale.value)));
         }
         (!points.is_empty()).then(|| chart.finish())
     }

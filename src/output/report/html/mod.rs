@@ -13,12 +13,14 @@ use std::fmt::Write as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use maud::{PreEscaped, html};
 use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Value};
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
+use super::Head;
 use super::faults::FaultSpan;
-use super::plots::plots;
+use super::plots::{epoch, plots};
 use super::trace::{Operation, Trace, fit, fit_lines};
 use super::verdict::VerdictFile;
 use crate::worlds::TrafficTimeline;
@@ -85,25 +87,20 @@ pub struct SpaceTimePicture {
 /// A report as an HTML page.
 pub fn page(subject: &Subject) -> String {
     let document = inside_script(&document(subject, OPERATIONS_MAX).to_string());
-    let mut page = String::with_capacity(document.len() + SCRIPT.len() + STYLE.len() + 4096);
-    let _ = write!(
-        page,
-        include_str!("page.html"),
-        policy = policy(),
-        style = STYLE,
-        pictures = pictures(&subject.spacetimes),
-        document = document,
-        script = SCRIPT,
-    );
-    page
-}
-
-/// Each diagram as a template, which the script copies when it shows the counterexample.
-fn pictures(spacetimes: &[SpaceTimePicture]) -> String {
-    let template = |picture: &SpaceTimePicture| {
-        format!("<template id=\"spacetime-{}\">{}</template>\n", picture.proof, picture.svg)
+    let body = html! {
+        a.skip href="#timeline" { "Skip to the timeline" }
+        main #report {
+            noscript { "This report needs JavaScript. It is self-contained and does not use the network." }
+        }
+        "\n"
+        // The script copies a diagram when it shows the counterexample.
+        @for picture in &subject.spacetimes {
+            template id={ "spacetime-" (picture.proof) } { (PreEscaped(&picture.svg)) } "\n"
+        }
+        script type="application/json" id="document" { (PreEscaped(document)) } "\n"
+        script { (PreEscaped(SCRIPT)) }
     };
-    spacetimes.iter().map(template).collect()
+    Head { title: "Quorate report", style: STYLE, policy: Some(&policy()) }.page(&body)
 }
 
 /// Escapes JSON so that it cannot close its `script` element. The escaped characters only occur in strings.
@@ -184,12 +181,6 @@ fn document(subject: &Subject, limit: usize) -> Json {
 fn initial(certificate: &Certificate) -> Option<Value> {
     let reading = &certificate.reading;
     (reading.model == Object::Register).then(|| Value::from_datum(&reading.initial)).flatten()
-}
-
-/// The time that the page counts from: 0, or the first invocation if times exceed the integers of JavaScript.
-fn epoch(trace: &Trace) -> i64 {
-    const EXACT_MAX: i64 = 1 << 53;
-    if trace.end < EXACT_MAX { 0 } else { trace.operations.first().map_or(0, |first| first.from) }
 }
 
 /// The operations as columns, in the order of their invocations. Pending operations have no duration.

@@ -6,6 +6,7 @@ use super::page::tone;
 use super::{runs, sighting};
 use crate::campaigns::nightly::{Night, Status};
 use crate::campaigns::torture::grouped;
+use crate::output::report::chart::name_within;
 
 /// The picture has the latest nights, and the first findings.
 const NIGHTS_MAX: usize = 90;
@@ -18,7 +19,7 @@ const BARS: usize = 64;
 const COLUMN_MAX: usize = 72;
 /// The width of a date.
 const DATE: usize = 48;
-const LABEL_CHARS_MAX: usize = 52;
+const LABEL_CHARS_MAX: usize = 53;
 
 /// Nights, in columns of this width.
 struct Columns<'a> {
@@ -61,9 +62,7 @@ impl Columns<'_> {
     /// The nights that saw a finding.
     fn finding(&self, top: usize, id: &str) -> Markup {
         let (middle, radius) = (top + ROW / 2, (self.width / 2).saturating_sub(1).min(7));
-        let skipped = id.chars().count().saturating_sub(LABEL_CHARS_MAX);
-        let label: String =
-            (skipped > 0).then_some('…').into_iter().chain(id.chars().skip(skipped)).collect();
+        let label = name_within(id, LABEL_CHARS_MAX);
         html! {
             a href={ "#" (id) } { text.link x="0" y=(middle + 4) { (label) } }
             line.level x1=(LABELS) x2=(LABELS + self.nights.len() * self.width) y1=(middle) y2=(middle) {}

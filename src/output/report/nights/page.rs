@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 
 use super::chart::chart;
 use super::{acceptance, known_entry, runs, sighting};
 use crate::campaigns::nightly::{Finding, Night, Saved, Sightings, Status, Trend, sightings};
 use crate::campaigns::torture::grouped;
 use crate::output::report::trace::{fit, fit_lines};
-use crate::output::report::{fingerprint, script_picture};
+use crate::output::report::{Head, fingerprint, script_picture};
 use crate::runs::judge::Headline;
 use crate::support::time::{SECOND, show_duration};
 use crate::workloads::File;
@@ -36,21 +36,8 @@ pub(in crate::output::report) fn tone(headline: &Headline) -> &'static str {
 
 /// A page in this style.
 pub(in crate::output::report) fn document(title: &str, body: &Markup) -> String {
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta http-equiv="Content-Security-Policy" content=(trend_policy());
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { "Quorate: " (title) }
-                style { (PreEscaped(STYLE)) }
-            }
-            body { main { (body) } }
-        }
-    };
-    page.into_string() + "\n"
+    Head { title: &format!("Quorate: {title}"), style: STYLE, policy: Some(&trend_policy()) }
+        .page(&html! { main { (body) } })
 }
 
 /// A finding of any night, with what the latest night that names it says.

@@ -1,8 +1,6 @@
 //! Plots of a run over time: latency, throughput, availability, concurrency, clock offsets and traffic. The page and
-//! the SVG files show the same data.
+//! the files show the same data.
 
-#[cfg(feature = "png")]
-mod bitmap;
 mod picture;
 mod series;
 mod traffic;
@@ -79,7 +77,7 @@ pub struct Plot {
 impl Plot {
     /// The plot in the page's JSON document, with times relative to `epoch`.
     pub(super) fn json(&self, epoch: i64) -> Json {
-        let series = |series: &Series| {
+        let series = |(number, series): (usize, &Series)| {
             let times: Vec<i64> =
                 series.points.iter().map(|(time, _)| time.saturating_sub(epoch)).collect();
             let values: Vec<Option<f64>> =
@@ -89,21 +87,29 @@ impl Plot {
                 "outcome": series.outcome.map(Outcome::name),
                 "line": series.is_line,
                 "stands_out": series.stands_out,
+                "colour": self.colour(number).name(),
                 "times": times,
                 "values": values,
             })
         };
-        let (low, high) = self.range();
-        let levels = self.levels().into_iter().map(|level| json!([level, self.unit.label(level)]));
+        let axis = self.axis();
+        let position = |value| axis.scale.position(value);
+        let levels = axis.ticks.iter().map(|(value, label)| json!([position(*value), label]));
         json!({
             "name": self.name,
             "title": self.title,
             "unit": self.unit.name(),
-            "range": [low, high],
+            "range": axis.range.map(position),
             "levels": levels.collect::<Vec<_>>(),
-            "series": self.series.iter().map(series).collect::<Vec<_>>(),
+            "series": self.series.iter().enumerate().map(series).collect::<Vec<_>>(),
         })
     }
+}
+
+/// The time that plots and the page count from: 0, or the first invocation if times exceed the integers of JavaScript.
+pub(super) fn epoch(trace: &Trace) -> i64 {
+    const EXACT_MAX: i64 = 1 << 53;
+    if trace.end < EXACT_MAX { 0 } else { trace.operations.first().map_or(0, |first| first.from) }
 }
 
 /// A number with about four digits.

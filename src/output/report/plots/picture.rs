@@ -1,184 +1,173 @@
-//! Plots as SVG.
+//! Plots as SVG and PNG files, which show the same shapes.
 
-use std::fmt;
+use maud::html;
 
-use plotters::prelude::*;
-use quorate_checker::Outcome;
-
-use super::{AxisUnit, Plot, Series};
-use crate::output::report::faults::FaultSpan;
+use super::{AxisUnit, Plot, epoch};
+use crate::output::report::chart::svg::Picture;
+use crate::output::report::chart::{
+    Anchor, Axis, Colour, LETTER, Scale, Shape, Xy, name_within, tick_label,
+};
 use crate::output::report::trace::Trace;
 use crate::support::escape;
 use crate::support::time::{SECOND, show_duration};
 
-pub(super) const SIZE: (u32, u32) = (960, 320);
-/// Colors that are distinguishable with any kind of color vision (Okabe and Ito, "Color universal design", 2008).
-const BLUE: RGBColor = RGBColor(0, 114, 178);
-const SKY: RGBColor = RGBColor(86, 180, 233);
-const GREEN: RGBColor = RGBColor(0, 158, 115);
-const PURPLE: RGBColor = RGBColor(204, 121, 167);
-const ORANGE: RGBColor = RGBColor(230, 159, 0);
-const VERMILION: RGBColor = RGBColor(213, 94, 0);
-/// Two darker ones in addition.
-const OLIVE: RGBColor = RGBColor(117, 92, 20);
-const GREY: RGBColor = RGBColor(90, 90, 90);
-const SHADE: RGBColor = RGBColor(120, 120, 120);
+const SIZE: Xy = (960.0, 320.0);
+/// The edges of the area with the data. Its right edge depends on the legend.
+const LEFT: f64 = 88.0;
+const TOP: f64 = 40.0;
+const BOTTOM: f64 = 274.0;
+/// The legend has room for names of at least the first length, so that the plots of a run usually line up.
+const NAME_LENGTHS: (usize, usize) = (17, 40);
+const LEGEND_LINE: f64 = 17.0;
+const LEGEND_LINES_MAX: usize = 16;
 
 /// The error if a plot cannot be drawn.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot draw a plot: {0}")]
 pub struct Undrawable(String);
 
-impl Undrawable {
-    pub(super) fn new(error: impl fmt::Display) -> Self {
-        Self(error.to_string())
-    }
-}
-
 impl Plot {
     /// The plot as an SVG document, with the faults of the trace shaded.
     ///
     /// # Errors
-    /// If the drawing library fails.
+    /// None at present.
     pub fn svg(&self, trace: &Trace) -> Result<String, Undrawable> {
-        let mut svg = String::new();
-        let area = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
-        self.draw_on(&area, trace).map_err(Undrawable::new)?;
-        area.present().map_err(Undrawable::new)?;
-        drop(area);
-        Ok(svg)
+        let content = html! { @for shape in self.shapes(trace) { (shape) } };
+        let label = format!("{} over time", self.title);
+        Ok(Picture { class: "plot", label, size: SIZE, content }.file(""))
     }
 
-    pub(super) fn draw_on<B: DrawingBackend>(
-        &self,
-        area: &DrawingArea<B, plotters::coord::Shift>,
-        trace: &Trace,
-    ) -> Result<(), DrawingAreaErrorKind<B::ErrorType>> {
-        area.fill(&WHITE)?;
-        let seconds = |time: i64| time as f64 / if trace.has_times { SECOND as f64 } else { 1.0 };
-        let from = trace.operations.first().map_or(0, |operation| operation.from);
-        let (from, to) = (seconds(from), seconds(trace.end).max(seconds(from) + 1e-9));
-        // Room for the legend.
-        let to = to + (to - from) / 5.0;
-        let (low, high) = self.range();
-        let mut chart = ChartBuilder::on(area)
-            .caption(self.title, ("sans-serif", 18))
-            .margin(12)
-            .x_label_area_size(36)
-            .y_label_area_size(76)
-            .build_cartesian_2d(from..to, low..high)?;
-        let shades = trace.faults.iter().map(|span: &FaultSpan| {
-            let corners = [(seconds(span.from), low), (seconds(span.to), high)];
-            Rectangle::new(corners, SHADE.mix(0.18).filled())
-        });
-        chart.draw_series(shades)?;
-        chart
-            .configure_mesh()
-            .disable_x_mesh()
-            .light_line_style(TRANSPARENT)
-            .y_labels(6)
-            .x_desc(if trace.has_times { "seconds" } else { "events" })
-            .y_label_formatter(&|value| self.unit.label(*value))
-            .draw()?;
-        for (number, series) in self.series.iter().enumerate() {
-            let before = &self.series[..number];
-            let color =
-                color(series, before.iter().filter(|s| s.outcome == series.outcome).count());
-            let at = |(time, value): &(i64, Option<f64>)| {
-                value.map(|value| (seconds(*time), self.unit.height(value)))
-            };
-            if series.is_line {
-                for piece in series.points.split(|(_, value)| value.is_none()) {
-                    let line = LineSeries::new(piece.iter().filter_map(at), color.stroke_width(2));
-                    chart.draw_series(line)?;
-                }
-            } else {
-                let points = series.points.iter().filter_map(at);
-                chart.draw_series(points.map(|at| Circle::new(at, 2, color.mix(0.6).filled())))?;
-            }
-            chart
-                .draw_series(std::iter::empty::<Circle<(f64, f64), i32>>())?
-                .label(escape::line(&series.name))
-                .legend(move |(x, y)| {
-                    Rectangle::new([(x, y - 3), (x + 12, y + 3)], color.filled())
-                });
-        }
-        chart
-            .configure_series_labels()
-            .position(SeriesLabelPosition::UpperRight)
-            .background_style(WHITE.mix(0.8))
-            .draw()
+    /// The plot as a PNG file, with the faults of the trace shaded.
+    ///
+    /// # Errors
+    /// If the font cannot be read, or the picture cannot be encoded.
+    #[cfg(feature = "png")]
+    pub fn png(&self, trace: &Trace) -> Result<Vec<u8>, Undrawable> {
+        crate::output::report::chart::bitmap::png(SIZE, &self.shapes(trace))
+            .map_err(|error| Undrawable(error.to_string()))
     }
 
-    /// About five round positions on the vertical axis.
-    pub(super) fn levels(&self) -> Vec<f64> {
-        let (low, high) = self.range();
-        let rough = (high - low) / 5.0;
-        let decade = libm::pow(10.0, libm::log10(rough).floor());
-        let step = [1.0, 2.0, 5.0].map(|factor| factor * decade);
-        let step = step.into_iter().find(|step| *step >= rough).unwrap_or(10.0 * decade);
-        let step = if matches!(self.unit, AxisUnit::Nanos | AxisUnit::Count) {
-            step.max(1.0)
-        } else {
-            step
+    fn shapes(&self, trace: &Trace) -> Vec<Shape> {
+        let (right, legend) = self.legend();
+        let (x, x_name) = time_axis(trace);
+        let (x, y) = (x.placed([LEFT, right]), self.axis().placed([BOTTOM, TOP]));
+        let epoch = epoch(trace);
+        let across = |time: i64| x.at(time.saturating_sub(epoch) as f64);
+        let mut shapes = vec![Shape::Text {
+            at: (LEFT, 24.0),
+            anchor: Anchor::Start,
+            text: self.title.to_owned(),
+            size: 15.0,
+            colour: Colour::Text,
+        }];
+        shapes.extend(y.upright([LEFT, right]));
+        // Grid lines for the time would look like short faults, so there are only ticks.
+        shapes.extend(x.across(x_name, [BOTTOM - 4.0, BOTTOM]));
+        shapes.extend(trace.faults.iter().map(|span| Shape::Rectangle {
+            corner: (across(span.from), TOP),
+            size: ((across(span.to) - across(span.from)).max(1.0), BOTTOM - TOP),
+            colour: Colour::Fault,
+            opacity: 0.16,
+        }));
+        let places = |points: &[(i64, Option<f64>)]| -> Vec<Xy> {
+            points
+                .iter()
+                .filter_map(|(time, value)| Some((across(*time), y.at((*value)?))))
+                .collect()
         };
-        let (first, last) = ((low / step).ceil() as i64, (high / step).floor() as i64);
-        (first..=last).map(|place| place as f64 * step).collect()
+        for (number, series) in self.series.iter().enumerate() {
+            let colour = self.colour(number);
+            if series.is_line {
+                let pieces = series.points.split(|(_, value)| value.is_none());
+                let line = |piece| Shape::Line { points: places(piece), width: 1.8, colour };
+                shapes.extend(pieces.filter(|piece| !piece.is_empty()).map(line));
+            } else {
+                let centres = places(&series.points);
+                shapes.push(Shape::Dots { centres, radius: 1.8, colour, opacity: 0.6 });
+            }
+        }
+        shapes.extend(legend);
+        shapes
     }
 
-    /// The range of the vertical axis, as positions.
-    pub(super) fn range(&self) -> (f64, f64) {
-        let values = self.series.iter().flat_map(|series| &series.points);
-        let heights = values.filter_map(|(_, value)| value.map(|value| self.unit.height(value)));
-        let (low, high) = heights
-            .fold((f64::MAX, f64::MIN), |(low, high), height| (low.min(height), high.max(height)));
-        match self.unit {
-            AxisUnit::Share => (0.0, 1.02),
-            AxisUnit::Nanos if low <= high => (low.floor(), high + 0.15),
-            AxisUnit::Nanos => (0.0, 1.0),
-            AxisUnit::PerSecond | AxisUnit::BytesPerSecond | AxisUnit::Count => {
-                (0.0, (high * 1.05).max(1.0))
-            }
-            AxisUnit::Offset => (low.min(0.0) * 1.05, (high.max(0.0) * 1.05).max(1.0)),
+    /// The right edge of the data, and the legend beside it.
+    fn legend(&self) -> (f64, Vec<Shape>) {
+        let (least, most) = NAME_LENGTHS;
+        let is_cut = self.series.len() > LEGEND_LINES_MAX;
+        let names: Vec<String> = (self.series.iter())
+            .take(LEGEND_LINES_MAX - usize::from(is_cut))
+            .map(|series| name_within(&escape::line(&series.name), most))
+            .collect();
+        let longest = names.iter().map(|name| name.chars().count()).fold(least, usize::max);
+        let left = (SIZE.0 - longest as f64 * LETTER).floor();
+        let baseline = |line: usize| TOP + 10.0 + LEGEND_LINE * line as f64;
+        let mut shapes = Vec::new();
+        for (line, name) in names.iter().enumerate() {
+            let (corner, colour) = ((left - 18.0, baseline(line) - 7.0), self.colour(line));
+            shapes.push(Shape::Rectangle { corner, size: (12.0, 6.0), colour, opacity: 1.0 });
+            shapes.push(Shape::note((left, baseline(line)), Anchor::Start, name));
         }
+        if is_cut {
+            let more = format!("and {} more", self.series.len() - names.len());
+            shapes.push(Shape::note((left, baseline(names.len())), Anchor::Start, &more));
+        }
+        (left - 34.0, shapes)
     }
+
+    /// The colour of the series with this index, in files and in the page.
+    pub(super) fn colour(&self, number: usize) -> Colour {
+        let series = &self.series[number];
+        if series.stands_out && series.outcome.is_none() {
+            return Colour::Info;
+        }
+        let alike = self.series[..number].iter().filter(|other| other.outcome == series.outcome);
+        Colour::of_series(series.outcome, alike.count())
+    }
+
+    /// The vertical axis, in files and in the page.
+    pub(super) fn axis(&self) -> Axis {
+        let points = self.series.iter().flat_map(|series| &series.points);
+        let values: Vec<f64> = points.filter_map(|(_, value)| *value).collect();
+        let axis = match self.unit {
+            AxisUnit::Share => Axis::covering(&[1.0], Scale::Linear),
+            AxisUnit::Nanos => Axis::covering(&values, Scale::Logarithmic),
+            AxisUnit::PerSecond => Axis::covering(&values, Scale::Linear),
+            AxisUnit::BytesPerSecond | AxisUnit::Count | AxisUnit::Offset => {
+                Axis::covering(&values, Scale::Whole)
+            }
+        };
+        axis.labelled(&|value| self.unit.label(value))
+    }
+}
+
+/// The horizontal axis, which counts from the epoch of the trace, and its name.
+fn time_axis(trace: &Trace) -> (Axis, &'static str) {
+    let first = trace.operations.first().map_or(0, |operation| operation.from);
+    let [from, to] = [first, trace.end].map(|time| time.saturating_sub(epoch(trace)));
+    // Labels have many digits if a run is short compared to the time at which it starts.
+    let steps = if from.unsigned_abs() / 10_000 > to.abs_diff(from) { 4 } else { 12 };
+    let axis = Axis::between(from, to, steps);
+    if !trace.has_times {
+        return (axis, "events");
+    }
+    let name = if epoch(trace) == 0 { "seconds" } else { "seconds since the first operation" };
+    (axis.labelled(&|time| (time / SECOND as f64).to_string()), name)
 }
 
 impl AxisUnit {
-    /// The position of a value on the axis, which is logarithmic for durations.
-    fn height(self, value: f64) -> f64 {
+    /// The label of a tick.
+    fn label(self, value: f64) -> String {
         match self {
-            Self::Nanos => libm::log10(value.max(1.0)),
-            Self::PerSecond | Self::BytesPerSecond | Self::Share | Self::Count | Self::Offset => {
-                value
+            Self::PerSecond => format!("{}/s", tick_label(value)),
+            Self::BytesPerSecond if value >= 1e6 => format!("{:.1} MB/s", value / 1e6),
+            Self::BytesPerSecond if value >= 1e4 => format!("{:.0} kB/s", value / 1e3),
+            Self::BytesPerSecond => format!("{value:.0} B/s"),
+            Self::Share => format!("{:.0} %", 100.0 * value),
+            Self::Count => tick_label(value),
+            Self::Nanos | Self::Offset => {
+                let sign = if value < 0.0 { "−" } else { "" };
+                format!("{sign}{}", show_duration(value.abs().round() as u64))
             }
         }
-    }
-
-    /// The label of a position on the axis.
-    pub(super) fn label(self, height: f64) -> String {
-        match self {
-            Self::Nanos => show_duration(libm::pow(10.0, height).round() as u64),
-            Self::PerSecond => format!("{height:.0}/s"),
-            Self::BytesPerSecond if height >= 1e6 => format!("{:.1} MB/s", height / 1e6),
-            Self::BytesPerSecond if height >= 1e4 => format!("{:.0} kB/s", height / 1e3),
-            Self::BytesPerSecond => format!("{height:.0} B/s"),
-            Self::Share => format!("{:.0} %", 100.0 * height),
-            Self::Count => format!("{height:.0}"),
-            Self::Offset => {
-                let sign = if height < -0.5 { "−" } else { "" };
-                format!("{sign}{}", show_duration(height.abs().round() as u64))
-            }
-        }
-    }
-}
-
-/// The color of an outcome, in a different shade for each further series with that outcome.
-fn color(series: &Series, shade: usize) -> RGBColor {
-    match series.outcome {
-        None if series.stands_out => ORANGE,
-        Some(Outcome::Ok) | None => [BLUE, SKY, GREEN, PURPLE, OLIVE, GREY][shade % 6],
-        Some(Outcome::Info) => ORANGE,
-        Some(Outcome::Fail) => VERMILION,
     }
 }

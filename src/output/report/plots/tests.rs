@@ -1,6 +1,8 @@
+use proptest::prelude::*;
 use quorate_checker::{Format, Reader};
 
 use super::*;
+use crate::output::report::chart::tests::{hostile_names, seeded, texts};
 use crate::worlds::TrafficSample;
 
 fn trace(lines: &str) -> Trace {
@@ -77,8 +79,67 @@ fn files_are_pictures_with_faults_shaded() {
         let svg = plot.svg(&trace).unwrap();
         assert!(svg.starts_with("<svg ") && svg.trim_end().ends_with("</svg>"), "{svg}");
         assert!(svg.contains(plot.title), "{svg}");
-        assert!(svg.contains("opacity=\"0.18\""), "{}: no shade", plot.name);
+        assert!(svg.contains("opacity=\"0.16\""), "{}: no shade", plot.name);
     }
+}
+
+fn plot_of(unit: AxisUnit, series: Vec<Series>) -> Plot {
+    Plot { name: "plot", title: "Plot", unit, series }
+}
+
+fn series_of(name: &str, outcome: Option<Outcome>) -> Series {
+    let points = vec![(0, Some(1.0))];
+    Series { name: name.to_owned(), outcome, is_line: true, stands_out: false, points }
+}
+
+proptest! {
+    #![proptest_config(seeded(40))]
+
+    #[test]
+    fn any_series_can_be_drawn(
+        name in hostile_names(),
+        points in prop::collection::vec((any::<i64>(), prop::option::of(prop::num::f64::ANY)), 0..5),
+        is_line in any::<bool>(),
+        unit in prop::sample::select(&[AxisUnit::Nanos, AxisUnit::PerSecond, AxisUnit::Share, AxisUnit::Offset][..]),
+        end in any::<i64>(),
+    ) {
+        let mut trace = trace(&two_then_one());
+        trace.end = end;
+        let plot = plot_of(unit, vec![Series { is_line, points, ..series_of(&name, None) }]);
+        let shown = texts(&plot.svg(&trace).unwrap());
+        let name = crate::support::escape::line(&name);
+        prop_assert!(name.ends_with(shown.last().unwrap().trim_start_matches('…')), "{shown:?}");
+        #[cfg(feature = "png")]
+        prop_assert!(plot.png(&trace).unwrap().starts_with(b"\x89PNG"));
+    }
+}
+
+#[test]
+fn a_legend_counts_the_series_that_do_not_fit() {
+    let series = (1..=20).map(|number| series_of(&format!("n{number}"), None)).collect();
+    let shown = texts(&plot_of(AxisUnit::Count, series).svg(&trace(&two_then_one())).unwrap());
+    assert_eq!(shown[shown.len() - 2..], ["n15", "and 5 more"]);
+}
+
+#[test]
+fn times_of_a_wall_clock_count_from_the_first_operation() {
+    let mut trace = trace(&two_then_one());
+    let start = 1_700_000_000_123_456_789;
+    (trace.operations[0].from, trace.end) = (start, start + 1_500_000_000);
+    let shown = texts(&plot_of(AxisUnit::Count, Vec::new()).svg(&trace).unwrap()).join(" ");
+    assert_eq!(shown, "Plot 0 1 0 0.2 0.4 0.6 0.8 1 1.2 1.4 seconds since the first operation");
+}
+
+#[test]
+fn the_page_gets_the_axis_and_the_colours_of_the_files() {
+    let outcomes = [Outcome::Ok, Outcome::Fail, Outcome::Ok, Outcome::Info];
+    let mut series: Vec<Series> = outcomes.map(|outcome| series_of("a", Some(outcome))).into();
+    series.push(Series { stands_out: true, points: vec![(0, Some(1e3))], ..series_of("b", None) });
+    let json = plot_of(AxisUnit::Nanos, series).json(0);
+    assert_eq!(json["levels"], json!([[0.0, "1ns"], [1.0, "10ns"], [2.0, "100ns"], [3.0, "1us"]]));
+    assert_eq!(json["range"], json!([0.0, 3.0]));
+    let colours: Vec<&Json> = (0..5).map(|number| &json["series"][number]["colour"]).collect();
+    assert_eq!(colours, ["line-1", "fail", "line-2", "info", "info"]);
 }
 
 fn sent(traffic_timeline: &TrafficTimeline) -> Vec<(String, Vec<f64>)> {

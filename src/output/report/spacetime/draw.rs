@@ -1,6 +1,6 @@
 //! Draws a scene as SVG.
 
-use std::fmt::Write;
+use maud::{Markup, html};
 
 use super::layout::{CHARACTER, FAULT_HEIGHT, LEFT, Layout, label_width};
 use super::line::Line;
@@ -8,8 +8,9 @@ use super::scene::{Band, Outage, OutageKind, Scene};
 use super::{duration, letter, told};
 use crate::model::client::Action;
 use crate::model::protocol::{NodeId, Value};
+use crate::output::report::chart::Xy;
+use crate::output::report::chart::svg::{Picture, cross, line, moved, rect, text};
 use crate::output::report::trace::fit;
-use crate::support::escape::xml;
 use crate::support::time::Nanos;
 use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
@@ -32,7 +33,7 @@ const UNDER_WAY_WIDTH: f64 = 110.0;
 pub(super) fn element(scene: &Scene<'_>) -> String {
     let layout = Layout::new(scene);
     let parts = Parts { scene, layout: &layout, values: values(scene) }.draw();
-    svg(scene, (layout.width, layout.height), &parts)
+    picture(scene, (layout.width, layout.height), parts).element().into_string() + "\n"
 }
 
 /// An SVG file with its style, below two lines of text.
@@ -41,27 +42,20 @@ pub(super) fn file(scene: &Scene<'_>, style: &str, title: &str, about: &str) -> 
     let parts = Parts { scene, layout: &layout, values: values(scene) }.draw();
     let width = layout.width.max(title.chars().count() as f64 * HEADING_CHARACTER + 16.0);
     let height = layout.height + HEADING;
-    let parts = format!(
-        "<style>\n{style}</style>\n<rect class=\"paper\" width=\"{width:.0}\" height=\"{height:.0}\"/>\n\
-         <text x=\"8\" y=\"22\" class=\"heading\">{}</text>\n\
-         <text x=\"8\" y=\"42\" class=\"soft\">{}</text>\n\
-         <g transform=\"translate(0 {HEADING})\">\n{parts}</g>\n",
-        xml(&fit(title)),
-        xml(&fit(about))
-    );
-    svg(scene, (width, height), &parts)
+    let content = html! {
+        (text("heading", (8.0, 22.0), &fit(title))) "\n"
+        (text("soft", (8.0, 42.0), &fit(about))) "\n"
+        (moved((0.0, HEADING), &parts))
+    };
+    picture(scene, (width, height), content).file(style)
 }
 
-fn svg(scene: &Scene<'_>, (width, height): (f64, f64), parts: &str) -> String {
+fn picture(scene: &Scene<'_>, size: Xy, content: Markup) -> Picture {
     let label: Vec<String> = (scene.operations.iter().enumerate())
         .map(|(place, asked)| format!("{}: {}", letter(place), told(asked)))
         .collect();
     let label = format!("Messages for {}", label.join(", "));
-    format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"spacetime\" viewBox=\"0 0 {width:.0} {height:.0}\" \
-         width=\"{width:.0}\" height=\"{height:.0}\" role=\"img\" aria-label=\"{}\">\n{parts}</svg>\n",
-        xml(&label)
-    )
+    Picture { class: "spacetime", label, size, content }
 }
 
 /// All values that replicas hold, in the order of their appearance.
@@ -85,22 +79,23 @@ struct Parts<'s, 'a> {
 
 impl Parts<'_, '_> {
     /// Draws all parts, from back to front.
-    fn draw(&self) -> String {
-        let mut out = String::new();
-        self.lanes(&mut out);
-        self.faults(&mut out);
-        self.scene.bands.iter().for_each(|band| self.band(&mut out, band));
-        self.skipped(&mut out);
-        self.scene.outages.iter().for_each(|outage| self.outage(&mut out, outage));
-        for (place, message) in &self.scene.messages {
-            self.message(&mut out, *place, message);
+    fn draw(&self) -> Markup {
+        let scene = self.scene;
+        html! {
+            (self.lanes())
+            @for (row, (what, from, to)) in scene.faults.iter().enumerate() {
+                (self.fault(row, what, *from, *to)) "\n"
+            }
+            @for band in &scene.bands { (self.band(band)) "\n" }
+            @for (from, to, count) in &scene.skipped { (self.skipped(*from, *to, *count)) "\n" }
+            @for outage in &scene.outages { (self.outage(outage)) "\n" }
+            @for (place, message) in &scene.messages { (self.message(*place, message)) "\n" }
+            @for (place, asked) in scene.operations.iter().enumerate() {
+                (self.operation(place, asked)) "\n"
+            }
+            (self.clocks())
+            (self.axis())
         }
-        for (place, asked) in self.scene.operations.iter().enumerate() {
-            self.operation(&mut out, place, asked);
-        }
-        self.clocks(&mut out);
-        self.axis(&mut out);
-        out
     }
 
     fn x(&self, at: Nanos) -> f64 {
@@ -108,108 +103,85 @@ impl Parts<'_, '_> {
     }
 
     fn name(&self, node: NodeId) -> String {
-        xml(&fit(&self.scene.names[usize::from(node)]))
+        fit(&self.scene.names[usize::from(node)])
     }
 
-    fn lanes(&self, out: &mut String) {
+    fn lanes(&self) -> Markup {
         let clients = self.layout.processes.iter().map(|process| {
             (self.layout.process(*process), format!("process {process}"), "lane client")
         });
         let nodes = (0..self.scene.names.len() as NodeId)
             .map(|node| (self.layout.node(node), self.name(node), "lane node"));
-        for (y, name, class) in clients.chain(nodes) {
-            let right = self.layout.right();
-            let _ = writeln!(
-                out,
-                "<line class=\"{class}\" x1=\"{LEFT}\" x2=\"{right:.1}\" y1=\"{y}\" y2=\"{y}\"/>\
-                 <text class=\"lane\" x=\"8\" y=\"{:.1}\">{name}</text>",
-                y + 5.0
-            );
+        html! {
+            @for (y, name, class) in clients.chain(nodes) {
+                (line(class, (LEFT, y), (self.layout.right(), y)))
+                (text("lane", (8.0, y + 5.0), &name)) "\n"
+            }
         }
     }
 
-    fn faults(&self, out: &mut String) {
-        for (row, (what, from, to)) in self.scene.faults.iter().enumerate() {
-            let (x, width, y) = (self.x(*from), self.x(*to) - self.x(*from), Layout::fault(row));
-            let height = self.layout.bottom() - y;
-            let text = xml(&fit(what));
-            let _ = writeln!(
-                out,
-                "<g class=\"fault\"><title>{text}</title>\
-                 <rect class=\"shade\" x=\"{x:.1}\" y=\"{y}\" width=\"{width:.1}\" height=\"{height:.1}\"/>\
-                 <rect class=\"name\" x=\"{x:.1}\" y=\"{y}\" width=\"{width:.1}\" height=\"{:.1}\"/>\
-                 <text x=\"{:.1}\" y=\"{:.1}\">{text}</text></g>",
-                FAULT_HEIGHT - 3.0,
-                x + 5.0,
-                y + 13.0
-            );
+    fn fault(&self, row: usize, what: &str, from: Nanos, to: Nanos) -> Markup {
+        let (x, width, y) = (self.x(from), self.x(to) - self.x(from), Layout::fault(row));
+        html! {
+            g.fault {
+                title { (fit(what)) }
+                (rect("shade", (x, y), (width, self.layout.bottom() - y), 0))
+                (rect("name", (x, y), (width, FAULT_HEIGHT - 3.0), 0))
+                (text("", (x + 5.0, y + 13.0), &fit(what)))
+            }
         }
     }
 
-    fn band(&self, out: &mut String, band: &Band) {
+    fn band(&self, band: &Band) -> Markup {
         let y = self.layout.node(band.node) - HALF_BAND;
         let (x, width) = (self.x(band.from), (self.x(band.to) - self.x(band.from)).max(2.0));
         let color = self.values.iter().position(|value| *value == band.value).unwrap_or(0);
         let value = band.value.to_string();
-        let _ = write!(
-            out,
-            "<g class=\"held value-{}\"><title>{} holds {value}</title>\
-             <rect x=\"{x:.1}\" y=\"{y}\" width=\"{width:.1}\" height=\"{}\"/>",
-            color % COLOR_COUNT,
-            self.name(band.node),
-            2.0 * HALF_BAND
-        );
-        if width > value.len() as f64 * CHARACTER + 6.0 {
-            let _ = write!(out, "<text x=\"{:.1}\" y=\"{:.1}\">{value}</text>", x + 4.0, y + 13.5);
+        html! {
+            g class={ "held value-" (color % COLOR_COUNT) } {
+                title { (self.name(band.node)) " holds " (value) }
+                (rect("", (x, y), (width, 2.0 * HALF_BAND), 0))
+                @if width > value.len() as f64 * CHARACTER + 6.0 { (text("", (x + 4.0, y + 13.5), &value)) }
+            }
         }
-        out.push_str("</g>\n");
     }
 
-    fn outage(&self, out: &mut String, outage: &Outage) {
+    fn outage(&self, outage: &Outage) -> Markup {
         let y = self.layout.node(outage.node) - HALF_BAND - 8.0;
         let (x, width) = (self.x(outage.from), self.x(outage.to) - self.x(outage.from));
-        let (class, text) = match outage.kind {
+        let (class, what) = match outage.kind {
             OutageKind::Crashed => ("outage down", "crashed"),
             OutageKind::LostPower => ("outage down", "crashed, lost unsynced writes"),
             OutageKind::Wiped => ("outage down", "wiped"),
             OutageKind::Paused => ("outage paused", "paused"),
         };
-        let _ = write!(
-            out,
-            "<g class=\"{class}\"><title>{} {text}</title>\
-             <rect x=\"{x:.1}\" y=\"{y}\" width=\"{width:.1}\" height=\"{}\" rx=\"3\"/>",
-            self.name(outage.node),
-            2.0 * HALF_BAND + 16.0
-        );
-        let fits = width > text.len() as f64 * CHARACTER;
-        let word = if fits { text } else { text.split(',').next().unwrap_or(text) };
-        let _ = write!(out, "<text x=\"{:.1}\" y=\"{:.1}\">{word}</text>", x + 5.0, y - 3.0);
-        out.push_str("</g>\n");
-    }
-
-    /// Intervals whose changes are only counted.
-    fn skipped(&self, out: &mut String) {
-        for (from, to, count) in &self.scene.skipped {
-            let (left, right) = (self.x(*from), self.x(*to));
-            let (top, bottom) = (self.layout.node(0) - 26.0, self.layout.bottom());
-            let middle = f64::midpoint(left, right);
-            let passed = duration(to - from);
-            let _ = writeln!(
-                out,
-                "<g class=\"skipped\"><title>{count} changes of the register in {passed}, not \
-                 shown</title><rect x=\"{:.1}\" y=\"{top}\" width=\"{:.1}\" height=\"{:.1}\"/>\
-                 <text x=\"{middle:.1}\" y=\"{:.1}\">{count} changes</text>\
-                 <text x=\"{middle:.1}\" y=\"{:.1}\">{passed}</text></g>",
-                left + 6.0,
-                right - left - 12.0,
-                bottom - top,
-                top + 12.0,
-                bottom - 4.0
-            );
+        let fits = width > what.len() as f64 * CHARACTER;
+        let word = if fits { what } else { what.split(',').next().unwrap_or(what) };
+        html! {
+            g class=(class) {
+                title { (self.name(outage.node)) " " (what) }
+                (rect("", (x, y), (width, 2.0 * HALF_BAND + 16.0), 3))
+                (text("", (x + 5.0, y - 3.0), word))
+            }
         }
     }
 
-    fn message(&self, out: &mut String, served: Option<usize>, message: &MessageSpan) {
+    /// An interval whose changes are only counted.
+    fn skipped(&self, from: Nanos, to: Nanos, count: usize) -> Markup {
+        let (left, right) = (self.x(from), self.x(to));
+        let (top, bottom) = (self.layout.node(0) - 26.0, self.layout.bottom());
+        let (middle, passed) = (f64::midpoint(left, right), duration(to - from));
+        html! {
+            g.skipped {
+                title { (count) " changes of the register in " (passed) ", not shown" }
+                (rect("", (left + 6.0, top), (right - left - 12.0, bottom - top), 0))
+                (text("", (middle, top + 12.0), &format!("{count} changes")))
+                (text("", (middle, bottom - 4.0), &passed))
+            }
+        }
+    }
+
+    fn message(&self, served: Option<usize>, message: &MessageSpan) -> Markup {
         let (from, to) = (self.layout.node(message.from), self.layout.node(message.to));
         let (start, end) = edges(from, to);
         let sent = self.x(message.sent);
@@ -228,43 +200,24 @@ impl Parts<'_, '_> {
         };
         let arrives = matches!(message.ended, Some((_, Ending::Arrived)));
         let is_lost = matches!(message.ended, Some((_, Ending::Lost(_))));
-        let end = if arrives {
-            ""
-        } else if is_lost {
-            " gone"
-        } else {
-            " under-way"
-        };
         let kind = served.map_or("other", |place| function(self.scene.operations[place]));
-        let op = served.map(|place| format!(" data-op=\"{place}\"")).unwrap_or_default();
-        let _ = write!(
-            out,
-            "<g class=\"message {kind}{end}\"{op}><title>{}{} from {} to {}: {fate}</title>",
-            served.map(|place| format!("{}: ", letter(place))).unwrap_or_default(),
-            message.kind,
-            self.name(message.from),
-            self.name(message.to)
-        );
-        if arrives {
-            line.arrow(out);
-        } else {
-            line.up_to(LOST_AFTER).draw(out);
+        html! {
+            g.message.(kind).gone[is_lost]."under-way"[message.ended.is_none()] data-op=[served] {
+                title {
+                    @if let Some(place) = served { (letter(place)) ": " }
+                    (message.kind) " from " (self.name(message.from)) " to " (self.name(message.to)) ": " (fate)
+                }
+                @if arrives { (line.arrow()) } @else { (line.up_to(LOST_AFTER)) }
+                @if is_lost {
+                    @let (x, y) = line.at(LOST_AFTER);
+                    (cross((x, y), 5.0))
+                    (text("", (x + 8.0, y + 4.0), fate))
+                } @else if self.is_first_of_kind(message) {
+                    @let (x, y) = line.at(if arrives { 0.5 } else { LOST_AFTER / 2.0 });
+                    (text("kind", (x + 5.0, y + 3.0), message.kind))
+                }
+            }
         }
-        if is_lost {
-            line.cross(LOST_AFTER, out);
-            let (x, y) = line.at(LOST_AFTER);
-            let _ = write!(out, "<text x=\"{:.1}\" y=\"{:.1}\">{fate}</text>", x + 8.0, y + 4.0);
-        } else if self.is_first_of_kind(message) {
-            let (x, y) = line.at(if arrives { 0.5 } else { LOST_AFTER / 2.0 });
-            let _ = write!(
-                out,
-                "<text class=\"kind\" x=\"{:.1}\" y=\"{:.1}\">{}</text>",
-                x + 5.0,
-                y + 3.0,
-                message.kind
-            );
-        }
-        out.push_str("</g>\n");
     }
 
     /// Whether it is the one that is labelled, of several messages of a kind that were sent at once.
@@ -276,74 +229,61 @@ impl Parts<'_, '_> {
         first.is_some_and(|first| first.to == message.to)
     }
 
-    fn operation(&self, out: &mut String, place: usize, asked: &OperationSpan) {
+    fn operation(&self, place: usize, asked: &OperationSpan) -> Markup {
         let lane = self.layout.process(asked.process);
         let from = self.x(asked.begun);
         let to = asked.ended.as_ref().map_or(self.layout.right(), |(at, _)| self.x(*at));
         let is_open = !asked.ended.as_ref().is_some_and(|(_, response)| response.is_of_node());
         let (kind, label) = (function(asked), format!("{}: {}", letter(place), told(asked)));
-        let _ = write!(
-            out,
-            "<g class=\"operation {kind}{}\" data-op=\"{place}\" tabindex=\"0\"><title>{label} on process {}, \
-             sent to {}</title>",
-            if is_open { " unanswered" } else { "" },
-            asked.process,
-            self.name(asked.node)
-        );
-        let node = self.layout.node(asked.node);
-        let (start, end) = (lane + HALF_BAR, node - HALF_BAND);
-        if let Some(arrived) = asked.arrived {
-            Line { from: (from, start), to: (self.x(arrived), end) }.arrow(out);
-        }
-        if let (Some(answered), false) = (asked.answered, is_open) {
-            Line { from: (self.x(answered), end), to: (to, start) }.arrow(out);
-        }
-        let _ = writeln!(
-            out,
-            "<rect x=\"{from:.1}\" y=\"{:.1}\" width=\"{:.1}\" height=\"{}\" rx=\"4\"/>\
-             <text x=\"{:.1}\" y=\"{:.1}\">{label}</text></g>",
-            lane - HALF_BAR,
-            if to > from { to - from } else { label_width(place, asked) },
-            2.0 * HALF_BAR,
-            from + 8.0,
-            lane + 5.0
-        );
-    }
-
-    fn clocks(&self, out: &mut String) {
-        for (at, node, offset) in &self.scene.clocks {
-            let (x, y) = (self.x(*at), self.layout.node(*node));
-            let _ = writeln!(
-                out,
-                "<g class=\"clock\"><line x1=\"{x:.1}\" x2=\"{x:.1}\" y1=\"{:.1}\" y2=\"{:.1}\"/>\
-                 <text x=\"{:.1}\" y=\"{:.1}\">{}</text></g>",
-                y - 20.0,
-                y + 16.0,
-                x + 4.0,
-                y + 24.0,
-                Scene::clock(*offset)
-            );
+        let (start, end) = (lane + HALF_BAR, self.layout.node(asked.node) - HALF_BAND);
+        let width = if to > from { to - from } else { label_width(place, asked) };
+        html! {
+            g.operation.(kind).unanswered[is_open] data-op=(place) tabindex="0" {
+                title { (label) " on process " (asked.process) ", sent to " (self.name(asked.node)) }
+                @if let Some(arrived) = asked.arrived {
+                    (Line { from: (from, start), to: (self.x(arrived), end) }.arrow())
+                }
+                @if let (Some(answered), false) = (asked.answered, is_open) {
+                    (Line { from: (self.x(answered), end), to: (to, start) }.arrow())
+                }
+                (rect("", (from, lane - HALF_BAR), (width, 2.0 * HALF_BAR), 4))
+                (text("", (from + 8.0, lane + 5.0), &label))
+            }
         }
     }
 
-    /// Times since the first moment, where they fit.
-    fn axis(&self, out: &mut String) {
+    fn clocks(&self) -> Markup {
+        html! {
+            @for (at, node, offset) in &self.scene.clocks {
+                @let (x, y) = (self.x(*at), self.layout.node(*node));
+                g.clock {
+                    (line("", (x, y - 20.0), (x, y + 16.0)))
+                    (text("", (x + 4.0, y + 24.0), &Scene::clock(*offset)))
+                }
+                "\n"
+            }
+        }
+    }
+
+    /// Times since the first moment, where they fit. Moments are spaced by their order, so there is no scale.
+    fn axis(&self) -> Markup {
         let first = self.scene.moments.first().copied().unwrap_or_default();
         let y = self.layout.bottom() + 16.0;
-        let mut free_from = 0.0;
+        let (mut labels, mut free_from) = (Vec::new(), 0.0);
         for (at, x) in self.layout.columns() {
-            let text = if at == first {
+            let time = if at == first {
                 format!("at {}", duration(first))
             } else {
                 format!("+{}", duration(at - first))
             };
-            let end = x + text.chars().count() as f64 * 7.0;
+            let end = x + time.chars().count() as f64 * 7.0;
             if x < free_from || end > self.layout.width {
                 continue;
             }
             free_from = end + 14.0;
-            let _ = writeln!(out, "<text class=\"soft\" x=\"{x:.1}\" y=\"{y:.1}\">{text}</text>");
+            labels.push(text("soft", (x, y), &time));
         }
+        html! { @for label in labels { (label) "\n" } }
     }
 }
 

@@ -1,6 +1,10 @@
 use std::path::Path;
 
+use proptest::prelude::*;
+
 use super::script_picture;
+use crate::output::report::chart::tests::{hostile_names, seeded, texts};
+use crate::output::report::fit;
 use crate::workloads::{File, Workload};
 
 /// Nodes whose names are markup, and a read that misses a write.
@@ -52,6 +56,18 @@ fn a_script_is_drawn_with_what_was_lost_and_what_nodes_hold() {
     assert!(svg.contains(">clock +2s</text>"), "{svg}");
     assert!(svg.contains("stale-read on key 0: "), "{svg}");
     assert!(!svg.contains("<a>"), "names are text: {svg}");
+}
+
+proptest! {
+    #![proptest_config(seeded(30))]
+
+    #[test]
+    fn any_name_is_text_in_a_well_formed_file(name in hostile_names()) {
+        // The script never names the fourth node.
+        let nodes = format!("\"c\", {}]", toml::Value::from(name.as_str()));
+        let picture = script_picture(&workload(&STALE.replace("\"c\"]", &nodes))).unwrap();
+        prop_assert!(texts(&picture).contains(&fit(&name)), "{picture}");
+    }
 }
 
 #[test]

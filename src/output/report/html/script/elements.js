@@ -60,7 +60,7 @@ function showSpan(report, span) {
   return report.clock === "ns" ? showDuration(span) : counted(span, "event");
 }
 
-/** About `count` round values for the ticks of an axis. */
+/** About `count` round values for the ticks of an axis of time, which depend on the zoom. The rule is that of `chart/axis.rs`. */
 function ticks(from, to, count) {
   const rough = (to - from) / Math.max(count, 1);
   if (!(rough > 0)) return [from];

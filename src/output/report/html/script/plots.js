@@ -46,25 +46,15 @@ function drawPlot(report, plot, width) {
   const times = ticks(0, report.end, (right - PLOT.left) / 80).map((time) =>
     svg("text", { class: "tick", x: Math.min(x(time), right - 16), y: PLOT.height - 6, "text-anchor": "middle" }, axisTime(report, whole, time)),
   );
-  const lines = plot.series.map((series, number) =>
-    svg("path", { class: `${series.line ? "line" : "dots"} ${colorOf(plot, number)}`, d: pathOf(series, x, y) }),
+  const lines = plot.series.map((series) =>
+    svg("path", { class: `${series.line ? "line" : "dots"} tint-${series.colour}`, d: pathOf(series, x, y) }),
   );
   const attributes = { viewBox: `0 0 ${width} ${PLOT.height}`, width, height: PLOT.height, role: "img", "aria-label": `${plot.title} over time` };
   return svg("svg", attributes, ...shades, ...levels, ...times, ...lines);
 }
 
-/** The class that sets the color of a series: its outcome, and a shade for each series of that outcome. */
-function colorOf(plot, number) {
-  const { outcome, stands_out: standsOut } = plot.series[number];
-  if (standsOut) return "info";
-  const same = plot.series.slice(0, number).filter((series) => series.outcome === outcome).length;
-  return `${outcome ?? "ok"} shade-${same % 6}`;
-}
-
 function renderPlot(report, plot) {
-  const legend = plot.series.map((series, number) =>
-    element("li", {}, element("span", { class: `swatch ${colorOf(plot, number)}` }), series.name),
-  );
+  const legend = plot.series.map((series) => element("li", {}, element("span", { class: `swatch tint-${series.colour}` }), series.name));
   const picture = element("div", { class: "plot" });
   const show = () => {
     const width = Math.max(picture.clientWidth, 240);
