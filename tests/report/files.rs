@@ -48,6 +48,27 @@ fn every_plot_is_also_saved_as_png() {
     }
 }
 
+#[test]
+fn pictures_and_pages_show_hostile_names_as_text() {
+    let reports = Reports::new();
+    let (name, shown) = ("<b>&nbsp;]]>'\u{1b}\u{ffff}", "<b>&nbsp;]]>'\\u{1b}\\u{ffff}");
+    let read = |file: &str| fs::read_to_string(reports.path(file)).expect("it is written");
+    assert_eq!(reports.quorate(&format!("explain --reads \"{name}\"*b+c --svg q.svg")), 0);
+    let picture = read("q.svg");
+    let picture = roxmltree::Document::parse(&picture).expect("it is well-formed");
+    assert!(picture.descendants().any(|node| node.text() == Some(shown)));
+
+    let zones = format!("rtt_ms,{name},b\n{name},0.5,9\nb,9,0.5\n");
+    fs::write(reports.path("rtt.csv"), zones).expect("it is writable");
+    let call = "compare --protocol abd,raft --n 3 --latencies rtt.csv --conditions healthy --ops 100 \
+                --rounds 2 --quiet --html c.html --svg c.svg";
+    assert_eq!(reports.quorate(call), 0);
+    roxmltree::Document::parse(&read("c.svg")).expect("it is well-formed");
+    let page = read("c.html");
+    assert!(page.contains("<td>in &lt;b&gt;&amp;nbsp;]]&gt;'\\u{1b}\\u{ffff}</td>"), "{page}");
+    assert!(!page.contains("<b>") && !page.contains('\u{1b}'), "{page}");
+}
+
 /// The total of a counter over all nodes.
 fn sent(ledger: &Value, what: &str) -> u64 {
     let nodes = ledger["nodes"].as_array().expect("there are nodes");

@@ -90,7 +90,8 @@ impl Axis {
             let [least, most] = extremes.unwrap_or([1.0, 10.0]);
             logarithmic_ticks(least, most)
         } else {
-            let [least, most] = extremes.filter(|both| *both != [0.0; 2]).unwrap_or([0.0, 1.0]);
+            let [least, most] =
+                extremes.filter(|[least, most]| *least < 0.0 || *most > 0.0).unwrap_or([0.0, 1.0]);
             let (least, most) = (least.min(0.0), most.max(0.0));
             let step = scale.step(most - least, STEPS);
             multiples(step, (least / step).floor(), (most / step).ceil())

@@ -70,7 +70,9 @@ impl Bitmap {
                 }
                 Shape::Dots { centres, radius, colour, opacity } => {
                     let ink = rgb(*colour);
-                    centres.iter().for_each(|at| bitmap.stroke(*at, *at, *radius, ink, *opacity));
+                    for at in centres {
+                        bitmap.stroke(*at, *at, *radius, ink, *opacity);
+                    }
                 }
                 Shape::Text { at, anchor, text, size, colour } => {
                     bitmap.write(&font, *size, text, (*at, *anchor), rgb(*colour));

@@ -83,10 +83,15 @@ pub(crate) struct Picture {
 impl Picture {
     /// The picture for a page that has its style sheet.
     pub(crate) fn element(&self) -> Markup {
+        self.element_in(None)
+    }
+
+    /// `font` applies unless a style sheet names another one.
+    fn element_in(&self, font: Option<&str>) -> Markup {
         let (width, height) = (self.size.0.round(), self.size.1.round());
         html! {
             svg xmlns="http://www.w3.org/2000/svg" class=(self.class) viewBox={ "0 0 " (width) " " (height) }
-                width=(width) height=(height) role="img" aria-label=(self.label) { (self.content) }
+                width=(width) height=(height) font-family=[font] role="img" aria-label=(self.label) { (self.content) }
         }
     }
 
@@ -94,10 +99,12 @@ impl Picture {
     pub(crate) fn file(self, style: &str) -> String {
         let content = html! {
             rect width="100%" height="100%" fill=(Colour::Surface.light()) {} "\n"
-            g font-family="system-ui, 'DejaVu Sans', sans-serif" { "\n" (self.content) }
+            (self.content)
         };
         let content = html! { "\n" style { "\n" (style) (dark_style(&content.0)) } "\n" (content) };
+        let file =
+            Self { content, ..self }.element_in(Some("system-ui, 'DejaVu Sans', sans-serif"));
         // XML forbids most control characters, which `maud` lets through.
-        escape::terminal(&Self { content, ..self }.element().0).into_owned() + "\n"
+        escape::terminal(&file.0).into_owned() + "\n"
     }
 }

@@ -75,7 +75,7 @@ proptest! {
 
     #[test]
     fn a_few_ticks_cover_any_values(
-        values in prop::collection::vec(prop_oneof![-1e3..1e3, 0.0..1e12, prop::num::f64::ANY], 0..4),
+        values in prop::collection::vec(prop_oneof![-1e3..1e3_f64, 0.0..1e12_f64, prop::num::f64::ANY], 0..4),
         scale in prop::sample::select(&[Scale::Linear, Scale::Whole, Scale::Logarithmic][..]),
     ) {
         let axis = Axis::covering(&values, scale);
@@ -89,7 +89,7 @@ proptest! {
     }
 
     #[test]
-    fn ticks_stay_between_the_ends(from in any::<i64>(), span in any::<i64>(), shift in 0..64) {
+    fn ticks_stay_between_the_ends(from in any::<i64>(), span in any::<i64>(), shift in 0..64_u32) {
         let axis = Axis::between(from >> shift, (from >> shift).saturating_add(span >> shift), 10);
         prop_assert!((1..=11).contains(&axis.ticks.len()), "{axis:?}");
         prop_assert!(axis.ticks.iter().all(|(at, _)| (axis.range[0]..=axis.range[1]).contains(at)));
