@@ -10,6 +10,9 @@ use maud::{Markup, html};
 use super::{Colour, Xy, dark_style};
 use crate::support::escape;
 
+const NAMESPACE: &str = "http://www.w3.org/2000/svg";
+const FONT: &str = "system-ui, 'DejaVu Sans', sans-serif";
+
 /// A coordinate or a length, which is written to a tenth of a pixel.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Px(pub(crate) f64);
@@ -83,14 +86,19 @@ pub(crate) struct Picture {
 impl Picture {
     /// The picture for a page that has its style sheet.
     pub(crate) fn element(&self) -> Markup {
-        self.element_in(None)
+        self.root(None, None)
+    }
+
+    /// The same with its namespace, which only a reader of XML needs.
+    pub(crate) fn xml_element(&self) -> Markup {
+        self.root(Some(NAMESPACE), None)
     }
 
     /// `font` applies unless a style sheet names another one.
-    fn element_in(&self, font: Option<&str>) -> Markup {
+    fn root(&self, namespace: Option<&str>, font: Option<&str>) -> Markup {
         let (width, height) = (self.size.0.round(), self.size.1.round());
         html! {
-            svg xmlns="http://www.w3.org/2000/svg" class=(self.class) viewBox={ "0 0 " (width) " " (height) }
+            svg xmlns=[namespace] class=(self.class) viewBox={ "0 0 " (width) " " (height) }
                 width=(width) height=(height) font-family=[font] role="img" aria-label=(self.label) { (self.content) }
         }
     }
@@ -102,8 +110,7 @@ impl Picture {
             (self.content)
         };
         let content = html! { "\n" style { "\n" (style) (dark_style(&content.0)) } "\n" (content) };
-        let file =
-            Self { content, ..self }.element_in(Some("system-ui, 'DejaVu Sans', sans-serif"));
+        let file = Self { content, ..self }.root(Some(NAMESPACE), Some(FONT));
         // XML forbids most control characters, which `maud` lets through.
         escape::terminal(&file.0).into_owned() + "\n"
     }

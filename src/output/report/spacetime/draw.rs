@@ -33,7 +33,7 @@ const UNDER_WAY_WIDTH: f64 = 110.0;
 pub(super) fn element(scene: &Scene<'_>) -> String {
     let layout = Layout::new(scene);
     let parts = Parts { scene, layout: &layout, values: values(scene) }.draw();
-    picture(scene, (layout.width, layout.height), parts).element().into_string() + "\n"
+    picture(scene, (layout.width, layout.height), parts).xml_element().into_string() + "\n"
 }
 
 /// An SVG file with its style, below two lines of text.
