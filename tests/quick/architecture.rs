@@ -277,9 +277,12 @@ fn only_maud_writes_markup() {
     let src = root().join("src");
     // These insert the program's own style sheets and scripts, its diagrams, escaped JSON, and the XML declaration.
     let trusted = ["report/ci.rs", "report/document.rs", "report/html/mod.rs", "serve/page.rs"];
+    // These write the XML settings of Logback, Hadoop and Maven, which nobody views.
+    let settings = ["cassandra/live/node.rs", "common/live/hadoop.rs", "common/live/install.rs"];
     let (mut found, mut writers) = (Vec::new(), 0);
     for (path, text) in files(&src) {
-        if path.ends_with("tests.rs") || path.extension().is_some_and(|end| end == "md") {
+        let is_exempt = settings.iter().chain(&["tests.rs"]).any(|file| path.ends_with(file));
+        if is_exempt || path.extension().is_some_and(|end| end == "md") {
             continue;
         }
         writers += usize::from(text.contains("html! {"));
