@@ -17,7 +17,7 @@ fn regenerating_a_report_gives_the_same_file() {
         let svg = fs::read_to_string(run.join(format!("plots/{plot}.svg"))).expect(plot);
         assert!(svg.starts_with("<svg "), "{plot}: {svg}");
         // It has a title and a blue line.
-        assert!(svg.contains("<text ") && svg.contains("#0072B2"), "{plot}: {svg}");
+        assert!(svg.contains("<text ") && svg.contains("#1468ad"), "{plot}: {svg}");
     }
     let made = fs::read_to_string(&page).expect("there is a report");
     // The page contains the path of the run as given on the command line.
@@ -43,9 +43,30 @@ fn every_plot_is_also_saved_as_png() {
         assert_eq!((frame.width, frame.height), (960, 320));
         // Only the title is in the top rows.
         let has_title = pixels[..3 * 960 * 32].iter().any(|brightness| *brightness < 64);
-        let has_blue = pixels.chunks(3).any(|pixel| pixel == [0, 114, 178]);
+        let has_blue = pixels.chunks(3).any(|pixel| pixel == [0x14, 0x68, 0xad]);
         assert!(has_title && has_blue, "{}", plot.display());
     }
+}
+
+#[test]
+fn pictures_and_pages_show_hostile_names_as_text() {
+    let reports = Reports::new();
+    let (name, shown) = ("<b>&nbsp;]]>'\u{1b}\u{ffff}", "<b>&nbsp;]]>'\\u{1b}\\u{ffff}");
+    let read = |file: &str| fs::read_to_string(reports.path(file)).expect("it is written");
+    assert_eq!(reports.quorate(&format!("explain --reads \"{name}\"*b+c --svg q.svg")), 0);
+    let picture = read("q.svg");
+    let picture = roxmltree::Document::parse(&picture).expect("it is well-formed");
+    assert!(picture.descendants().any(|node| node.text() == Some(shown)));
+
+    let zones = format!("rtt_ms,{name},b\n{name},0.5,9\nb,9,0.5\n");
+    fs::write(reports.path("rtt.csv"), zones).expect("it is writable");
+    let call = "compare --protocol abd,raft --n 3 --latencies rtt.csv --conditions healthy --ops 100 \
+                --rounds 2 --quiet --html c.html --svg c.svg";
+    assert_eq!(reports.quorate(call), 0);
+    roxmltree::Document::parse(&read("c.svg")).expect("it is well-formed");
+    let page = read("c.html");
+    assert!(page.contains("<td>in &lt;b&gt;&amp;nbsp;]]&gt;'\\u{1b}\\u{ffff}</td>"), "{page}");
+    assert!(!page.contains("<b>") && !page.contains('\u{1b}'), "{page}");
 }
 
 /// The total of a counter over all nodes.
