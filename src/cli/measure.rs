@@ -17,9 +17,9 @@ use super::output::OutputArgs;
 use super::progress::Progress;
 use super::run::this_program;
 use crate::databases::live::{Existing, Mode, Modes, SystemWithModes};
-use crate::runs::judge::quantile;
 use crate::support::escape;
 use crate::support::leftovers::TempDir;
+use crate::support::statistics::select_quantile;
 use crate::support::time::{MILLISECOND, Nanos};
 use crate::workloads::{self, Overrides};
 use crate::worlds::live::{NodeLatencies, RunPaths, measure as measure_nodes};
@@ -178,8 +178,7 @@ fn millis(time: Nanos) -> String {
 /// The median and the 99th percentile.
 fn quantiles(times: &[Nanos]) -> [Option<Nanos>; 2] {
     let mut times = times.to_vec();
-    times.sort_unstable();
-    [0.5, 0.99].map(|share| quantile(&times, share))
+    [0.5, 0.99].map(|share| select_quantile(&mut times, share))
 }
 
 pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {

@@ -15,6 +15,7 @@ use rand::Rng as _;
 pub use measured::{LatencyMatrix, MeasuredError};
 
 use crate::support::rng::Rng;
+use crate::support::statistics::normal_quantile;
 use crate::support::time::{Nanos, exact_duration, parse_duration};
 
 /// A distribution of latencies.
@@ -95,21 +96,6 @@ impl Latency {
             }
         }
     }
-}
-
-/// The quantile of the standard normal distribution, by bisection of `erfc`. Slow but exact; it is only used to build
-/// tables.
-fn normal_quantile(p: f64) -> f64 {
-    let (mut low, mut high) = (-10.0, 10.0);
-    for _ in 0..100 {
-        let middle = f64::midpoint(low, high);
-        if 0.5 * libm::erfc(-middle / std::f64::consts::SQRT_2) < p {
-            low = middle;
-        } else {
-            high = middle;
-        }
-    }
-    f64::midpoint(low, high)
 }
 
 impl FromStr for Latency {

@@ -9,7 +9,6 @@ mod store;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use hdrhistogram::Histogram;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +16,7 @@ pub(crate) use service::Service;
 pub(crate) use store::{Absence, BrokenRule, Contradiction, Disagreement, Remains, VersionedOp};
 
 use crate::model::client::Action;
+use crate::support::statistics::TimeHistogram;
 use crate::support::time::{Nanos, show_duration};
 
 /// The number of significant digits that are kept.
@@ -28,7 +28,7 @@ const BATCH: usize = 2048;
 /// Latencies of ok operations, by function, and when they were served.
 #[derive(Debug, Clone, Default)]
 pub struct Timing {
-    functions: BTreeMap<&'static str, Histogram<u64>>,
+    functions: BTreeMap<&'static str, TimeHistogram>,
     batch: Vec<(&'static str, Nanos)>,
     pub(crate) service: Service,
 }
@@ -61,10 +61,10 @@ impl Timing {
 
     fn flush(&mut self) {
         while let Some(&(name, _)) = self.batch.first() {
-            let new = || Histogram::new(DIGITS).expect("two digits are supported");
-            let histogram = self.functions.entry(name).or_insert_with(new);
+            let histogram =
+                self.functions.entry(name).or_insert_with(|| TimeHistogram::new(DIGITS));
             for (_, time) in self.batch.extract_if(.., |(other, _)| *other == name) {
-                histogram.record(time).expect("it resizes itself");
+                histogram.record(time);
             }
         }
     }
@@ -79,14 +79,9 @@ impl Timing {
         let mut all = self.clone();
         all.flush();
         all.functions.into_iter().map(|(name, histogram)| {
-            let quantiles = Quantiles {
-                count: histogram.len(),
-                p50: histogram.value_at_quantile(0.5),
-                p90: histogram.value_at_quantile(0.9),
-                p99: histogram.value_at_quantile(0.99),
-                p999: histogram.value_at_quantile(0.999),
-                max: histogram.max(),
-            };
+            let [p50, p90, p99, p999, max] =
+                [0.5, 0.9, 0.99, 0.999, 1.0].map(|share| histogram.quantile(share).unwrap_or(0));
+            let quantiles = Quantiles { count: histogram.count(), p50, p90, p99, p999, max };
             (name, quantiles)
         })
     }

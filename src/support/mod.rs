@@ -7,6 +7,7 @@ pub mod leftovers;
 pub(crate) mod memory;
 pub mod process;
 pub mod rng;
+pub(crate) mod statistics;
 pub mod text;
 pub mod time;
 pub mod version;

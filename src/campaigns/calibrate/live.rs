@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 
 use super::DetectionRate;
-use crate::campaigns::statistics::{Estimate, trials_for_99_percent};
 use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::campaigns::torture::{Row, UNAVAILABLE, wants_violation};
+use crate::support::statistics::{Estimate, trials_for_99_percent};
 use crate::workloads::Workload;
 
 /// A workload with a known bug, or without one to reveal false alarms.

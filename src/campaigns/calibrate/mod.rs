@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 
 pub use headline::{false_alarms, headline, survivors};
 
-use super::statistics::{Estimate, trials_for_99_percent};
 use super::torture::{Search, run_trial};
 use crate::model::protocol::{Mutant, MutantClass};
 use crate::support::rng::Seed;
+use crate::support::statistics::{Estimate, at_least_once, trials_for_99_percent};
 use crate::workloads::{Expectation, Workload};
 
 /// The parameters of a calibration.
@@ -186,9 +186,8 @@ impl Power {
     /// number of operations.
     pub fn after(&self, workload: &str, ops: u64, runs: u64) -> Option<Vec<(&str, f64, f64)>> {
         let classes = self.workloads.get(workload).filter(|_| self.ops == ops)?;
-        let caught = |one: f64| 1.0 - libm::pow(1.0 - one, runs as f64);
         let mean = |of: &[(f64, f64)], part: fn(&(f64, f64)) -> f64| {
-            of.iter().map(|one| caught(part(one))).sum::<f64>() / of.len() as f64
+            of.iter().map(|one| at_least_once(part(one), runs)).sum::<f64>() / of.len() as f64
         };
         let rows = classes
             .iter()

@@ -5,10 +5,10 @@ use std::cmp::Reverse;
 use quorate_checker::Anomaly;
 
 use super::{Benchmark, Capacity, Point, Results, Row, Scenario, Standing};
-use crate::campaigns::statistics::Estimate;
 use crate::model::promise::{Condition, Survived, keeps_acknowledged};
 use crate::model::protocol::{Configuration, Object};
 use crate::runs::judge::Judgement;
+use crate::support::statistics::Estimate;
 
 /// With an interval beyond this share of a median, a tie says more about the rounds than about the configurations.
 const WIDE: f64 = 0.25;

@@ -6,8 +6,8 @@ use hdrhistogram::Histogram;
 use quorate_checker::{Anomaly, Assessment, Tolerance};
 
 use super::sample::{Bottleneck, Group, Sample};
-use crate::campaigns::statistics::Estimate;
 use crate::runs::judge::Judgement;
+use crate::support::statistics::{Estimate, TimeHistogram, weighted_mean};
 use crate::support::time::Nanos;
 
 /// Significant digits of recorded times.
@@ -20,7 +20,7 @@ const TIGHT: f64 = 0.01;
 /// Latencies of operations.
 #[derive(Debug, Clone)]
 pub struct Times {
-    histogram: Histogram<u64>,
+    histogram: TimeHistogram,
     /// The quantiles of each run.
     medians: Vec<f64>,
     p99s: Vec<f64>,
@@ -28,8 +28,7 @@ pub struct Times {
 
 impl Default for Times {
     fn default() -> Self {
-        let histogram = Histogram::new(DIGITS).expect("three digits are possible");
-        Self { histogram, medians: Vec::new(), p99s: Vec::new() }
+        Self { histogram: TimeHistogram::new(DIGITS), medians: Vec::new(), p99s: Vec::new() }
     }
 }
 
@@ -38,7 +37,7 @@ impl Times {
     pub(super) fn of(times: impl IntoIterator<Item = Nanos>) -> Self {
         let mut all = Self::default();
         for time in times {
-            all.histogram.record(time).expect("the histogram grows as it needs");
+            all.histogram.record(time);
         }
         all.medians.extend(all.quantile(0.5).map(|time| time as f64));
         all.p99s.extend(all.quantile(0.99).map(|time| time as f64));
@@ -46,13 +45,13 @@ impl Times {
     }
 
     fn add(&mut self, other: &Self) {
-        self.histogram.add(&other.histogram).expect("the histogram grows as it needs");
+        self.histogram.merge(&other.histogram);
         self.medians.extend(&other.medians);
         self.p99s.extend(&other.p99s);
     }
 
     pub(crate) fn histogram(&self) -> &Histogram<u64> {
-        &self.histogram
+        self.histogram.as_hdr()
     }
 
     /// The median and the 99th percentile over all runs. Their intervals follow from how much the runs differ, since
@@ -69,17 +68,17 @@ impl Times {
 
     /// Number of recorded latencies.
     pub fn count(&self) -> u64 {
-        self.histogram.len()
+        self.histogram.count()
     }
 
     /// The quantile `share`, from 0 to 1, over all runs; `None` without operations.
     pub fn quantile(&self, share: f64) -> Option<Nanos> {
-        (!self.histogram.is_empty()).then(|| self.histogram.value_at_quantile(share))
+        self.histogram.quantile(share)
     }
 
     /// The mean in nanoseconds over all runs; `None` without operations.
     pub fn mean(&self) -> Option<f64> {
-        (!self.histogram.is_empty()).then(|| self.histogram.mean())
+        self.histogram.mean()
     }
 
     /// The median of a run in nanoseconds, averaged over all runs.
@@ -122,11 +121,8 @@ impl ClientStats {
 
     /// The median latencies of reads and writes in nanoseconds, averaged by their numbers.
     pub fn latency(&self) -> Option<f64> {
-        let of = |times: &Times| Some((times.count() as f64, times.median()?.value));
-        let (reads, writes) = (of(&self.reads), of(&self.writes));
-        let both = || reads.into_iter().chain(writes);
-        let count: f64 = both().map(|(count, _)| count).sum();
-        (count > 0.0).then(|| both().map(|(part, median)| part * median / count).sum())
+        let weighted = |times: &Times| Some((times.median()?.value, times.count() as f64));
+        weighted_mean([&self.reads, &self.writes].into_iter().filter_map(weighted))
     }
 
     /// The medians and 99th percentiles of reads, then of writes.
@@ -247,9 +243,7 @@ impl Measurements {
             return self.all.latency();
         }
         let count = |seen: &ClientStats| (seen.reads.count() + seen.writes.count()) as f64;
-        let all: f64 = self.zones.iter().map(count).sum();
-        let parts = self.zones.iter().filter_map(|seen| Some(seen.latency()? * count(seen) / all));
-        (all > 0.0).then(|| parts.sum())
+        weighted_mean(self.zones.iter().filter_map(|seen| Some((seen.latency()?, count(seen)))))
     }
 
     /// Whether all estimates are precise enough.

@@ -8,11 +8,11 @@ use quorate_checker::{Anomaly, Assessment, Budget, Cancel, Conclusion, Event, Ga
 use super::missed::missed;
 use super::plan::Trial;
 use super::{Scenario, Times};
-use crate::campaigns::statistics::Estimate;
 use crate::model::generator::Arrivals;
 use crate::model::protocol::{NodeId, Object};
 use crate::runs::judge::{Judgement, Summary, summarize_with_grounds};
 use crate::runs::run::{Ended, Load, Observed, Run, Served};
+use crate::support::statistics::Estimate;
 use crate::support::time::{Nanos, SECOND};
 use crate::workloads::Workload;
 

@@ -83,13 +83,3 @@ fn remove(path: &Path) -> Result<()> {
     let removed = if metadata.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
     removed.with_context(|| format!("cannot remove {}", path.display()))
 }
-
-/// The probability that this many runs show a finding that occurs at this rate.
-fn chance(rate: f64, runs: u64) -> f64 {
-    1.0 - (1.0 - rate).powf(runs as f64)
-}
-
-/// The rate of a finding. It counts one more run that passed, so that one failure in one run is no certainty.
-fn rate(failures: u64, runs: u64) -> f64 {
-    failures.min(runs) as f64 / (runs + 1) as f64
-}

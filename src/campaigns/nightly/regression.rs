@@ -15,17 +15,16 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::read::{Tests, Unreadable};
 use super::examine::{Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
-use super::{chance, rate, remove, write_json};
+use super::{remove, write_json};
 use crate::campaigns::listed;
 use crate::campaigns::torture::live::LiveCampaign;
 use crate::campaigns::torture::{AssessedRow, Row, Search, reproduction, run_trial};
 use crate::runs::judge::Headline;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
+use crate::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
 use crate::workloads::{Expectation, Workload};
 
-/// A test passes once its runs would have shown the bug with this probability.
-const CONFIDENCE: f64 = 0.99;
 /// The fewest runs of real nodes.
 const REAL_RUNS_MIN: u64 = 3;
 /// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
@@ -168,13 +167,12 @@ impl RegressionTest {
     fn rate(&self) -> Option<f64> {
         self.saved
             .as_ref()
-            .map(|saved| rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
+            .map(|saved| cautious_rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
     }
 
-    /// The number of runs that a pass needs.
+    /// The number of runs that a pass needs: as many as would show the bug with 99 % confidence.
     pub(crate) fn runs_needed(&self) -> u64 {
-        let runs =
-            ((1.0 - CONFIDENCE).ln() / (1.0 - self.rate().unwrap_or(0.5)).ln()).ceil() as u64;
+        let runs = trials_for_99_percent(self.rate().unwrap_or(0.5)).expect("the rate is above 0");
         if self.workload.is_real() {
             runs.max(REAL_RUNS_MIN)
         } else {
@@ -363,7 +361,8 @@ impl Regressions {
         let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
         let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
-        let chance = test.rate().filter(|_| failure.is_none()).map(|rate| chance(rate, done));
+        let chance =
+            test.rate().filter(|_| failure.is_none()).map(|rate| at_least_once(rate, done));
         let headline = match &mut failure {
             Some(Observed { signature, failures, .. }) => {
                 failures.clear();

@@ -8,9 +8,9 @@ use super::examine::Observed;
 use super::known::Entry;
 use super::signature::Signature;
 use super::trend::{Sightings, sightings};
-use super::{Memory, Night, Regression, chance, rate};
-use crate::campaigns::statistics::Estimate;
+use super::{Memory, Night, Regression};
 use crate::support::rng::Seed;
+use crate::support::statistics::{Estimate, at_least_once, cautious_rate};
 
 /// A fault that this many failures had is needed. With fewer, it may have been in all of them by chance.
 const FAILURES_FOR_NEEDS: usize = 12;
@@ -174,7 +174,7 @@ pub(super) fn compare(
         let chance = before.filter(|_| seen.is_none()).map(|before| {
             let runs = night.passed_runs_of(&before.signature.workload)
                 + regression.map_or(0, Regression::passed_runs);
-            chance(rate(before.failures.max(1), before.runs), runs)
+            at_least_once(cautious_rate(before.failures.max(1), before.runs), runs)
         });
         Finding {
             id,

@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use super::rule::Rule;
 use super::set::NodeSet;
+use crate::support::statistics::binomial;
 
 /// Maximum number of sets to enumerate.
 const LISTED_MAX: usize = 1 << 16;
@@ -175,12 +176,4 @@ pub(super) fn minimal(mut sets: Vec<NodeSet>) -> Result<Vec<NodeSet>, TooMany> {
         }
     }
     Ok(kept)
-}
-
-/// The binomial coefficient `of` choose `taken`.
-pub fn binomial(of: u32, taken: u32) -> f64 {
-    if taken > of {
-        return 0.0;
-    }
-    (0..taken.min(of - taken)).fold(1.0, |count, at| count * f64::from(of - at) / f64::from(at + 1))
 }

@@ -40,7 +40,7 @@ pub use failures::{Failures, quorum_size};
 pub use figures::{NodeProperties, ReadFraction};
 pub use formula::Formula;
 pub use intersection::{Intersection, fewest_in_common, fewest_in_common_among};
-pub use minimal::{TooMany, binomial};
+pub use minimal::TooMany;
 pub use named::FAMILIES;
 pub use names::Names;
 pub use rule::{Rule, Shown};
@@ -52,3 +52,5 @@ pub use strategy::{
 };
 pub use system::{ReadWriteSystem, SystemError};
 pub use warning::{Warning, warnings};
+
+pub use crate::support::statistics::binomial;

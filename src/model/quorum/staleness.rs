@@ -1,6 +1,6 @@
 //! Probabilities and latencies of quorums: probabilistically bounded staleness and random quorums.
 
-use super::minimal::binomial;
+use crate::support::statistics::binomial;
 
 /// The probability that a read from R random nodes of N misses a write to W random nodes, without further propagation:
 /// C(N - W, R) / C(N, R) (Bailis et al. 2012).

@@ -5,7 +5,8 @@ use std::fmt::Write;
 use quorate_checker::{Atomicity, Visibility};
 
 use super::text::counted;
-use crate::runs::judge::{OverallStaleness, quantile};
+use crate::runs::judge::OverallStaleness;
+use crate::support::statistics::quantile;
 use crate::support::time::{Nanos, show_duration};
 
 /// How many reads were stale, and how stale they were, in one sentence.

@@ -15,12 +15,12 @@ use crate::model::protocol::{Object, Setting};
 use crate::output::report::earlier::json::in_verdict;
 use crate::runs::judge::{
     DurabilityResult, Evidence, Headline, Hierarchy, Judged, Judgement, OverallStaleness, Row,
-    quantile,
 };
 use crate::runs::store::RunDir;
 use crate::runs::timing::{Quantiles, Timing};
 use crate::support::format::Format;
 use crate::support::rng::Seed;
+use crate::support::statistics::quantile;
 use crate::support::time::Nanos;
 use crate::workloads::{Target, Workload};
 use crate::worlds::Traffic;

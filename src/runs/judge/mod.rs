@@ -57,10 +57,12 @@ pub use hierarchy::{Hierarchy, Row};
 pub(crate) use history::of_files;
 pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
-pub use staleness::{OverallStaleness, OverallTimes, quantile};
+pub use staleness::{OverallStaleness, OverallTimes};
 pub use summary::{Summary, streamed, summarize};
 pub(crate) use summary::{gaps_of_streamed, summarize_with_grounds};
 pub use symptoms::symptoms;
+
+pub use crate::support::statistics::quantile;
 
 /// The findings compared with the guarantee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

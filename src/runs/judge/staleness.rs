@@ -91,25 +91,9 @@ impl OverallStaleness {
     }
 }
 
-/// The quantile `share`, from 0 to 1, of values in ascending order; `None` if there are none.
-pub fn quantile<T: Copy>(rising: &[T], share: f64) -> Option<T> {
-    let last = rising.len().checked_sub(1)?;
-    Some(rising[((rising.len() as f64 * share) as usize).min(last)])
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn quantiles_are_values_that_occur() {
-        let rising: Vec<u32> = (1..=100).collect();
-        assert_eq!(quantile(&rising, 0.5), Some(51));
-        assert_eq!(quantile(&rising, 0.99), Some(100));
-        assert_eq!(quantile(&rising, 1.0), Some(100));
-        assert_eq!(quantile(&[7], 0.5), Some(7));
-        assert_eq!(quantile::<u32>(&[], 0.5), None);
-    }
 
     #[test]
     fn the_worst_register_decides() {

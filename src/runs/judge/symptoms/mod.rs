@@ -8,6 +8,7 @@ mod tests;
 use quorate_checker::{NO_TIME, Outcome, Value, ValueId};
 
 use crate::runs::run::Run;
+use crate::support::statistics::select_quantile;
 use crate::workloads::{Symptom, Symptoms};
 use nodes::Nodes;
 use register::Register;
@@ -42,9 +43,5 @@ fn slow(run: &Run) -> i64 {
     let ops = run.history.keys.iter().flat_map(|key| &key.ops);
     let ok = ops.filter(|op| op.outcome() == Outcome::Ok && op.ret_time != NO_TIME);
     let mut took: Vec<i64> = ok.map(|op| op.ret_time - op.call_time).collect();
-    if took.is_empty() {
-        return 0;
-    }
-    let place = took.len() * 99 / 100;
-    *took.select_nth_unstable(place).1
+    select_quantile(&mut took, 0.99).unwrap_or(0)
 }
