@@ -12,11 +12,7 @@ pub mod shrink;
 pub mod statistics;
 pub(crate) mod torture;
 
-/// The first names of a list, and how many others there are.
+/// As many names of a list as fit into a headline, and how many others there are.
 fn listed(names: &[&str]) -> String {
-    const NAMED_MAX: usize = 3;
-    match names.len().saturating_sub(NAMED_MAX) {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names[..NAMED_MAX].join(", ")),
-    }
+    crate::support::wording::abridged(names, 3)
 }

@@ -32,6 +32,7 @@ use crate::output::report::{
 use crate::runs::judge::{CheckedProperty, Examined, Headline, Until, combined, examine, of_files};
 use crate::runs::store::RunDir;
 use crate::support::time::{Nanos, parse_duration};
+use crate::support::wording::and_more;
 
 const EXAMPLES: &str = "Examples:
   quorate check store/*/history.jsonl
@@ -561,14 +562,10 @@ fn left_undecided(undecided: &[&KeyResult]) -> String {
     }
     let keys = undecided.iter().filter_map(|result| result.key.as_ref().map(ToString::to_string));
     let listed: Vec<String> = keys.take(LISTED_MAX).collect();
-    let more = match undecided.len() - listed.len() {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
     let count = counted(undecided.len() as u64, "key");
-    let listed = listed.join(", ");
+    let listed = and_more(listed.join(", "), undecided.len() - listed.len());
     let text = format!(
-        "Also undecided: {count} ({listed}{more}). --condition all continues after the first violation."
+        "Also undecided: {count} ({listed}). --condition all continues after the first violation."
     );
     format!("\n{}", wrap(&text, 0, 2))
 }

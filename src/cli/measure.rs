@@ -20,7 +20,8 @@ use crate::databases::live::{Existing, Mode, Modes, SystemWithModes};
 use crate::support::escape;
 use crate::support::leftovers::TempDir;
 use crate::support::statistics::select_quantile;
-use crate::support::time::{MILLISECOND, Nanos};
+use crate::support::time::Nanos;
+use crate::support::wording::millis;
 use crate::workloads::{self, Overrides};
 use crate::worlds::live::{NodeLatencies, RunPaths, measure as measure_nodes};
 
@@ -164,15 +165,11 @@ fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -
     for (zone, node) in zones.iter().zip(measured) {
         let [from, zone] = [from, zone.as_str()].map(escape::raw_csv_cell);
         for time in &node.connects {
-            text += &format!("{from},{zone},{}\n", millis(*time));
+            text += &format!("{from},{zone},{}\n", millis(*time as f64, 3));
         }
     }
     let mut file = File::options().append(true).create(true).open(path).with_context(in_file)?;
     file.write_all(text.as_bytes()).with_context(in_file)
-}
-
-fn millis(time: Nanos) -> String {
-    format!("{:.3}", time as f64 / MILLISECOND as f64)
 }
 
 /// The median and the 99th percentile.
@@ -252,7 +249,10 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
             text += &format!("\n{:width$}{zone:12}", node.name);
             for times in [&seen.connects, &seen.reads, &seen.writes] {
                 for time in quantiles(times) {
-                    text += &format!("{:>8}", time.map_or("-".to_owned(), millis));
+                    text += &format!(
+                        "{:>8}",
+                        time.map_or("-".to_owned(), |time| millis(time as f64, 3))
+                    );
                 }
             }
         }

@@ -22,6 +22,7 @@ use crate::campaigns::prove::{
 use crate::model::promise::Condition;
 use crate::output::report::{configuration, counted, entry, wrap};
 use crate::runs::judge::{Headline, in_words};
+use crate::support::wording::plural;
 use crate::workloads::{Expectation, File, Overrides, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
@@ -148,10 +149,8 @@ impl ProveArgs {
             counted(self.readers.into(), "reader"),
             format!("{} each", counted(self.ops_per_client.into(), "operation")),
         ];
-        bounds.extend((self.crashes > 0).then(|| match self.crashes {
-            1 => "1 crash".to_owned(),
-            crashes => format!("{crashes} crashes"),
-        }));
+        let crashes = plural(self.crashes.into(), "crash", "crashes");
+        bounds.extend((self.crashes > 0).then(|| format!("{} {crashes}", self.crashes)));
         let more = [(self.duplicates, "duplicate"), (self.skews, "backward clock jump")];
         bounds.extend(
             more.iter()

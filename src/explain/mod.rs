@@ -30,5 +30,5 @@ pub use options::Options;
 pub use requirements::{Requirement, Requirements, Unmet};
 pub use restart::Restart;
 pub use review::{Group, Review};
+pub(crate) use weakness::operations;
 pub use weakness::{Severity, Weakness};
-pub(crate) use weakness::{operations, or_list};

@@ -2,9 +2,10 @@
 
 use serde::Serialize;
 
-use super::{Answer, Severity, Weakness, or_list};
+use super::{Answer, Severity, Weakness};
 use crate::model::promise::Condition;
 use crate::model::topology::Domain;
+use crate::support::wording::or_list;
 
 /// What must hold.
 #[derive(Debug, Clone, Default)]

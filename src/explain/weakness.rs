@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::Answer;
 use crate::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure, some_of};
+use crate::support::wording::or_list;
 
 /// The kinds of weaknesses, the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -48,17 +49,6 @@ pub(crate) fn operations(reads: bool, writes: bool) -> Option<&'static str> {
         (true, false) => Some("reads"),
         (false, true) => Some("writes"),
         (false, false) => None,
-    }
-}
-
-/// Such as `a, b or c`.
-pub(crate) fn or_list(names: &[&str]) -> String {
-    const LISTED: usize = 5;
-    match names {
-        [first @ .., last] if !first.is_empty() && names.len() <= LISTED => {
-            format!("{} or {last}", first.join(", "))
-        }
-        _ => some_of(names),
     }
 }
 

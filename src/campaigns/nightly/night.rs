@@ -21,6 +21,7 @@ use crate::campaigns::torture::{
 use crate::runs::judge::{Headline, Mark, NO_FAULTS};
 use crate::runs::store::{date, now};
 use crate::support::format::Format;
+use crate::support::wording::plural;
 use crate::workloads::Workload;
 
 /// The file with the summary, in the store of a campaign that has ended.
@@ -249,7 +250,7 @@ fn counts(findings: &[&Finding]) -> String {
 
 /// The headline of runs with these findings. `without` is the result of the runs apart from their findings.
 fn headline(without: Headline, findings: &[&Finding], runs: u64) -> Headline {
-    let runs = format!("{} run{}", grouped(runs), if runs == 1 { "" } else { "s" });
+    let runs = format!("{} {}", grouped(runs), plural(runs, "run", "runs"));
     let failing: Vec<&str> =
         findings.iter().filter(|it| it.status.fails()).map(|it| it.id.as_str()).collect();
     if !failing.is_empty() {

@@ -23,6 +23,7 @@ use crate::runs::judge::Headline;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
+use crate::support::wording::counted;
 use crate::workloads::{Expectation, Workload};
 
 /// The fewest runs of real nodes.
@@ -377,10 +378,9 @@ impl Regressions {
                 Headline::violated(text, false)
             }
             None => match assessment.conclusion() {
-                Conclusion::Pass(pass) => Headline::passed(
-                    pass,
-                    format!("passed {done} run{}", if done == 1 { "" } else { "s" }),
-                ),
+                Conclusion::Pass(pass) => {
+                    Headline::passed(pass, format!("passed {}", counted(done, "run")))
+                }
                 Conclusion::Violation => Headline::violated("a run was not as expected", false),
                 Conclusion::Undecided(why) => Headline::inconclusive(why),
                 Conclusion::Inconclusive(gap) => Headline::inconclusive(gap),
@@ -409,8 +409,7 @@ impl Regressions {
     /// The headline of these tests alone.
     pub(crate) fn headline(&self) -> Headline {
         let each = self.tests.iter().map(|test| (test.assessment.conclusion(), 1));
-        let all = self.tests.len();
-        let tests = if all == 1 { "regression test" } else { "regression tests" };
+        let tests = counted(self.tests.len() as u64, "regression test");
         let some = |what: &str, is_one: fn(&Regression) -> bool| {
             let ids: Vec<&str> = self
                 .tests
@@ -418,14 +417,14 @@ impl Regressions {
                 .filter(|test| is_one(test))
                 .map(|test| test.id.as_str())
                 .collect();
-            format!("{} of {all} {tests} {what}: {}", ids.len(), listed(&ids))
+            format!("{} of {tests} {what}: {}", ids.len(), listed(&ids))
         };
         match Assessment::of_tests(each, Tolerance::None).conclusion() {
-            Conclusion::Pass(pass) => Headline::passed(pass, format!("{all} {tests} passed")),
+            Conclusion::Pass(pass) => Headline::passed(pass, format!("{tests} passed")),
             Conclusion::Violation => {
                 Headline::violated(some("failed", Regression::has_failed), false)
             }
-            _ if all == 0 => Headline::inconclusive("nothing was run"),
+            _ if self.tests.is_empty() => Headline::inconclusive("nothing was run"),
             Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
                 Headline::inconclusive(some("had too few runs or no result", |test| {
                     test.why_inconclusive().is_some()

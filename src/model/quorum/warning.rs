@@ -2,7 +2,7 @@
 
 use super::explanation::{Explanation, Zone};
 use super::failures::Failures;
-use super::set::NodeSet;
+use crate::support::wording::plural;
 
 /// A warning about a quorum system.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -165,14 +165,11 @@ fn idle_nodes(explanation: &Explanation<'_>) -> Vec<Warning> {
     ];
     let told = idle.into_iter().filter(|(nodes, _)| !nodes.is_empty());
     told.map(|(nodes, place)| {
-        let text = format!("{} {} {place}.", system.names.show(nodes), is_or_are(nodes));
+        let are = plural(nodes.len().into(), "is", "are");
+        let text = format!("{} {are} {place}.", system.names.show(nodes));
         Warning::new("idle-nodes", text)
     })
     .collect()
-}
-
-fn is_or_are(nodes: NodeSet) -> &'static str {
-    if nodes.len() == 1 { "is" } else { "are" }
 }
 
 /// Common misconceptions about R + W > N.

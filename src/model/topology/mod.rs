@@ -17,6 +17,8 @@ pub use placement::{Placement, ReplicaSet, Spread};
 pub use rules::{Replicas, Rules};
 pub use tolerance::{BlockingSets, Clients, Service, Tolerance, ZoneFailure};
 
+pub use crate::support::wording::some_of;
+
 /// The most nodes of a cluster.
 pub const NODES_MAX: usize = 10_000;
 
@@ -181,16 +183,5 @@ impl Topology {
             )),
             None => Ok(()),
         }
-    }
-}
-
-/// The first few names, and the number of the others.
-pub fn some_of<S: AsRef<str>>(names: &[S]) -> String {
-    const SHOWN: usize = 6;
-    let shown = if names.len() > SHOWN + 1 { SHOWN } else { names.len() };
-    let first: Vec<&str> = names[..shown].iter().map(AsRef::as_ref).collect();
-    match names.len() - shown {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
     }
 }

@@ -10,6 +10,7 @@ use crate::model::quorum::{
     QuorumProperties, ReadWriteSystem, Rule, TooMany, warnings,
 };
 use crate::support::time::show_duration;
+use crate::support::wording::percent;
 
 /// At most this many quorums of a strategy are listed.
 const LISTED_MAX: usize = 12;
@@ -100,8 +101,7 @@ pub(super) fn or_many(number: Result<impl ToString, TooMany>) -> String {
 pub(super) fn availability(unavailable: f64) -> String {
     let digits =
         if unavailable > 0.0 { (-unavailable.log10()).ceil().max(0.0) as usize } else { 0 };
-    let digits = digits.clamp(2, 14);
-    format!("{:.*} %", digits, 100.0 * (1.0 - unavailable))
+    percent(1.0 - unavailable, digits.clamp(2, 14))
 }
 
 /// Confirms a claim that quorums intersect, or refutes it with two disjoint quorums.
@@ -122,14 +122,14 @@ fn staleness(miss: f64) -> String {
     format!(
         "a read misses the last write with probability {}, and all of the last three with {}, if quorums \
          are random and writes reach no other replica",
-        percent(miss),
-        percent(miss.powi(3))
+        chance(miss),
+        chance(miss.powi(3))
     )
 }
 
-fn percent(probability: f64) -> String {
-    let digits = if probability >= 0.001 { 2 } else { 6 };
-    format!("{:.*} %", digits, 100.0 * probability)
+/// A probability, with more decimals if it is small.
+fn chance(probability: f64) -> String {
+    percent(probability, if probability >= 0.001 { 2 } else { 6 })
 }
 
 /// The optimal strategy with its load, capacity and network load.
@@ -179,7 +179,7 @@ fn choice(choice: &QuorumDistribution, names: &Names) -> String {
     }
     let show = |(quorum, probability): &(NodeSet, f64)| {
         let quorum = names.show(*quorum);
-        if choice.len() == 1 { quorum } else { format!("{quorum} {:.1} %", 100.0 * probability) }
+        if choice.len() == 1 { quorum } else { format!("{quorum} {}", percent(*probability, 1)) }
     };
     let mut shown: Vec<String> = choice.iter().take(LISTED_MAX).map(show).collect();
     if choice.len() > LISTED_MAX {

@@ -10,7 +10,8 @@ use crate::explain::{self, Requirement, Unmet};
 use crate::model::topology::Domain;
 use crate::runs::judge::Headline;
 use crate::support::escape::shell_word;
-use crate::support::time::{MILLISECOND, Nanos, show_duration};
+use crate::support::time::{Nanos, show_duration};
+use crate::support::wording::{millis, percent_as_option, percentile};
 
 /// The width of the column with settings.
 const NAME: usize = 31;
@@ -50,13 +51,13 @@ pub(crate) struct Background {
 pub(crate) fn measured_requirements(requirements: &Requirements) -> Vec<String> {
     let at = percentile(requirements.quantile);
     let latency =
-        requirements.latency.map(|latency| format!("at most {} at p{at}", show_duration(latency)));
+        requirements.latency.map(|latency| format!("at most {} at {at}", show_duration(latency)));
     latency
         .into_iter()
         .chain(
             requirements
                 .staleness
-                .map(|share| format!("at most {} of reads stale", percent(share))),
+                .map(|share| format!("at most {} of reads stale", percent_as_option(share))),
         )
         .collect()
 }
@@ -165,7 +166,7 @@ impl Recommendation<'_> {
             failures,
             zones,
         });
-        let goal = format!("fastest for {} reads", percent(reads));
+        let goal = format!("fastest for {} reads", percent_as_option(reads));
         [theory, measured_requirements(self.requirements), vec![goal]].concat().join(", ")
     }
 
@@ -187,7 +188,7 @@ impl Recommendation<'_> {
     }
 
     fn table(&self) -> String {
-        let at = format!("p{}", percentile(self.requirements.quantile));
+        let at = percentile(self.requirements.quantile);
         let mut out = format!(
             "\n{:NAME$}{:>7}{:>7}{:>6}\n{:NAME$}{:>7}{:>7}{:>6}{:>3}  unmet\n",
             "", "reads", "writes", "stale", "", at, at, "reads", "f"
@@ -208,9 +209,9 @@ impl Recommendation<'_> {
             }
             out += &format!(
                 "{:>7}{:>7}{:>6}{:>3}  {missed}\n",
-                millis(one.reads),
-                millis(one.writes),
-                one.staleness.map_or("-".to_owned(), percent),
+                millis_or_dash(one.reads),
+                millis_or_dash(one.writes),
+                one.staleness.map_or("-".to_owned(), percent_as_option),
                 survived(candidate),
             );
         }
@@ -285,10 +286,17 @@ fn instead(missed: Missed, one: &Ranked, candidate: &Candidate) -> String {
         Missed::Failures => format!("survives {}", survived(candidate)),
         Missed::DataCentre => "stops if a data centre is lost".to_owned(),
         Missed::Latency => {
-            format!("reads take {} ms, writes {} ms", millis(one.reads), millis(one.writes))
+            format!(
+                "reads take {} ms, writes {} ms",
+                millis_or_dash(one.reads),
+                millis_or_dash(one.writes)
+            )
         }
         Missed::Staleness => {
-            format!("{} of reads are stale", one.staleness.map_or("-".to_owned(), percent))
+            format!(
+                "{} of reads are stale",
+                one.staleness.map_or("-".to_owned(), percent_as_option)
+            )
         }
     }
 }
@@ -299,16 +307,7 @@ fn survived(candidate: &Candidate) -> String {
     survived.map_or("-".to_owned(), |survived| survived.reads.min(survived.writes).to_string())
 }
 
-fn millis(time: Option<Nanos>) -> String {
-    time.map_or("-".to_owned(), |time| format!("{:.2}", time as f64 / MILLISECOND as f64))
-}
-
-fn percent(share: f64) -> String {
-    let percent = share * 100.0;
-    if percent.fract() == 0.0 { format!("{percent:.0}%") } else { format!("{percent:.1}%") }
-}
-
-/// Such as 99 or 99.9.
-fn percentile(quantile: f64) -> f64 {
-    (quantile * 1e5).round() / 1e3
+/// A latency in milliseconds, or a dash if no operation succeeded.
+fn millis_or_dash(time: Option<Nanos>) -> String {
+    time.map_or("-".to_owned(), |time| millis(time as f64, 2))
 }

@@ -4,10 +4,10 @@ use std::fmt::Write;
 
 use quorate_checker::{Atomicity, Visibility};
 
-use super::text::counted;
 use crate::runs::judge::OverallStaleness;
 use crate::support::statistics::quantile;
 use crate::support::time::{Nanos, show_duration};
+use crate::support::wording::{counted, percent};
 
 /// How many reads were stale, and how stale they were, in one sentence.
 pub(super) fn stale_reads(staleness: &OverallStaleness) -> String {
@@ -59,7 +59,7 @@ pub(super) fn seen_in_short(staleness: &OverallStaleness) -> Option<String> {
     }
     let shares = visibility
         .buckets()
-        .map(|(from, to, bucket)| format!("{} {:.2} %", span(from, to), 100.0 * bucket.share()));
+        .map(|(from, to, bucket)| format!("{} {}", span(from, to), percent(bucket.share(), 2)));
     let shares: Vec<String> = shares.collect();
     let shares = shares.join(", ");
     Some(format!("reads that saw the latest acknowledged write, by time since: {shares}"))

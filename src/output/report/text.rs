@@ -20,6 +20,8 @@ use crate::runs::run::{FinalReads, Recovery};
 use crate::runs::timing::Timing;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, show_duration};
+pub use crate::support::wording::counted;
+use crate::support::wording::plural;
 use crate::workloads::{DurabilityPromise, Expectation, Target, Workload};
 use crate::worlds::Traffic;
 
@@ -397,7 +399,7 @@ fn verdict(result: &Judged) -> String {
         }
         (Verdict::Invalid, _, Some(invalid)) => format!("invalid: {}", invalid(&some)),
         (Verdict::Invalid, _, None) => {
-            format!("invalid: {some} {} not linearizable", if broken == 1 { "is" } else { "are" })
+            format!("invalid: {some} {} not linearizable", plural(broken as u64, "is", "are"))
         }
         (Verdict::Unknown, ..) => {
             format!("unknown: {}", words.undecided.unwrap_or("the budget ran out (see --budget)"))
@@ -461,11 +463,6 @@ pub fn entry_at(out: &mut String, margin: usize, name: &str, text: &str) {
     let first = margin.max(name.len() + 1);
     let text = wrap(text, first, margin);
     let _ = write!(out, "{name:first$}{}", &text[first.min(text.len())..]);
-}
-
-/// A count and its noun, in the plural unless it is one.
-pub fn counted(count: u64, thing: &str) -> String {
-    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Wraps a text at the text width. The first line is indented by `first` columns, the others by `rest`.

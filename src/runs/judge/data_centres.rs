@@ -6,12 +6,13 @@ use quorate_checker::{
 };
 use serde::Serialize;
 
-use super::decision::{Case, capitalised};
+use super::decision::Case;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, named};
 use super::{Headline, Hierarchy, Judgement, Violation, Witnesses, evidence};
 use crate::model::promise::{Condition, DataCentreGuarantee};
 use crate::model::protocol::{Configuration, Object};
 use crate::runs::run::{NodeAssignment, Run};
+use crate::support::wording::capitalised;
 use crate::workloads::{Expectation, Symptoms, Workload};
 
 /// The result for the guarantee within a data centre.

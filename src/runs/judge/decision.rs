@@ -8,6 +8,7 @@ use super::headline::NO_FAULTS;
 use super::{DurabilityResult, Headline};
 use crate::model::promise::{Condition, QuorumCondition};
 use crate::model::protocol::Object;
+use crate::support::wording::capitalised;
 use crate::workloads::{DurabilityPromise, Expectation, Symptom, Symptoms};
 
 /// Maximum length of a headline with a reason; the reason is left out of longer ones.
@@ -343,11 +344,6 @@ fn contradicts_linearizability(symptom: Symptom) -> bool {
         | Symptom::NonMonotonicRead
         | Symptom::Amnesia => true,
     }
-}
-
-pub(crate) fn capitalised(text: &str) -> String {
-    let mut chars = text.chars();
-    chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
 }
 
 #[cfg(test)]

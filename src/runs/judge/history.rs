@@ -8,7 +8,7 @@ use quorate_checker::{
 };
 
 use super::Headline;
-use super::decision::capitalised;
+use crate::support::wording::capitalised;
 
 /// Maximum number of anomalies named.
 const NAMED_MOST: usize = 3;

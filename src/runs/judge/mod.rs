@@ -45,7 +45,6 @@ use guarantee::Guarantee;
 
 use beyond_values::gaps_beyond_values;
 pub use data_centres::InDataCentre;
-pub(crate) use decision::capitalised;
 pub(crate) use durability::DurabilityResult;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
 pub use examine::{Examined, Until, WeakerModels, combined, examine};

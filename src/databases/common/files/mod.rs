@@ -10,6 +10,7 @@ mod tests;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::DATABASES;
 use crate::model::topology::{Node, Topology};
+use crate::support::wording::and_more;
 use file::{File, Line};
 
 /// The files of a system.
@@ -84,10 +85,8 @@ pub(crate) fn note_on(
 ) {
     let mut names = names.into_iter();
     let first: Vec<String> = names.by_ref().take(3).map(|name| name.to_string()).collect();
-    match names.count() {
-        _ if first.is_empty() => {}
-        0 => notes.push(format!("{text}: {}.", first.join(", "))),
-        more => notes.push(format!("{text}: {} and {more} more.", first.join(", "))),
+    if !first.is_empty() {
+        notes.push(format!("{text}: {}.", and_more(first.join(", "), names.count())));
     }
 }
 

@@ -23,6 +23,7 @@ use super::topics::{self, BROKER, PREFIX, TOPIC, name_of};
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::setup::{Peer, Stored, View};
 use crate::model::topology::{Placement, ReplicaSet, Role};
+use crate::support::wording::abridged;
 
 const REPLICAS: &str = "default.replication.factor";
 const VOTERS: &str = "controller.quorum.voters";
@@ -228,12 +229,8 @@ async fn topic_settings<'a>(
         }
     }
     if !hidden.is_empty() {
-        let more = hidden.split_off(hidden.len().min(3)).len();
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        notes.push(format!(
-            "Topics are left out without DescribeConfigs on them: {}{more}.",
-            hidden.join(", ")
-        ));
+        let hidden = abridged(&hidden, 3);
+        notes.push(format!("Topics are left out without DescribeConfigs on them: {hidden}."));
     }
     Ok(readable)
 }

@@ -23,6 +23,7 @@ use super::session::{
 use crate::cluster::setup::Setup;
 use crate::databases::live::Cluster;
 use crate::model::protocol::Key;
+use crate::support::wording::counted;
 
 /// The names of all topics of a test start with this.
 pub(super) const PREFIX: &str = "quorate-";
@@ -250,11 +251,8 @@ pub(super) async fn read_back(session: &mut Session, cluster: &Cluster) -> io::R
         }
         _ => format!("{name}={value}"),
     });
-    let plural = if replicas == 1 { "" } else { "s" };
-    Ok(format!(
-        "topics with {replicas} replica{plural}, {}{remark}",
-        shown.collect::<Vec<_>>().join(", ")
-    ))
+    let replicas = counted(replicas as u64, "replica");
+    Ok(format!("topics with {replicas}, {}{remark}", shown.collect::<Vec<_>>().join(", ")))
 }
 
 /// The topics of tests among these, or among all.

@@ -12,6 +12,7 @@ use super::registers::{CONFIRMATION, DIRECT_GET, GET};
 use super::{CLIENTS, DIRECT, leader, servers};
 use crate::databases::live::{Cluster, Role};
 use crate::model::protocol::NodeId;
+use crate::support::wording::counted;
 
 /// The stream of the bucket.
 pub(super) const STREAM: &str = "KV_quorate";
@@ -135,7 +136,7 @@ fn phrase(stream: &Json, wanted: usize, tested: &[String]) -> Result<String, Str
         let is_tested = tested.iter().any(|other| other == name);
         format!("{name}{}", if is_tested { "" } else { " (not tested)" })
     };
-    let count = if wanted == 1 { "1 replica".to_owned() } else { format!("{wanted} replicas") };
+    let count = counted(wanted as u64, "replica");
     let holders: Vec<String> = holders.iter().map(named).collect();
     Ok(if holders.is_empty() { count } else { format!("{count}, on {}", holders.join(", ")) })
 }

@@ -17,6 +17,7 @@ use crate::databases::live::{
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::NodeId;
 use crate::model::topology::Role;
+use crate::support::wording::counted;
 
 const HOME: &str = "keys that start with `quorate:`";
 const SOURCE: &str = "Redis documentation, \"Replication\"";
@@ -132,8 +133,7 @@ impl TestData for RedisCluster {
         let phrase = counts().min().zip(counts().max()).map(|range| {
             let replicas = match range {
                 (0, 0) => "no replica".to_owned(),
-                (1, 1) => "1 replica".to_owned(),
-                (fewest, most) if fewest == most => format!("{most} replicas"),
+                (fewest, most) if fewest == most => counted(most as u64, "replica"),
                 (fewest, most) => format!("{fewest} to {most} replicas"),
             };
             match shards.len() {

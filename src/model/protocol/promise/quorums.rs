@@ -4,6 +4,7 @@ use super::theory::{Condition, Hazards, Pair, Promise, promise};
 use super::{reads_meet_writes, writes_meet_writes};
 use crate::model::protocol::{Configuration, Contact, Protocol, abd};
 use crate::model::quorum::miss_probability;
+use crate::support::wording::percent;
 
 /// Quorums of the nodes believed alive; `None` if the configuration does not use them.
 pub(super) fn believed_alive(config: &Configuration, hazards: Hazards) -> Option<Promise> {
@@ -50,8 +51,8 @@ pub(in crate::model::protocol) fn missed_reads(config: &Configuration) -> Promis
     let Configuration { n, r, w, .. } = *config;
     let mut rest = match config.contact {
         Contact::RandomQuorum => format!(
-            ", so {:.1} % of reads miss the last write",
-            100.0 * miss_probability(n.into(), r.into(), w.into())
+            ", so {} of reads miss the last write",
+            percent(miss_probability(n.into(), r.into(), w.into()), 1)
         ),
         Contact::All | Contact::Quorum | Contact::LiveMajority => String::new(),
     };

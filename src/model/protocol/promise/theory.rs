@@ -7,6 +7,7 @@ use super::quorums::believed_alive;
 use super::{data_centres, reads_meet_writes, writes_meet_writes};
 use crate::model::protocol::{Configuration, Durability, Object};
 use crate::model::quorum::{Intersection, ReadWriteSystem, TooMany};
+use crate::support::wording::counted;
 
 /// A consistency condition on each register, weaker ones first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -348,11 +349,8 @@ fn meeting_text(
     let show = |set| system.names.show(set);
     match meeting {
         Ok(found) if found.always() => {
-            let nodes = if found.nodes == 1 { "node" } else { "nodes" };
-            format!(
-                "every {first} quorum intersects every {second} quorum, in at least {} {nodes}",
-                found.nodes
-            )
+            let nodes = counted(found.nodes.into(), "node");
+            format!("every {first} quorum intersects every {second} quorum, in at least {nodes}")
         }
         Ok(Intersection { first: one, second: other, .. }) => {
             format!(

@@ -2,6 +2,7 @@
 
 use crate::output::report::{entry, wrap};
 use crate::support::escape;
+use crate::support::wording::capitalised;
 
 #[derive(Debug, Clone)]
 pub(super) enum Block {
@@ -72,7 +73,7 @@ pub(super) fn markdown(headline: &str, blocks: &[Block]) -> String {
             Block::Entry(label, lines) => match &lines[..] {
                 [] => continue,
                 [line] => {
-                    format!("**{}:** {}\n", super::capitalised(label), escape::markdown(line))
+                    format!("**{}:** {}\n", capitalised(label), escape::markdown(line))
                 }
                 _ => {
                     let item = |line: &String| {
@@ -87,7 +88,7 @@ pub(super) fn markdown(headline: &str, blocks: &[Block]) -> String {
                     };
                     format!(
                         "**{}:**\n\n{}",
-                        super::capitalised(label),
+                        capitalised(label),
                         lines.iter().map(item).collect::<String>()
                     )
                 }

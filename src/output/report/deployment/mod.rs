@@ -13,6 +13,7 @@ use crate::explain::{Change, Group, Requirements, Restart, Review, Unmet, operat
 use crate::model::promise::Condition;
 use crate::model::topology::{Domain, some_of};
 use crate::runs::judge::Headline;
+use crate::support::wording::{abridged, capitalised};
 
 /// So many groups of datasets are described in full, unless all details are asked for.
 const GROUPS_IN_FULL: usize = 1;
@@ -59,17 +60,11 @@ pub(crate) fn assumed(assumptions: &[Assumption]) -> String {
     blocks::text(&[group::assumes(assumptions)])
 }
 
-fn capitalised(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
-}
-
 /// A clause about a group, with its datasets if they have names.
 fn about(group: &Group, clause: &str) -> String {
     match &group.datasets[..] {
         [] => clause.to_owned(),
-        [name] => format!("{clause} ({name})"),
-        [name, others @ ..] => format!("{clause} ({name} and {} more)", others.len()),
+        datasets => format!("{clause} ({})", abridged(datasets, 1)),
     }
 }
 

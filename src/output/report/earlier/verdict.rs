@@ -9,8 +9,9 @@ use super::json;
 use crate::compat::names;
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
-use crate::runs::judge::{Evidence, Headline, Judgement, OUT_OF_BUDGET, capitalised, in_words};
+use crate::runs::judge::{Evidence, Headline, Judgement, OUT_OF_BUDGET, in_words};
 use crate::support::format::{Migration, rename};
+use crate::support::wording::capitalised;
 
 /// The migrations of `verdict.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] =
