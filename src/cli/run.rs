@@ -9,6 +9,7 @@ use quorate_checker::{Budget, Cancel, Event, Gap, Verdict};
 use rand::TryRng as _;
 
 use super::budget::BudgetArgs;
+use super::database::Modelled;
 use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::OutputArgs;
@@ -23,19 +24,20 @@ use crate::output::report::{
     TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
 };
 use crate::runs::judge::{
-    Headline, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
+    Grounds, Headline, Judged, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
 };
 use crate::runs::record::Recorder;
 use crate::runs::run::{self, Bounds, Cut, GRACE, Run, RunError, Stage, run_live, simulate_with};
 use crate::runs::store::{HistoryFile, RunDir, RunInfo, Status};
+use crate::runs::timing::Timing;
 use crate::support::escape::{shell_path, shell_word};
 use crate::support::memory::{Limit, Memory};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration, show_duration};
 use crate::workloads::{Overrides, Target, Workload};
-use crate::worlds::WorldKind;
 use crate::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
 use crate::worlds::sim::Detail;
+use crate::worlds::{Traffic, WorldKind};
 
 const EXAMPLES: &str = "Examples:
   quorate run
@@ -155,13 +157,7 @@ impl RunArgs {
 /// Runs a workload and checks its history.
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let Resolved { workload, modelled, seed } = args.resolve()?;
-    let seed = match args.seed.or(seed) {
-        Some(seed) => seed,
-        // 32 bits are easier to type than 64.
-        None => {
-            Seed(rand::rngs::SysRng.try_next_u32().context("cannot generate a random seed")?.into())
-        }
-    };
+    let seed = args.seed.or(seed).map_or_else(random_seed, Ok)?;
     let world = world_of(args.world, &workload)?;
     if args.keep.until_violation {
         workload.need_registers("--until-violation")?;
@@ -169,94 +165,174 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     if args.target.dry_run {
         return plan(&workload);
     }
-    if let Target::Installed(choice) = workload.target() {
-        choice.find()?;
-    }
-    if world != WorldKind::Sim {
-        reject_unsupported(&workload, world)?;
-    }
-    check_hosts(&args.hosts, world, &workload)?;
-    // A violation may end the run at any time.
-    if !args.keep.record_only && !args.keep.until_violation {
-        ensure_for_run(&workload, seed, world)?;
-    }
-    if matches!(workload.target(), Target::Installed(_)) && workload.hazards().lost_unsynced {
-        enter_own_mounts().context("power failures need root, and a mount namespace")?;
-    }
-    super::reach::announce_own(&workload, &args.hosts);
+    prepare_machine(args, &workload, seed, world)?;
     let interrupt = Interrupt::listen()?;
     let mut info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
-    let dir = RunDir::create(&args.store, &workload.name, &info)?;
-    dir.replace("workload.toml", |out| out.write_all(workload.to_toml().as_bytes()))?;
-    save_gaps(&dir, &[Gap::Unfinished])?;
-    dir.save_info(&info)?;
-    tracing::info!(dir = %dir.path().display(), "run started");
+    let dir = create_dir(args, &workload, &info)?;
 
-    let quiet = args.output.hides_progress();
     let mut trace = TraceBuilder::new();
     let (run, cut) =
         record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event))?;
     if args.keep.record_only {
-        return recorded_only(&dir, &workload, &run, cut, quiet);
+        return recorded_only(&dir, &workload, &run, cut, args.output.hides_progress());
     }
-    let (duration, traffic, interrupted) = (run.duration, run.traffic, run.stopped_at.is_some());
-    let timing = run.timing.clone();
-    let is_interrupted = interrupt.take();
-    let mut progress = Progress::begin("checking", run.key_count() as u64, quiet);
-    let mut checked = 0;
-    // Virtual time says nothing about how long the user wants to wait.
-    let real_time = args.time_limit.filter(|_| world != WorldKind::Sim);
-    let limit = interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
-    let (mut result, grounds) =
-        judge_with_grounds(&workload, run, args.budget.within(limit.cancel()), || {
-            checked += 1;
-            progress.set(checked);
-        });
-    limit.end();
-    drop(progress);
-    if let Some(cut) = cut.filter(|_| result.headline.mark == Mark::Inconclusive) {
-        result.headline = Headline::inconclusive(why_cut(cut));
+    let checked = CheckedRun::check(args, &workload, &info, run, cut, interrupt);
+    let verdict = checked.save(&dir, trace)?;
+    args.output.print(|| &verdict, || checked.text(&dir, modelled))?;
+    Ok(Exit::of_headline(&checked.result.headline))
+}
+
+/// A seed of 32 bits, which are easier to type than 64.
+fn random_seed() -> Result<Seed> {
+    Ok(Seed(rand::rngs::SysRng.try_next_u32().context("cannot generate a random seed")?.into()))
+}
+
+/// Makes sure that this machine can run the workload, before any file is written.
+fn prepare_machine(
+    args: &RunArgs,
+    workload: &Workload,
+    seed: Seed,
+    world: WorldKind,
+) -> Result<()> {
+    if let Target::Installed(choice) = workload.target() {
+        choice.find()?;
+    }
+    if world != WorldKind::Sim {
+        reject_unsupported(workload, world)?;
+    }
+    check_hosts(&args.hosts, world, workload)?;
+    // A violation may end the run at any time.
+    if !args.keep.record_only && !args.keep.until_violation {
+        ensure_for_run(workload, seed, world)?;
+    }
+    if matches!(workload.target(), Target::Installed(_)) && workload.hazards().lost_unsynced {
+        enter_own_mounts().context("power failures need root, and a mount namespace")?;
+    }
+    super::reach::announce_own(workload, &args.hosts);
+    Ok(())
+}
+
+/// Creates the directory of a run. It counts as unfinished until its result replaces that gap.
+fn create_dir(args: &RunArgs, workload: &Workload, info: &RunInfo) -> Result<RunDir> {
+    let dir = RunDir::create(&args.store, &workload.name, info)?;
+    dir.replace("workload.toml", |out| out.write_all(workload.to_toml().as_bytes()))?;
+    save_gaps(&dir, &[Gap::Unfinished])?;
+    dir.save_info(info)?;
+    tracing::info!(dir = %dir.path().display(), "run started");
+    Ok(dir)
+}
+
+/// A run whose history has been checked.
+struct CheckedRun<'a> {
+    workload: &'a Workload,
+    info: &'a RunInfo,
+    duration: Nanos,
+    traffic: Traffic,
+    timing: Timing,
+    /// Whether it stopped early, for any reason.
+    was_stopped: bool,
+    /// Whether the user has asked it to stop.
+    was_interrupted: bool,
+    /// The limit that stopped it, if one did.
+    cut: Option<Cut>,
+    result: Judged,
+    grounds: Grounds,
+}
+
+impl<'a> CheckedRun<'a> {
+    /// Checks the history until it is decided, the time is up, or the user interrupts once more.
+    fn check(
+        args: &RunArgs,
+        workload: &'a Workload,
+        info: &'a RunInfo,
+        run: Run,
+        cut: Option<Cut>,
+        interrupt: Interrupt,
+    ) -> Self {
+        let (duration, traffic, timing) = (run.duration, run.traffic, run.timing.clone());
+        let (was_stopped, was_interrupted) = (run.stopped_at.is_some(), interrupt.take());
+        let mut progress =
+            Progress::begin("checking", run.key_count() as u64, args.output.hides_progress());
+        let mut checked = 0;
+        // Virtual time says nothing about how long the user wants to wait.
+        let real_time = args.time_limit.filter(|_| info.world != WorldKind::Sim);
+        let limit = interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
+        let (mut result, grounds) =
+            judge_with_grounds(workload, run, args.budget.within(limit.cancel()), || {
+                checked += 1;
+                progress.set(checked);
+            });
+        limit.end();
+        if let Some(cut) = cut.filter(|_| result.headline.mark == Mark::Inconclusive) {
+            result.headline = Headline::inconclusive(why_cut(cut));
+        }
+        Self {
+            workload,
+            info,
+            duration,
+            traffic,
+            timing,
+            was_stopped,
+            was_interrupted,
+            cut,
+            result,
+            grounds,
+        }
     }
 
-    let verdict =
-        VerdictFile::of_run(&workload, seed, duration, traffic, &timing, interrupted, &result)
-            .with_durability(grounds.durability);
-    save_gaps(&dir, &with_cut(&grounds.gaps_of_history, cut))?;
-    verdict.save(&dir)?;
-    dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
-    super::report::write_into(&dir, verdict.clone(), result.certificate.clone(), trace.finish())?;
-    let text = || {
-        let mut text = judged_with_timing(
-            &workload,
-            seed,
-            (duration, traffic, &timing),
-            &result,
-            Some(&grounds),
+    /// Writes the verdict, the certificate and the report into the directory of the run.
+    fn save(&self, dir: &RunDir, trace: TraceBuilder) -> Result<VerdictFile> {
+        let Self { result, grounds, .. } = self;
+        let verdict = VerdictFile::of_run(
+            self.workload,
+            self.info.seed,
+            self.duration,
+            self.traffic,
+            &self.timing,
+            self.was_stopped,
+            result,
         );
+        let verdict = verdict.with_durability(grounds.durability);
+        save_gaps(dir, &with_cut(&grounds.gaps_of_history, self.cut))?;
+        verdict.save(dir)?;
+        dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
+        super::report::write_into(
+            dir,
+            verdict.clone(),
+            result.certificate.clone(),
+            trace.finish(),
+        )?;
+        Ok(verdict)
+    }
+
+    /// The result for the terminal, with the command that repeats the run.
+    fn text(&self, dir: &RunDir, modelled: Option<Modelled>) -> String {
+        let Self { workload, info, timing, .. } = self;
+        let measured = (self.duration, self.traffic, timing);
+        let mut text =
+            judged_with_timing(workload, info.seed, measured, &self.result, Some(&self.grounds));
         if let Some(assumed) =
             modelled.map(|one| one.assumed(workload.hazards())).filter(|text| !text.is_empty())
         {
             text += &format!("\n{assumed}");
         }
-        if let Some(cut) = cut {
+        if let Some(cut) = self.cut {
             text += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
-        } else if interrupted {
-            let by = if is_interrupted { "interrupted" } else { "stopped at the first violation" };
+        } else if self.was_stopped {
+            let by =
+                if self.was_interrupted { "interrupted" } else { "stopped at the first violation" };
             text += &format!("\nThe run was {by}; the result covers everything up to then.\n");
         }
-        if world != WorldKind::Sim && !timing.text().is_empty() {
+        if info.world != WorldKind::Sim && !timing.text().is_empty() {
             text.push('\n');
             entry(&mut text, "took", &format!("{}.", timing.text()));
         }
-        let (path, mut again) = (dir.path().display(), again(&dir, &info));
+        let (path, mut again) = (dir.path().display(), again(dir, info));
         if workload.existing.is_some() {
             again = again.replace(" --world processes", "");
         }
-        text += &format!("\nrun          {path}\nreproduce    {again}\n");
-        text
-    };
-    args.output.print(|| &verdict, text)?;
-    Ok(Exit::of_headline(&result.headline))
+        text + &format!("\nrun          {path}\nreproduce    {again}\n")
+    }
 }
 
 /// Why a run was cut short, as a clause.

@@ -27,13 +27,7 @@ pub(super) fn check(
     of_others: Option<Gap>,
 ) -> Result<Checked> {
     let reading = args.reading.to_reading();
-    let is_register = reading.object.is_none_or(|object| object == Object::Register);
-    ensure!(is_register, "--stream checks registers; other objects need their whole history");
-    ensure!(!args.asks_for_more(), "--stream checks linearizability only");
-    ensure!(
-        reading.version_order.is_none(),
-        "--stream checks registers; --version-order is for transactions"
-    );
+    ensure_supported(args, &reading)?;
     ensure_readable_twice(path)?;
     let in_file = || path.display().to_string();
     let rules = reading.register_rules().with_context(in_file)?;
@@ -47,18 +41,9 @@ pub(super) fn check(
     let (mut results, doubts_of_keys) = read_again(args, path, &keys.again, limits.budget)?;
     let cut_short = cut_short.or_else(|| limits.over().filter(|_| !keys.again.is_empty()));
     if cut_short.is_some() {
-        // Perhaps not everything was read again, but what is known to be invalid remains so.
-        results.retain(|result| result.verdict() == Verdict::Invalid);
-        let told: Vec<Option<Datum>> = results.iter().map(|result| result.key.clone()).collect();
-        let is_told = |key: &Option<Value>| told.contains(&key.as_ref().map(Value::to_datum));
-        keys.others.extend(keys.invalid.drain(..).filter(|(key, _)| !is_told(key)));
+        keys.keep_violations(&mut results);
     }
-    let is_violated =
-        !keys.others.is_empty() || results.iter().any(|key| key.verdict() == Verdict::Invalid);
-    let mut doubts = if is_violated { router.doubts() } else { Vec::new() };
-    if doubts.is_empty() {
-        doubts = doubts_of_keys;
-    }
+    let doubts = doubts(&router, &keys, &results, doubts_of_keys);
     let truncated = source.truncated().map(|_| Gap::Truncated);
     let gaps: Vec<Gap> =
         of_others.into_iter().chain(router.gaps()).chain(truncated).chain(doubts).collect();
@@ -69,6 +54,7 @@ pub(super) fn check(
         Assessment::of_results(&results).with(stopped).with(gaps.clone()).with(of_run);
     assessment.add_keys(keys.valid as usize, keys.others.len());
     let verdict = assessment.conclusion().verdict();
+    let first_gap = gaps.first().map(ToString::to_string);
     let facts = Facts {
         path,
         format: source.format,
@@ -77,41 +63,42 @@ pub(super) fn check(
         operations: router.op_count(),
         keys: keys.count,
         truncated: source.truncated(),
-        notes: gaps
-            .iter()
-            .take(1)
-            .map(ToString::to_string)
-            .chain(source.notes().to_vec())
-            .collect(),
+        notes: first_gap.into_iter().chain(source.notes().to_vec()).collect(),
     };
-    let mut text = facts.heading(verdict.name());
-    if keys.valid > 0 {
-        let why = "no value is rewritten while reads may return it";
-        let valid = counted(keys.valid, "key");
-        let _ = writeln!(text, "  {valid} checked by stream, since {why}");
-    }
-    let is_void = gaps.iter().any(Gap::voids_violations);
-    if !is_void {
-        text += &keys_text(&results);
-    }
-    if !is_void && !keys.others.is_empty() {
-        let count = counted(keys.others.len() as u64, "more key");
-        let _ = writeln!(text, "\nNot linearizable either: {count}");
-    }
-    let other = |(key, until): &(Option<Value>, u32)| {
-        let key = key.as_ref().map_or(Datum::Nil, Value::to_datum);
-        json!({ "key": key, "verdict": "invalid", "engine": "stream", "until": until })
-    };
-    let told = results.iter().map(|result| json!(result));
-    let keys_json = told.chain(keys.others.iter().map(other));
+    let text = facts.heading(verdict.name()) + &keys.text(&results, &gaps);
     let json = facts.document(json!({
         "verdict": verdict.name(),
         "valid_keys_not_listed": keys.valid,
-        "keys": keys_json.collect::<Vec<_>>(),
+        "keys": keys.json(&results),
     }));
     let asked = CheckedProperty::of(Object::Register);
     let headline = asked.headline(&assessment, limits.over());
     Ok(Checked { headline, text, json, grounds: (asked, assessment) })
+}
+
+/// Refuses the options that need a whole history.
+fn ensure_supported(args: &CheckArgs, reading: &HistoryOptions) -> Result<()> {
+    let is_register = reading.object.is_none_or(|object| object == Object::Register);
+    ensure!(is_register, "--stream checks registers; other objects need their whole history");
+    ensure!(!args.asks_for_more(), "--stream checks linearizability only");
+    ensure!(
+        reading.version_order.is_none(),
+        "--stream checks registers; --version-order is for transactions"
+    );
+    Ok(())
+}
+
+/// The reasons to distrust a violation: those about the whole file, or else those about the counterexamples.
+fn doubts(
+    router: &StreamRouter,
+    keys: &Keys,
+    results: &[KeyResult],
+    of_keys: Vec<Gap>,
+) -> Vec<Gap> {
+    let is_violated =
+        !keys.others.is_empty() || results.iter().any(|key| key.verdict() == Verdict::Invalid);
+    let of_file = if is_violated { router.doubts() } else { Vec::new() };
+    if of_file.is_empty() { of_keys } else { of_file }
 }
 
 /// Says why functions of other objects are unknown.
@@ -154,6 +141,45 @@ impl Keys {
             }
         }
         keys
+    }
+
+    /// Keeps only the violations of a check that was cut short. Perhaps not everything was read again, but what is
+    /// known to be invalid remains so, even without a counterexample.
+    fn keep_violations(&mut self, results: &mut Vec<KeyResult>) {
+        results.retain(|result| result.verdict() == Verdict::Invalid);
+        let explained: Vec<Option<Datum>> =
+            results.iter().map(|result| result.key.clone()).collect();
+        let is_explained =
+            |key: &Option<Value>| explained.contains(&key.as_ref().map(Value::to_datum));
+        self.others.extend(self.invalid.drain(..).filter(|(key, _)| !is_explained(key)));
+    }
+
+    /// The lines below the heading. `results` are those of the registers that were read again.
+    fn text(&self, results: &[KeyResult], gaps: &[Gap]) -> String {
+        let mut text = String::new();
+        if self.valid > 0 {
+            let why = "no value is rewritten while reads may return it";
+            let valid = counted(self.valid, "key");
+            let _ = writeln!(text, "  {valid} checked by stream, since {why}");
+        }
+        if gaps.iter().any(Gap::voids_violations) {
+            return text;
+        }
+        text += &keys_text(results);
+        if !self.others.is_empty() {
+            let count = counted(self.others.len() as u64, "more key");
+            let _ = writeln!(text, "\nNot linearizable either: {count}");
+        }
+        text
+    }
+
+    /// The registers that were read again, and the other invalid ones.
+    fn json(&self, results: &[KeyResult]) -> Vec<serde_json::Value> {
+        let other = |(key, until): &(Option<Value>, u32)| {
+            let key = key.as_ref().map_or(Datum::Nil, Value::to_datum);
+            json!({ "key": key, "verdict": "invalid", "engine": "stream", "until": until })
+        };
+        results.iter().map(|result| json!(result)).chain(self.others.iter().map(other)).collect()
     }
 }
 

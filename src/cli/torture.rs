@@ -20,7 +20,7 @@ use crate::campaigns::calibrate::Power;
 use crate::campaigns::nightly::{About, Campaign, Lock, Night, ensure_manifest};
 use crate::campaigns::torture::live::LiveCampaign;
 use crate::campaigns::torture::{
-    self, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
+    self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
 };
 use crate::output::report::{counted, detection_power};
 use crate::support::rng::Seed;
@@ -191,18 +191,10 @@ pub(super) fn torture(args: &TortureArgs) -> Result<Exit> {
 }
 
 fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
-    let is_elsewhere = args.shard != Shard::WHOLE || args.store.is_some();
-    if nights.archive.is_some() && is_elsewhere && args.seed_from.is_none() {
-        bail!(
-            "--archive with --shard or --store would repeat the same seeds every night; expected --seed-from as well"
-        );
-    }
+    ensure_new_seeds(args, nights)?;
     let mut plan = args.plan()?;
     if args.target.dry_run {
-        return plan.workloads.into_iter().try_fold(Exit::AsExpected, |_, mut workload| {
-            workload.clients.time_limit = args.run_time.unwrap_or(workload.clients.time_limit);
-            target::plan(&workload)
-        });
+        return dry_run(args, plan);
     }
     let (real, quiet) = (args.live(&mut plan)?, args.outcome.hides_progress());
     if real.is_none() {
@@ -212,66 +204,28 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         args.calibration.as_deref().map(Power::read).transpose().context("--calibration")?;
     let mut suite = Suite::of_folder(args.regressions.as_deref(), &plan.workloads, args.jobs)?;
     let interrupt = Interrupt::listen()?;
+
     nights.make_room(args.store.as_slice())?;
     let (dir, _lock) = args.store(&mut plan, nights)?;
     crate::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
-    let about = About::of(&dir)?;
-    if let Some(label) =
-        nights.label().filter(|label| !about.label.is_empty() && *label != about.label)
-    {
-        bail!(
-            "{} has runs with the label {}, not {label}; expected another --store",
-            dir.display(),
-            about.label
-        );
-    }
-    let mut about = nights.labelled(about);
-    let (mut store, rows) =
-        CampaignStore::salvage(&dir, &CampaignManifest::of(&plan), &plan.workloads)?;
-    if !quiet && plan.trial_count().is_some_and(|count| rows.len() as u64 >= count) {
-        tracing::warn!("{} has all these runs already, so none is run again", dir.display());
-    }
-    Night::reopen(&dir)?;
-    about.save(&dir)?;
+    let mut about = labelled(&dir, nights)?;
+    let (mut store, rows) = reopen(&dir, &plan, &about, quiet)?;
     nights.recover(interrupt)?;
-    let (begun, time) = (Instant::now(), args.time.map(Duration::from_nanos));
+
+    let begun = Instant::now();
+    let trials = Trials { args, plan: &plan, real, interrupt, begun };
     if args.shard.number == 1 {
         suite.add_archive(nights, &plan)?;
-        // Otherwise a rare finding could leave no time to look for others.
-        let limit = interrupt.limit(time.map(|time| time / 2));
-        let done = suite.run_before_campaign(&dir, limit.cancel(), quiet);
-        limit.end();
-        done?;
+        trials.run_regression_tests(&mut suite, &dir)?;
     }
-    let limit = interrupt.limit(time.map(|time| time.saturating_sub(begun.elapsed())));
-    let before = Tally::of_assessed(&plan.workloads, &rows);
-    let ran = match real.clone().map(|real| LiveCampaign { cancel: limit.cancel(), ..real }) {
-        Some(real) => {
-            live::run(&real, &plan, &mut store, (before, &mut torture::plain(rows)), quiet)
-                .map(|tally| (tally, None))
-        }
-        None => campaign(args, &plan, &mut store, before, limit.cancel()),
-    };
-    let is_out_of_time = limit.end();
-    let stop = if interrupt.pressed() {
-        Some(Stop::Interrupted)
-    } else {
-        is_out_of_time.then_some(Stop::OutOfTime)
-    };
+    let (ran, stop) = trials.run(&mut store, rows);
     let (stored, mut unsaved) = (StoredRows::read(&dir)?, Unsaved::default());
-    // The runs before the disk was full may have findings.
-    let (tally, time) = match ran {
-        Err(error) if !is_disk_full(&error) => return Err(error),
-        ran => unsaved
-            .note(ran)
-            .unwrap_or_else(|| (Tally::of_assessed(&plan.workloads, &stored.rows), None)),
-    };
+    let (tally, time) = despite_full_disk(ran, &plan, &stored, &mut unsaved)?;
     if stop != Some(Stop::Interrupted) && unsaved.is_empty() {
         unsaved.note(store.end());
     }
-    if let Some(real) = real.map(|real| LiveCampaign { cancel: interrupt.cancel(), ..real }) {
-        unsaved.note(live::shrink(&real, &store, &tally, args.shrink_runs.unwrap_or(12), quiet));
-    }
+    unsaved.note(trials.shrink_real_failures(&store, &tally));
+
     let missing = stored.lost().or_else(|| store.manifest().missing_runs(&tally, stop));
     let power = calibration.map_or_else(Vec::new, |calibration| power(&calibration, &plan, &tally));
     about.seconds += begun.elapsed().as_secs_f64();
@@ -286,6 +240,134 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     exit
 }
 
+/// An archive only chooses the seeds of a night that is stored in it as a whole.
+fn ensure_new_seeds(args: &TortureArgs, nights: &Nights) -> Result<()> {
+    let is_elsewhere = args.shard != Shard::WHOLE || args.store.is_some();
+    if nights.archive.is_some() && is_elsewhere && args.seed_from.is_none() {
+        bail!(
+            "--archive with --shard or --store would repeat the same seeds every night; expected --seed-from as well"
+        );
+    }
+    Ok(())
+}
+
+/// Prints what each workload would do.
+fn dry_run(args: &TortureArgs, plan: Plan) -> Result<Exit> {
+    plan.workloads.into_iter().try_fold(Exit::AsExpected, |_, mut workload| {
+        workload.clients.time_limit = args.run_time.unwrap_or(workload.clients.time_limit);
+        target::plan(&workload)
+    })
+}
+
+/// The description of the store in `dir`, with tonight's label. Runs with different labels must not share a store.
+fn labelled(dir: &Path, nights: &Nights) -> Result<About> {
+    let about = About::of(dir)?;
+    if let Some(label) =
+        nights.label().filter(|label| !about.label.is_empty() && *label != about.label)
+    {
+        bail!(
+            "{} has runs with the label {}, not {label}; expected another --store",
+            dir.display(),
+            about.label
+        );
+    }
+    Ok(nights.labelled(about))
+}
+
+/// Opens the store in `dir` for further trials, and returns those that it has.
+fn reopen(
+    dir: &Path,
+    plan: &Plan,
+    about: &About,
+    quiet: bool,
+) -> Result<(CampaignStore, Vec<AssessedRow>)> {
+    let (store, rows) = CampaignStore::salvage(dir, &CampaignManifest::of(plan), &plan.workloads)?;
+    if !quiet && plan.trial_count().is_some_and(|count| rows.len() as u64 >= count) {
+        tracing::warn!("{} has all these runs already, so none is run again", dir.display());
+    }
+    Night::reopen(dir)?;
+    about.save(dir)?;
+    Ok((store, rows))
+}
+
+/// The tally of all trials in a store, and [`Outcome::time`].
+type TimedTally = (Tally, Option<[Duration; 2]>);
+
+/// The runs of one command, which share its time limit.
+struct Trials<'a> {
+    args: &'a TortureArgs,
+    plan: &'a Plan,
+    /// How to run the plan if its nodes are real.
+    real: Option<LiveCampaign>,
+    interrupt: Interrupt,
+    begun: Instant,
+}
+
+impl Trials<'_> {
+    fn time_limit(&self) -> Option<Duration> {
+        self.args.time.map(Duration::from_nanos)
+    }
+
+    /// They get half of the time. Otherwise a rare finding could leave no time to look for others.
+    fn run_regression_tests(&self, suite: &mut Suite, dir: &Path) -> Result<()> {
+        let limit = self.interrupt.limit(self.time_limit().map(|time| time / 2));
+        let done =
+            suite.run_before_campaign(dir, limit.cancel(), self.args.outcome.hides_progress());
+        limit.end();
+        done
+    }
+
+    /// Runs the trials that are not among `rows`. Also returns what stopped them, if anything.
+    fn run(
+        &self,
+        store: &mut CampaignStore,
+        rows: Vec<AssessedRow>,
+    ) -> (Result<TimedTally>, Option<Stop>) {
+        let Self { args, plan, interrupt, begun, .. } = *self;
+        let limit =
+            interrupt.limit(self.time_limit().map(|time| time.saturating_sub(begun.elapsed())));
+        let before = Tally::of_assessed(&plan.workloads, &rows);
+        let ran = match self.real.clone() {
+            Some(real) => {
+                let real = LiveCampaign { cancel: limit.cancel(), ..real };
+                let done = (before, &mut torture::plain(rows));
+                live::run(&real, plan, store, done, args.outcome.hides_progress())
+                    .map(|tally| (tally, None))
+            }
+            None => campaign(args, plan, store, before, limit.cancel()),
+        };
+        let is_out_of_time = limit.end();
+        let stop = if interrupt.pressed() {
+            Some(Stop::Interrupted)
+        } else {
+            is_out_of_time.then_some(Stop::OutOfTime)
+        };
+        (ran, stop)
+    }
+
+    /// Shrinks the failures of real nodes. The time limit does not apply to this.
+    fn shrink_real_failures(self, store: &CampaignStore, tally: &Tally) -> Result<()> {
+        let Some(real) = self.real else { return Ok(()) };
+        let real = LiveCampaign { cancel: self.interrupt.cancel(), ..real };
+        let runs = self.args.shrink_runs.unwrap_or(12);
+        live::shrink(&real, store, tally, runs, self.args.outcome.hides_progress())
+    }
+}
+
+/// Tallies the stored rows if the trials have ended with a full disk, since the runs before that may have findings.
+fn despite_full_disk(
+    ran: Result<TimedTally>,
+    plan: &Plan,
+    stored: &StoredRows,
+    unsaved: &mut Unsaved,
+) -> Result<TimedTally> {
+    let of_stored = || (Tally::of_assessed(&plan.workloads, &stored.rows), None);
+    match ran {
+        Err(error) if !is_disk_full(&error) => Err(error),
+        ran => Ok(unsaved.note(ran).unwrap_or_else(of_stored)),
+    }
+}
+
 /// Runs simulated trials. Also returns [`Outcome::time`], unless there were none left.
 fn campaign(
     args: &TortureArgs,
@@ -293,7 +375,7 @@ fn campaign(
     store: &mut CampaignStore,
     done: Tally,
     cancel: Cancel,
-) -> Result<(Tally, Option<[Duration; 2]>)> {
+) -> Result<TimedTally> {
     let begun = Instant::now();
     let mut progress = Progress::begin("torturing", None, args.outcome.hides_progress());
     let before = done.trials;

@@ -8,7 +8,7 @@ use quorate_checker::Assessment;
 use toml::Table;
 
 use super::{Regression, RegressionTest, Regressions};
-use crate::campaigns::nightly::saved::{CLUSTER, Saved, table, without_bug};
+use crate::campaigns::nightly::saved::{CLUSTER, Record, Saved, table, without_bug};
 use crate::campaigns::nightly::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
 use crate::campaigns::torture::UNAVAILABLE;
 use crate::campaigns::torture::live::NODE_FAILURE;
@@ -128,10 +128,55 @@ impl RegressionTest {
     }
 
     fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {
+        let TestFile { tables, seed, saved } = TestFile::read(path)?;
+        let record = saved.as_ref().map(|saved| &saved.finding);
+        let current = record.and_then(|record| current_workload(record, &tables, workloads));
+        let (saved_run, search) = saved_run_and_search(tables, record);
+        let mut lacks_saved_run = false;
+        let (exact, workload) = match &current {
+            None => (Some(resolve(path, &saved_run)?), resolve(path, &search)?),
+            // What a cluster that already runs may be subjected to is the user's decision of today.
+            Some(current) if current.existing.is_some() => (None, current.clone()),
+            Some(current) => {
+                let exact = on_cluster_of(current, path, saved_run);
+                lacks_saved_run = exact.is_none();
+                let real = exact.clone().filter(Workload::is_real);
+                (exact, real.unwrap_or_else(|| current.clone()))
+            }
+        };
+        let expecting =
+            |workload: Workload| Workload { expect: without_bug(&workload), ..workload };
+        let exact = exact.and_then(|exact| {
+            let seed = seed.or(exact.script.as_ref().map(|_| Seed(0)))?;
+            Some((expecting(exact), seed))
+        });
+        Ok(Self {
+            id: saved.as_ref().map_or_else(|| stem(path), Saved::id),
+            path: path.to_owned(),
+            against: current.map(|current| current.name),
+            shows: Some(workload.expect).filter(|expect| expect.is_found() && saved.is_none()),
+            saved,
+            exact,
+            lacks_saved_run,
+            workload: expecting(workload),
+        })
+    }
+}
+
+/// The file of a regression test.
+struct TestFile {
+    tables: Table,
+    seed: Option<Seed>,
+    /// `None` for a workload of the user's own.
+    saved: Option<Saved>,
+}
+
+impl TestFile {
+    /// Refuses a finding that is damaged: what is left of it describes another cluster, usually one without the bug.
+    fn read(path: &Path) -> Result<Self> {
         let shown = path.display();
         let text =
             crate::support::text::read(path).with_context(|| format!("cannot read {shown}"))?;
-        // What is left of a finding describes another cluster, usually one without the bug.
         let is_blank = |line: &str| line.trim().is_empty() || line.trim().starts_with('#');
         ensure!(
             !text.lines().all(is_blank),
@@ -148,85 +193,64 @@ impl RegressionTest {
             saved.is_some() || !was_finding(path, &text),
             "{shown} is cut short; expected a table `finding`, or another name for a workload of your own"
         );
-        let record = saved.as_ref().map(|saved| &saved.finding);
-        let current =
-            record.and_then(|it| workloads.iter().find(|one| one.name == it.signature.workload));
-        let current =
-            current.zip(record).map(|(current, record)| asking_for(current, &record.expect));
-        let current = current.as_ref();
-        let mut exact: Table = text.parse()?;
-        // That a simulated cluster passes says nothing about a program of the same name.
-        let current = current.filter(|current| {
-            let own = table(current);
-            ["system", "maelstrom", "http"]
-                .iter()
-                .all(|kind| own.contains_key(*kind) == exact.contains_key(*kind))
-        });
-        exact.retain(|name, _| name != "finding" && name != "seed");
-        if let Some(toml::Value::String(script)) = exact.get_mut("script") {
-            script.push_str("\nlenient");
-        }
-        let mut further = exact.clone();
-        further.remove("script");
-        if let Some(record) = record {
-            if !record.search.is_empty() {
-                further.retain(|name, _| CLUSTER.contains(&name));
-                further.extend(record.search.clone());
-            }
-            for tables in [&mut exact, &mut further] {
-                tables.insert("name".to_owned(), record.signature.workload.clone().into());
-                tables.insert("expect".to_owned(), record.expect.clone().into());
-            }
-        }
-        let resolve = |tables: &Table| -> Result<Workload> {
-            Ok(File::parse(path, &tables.to_string())?.resolve_to_run()?)
-        };
-        let mut lacks_saved_run = false;
-        let (exact, workload) = match current {
-            None => (Some(resolve(&exact)?), resolve(&further)?),
-            // What a cluster that already runs may be subjected to is the user's decision of today.
-            Some(current) if current.existing.is_some() => (None, current.clone()),
-            Some(current) => {
-                exact.retain(|name, _| !CLUSTER.contains(&name));
-                exact.extend(
-                    table(current).into_iter().filter(|(name, _)| CLUSTER.contains(&name.as_str())),
-                );
-                // A script starts no processes, and a file may not have both.
-                if exact.contains_key("script")
-                    && let Some(toml::Value::Table(cluster)) = exact.get_mut("cluster")
-                {
-                    cluster.remove("start_timeout");
-                }
-                let Workload { expect, system, .. } = *current;
-                let like = current.like.clone();
-                let exact = resolve(&exact).inspect_err(|error| {
-                    warn_once(&format!(
-                        "the saved run of {shown} does not fit the cluster of {} any more, so the test only has \
-                         new runs: {error:#}",
-                        current.name
-                    ));
-                });
-                lacks_saved_run = exact.is_err();
-                let exact = exact.ok().map(|it| Workload { expect, system, like, ..it });
-                let real = exact.clone().filter(Workload::is_real);
-                (exact, real.unwrap_or_else(|| current.clone()))
-            }
-        };
-        let expecting =
-            |workload: Workload| Workload { expect: without_bug(&workload), ..workload };
-        let exact = exact.and_then(|exact| {
-            let seed = seed.or(exact.script.as_ref().map(|_| Seed(0)))?;
-            Some((expecting(exact), seed))
-        });
-        Ok(Self {
-            id: saved.as_ref().map_or_else(|| stem(path), Saved::id),
-            path: path.to_owned(),
-            against: current.map(|current| current.name.clone()),
-            shows: Some(workload.expect).filter(|expect| expect.is_found() && saved.is_none()),
-            saved,
-            exact,
-            lacks_saved_run,
-            workload: expecting(workload),
-        })
+        Ok(Self { tables: text.parse()?, seed, saved })
     }
+}
+
+/// Today's version of the workload in which a finding with these tables was found, if it has the same kind of nodes.
+/// That a simulated cluster passes says nothing about a program of the same name.
+fn current_workload(record: &Record, tables: &Table, workloads: &[Workload]) -> Option<Workload> {
+    let named = workloads.iter().find(|one| one.name == record.signature.workload)?;
+    let current = asking_for(named, &record.expect);
+    let own = table(&current);
+    let agrees = |kind| own.contains_key(kind) == tables.contains_key(kind);
+    ["system", "maelstrom", "http"].into_iter().all(agrees).then_some(current)
+}
+
+/// Divides the tables of a test into those of the run that failed, and those of the search that follows it.
+fn saved_run_and_search(mut saved_run: Table, record: Option<&Record>) -> (Table, Table) {
+    saved_run.retain(|name, _| name != "finding" && name != "seed");
+    // A fix makes some steps of the script impossible, so they have to be skipped.
+    if let Some(toml::Value::String(script)) = saved_run.get_mut("script") {
+        script.push_str("\nlenient");
+    }
+    let mut search = saved_run.clone();
+    search.remove("script");
+    if let Some(record) = record {
+        if !record.search.is_empty() {
+            search.retain(|name, _| CLUSTER.contains(&name));
+            search.extend(record.search.clone());
+        }
+        for tables in [&mut saved_run, &mut search] {
+            tables.insert("name".to_owned(), record.signature.workload.clone().into());
+            tables.insert("expect".to_owned(), record.expect.clone().into());
+        }
+    }
+    (saved_run, search)
+}
+
+/// The run that failed, on the cluster of today's workload. Warns and returns `None` if it does not fit that cluster.
+fn on_cluster_of(current: &Workload, path: &Path, mut saved_run: Table) -> Option<Workload> {
+    saved_run.retain(|name, _| !CLUSTER.contains(&name));
+    saved_run
+        .extend(table(current).into_iter().filter(|(name, _)| CLUSTER.contains(&name.as_str())));
+    // A script starts no processes, and a file may not have both.
+    if saved_run.contains_key("script")
+        && let Some(toml::Value::Table(cluster)) = saved_run.get_mut("cluster")
+    {
+        cluster.remove("start_timeout");
+    }
+    let resolved = resolve(path, &saved_run).inspect_err(|error| {
+        warn_once(&format!(
+            "the saved run of {} does not fit the cluster of {} any more, so the test only has new runs: {error:#}",
+            path.display(),
+            current.name
+        ));
+    });
+    let Workload { expect, system, .. } = *current;
+    Some(Workload { expect, system, like: current.like.clone(), ..resolved.ok()? })
+}
+
+fn resolve(path: &Path, tables: &Table) -> Result<Workload> {
+    Ok(File::parse(path, &tables.to_string())?.resolve_to_run()?)
 }
