@@ -10,5 +10,6 @@ pub mod rng;
 pub(crate) mod statistics;
 pub mod text;
 pub mod time;
+pub(crate) mod toml_text;
 pub mod version;
 pub(crate) mod wording;

@@ -1,7 +1,6 @@
 //! The fields of the table `system` that make up the setup of a real system.
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
 use std::path::PathBuf;
 
 use super::WorkloadError;
@@ -12,6 +11,7 @@ use crate::databases::live::{Existing, Release, Setting, System, named};
 use crate::model::protocol::Configuration;
 use crate::model::quorum::Zone;
 use crate::model::topology::Node;
+use crate::support::toml_text::TomlText as _;
 use crate::support::wording::list;
 
 /// Their names.
@@ -193,19 +193,13 @@ pub(super) fn add_regions(setup: &Setup, config: &mut Configuration) {
 }
 
 /// Writes the fields.
-pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) -> fmt::Result {
-    if let Some(program) = &setup.program {
-        writeln!(out, "program = {}", toml::Value::from(program.to_string_lossy().into_owned()))?;
-    }
+pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) {
+    out.optional_field("program", setup.program.as_ref().map(|path| path.to_string_lossy()));
     if !setup.replicas.is_empty() {
         let one = |(region, count): &(String, u16)| {
             format!("{region}={count}").trim_start_matches('=').to_owned()
         };
-        writeln!(
-            out,
-            "rf = {}",
-            toml::Value::from(setup.replicas.iter().map(one).collect::<Vec<_>>().join(","))
-        )?;
+        out.field("rf", setup.replicas.iter().map(one).collect::<Vec<_>>().join(","));
     }
     let roles =
         |node: &Node| node.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join("+");
@@ -214,13 +208,12 @@ pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) -> fmt::R
     let described: Vec<String> =
         described.map(|node| format!("{}:role={}", node.name, roles(node))).collect();
     if !described.is_empty() {
-        writeln!(out, "node = {}", toml::Value::from(described))?;
+        out.field("node", described);
     }
     if setup.delays_links {
-        writeln!(out, "delay_links = true")?;
+        out.field("delay_links", true);
     }
     if !setup.settings.is_empty() {
-        writeln!(out, "settings = {}", toml::Value::from(setup.settings.clone()))?;
+        out.field("settings", &setup.settings);
     }
-    Ok(())
 }

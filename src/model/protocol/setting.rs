@@ -6,6 +6,7 @@
 use std::fmt::{self, Debug};
 
 use serde::de::DeserializeOwned;
+use toml_writer::ToTomlValue as _;
 
 use super::set::NodeSet;
 use super::{Configuration, Mutant, NodeId, Protocol};
@@ -227,7 +228,7 @@ macro_rules! words {
             }
 
             fn show(&self, _: &[String]) -> Option<String> {
-                Some(format!("\"{}\"", self.name()))
+                Some(toml_writer::ToTomlValue::to_toml_value(self.name()))
             }
 
             fn valid(&self, cluster: &$crate::model::protocol::setting::Cluster<'_>) -> String {
@@ -343,7 +344,7 @@ impl Value for Nanos {
     }
 
     fn show(&self, _: &[String]) -> Option<String> {
-        Some(format!("\"{}\"", exact_duration(*self)))
+        Some(exact_duration(*self).to_toml_value())
     }
 
     fn valid(&self, _: &Cluster<'_>) -> String {
@@ -374,7 +375,7 @@ impl Value for NodeSet {
     fn show(&self, names: &[String]) -> Option<String> {
         let names = self.iter().map(|node| names[usize::from(node)].clone());
         let names: Vec<String> = names.collect();
-        (!names.is_empty()).then(|| toml::Value::from(names).to_string())
+        (!names.is_empty()).then(|| names.to_toml_value())
     }
 
     fn valid(&self, _: &Cluster<'_>) -> String {
@@ -394,7 +395,7 @@ impl Value for Option<Mutant> {
     }
 
     fn show(&self, _: &[String]) -> Option<String> {
-        self.map(|mutant| format!("\"{}\"", mutant.name()))
+        self.map(|mutant| mutant.name().to_toml_value())
     }
 
     fn valid(&self, _: &Cluster<'_>) -> String {

@@ -164,22 +164,6 @@ pub(crate) fn markdown_block(text: &str) -> String {
     format!("{fence}text\n{}\n{fence}\n\n", terminal(text).trim_end())
 }
 
-/// A string of TOML, in the most readable of its forms.
-pub(crate) fn toml_string(text: &str) -> String {
-    toml::Value::from(text).to_string()
-}
-
-/// A quoted key of TOML. Unlike a string, it cannot have the forms for several lines.
-pub(crate) fn toml_key(text: &str) -> String {
-    format!("\"{}\"", numbered(&text.replace('\\', r"\\").replace('"', "\\\""), is_hidden))
-}
-
-/// A multi-line string of TOML, which is read as the text and a line end.
-pub(crate) fn toml_lines(text: &str) -> String {
-    let text = text.replace('\\', r"\\").replace("\"\"\"", "\\\"\\\"\\\"");
-    format!("\"\"\"\n{}\n\"\"\"", numbered(&text, is_hidden_in_lines))
-}
-
 /// Whether a spreadsheet would evaluate a cell with this text. <https://owasp.org/www-community/attacks/CSV_Injection>
 pub(crate) fn is_formula(text: &str) -> bool {
     let is_number = || text.parse::<f64>().is_ok() && text.ends_with(|c: char| c.is_ascii_digit());

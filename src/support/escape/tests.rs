@@ -114,14 +114,6 @@ proptest! {
     }
 
     #[test]
-    fn toml_is_read_back(text in texts()) {
-        let (key, string, lines) = (toml_key(&text), toml_string(&text), toml_lines(&text));
-        let table: toml::Table = format!("a = {{ {key} = {string} }}\nb = {lines}\n").parse().unwrap();
-        prop_assert_eq!(table["a"][&text].as_str(), Some(&*text));
-        prop_assert_eq!(&table["b"], &toml::Value::from(text + "\n"));
-    }
-
-    #[test]
     fn csv_has_one_cell_and_no_formula(text in texts()) {
         let row = csv_row(&format!("{},{}\n", raw_csv_cell(&text), csv_cell(&text)));
         prop_assert_eq!(row.len(), 2);
