@@ -15,17 +15,17 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::read::{Tests, Unreadable};
 use super::examine::{Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
-use super::{chance, rate, remove, write_json};
+use super::{remove, write_json};
 use crate::campaigns::listed;
 use crate::campaigns::torture::live::LiveCampaign;
 use crate::campaigns::torture::{AssessedRow, Row, Search, reproduction, run_trial};
 use crate::runs::judge::Headline;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
+use crate::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
+use crate::support::wording::counted;
 use crate::workloads::{Expectation, Workload};
 
-/// A test passes once its runs would have shown the bug with this probability.
-const CONFIDENCE: f64 = 0.99;
 /// The fewest runs of real nodes.
 const REAL_RUNS_MIN: u64 = 3;
 /// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
@@ -168,13 +168,12 @@ impl RegressionTest {
     fn rate(&self) -> Option<f64> {
         self.saved
             .as_ref()
-            .map(|saved| rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
+            .map(|saved| cautious_rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
     }
 
-    /// The number of runs that a pass needs.
+    /// The number of runs that a pass needs: as many as would show the bug with 99 % confidence.
     pub(crate) fn runs_needed(&self) -> u64 {
-        let runs =
-            ((1.0 - CONFIDENCE).ln() / (1.0 - self.rate().unwrap_or(0.5)).ln()).ceil() as u64;
+        let runs = trials_for_99_percent(self.rate().unwrap_or(0.5)).expect("the rate is above 0");
         if self.workload.is_real() {
             runs.max(REAL_RUNS_MIN)
         } else {
@@ -363,7 +362,8 @@ impl Regressions {
         let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
         let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
-        let chance = test.rate().filter(|_| failure.is_none()).map(|rate| chance(rate, done));
+        let chance =
+            test.rate().filter(|_| failure.is_none()).map(|rate| at_least_once(rate, done));
         let headline = match &mut failure {
             Some(Observed { signature, failures, .. }) => {
                 failures.clear();
@@ -378,10 +378,9 @@ impl Regressions {
                 Headline::violated(text, false)
             }
             None => match assessment.conclusion() {
-                Conclusion::Pass(pass) => Headline::passed(
-                    pass,
-                    format!("passed {done} run{}", if done == 1 { "" } else { "s" }),
-                ),
+                Conclusion::Pass(pass) => {
+                    Headline::passed(pass, format!("passed {}", counted(done, "run")))
+                }
                 Conclusion::Violation => Headline::violated("a run was not as expected", false),
                 Conclusion::Undecided(why) => Headline::inconclusive(why),
                 Conclusion::Inconclusive(gap) => Headline::inconclusive(gap),
@@ -410,8 +409,7 @@ impl Regressions {
     /// The headline of these tests alone.
     pub(crate) fn headline(&self) -> Headline {
         let each = self.tests.iter().map(|test| (test.assessment.conclusion(), 1));
-        let all = self.tests.len();
-        let tests = if all == 1 { "regression test" } else { "regression tests" };
+        let tests = counted(self.tests.len() as u64, "regression test");
         let some = |what: &str, is_one: fn(&Regression) -> bool| {
             let ids: Vec<&str> = self
                 .tests
@@ -419,14 +417,14 @@ impl Regressions {
                 .filter(|test| is_one(test))
                 .map(|test| test.id.as_str())
                 .collect();
-            format!("{} of {all} {tests} {what}: {}", ids.len(), listed(&ids))
+            format!("{} of {tests} {what}: {}", ids.len(), listed(&ids))
         };
         match Assessment::of_tests(each, Tolerance::None).conclusion() {
-            Conclusion::Pass(pass) => Headline::passed(pass, format!("{all} {tests} passed")),
+            Conclusion::Pass(pass) => Headline::passed(pass, format!("{tests} passed")),
             Conclusion::Violation => {
                 Headline::violated(some("failed", Regression::has_failed), false)
             }
-            _ if all == 0 => Headline::inconclusive("nothing was run"),
+            _ if self.tests.is_empty() => Headline::inconclusive("nothing was run"),
             Conclusion::Undecided(_) | Conclusion::Inconclusive(_) => {
                 Headline::inconclusive(some("had too few runs or no result", |test| {
                     test.why_inconclusive().is_some()
