@@ -123,7 +123,8 @@ impl CalibrateArgs {
 
     /// Measures real nodes, as a campaign with a workload for each bug.
     fn measure_real(&self, workloads: &[Workload]) -> Result<Vec<DetectionRate>> {
-        if let Some(Workload { name, .. }) = workloads.iter().find(|it| it.existing.is_some()) {
+        if let Some(Workload { name, .. }) = workloads.iter().find(|one| one.target().is_existing())
+        {
             bail!(
                 "{name} uses a cluster that already runs, but a calibration starts its own; expected `quorate torture`"
             );

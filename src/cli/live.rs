@@ -52,7 +52,7 @@ pub(super) fn prepare(
             bail!("duplicate workload name {name}; expected distinct names");
         }
         if jobs > 1 && !can_run_in_parallel(workload) {
-            let shared = if workload.existing.is_some() { "one cluster" } else { "addresses" };
+            let shared = if workload.target().is_existing() { "one cluster" } else { "addresses" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
         reject_unsupported(workload, world_of(None, workload)?)?;

@@ -21,7 +21,7 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
 
 /// Names the nodes that Quorate starts. Only those on other hosts need a warning, since their faults change the firewall.
 pub(super) fn announce_own(workload: &Workload, hosts: &[String]) {
-    if workload.nemesis.is_empty() || workload.existing.is_some() {
+    if workload.nemesis.is_empty() || workload.target().is_existing() {
         return;
     }
     let names = &workload.node_names;

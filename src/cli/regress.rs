@@ -135,7 +135,7 @@ impl Suite {
     fn add(&mut self, mut test: RegressionTest, runs: (u64, u64), is_required: bool) -> Result<()> {
         let (path, workload) = (test.path.display().to_string(), &mut test.workload);
         if workload.system.is_some_and(|it| it.system.setup().discovered.is_none())
-            && workload.existing.is_some()
+            && workload.target().is_existing()
         {
             *workload =
                 discovered(File::parse(&test.path, &workload.to_toml())?).context(path.clone())?;

@@ -328,7 +328,7 @@ impl<'a> CheckedRun<'a> {
             entry(&mut text, "took", &format!("{}.", timing.text()));
         }
         let (path, mut again) = (dir.path().display(), again(dir, info));
-        if workload.existing.is_some() {
+        if workload.target().is_existing() {
             again = again.replace(" --world processes", "");
         }
         text + &format!("\nrun          {path}\nreproduce    {again}\n")

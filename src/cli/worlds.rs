@@ -59,7 +59,7 @@ pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Resul
         );
     }
     let slows_links = workload.nemesis.iter().any(|fault| fault.kind.part == Part::LinkSpeed);
-    if slows_links && world != WorldKind::Processes && workload.system.is_none() {
+    if slows_links && world != WorldKind::Processes && !workload.target().is_database() {
         let world = world.name();
         bail!("--world {world} cannot slow links down; expected --world processes or sim");
     }

@@ -61,6 +61,18 @@ pub(crate) fn percent(share: f64, decimals: usize) -> String {
     format!("{:.decimals$} %", 100.0 * share)
 }
 
+/// A measured share with about three digits, which only looks like none or all if it is: `<0.01%` or `99.97%`.
+pub(crate) fn percent_in_table(share: f64) -> String {
+    match share * 100.0 {
+        0.0 => "0%".to_owned(),
+        percent if percent < 0.005 => "<0.01%".to_owned(),
+        percent if percent < 9.995 => format!("{percent:.2}%"),
+        percent if percent < 99.95 => format!("{percent:.1}%"),
+        percent if percent < 100.0 => format!("{percent:.2}%"),
+        _ => "100%".to_owned(),
+    }
+}
+
 /// A share that the user has chosen, as an option would spell it: `90%` or `0.5%`.
 pub(crate) fn percent_as_option(share: f64) -> String {
     let percent = 100.0 * share;
@@ -70,12 +82,22 @@ pub(crate) fn percent_as_option(share: f64) -> String {
 
 /// The name of a quantile, such as `p99` or `p99.9`.
 pub(crate) fn percentile(quantile: f64) -> String {
-    format!("p{}", (quantile * 1e5).round() / 1e3)
+    format!("p{}", (quantile * 1e8).round() / 1e6)
 }
 
 /// Nanoseconds as a number of milliseconds, without the unit.
 pub(crate) fn millis(nanos: f64, decimals: usize) -> String {
     format!("{:.decimals$}", nanos / MILLISECOND as f64)
+}
+
+/// Like [`millis`], with fewer decimals for longer times.
+pub(crate) fn millis_in_table(nanos: f64) -> String {
+    let decimals = match nanos / MILLISECOND as f64 {
+        ..0.9995 => 3,
+        ..999.995 => 2,
+        _ => 0,
+    };
+    millis(nanos, decimals)
 }
 
 #[cfg(test)]

@@ -18,6 +18,23 @@ pub(crate) enum Target<'a> {
     Program(&'a Program),
 }
 
+impl Target<'_> {
+    /// Whether the nodes are a real database, whoever starts it.
+    pub(crate) fn is_database(self) -> bool {
+        matches!(self, Self::Installed(_) | Self::Existing(..))
+    }
+
+    /// Whether the nodes are a cluster that already runs.
+    pub(crate) fn is_existing(self) -> bool {
+        matches!(self, Self::Existing(..))
+    }
+
+    /// Whether the nodes are a program of the user.
+    pub(crate) fn is_program(self) -> bool {
+        matches!(self, Self::Program(_))
+    }
+}
+
 impl Workload {
     /// What the workload runs against.
     pub(crate) fn target(&self) -> Target<'_> {

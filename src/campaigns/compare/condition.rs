@@ -113,7 +113,7 @@ impl Scenario {
     pub(crate) fn impose(self, workload: &Workload) -> Workload {
         let mut workload = Workload { nemesis: Vec::new(), ..workload.clone() };
         match self {
-            _ if workload.system.is_some() => {}
+            _ if workload.target().is_database() => {}
             Self::Healthy | Self::NodeDown => {}
             Self::Partitioned => workload.nemesis.push(FaultSchedule {
                 kind: &FaultKind::PARTITION,

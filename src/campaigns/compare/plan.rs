@@ -149,7 +149,7 @@ impl Row {
     fn client_nodes(&self) -> NodeSet {
         let (n, clients) = (self.workload.config.n, self.workload.clients.count);
         // A workload with fewer clients than nodes has them at the first ones.
-        let usual = if self.workload.system.is_some() { n.into() } else { clients };
+        let usual = if self.workload.target().is_database() { n.into() } else { clients };
         let nodes = NodeSet::first(self.connections.unwrap_or(usual).min(n.into()) as u16);
         let is_in = |node: &NodeId| {
             self.clients_in.as_ref().is_none_or(|zone| zone.nodes.contains((*node).into()))
@@ -191,7 +191,7 @@ impl Benchmark {
 
     /// Whether the nodes are those of a real system.
     pub(crate) fn is_real(&self) -> bool {
-        let has_system = |row: &Row| row.workload.system.is_some();
+        let has_system = |row: &Row| row.workload.target().is_database();
         !self.is_simulated() && self.rows.iter().chain(&self.probes).any(has_system)
     }
 

@@ -77,7 +77,7 @@ impl<'b> RealCluster<'b> {
     pub(super) fn run(&mut self, trial: Trial<'b>) -> Result<Option<Sample>, RunError> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         // Nodes on this machine need cores, too.
-        let most = if trial.row.workload.existing.is_some() { cores } else { cores / 2 };
+        let most = if trial.row.workload.target().is_existing() { cores } else { cores / 2 };
         loop {
             let sample = self.run_once(trial)?;
             let is_slow =

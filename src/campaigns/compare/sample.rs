@@ -132,7 +132,7 @@ impl Sample {
             duration: observed.window.end.saturating_sub(observed.window.start),
             throughput: throughput(observed, load, is_behind),
             all,
-            traffic: workload.system.is_none().then_some(traffic),
+            traffic: (!workload.target().is_database()).then_some(traffic),
             behind,
             bottleneck: is_behind.then_some(Bottleneck::Cluster),
             errors,

@@ -10,6 +10,7 @@ use super::{Group, Tally};
 use crate::campaigns::listed;
 use crate::model::promise::{Condition, data_centre_guarantees};
 use crate::runs::judge::Headline;
+use crate::support::wording::plural;
 use crate::workloads::{Expectation, Workload};
 
 impl Tally {
@@ -131,7 +132,7 @@ fn violated(failures: &[&Group], runs: u64) -> Headline {
 }
 
 pub(super) fn shown(runs: u64) -> String {
-    format!("{} run{}", grouped(runs), if runs == 1 { "" } else { "s" })
+    format!("{} {}", grouped(runs), plural(runs, "run", "runs"))
 }
 
 /// A number with thousands separators: 100,000.

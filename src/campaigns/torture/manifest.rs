@@ -133,7 +133,7 @@ impl CampaignManifest {
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
 fn software(workload: &Workload) -> Option<String> {
     if let Some(choice) = &workload.system {
-        if workload.existing.is_some() {
+        if workload.target().is_existing() {
             return Some(choice.system.setup().discovered.as_ref()?.merged.version.clone());
         }
         let (version, setup) = (choice.find().ok()?.version, choice.system.setup());

@@ -2,6 +2,7 @@
 
 use super::headline::{grouped, shown};
 use super::{CampaignManifest, Tally};
+use crate::support::wording::plural;
 
 /// What ended a campaign early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +62,7 @@ impl CampaignManifest {
 }
 
 fn shards(numbers: &[u64]) -> String {
-    format!("shard{} {}", if numbers.len() == 1 { "" } else { "s" }, ranges(numbers))
+    format!("{} {}", plural(numbers.len() as u64, "shard", "shards"), ranges(numbers))
 }
 
 /// Ascending numbers as ranges, such as `2 to 5, 7, 8`.

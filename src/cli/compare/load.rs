@@ -170,8 +170,8 @@ impl LoadArgs {
 
     /// Gives a row the operations and the clients of these options, and otherwise those of the file.
     pub(super) fn finish(&self, file: &File, mut row: Row) -> Result<Row> {
-        let is_real = row.workload.system.is_some();
-        let has_rates = self.rates(row.workload.existing.is_some())?.are_several();
+        let is_real = row.workload.target().is_database();
+        let has_rates = self.rates(row.workload.target().is_existing())?.are_several();
         let settings = &mut row.workload.clients.registers;
         let reads = self.reads.or(self.ycsb.map(|workload| match workload {
             Ycsb::A | Ycsb::F => 0.5,
@@ -241,7 +241,7 @@ impl LoadArgs {
                 "--threads and --value-size apply to a real system; expected --system or --connect as well"
             );
         }
-        plan.rates = self.rates(plan.rows.iter().any(|row| row.workload.existing.is_some()))?;
+        plan.rates = self.rates(plan.rows.iter().any(|row| row.workload.target().is_existing()))?;
         plan.objective = self
             .max_latency
             .map(|latency| Objective { latency, quantile: self.percentile / 100.0 });

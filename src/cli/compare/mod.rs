@@ -262,7 +262,7 @@ impl CompareArgs {
     fn scenarios(&self, plan: &Benchmark, is_long: bool) -> Result<Vec<Scenario>> {
         let sizes = || plan.rows.iter().map(|row| row.workload.config.n);
         // The members of a cluster are only known once it is discovered.
-        let is_existing = plan.rows.iter().any(|row| row.workload.existing.is_some());
+        let is_existing = plan.rows.iter().any(|row| row.workload.target().is_existing());
         let has_links = sizes().any(|n| n > 1) || self.dry_run && is_existing;
         if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
             bail!(

@@ -60,7 +60,7 @@ impl RealRows<'_> {
         if !file.has("clients.settle") {
             workload.clients.settle = SETTLE[usize::from(object != Object::Register)];
         }
-        let delays = self.latencies.filter(|_| workload.existing.is_none());
+        let delays = self.latencies.filter(|_| !workload.target().is_existing());
         let zones = place(&mut workload, delays)?;
         let row = Row { label: Some(label(real, is_given)), ..Row::new(workload, zones) };
         let row = self.load.finish(&file, row)?;
@@ -295,7 +295,7 @@ impl CompareArgs {
         }
         // How far this machine is from the other data centres, and these from each other, would be a guess.
         let is_known = |row: &Row| {
-            row.workload.existing.is_none()
+            !row.workload.target().is_existing()
                 || row.zones.is_empty()
                 || row.clients_in.is_some() && latencies.is_some()
         };

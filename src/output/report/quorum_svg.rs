@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use super::chart::svg::{Picture, circle, line, path, rect, text};
 use super::chart::{THEME, Xy};
 use crate::model::quorum::{Explanation, Intersection, Names, NodeSet, QuorumProperties, TooMany};
+use crate::support::wording::percent;
 
 /// At most this many read quorums are drawn, and as many write quorums.
 const ROWS_MAX: usize = 14;
@@ -218,7 +219,7 @@ impl<'a> Drawing<'a> {
         }
         if let Some(probability) = self.probability(kind, quorum) {
             let x = self.after_columns();
-            self.text(x, y + 5, "soft end", &format!("{:.0} %", 100.0 * probability));
+            self.text(x, y + 5, "soft end", &percent(probability, 0));
         }
         if self.in_pair(kind) == Some(quorum) {
             let meets = self.explanation.reads_meet_writes.is_ok_and(|meeting| meeting.always());

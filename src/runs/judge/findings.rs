@@ -105,7 +105,7 @@ impl Findings<'_> {
     fn has_emptied_registers(&self, workload: &Workload, condition: Condition) -> bool {
         let (ending, test) = (&self.end.ending, workload.durability());
         let is_unexplained =
-            test.promise == DurabilityPromise::Unstated && workload.system.is_none();
+            test.promise == DurabilityPromise::Unstated && !workload.target().is_database();
         self.expect.is_of_guarantee()
             && !test.is_required()
             && (condition.implies(Condition::Eventual)

@@ -304,7 +304,7 @@ impl Prechecked {
             }
         };
         let has_nodes =
-            workload.program.is_some() || object.has_transactions() || object.has_invariant();
+            workload.target().is_program() || object.has_transactions() || object.has_invariant();
         if (object == Object::Register || has_nodes) && workload.script.is_none() {
             evidence.failing_nodes = evidence::failing_nodes(workload, &run);
             evidence.unexplained = run.seen.unexplained;

@@ -194,7 +194,7 @@ impl LiveCampaign {
         let run = match run {
             // In a cluster that already runs, this error is about the commands of the user.
             Err(RunError::World(WorldError::Live(error @ LiveError::Node { .. })))
-                if workload.existing.is_none() =>
+                if !workload.target().is_existing() =>
             {
                 fs::write(dir.join("error.txt"), format!("{error}\n")).with_context(in_dir)?;
                 return Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }));
@@ -229,7 +229,7 @@ impl LiveCampaign {
             return Ok(());
         }
         let (workload, dir) = (read_variant(store, group.seed)?, store.file("runs/shrinking"));
-        if workload.existing.is_some() {
+        if workload.target().is_existing() {
             // That would be more runs in the user's cluster than were asked for.
             return Ok(());
         }

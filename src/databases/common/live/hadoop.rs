@@ -49,7 +49,8 @@ pub(crate) type Setting<'a> = (&'a str, &'a str);
 pub(crate) fn configure(own: &Member, files: &[(&str, &[Setting<'_>])]) -> io::Result<()> {
     for (file, settings) in files {
         let property = |(name, value): &Setting<'_>| {
-            format!("<property><name>{name}</name><value>{value}</value></property>\n")
+            // A value may be a path, which can have any character.
+            maud::html! { property { name { (name) } value { (value) } } "\n" }.into_string()
         };
         let properties: String = settings.iter().map(property).collect();
         let text = format!("<configuration>\n{properties}</configuration>\n");

@@ -3,7 +3,7 @@
 use quorate_checker::Conclusion;
 
 use super::names::database;
-use super::{Compared, millis, percent, percentile, rate};
+use super::{Compared, millis_in_table, percent_in_table, percentile, rate};
 use crate::campaigns::compare::{Advice, Capacity, ClientStats, Point, Scenario, Standing, Times};
 use crate::output::report::counted;
 use crate::runs::judge::{Headline, NO_FAULTS};
@@ -237,7 +237,8 @@ impl Compared<'_> {
         let share = |scenario: &Scenario| {
             let failed =
                 1.0 - self.results.of(row, *scenario).first()?.measured.all.availability()?.value;
-            (failed >= ERRORS_LEAST).then(|| format!("{} ({})", percent(failed), scenario.name()))
+            (failed >= ERRORS_LEAST)
+                .then(|| format!("{} ({})", percent_in_table(failed), scenario.name()))
         };
         let shares: Vec<String> = self.plan.scenarios.iter().filter_map(share).collect();
         (!shares.is_empty()).then(|| format!("Of its operations, {} failed.", shares.join(" and ")))
@@ -251,7 +252,7 @@ impl Compared<'_> {
             .chain(0..self.plan.rows.len())
             .find(|row| database(&self.plan.rows[*row]).is_some())?;
         let row = &self.plan.rows[place];
-        let entry = if row.workload.system.is_some() {
+        let entry = if row.workload.target().is_database() {
             let promise = row.workload.promise();
             (
                 "guaranteed",
@@ -280,7 +281,7 @@ impl Compared<'_> {
             .min()
             .unwrap_or(guaranteed);
         let risks = [
-            (stale > 0.0).then(|| format!("up to {} of reads are stale", percent(stale))),
+            (stale > 0.0).then(|| format!("up to {} of reads are stale", percent_in_table(stale))),
             (stale == 0.0 && own != guaranteed).then(|| format!("it guarantees {}", own.name())),
             row.loses_writes().then(|| "a failover can lose acknowledged writes".to_owned()),
             (row.failures() == 0 && row.workload.config.n > 1)
@@ -317,7 +318,7 @@ impl Compared<'_> {
 
     /// The median latency; with clients in several zones, those of the fastest and the slowest zone.
     fn median(&self, point: &Point, times: Of) -> Option<String> {
-        let show = |time: Nanos| format!("{} ms", millis(time as f64));
+        let show = |time: Nanos| format!("{} ms", millis_in_table(time as f64));
         let zones = self.row(point).zones.iter().zip(&point.measured.zones);
         let mut zones: Vec<(Nanos, &str)> = zones
             .filter_map(|(zone, seen)| Some((times(seen).quantile(0.5)?, zone.name.as_str())))

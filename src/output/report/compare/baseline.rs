@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 
 use super::names::full_name;
-use super::{Compared, millis, percent, rate};
+use super::{Compared, millis_in_table, percent_in_table, rate};
 use crate::campaigns::compare::{Capacity, Point, Results};
 use crate::campaigns::statistics::Estimate;
 use crate::output::report::counted;
@@ -167,8 +167,8 @@ impl Baseline {
             {
                 worse.push((
                     name,
-                    format!("{} ms", millis(before.value)),
-                    format!("{} ms", millis(now.value)),
+                    format!("{} ms", millis_in_table(before.value)),
+                    format!("{} ms", millis_in_table(now.value)),
                     now.low > before.high,
                 ));
             }
@@ -189,8 +189,8 @@ impl Baseline {
             {
                 worse.push((
                     name,
-                    percent(before.value),
-                    percent(now.value),
+                    percent_in_table(before.value),
+                    percent_in_table(now.value),
                     now.low > before.high,
                 ));
             }

@@ -8,7 +8,7 @@ use crate::campaigns::compare::{Point, Scenario};
 use crate::model::protocol::Configuration;
 use crate::output::report::chart::Xy;
 use crate::output::report::chart::svg::{Picture, text};
-use crate::support::time::MILLISECOND;
+use crate::support::wording;
 
 const TILE: f64 = 50.0;
 const LEFT: f64 = 42.0;
@@ -32,7 +32,7 @@ enum Quantity {
 }
 
 fn millis(nanos: f64) -> String {
-    format!("{:.1}", nanos / MILLISECOND as f64)
+    wording::millis(nanos, 1)
 }
 
 pub(super) const METRICS: [Metric; 5] = [
@@ -40,7 +40,7 @@ pub(super) const METRICS: [Metric; 5] = [
         title: "stale reads",
         number: |point| point.measured.all.stale().map(|stale| stale.value),
         quantity: Quantity::Share,
-        show: super::percent,
+        show: wording::percent_in_table,
     },
     Metric {
         title: "reads, p99 in ms",
@@ -58,7 +58,7 @@ pub(super) const METRICS: [Metric; 5] = [
         title: "failed operations",
         number: |point| point.measured.all.availability().map(|share| 1.0 - share.value),
         quantity: Quantity::Share,
-        show: super::percent,
+        show: wording::percent_in_table,
     },
     Metric {
         title: "messages per op",

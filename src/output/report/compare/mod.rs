@@ -24,7 +24,7 @@ use serde_json::Value as Json;
 use crate::campaigns::compare::{Benchmark, Comparison, ComparisonPlan, Point, Results, Row};
 use crate::campaigns::statistics::Estimate;
 use crate::runs::judge::Headline;
-use crate::support::time::MILLISECOND;
+use crate::support::wording::{millis_in_table, percent_in_table, percentile};
 
 /// A benchmark with its results.
 #[derive(Debug, Clone, Copy)]
@@ -86,35 +86,9 @@ pub fn comparison_page(
     Compared::with(question, comparison, |compared| compared.page(answer))
 }
 
-/// A time in milliseconds, without the unit.
-fn millis(nanos: f64) -> String {
-    match nanos / MILLISECOND as f64 {
-        time if time < 0.9995 => format!("{time:.3}"),
-        time if time < 999.995 => format!("{time:.2}"),
-        time => format!("{time:.0}"),
-    }
-}
-
-/// A share in percent.
-fn percent(share: f64) -> String {
-    match share * 100.0 {
-        0.0 => "0%".to_owned(),
-        p if p < 0.005 => "<0.01%".to_owned(),
-        p if p < 9.995 => format!("{p:.2}%"),
-        p if p < 99.95 => format!("{p:.1}%"),
-        p if p < 100.0 => format!("{p:.2}%"),
-        _ => "100%".to_owned(),
-    }
-}
-
 /// A rate, without the unit.
 fn rate(per_second: f64) -> String {
     if per_second < 9.95 { format!("{per_second:.1}") } else { format!("{per_second:.0}") }
-}
-
-/// The name of a quantile, such as `p99.9`.
-fn percentile(quantile: f64) -> String {
-    format!("p{}", (quantile * 1e8).round() / 1e6)
 }
 
 /// A figure, or a dash if there is none.

@@ -1,6 +1,6 @@
 //! What the rows of a comparison are called, and how it was measured, in words.
 
-use super::{Compared, millis, percent, rate};
+use super::{Compared, millis_in_table, percent_in_table, rate};
 use crate::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
 use crate::databases::settings::System;
 use crate::model::generator::Mix;
@@ -306,7 +306,7 @@ pub(super) fn troubles(point: &Point) -> Vec<String> {
         [(name, _)] => vec![name.to_owned()],
         _ => errors
             .iter()
-            .map(|(name, count)| format!("{name} {}", percent(*count as f64 / all as f64)))
+            .map(|(name, count)| format!("{name} {}", percent_in_table(*count as f64 / all as f64)))
             .collect(),
     };
     overload
@@ -327,7 +327,7 @@ fn placement(row: &Row) -> Option<String> {
     let links = workload.sim.network.links.iter().filter(|_| is_delayed);
     let apart = links.filter(|(from, to, _)| row.zones.is_empty() || zone(*from) != zone(*to));
     let trips: Vec<Nanos> = apart.map(|(.., latency)| 2 * latency.middle()).collect();
-    let show = |time: &Nanos| millis(*time as f64).trim_end_matches(".00").to_owned();
+    let show = |time: &Nanos| millis_in_table(*time as f64).trim_end_matches(".00").to_owned();
     let trips = trips.iter().min().zip(trips.iter().max()).map(|(least, most)| {
         match (show(least), show(most)) {
             (least, most) if least == most => format!("round trips of {most} ms"),

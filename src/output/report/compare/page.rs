@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::chart::inked;
 use super::heat::{LEGEND, METRICS};
 use super::names::{row_name, troubles};
-use super::{Compared, margin, millis, percent, rate, shown};
+use super::{Compared, margin, millis_in_table, percent_in_table, rate, shown};
 use crate::campaigns::compare::{ClientStats, Point, Scenario};
 use crate::campaigns::statistics::Estimate;
 use crate::output::report::chart::dark_style;
@@ -194,13 +194,13 @@ fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark:
             @for rate in rates { td { (rate) } }
             @for times in [&seen.reads, &seen.writes] {
                 @for time in times.percentiles() {
-                    td { (shown(value(time), millis)) " " small { (margin(time)) } }
+                    td { (shown(value(time), millis_in_table)) " " small { (margin(time)) } }
                 }
-                td { (shown(times.quantile(0.999).map(|time| time as f64), millis)) }
+                td { (shown(times.quantile(0.999).map(|time| time as f64), millis_in_table)) }
             }
-            td { (shown(value(seen.availability()).map(|ok| 1.0 - ok), percent)) }
-            td { (shown(value(seen.stale()), percent)) }
-            td { (shown(seen.ages.quantile(0.99).map(|age| age as f64), millis)) }
+            td { (shown(value(seen.availability()).map(|ok| 1.0 - ok), percent_in_table)) }
+            td { (shown(value(seen.stale()), percent_in_table)) }
+            td { (shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table)) }
             td { (remark) }
         }
         "\n"

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::answer::{Of, READS, WRITES};
 use super::chart::{Chart, bar_across, dot, inked};
-use super::{Compared, percent, percentile, shown};
+use super::{Compared, percent_in_table, percentile, shown};
 use crate::campaigns::compare::{ClientStats, Point, Scenario, Times};
 use crate::campaigns::statistics::Estimate;
 use crate::output::report::chart::svg::{Picture, circle, cross, rect, text};
@@ -95,7 +95,7 @@ impl Compared<'_> {
                 @let weight = if Some(point.row) == chosen { "strong" } else { "" };
                 @let stale = point.measured.all.stale().map(|stale| stale.value);
                 (text(weight, (6.0, y), &name(point)))
-                (text("end", (right + 40.0, y), &shown(stale, percent)))
+                (text("end", (right + 40.0, y), &shown(stale, percent_in_table)))
                 (text(weight, (right + 60.0, y), guarantee(point)))
             }
             (text("soft", (6.0, bottom + 58.0), &key))

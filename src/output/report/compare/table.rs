@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::names::{row_name, troubles};
-use super::{Compared, margin, millis, percent, percentile, rate, shown};
+use super::{Compared, margin, millis_in_table, percent_in_table, percentile, rate, shown};
 use crate::campaigns::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
 use crate::campaigns::statistics::Estimate;
 use crate::output::report::{counted, entry, wrap};
@@ -129,7 +129,8 @@ impl Compared<'_> {
         };
         let name = format!("{sign} {}", row_name(row));
         let bound = stale_bound(&row.workload, first.scenario).filter(|most| *most > 0.0);
-        let bound = bound.map(|most| format!("; at most {} stale in theory", percent(most)));
+        let bound =
+            bound.map(|most| format!("; at most {} stale in theory", percent_in_table(most)));
         let verdict = self.verdict(points) + &bound.unwrap_or_default();
         let is_single = points.len() == 1 && row.zones.is_empty();
         let mut out = if is_single { String::new() } else { wrap(&name, 0, 4) };
@@ -188,11 +189,11 @@ fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -
     let share = all.map_or_else(|| count(seen) / count(&point.measured.all).max(1.0), |_| 1.0);
     let others = [
         shown(value(point.measured.throughput()).map(|all| all * share), rate),
-        shown(value(seen.availability()).map(|ok| 1.0 - ok), percent),
-        shown(value(seen.stale()), percent),
-        shown(seen.ages.quantile(0.99).map(|age| age as f64), millis),
+        shown(value(seen.availability()).map(|ok| 1.0 - ok), percent_in_table),
+        shown(value(seen.stale()), percent_in_table),
+        shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table),
     ];
-    let mut out = line(name, &percentiles.map(|time| shown(value(time), millis)), &others);
+    let mut out = line(name, &percentiles.map(|time| shown(value(time), millis_in_table)), &others);
     let margins = percentiles.map(margin);
     if margins.iter().any(|margin| !margin.is_empty()) {
         out += &line("", &margins, &[""]);
@@ -203,6 +204,6 @@ fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -
 fn predicted(seen: Option<&ClientStats>) -> String {
     let Some(seen) = seen else { return String::new() };
     let [reads, writes] = [&seen.reads, &seen.writes]
-        .map(|times| shown(times.quantile(0.5).map(|time| time as f64), millis));
+        .map(|times| shown(times.quantile(0.5).map(|time| time as f64), millis_in_table));
     line("      predicted", &[reads, String::new(), writes], &[""])
 }

@@ -17,6 +17,7 @@ use super::trace::fit;
 use crate::campaigns::nightly::{Finding, Night, Regression, Saved, Status};
 use crate::campaigns::torture::grouped;
 use crate::support::escape;
+use crate::support::wording;
 
 /// The text and the Markdown name at most this many findings that were not seen, the latest ones.
 const NOT_SEEN_MAX: usize = 10;
@@ -32,11 +33,11 @@ pub(crate) struct NightReport<'a> {
 }
 
 /// A probability as a percentage that is never rounded to certainty.
-fn percent(chance: f64) -> String {
+fn percent_at_least(chance: f64) -> String {
     if chance > 0.99 {
         "over 99 %".to_owned()
     } else {
-        format!("{:.0} %", (100.0 * chance).floor())
+        wording::percent((100.0 * chance).floor() / 100.0, 0)
     }
 }
 
@@ -45,13 +46,15 @@ fn day(date: &str) -> &str {
 }
 
 fn runs(count: u64) -> String {
-    format!("{} run{}", grouped(count), if count == 1 { "" } else { "s" })
+    format!("{} {}", grouped(count), wording::plural(count, "run", "runs"))
 }
 
 /// How a night saw a finding, or how likely it was to.
 fn sighting(finding: &Finding) -> String {
     match (finding.status, finding.chance) {
-        (Status::NotSeen, Some(chance)) => format!("the chance to see it was {}", percent(chance)),
+        (Status::NotSeen, Some(chance)) => {
+            format!("the chance to see it was {}", percent_at_least(chance))
+        }
         (Status::NotSeen, None) => "no night on record has seen it".to_owned(),
         _ if finding.is_of_killed_night => "in the night before, which was stopped".to_owned(),
         _ if finding.failures == 0 => "in a regression test".to_owned(),

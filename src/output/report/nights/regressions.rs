@@ -1,6 +1,6 @@
 //! The results of regression tests as text, Markdown and JUnit XML.
 
-use super::percent;
+use super::percent_at_least;
 use crate::campaigns::nightly::Regression;
 use crate::output::report::ci::{TestCase, block, suite, test_case};
 use crate::output::report::text::wrap;
@@ -12,8 +12,8 @@ fn line(test: &Regression) -> String {
     let Regression { id, headline, chance, .. } = test;
     let text = &test.why_inconclusive().unwrap_or_else(|| headline.text.clone());
     let chance = chance.filter(|_| headline.mark != Mark::Violated);
-    let chance =
-        chance.map(|chance| format!("; the chance to see the bug was {}", percent(chance)));
+    let chance = chance
+        .map(|chance| format!("; the chance to see the bug was {}", percent_at_least(chance)));
     format!("{} {}: {}{}", headline.mark.sign(), fit(id), fit(text), chance.unwrap_or_default())
 }
 

@@ -10,6 +10,7 @@ use crate::output::report::chart::{
 use crate::output::report::trace::Trace;
 use crate::support::escape;
 use crate::support::time::{SECOND, show_duration};
+use crate::support::wording::percent;
 
 const SIZE: Xy = (960.0, 320.0);
 /// The edges of the area with the data. Its right edge depends on the legend.
@@ -162,7 +163,7 @@ impl AxisUnit {
             Self::BytesPerSecond if value >= 1e6 => format!("{:.1} MB/s", value / 1e6),
             Self::BytesPerSecond if value >= 1e4 => format!("{:.0} kB/s", value / 1e3),
             Self::BytesPerSecond => format!("{value:.0} B/s"),
-            Self::Share => format!("{:.0} %", 100.0 * value),
+            Self::Share => percent(value, 0),
             Self::Count => tick_label(value),
             Self::Nanos | Self::Offset => {
                 let sign = if value < 0.0 { "−" } else { "" };

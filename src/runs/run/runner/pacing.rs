@@ -64,7 +64,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let is_overdue = now >= pacing.healed_at.saturating_add(clients.restart_timeout);
         let is_ready = !is_applying && (is_served || is_overdue);
         // The effect of a cut is only certain while no other fault could explain it.
-        let cut_first = self.workload.existing.is_some() && schedule.kind != &FaultKind::PARTITION;
+        let cut_first =
+            self.workload.target().is_existing() && schedule.kind != &FaultKind::PARTITION;
         if is_ready && !(cut_first && self.nemesis.has_pending(&FaultKind::PARTITION)) {
             return false;
         }

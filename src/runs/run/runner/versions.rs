@@ -49,7 +49,7 @@ impl Rules {
         };
         keeps_writes.then_some(Self {
             are_values_unique: registers.values == Values::Unique,
-            are_writes_ordered: is_linearizable || workload.system.is_some(),
+            are_writes_ordered: is_linearizable || workload.target().is_database(),
             are_reads_ordered: is_linearizable,
         })
     }
