@@ -1,10 +1,9 @@
 //! The table `[schedule]`, with which any run of a guided search is an ordinary workload.
 
-use std::fmt::{self, Write};
-
 use super::file::{Field, File};
 use super::resolve::{Kind, NodeTraits, Resolved, within};
 use crate::model::nemesis::FaultKind;
+use crate::support::toml_text::TomlText as _;
 
 /// The fields of the table.
 pub(super) const FIELDS: [&str; 3] = ["aim", "change_points", "branches"];
@@ -37,16 +36,15 @@ impl Schedule {
         self.aim > 0.0 || self.change_points.is_some() || !self.branches.is_empty()
     }
 
-    pub(super) fn write(&self, out: &mut String) -> fmt::Result {
+    pub(super) fn write(&self, out: &mut String) {
         if !self.is_set() {
-            return Ok(());
+            return;
         }
-        writeln!(out, "\n[schedule]\naim = {:?}", self.aim)?;
-        if let Some(count) = self.change_points {
-            writeln!(out, "change_points = {count}")?;
-        }
-        let branches: Vec<_> = self.branches.iter().map(|it| [it.step, it.seed]).collect();
-        writeln!(out, "branches = {branches:?}")
+        out.table("schedule");
+        out.field("aim", self.aim);
+        out.optional_field("change_points", self.change_points);
+        let branches = self.branches.iter().map(|branch| [branch.step, branch.seed]);
+        out.field("branches", branches.collect::<Vec<_>>());
     }
 }
 

@@ -53,7 +53,7 @@ impl Workload {
             out.field("sync", self.sim.sync_latency.to_string());
             out.field("fsync", self.live.fsync);
         }
-        self.schedule.write(&mut out).expect("writing to memory");
+        self.schedule.write(&mut out);
         for fault in &self.nemesis {
             write_fault(fault, &mut out);
         }

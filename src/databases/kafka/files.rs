@@ -257,7 +257,7 @@ impl<'a> Cluster<'a> {
                 Some(_) => working.extend(partition.in_sync.iter().map(shown)),
                 // Any of them would be the leader if it were up.
                 None => {
-                    stopped.extend(partition.in_sync.iter().chain(&partition.eligible).map(shown))
+                    stopped.extend(partition.in_sync.iter().chain(&partition.eligible).map(shown));
                 }
             }
         }
@@ -350,7 +350,7 @@ impl<'a> Cluster<'a> {
                 let of_brokers = weakest[index].map(|(value, line)| (*value, *line));
                 match topic.settings[index].or(of_brokers) {
                     Some((value, line)) if index == UNCLEAN => {
-                        dataset.set(name, value == 1, line.origin())
+                        dataset.set(name, value == 1, line.origin());
                     }
                     Some((value, line)) => dataset.set(name, value, line.origin()),
                     None => {}

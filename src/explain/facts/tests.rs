@@ -7,10 +7,10 @@ use super::Fact;
 use crate::cluster::Deployment;
 use crate::cluster::setup::{Peer, Stored, View};
 use crate::explain::Options;
-use crate::model::topology::Origin;
+use crate::model::topology::{Node, Origin};
 
 fn all_facts(deployment: &Deployment) -> Vec<Fact> {
-    let of_nodes = deployment.topology.nodes.iter().flat_map(|node| node.facts());
+    let of_nodes = deployment.topology.nodes.iter().flat_map(Node::facts);
     let of_datasets = deployment.datasets.iter().flat_map(|one| deployment.facts(one).unwrap());
     of_nodes.chain(of_datasets).collect()
 }

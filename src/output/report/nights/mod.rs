@@ -17,6 +17,7 @@ use super::trace::fit;
 use crate::campaigns::nightly::{Finding, Night, Regression, Saved, Status};
 use crate::campaigns::torture::grouped;
 use crate::support::escape;
+use crate::support::toml_text::TomlText as _;
 use crate::support::wording;
 
 /// The text and the Markdown name at most this many findings that were not seen, the latest ones.
@@ -76,8 +77,12 @@ fn acceptance(finding: &Finding) -> Option<String> {
 
 /// An entry for the file of known findings.
 fn known_entry(finding: &Finding) -> String {
-    let rate = finding.suggested_rate().map(|rate| format!("\nmax_rate = {rate}"));
-    format!("[[known]]\nid = \"{}\"\nreason = \"\"{}", finding.id, rate.unwrap_or_default())
+    let mut text = String::new();
+    text.array_table(&["known"]);
+    text.field("id", finding.id.as_str());
+    text.field("reason", "");
+    text.optional_field("max_rate", finding.suggested_rate());
+    text.trim().to_owned()
 }
 
 impl NightReport<'_> {
