@@ -498,9 +498,9 @@ impl ExplainArgs {
             return self.deployment(None, &database);
         }
         self.system.refuse_quorums(name)?;
-        if self.database.is_any() {
+        if let Some(option) = self.database.given().filter(|_| self.database.is_any()) {
             bail!(
-                "--read, --write and similar options are settings of a database, but {name} is a workload"
+                "{option} is a setting of a database, but {name} is a workload; expected one of the two"
             );
         }
         let n = self.system.count()?.map(|(_, n)| n.into());

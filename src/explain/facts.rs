@@ -76,8 +76,7 @@ impl Dataset {
         {
             return origin.clone();
         }
-        // A flag such as `no-failover` describes the surroundings of the system, for which its vendor has no default.
-        let is_vendors = (!setting.is_flag() || setting.written.contains('='))
+        let is_vendors = !system.behaviour.without_default.contains(&setting.option)
             && system.behaviour.other_defaults.iter().all(|(option, _)| *option != setting.option);
         if is_vendors { self.origins.unmentioned.clone() } else { Origin::Assumed }
     }

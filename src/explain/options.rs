@@ -146,6 +146,20 @@ impl Dataset {
         Ok(())
     }
 
+    /// Replaces each mode that stands for several settings by these, so that one of them can change alone.
+    fn spell_out_modes(&mut self, system: &System) {
+        for (name, text) in std::mem::take(&mut self.settings) {
+            let Some(row) = system.mode(&name, &text).filter(|row| row.settings.len() > 1) else {
+                self.settings.push((name, text));
+                continue;
+            };
+            let origin = self.origins.settings.get(&name).cloned().unwrap_or(Origin::Given);
+            for (name, value) in row.settings {
+                self.set(name, value, origin.clone());
+            }
+        }
+    }
+
     /// Replaces the number of replicas and settings, under whichever of their names they were given.
     pub(super) fn apply(
         &mut self,
@@ -156,6 +170,7 @@ impl Dataset {
         let mut new =
             Self { replicas: replicas.cloned(), settings: settings.to_vec(), ..Self::default() };
         new.take_size(system)?;
+        self.spell_out_modes(system);
         if let Some(replicas) = new.replicas {
             if matches!(self.placement, Some(Placement::Listed(_)))
                 && self.replicas.as_ref() != Some(&replicas)

@@ -4,7 +4,7 @@ use super::facts::name;
 use crate::cluster::Deployment;
 use crate::databases::live::{Setting, System, SystemWithModes};
 use crate::databases::settings::{DatabaseConfig, DatabaseSetting, Value};
-use crate::model::topology::{Domain, Node, Role};
+use crate::model::topology::{Domain, Node, Origin, Role};
 use crate::support::wording::list;
 use crate::workloads::{File, Overrides, WorkloadError, can_set};
 
@@ -24,7 +24,7 @@ pub(crate) enum StartError {
     )]
     Node { system: &'static str, what: String, node: String },
     #[error(
-        "--from: the cluster has {wanted}, but Quorate starts {system} with {started}. To test that instead, add {options}"
+        "--from: the deployment has {wanted}, but Quorate starts {system} with {started}. To test that instead, add {options}"
     )]
     Differs { system: &'static str, wanted: String, started: String, options: String },
 }
@@ -73,11 +73,17 @@ impl Deployment {
         let all = |text: fn(&Difference) -> String, separator: &str| {
             differences.iter().map(text).collect::<Vec<_>>().join(separator)
         };
+        // The number of nodes may follow from a setting that the options replace, such as a list of standbys.
+        let size = match dataset.origins.replicas {
+            Origin::Assumed => format!("--rf {} ", wanted.replicas),
+            _ => String::new(),
+        };
         Err(StartError::Differs {
             system: system.facts().name,
             wanted: all(|one| format!("{}={}", name(one.setting), one.wanted), " and "),
             started: all(|one| format!("{}={}", name(one.setting), one.started), " and "),
-            options: all(|one| format!("--set '{}={}'", name(one.setting), one.started), " "),
+            options: size
+                + &all(|one| format!("--set '{}={}'", name(one.setting), one.started), " "),
         })
     }
 
@@ -114,6 +120,7 @@ impl Deployment {
             ("separate controllers", !nodes.iter().all(Node::is_member)),
             ("regions", has_regions && config.replicas.centres().len() < 2),
             ("racks", topology.zones(Domain::Rack).names.len() > 1),
+            ("a chosen primary", topology.has(Role::Primary)),
             ("nodes that are down", nodes.iter().any(|node| node.is_down)),
         ];
         let left_out: Vec<&str> =

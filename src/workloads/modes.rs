@@ -22,7 +22,9 @@ impl Selection<'_> {
     /// with, or the default.
     pub(super) fn mode(&self) -> Result<&'static str, WorkloadError> {
         let field = format!("system.{}", self.access.option());
-        let given = self.file.get::<String>(&field)?;
+        // Some modes are numbers, such as Kafka's `1`.
+        let given = self.file.get::<toml::Value>(&field)?;
+        let given = given.map(|Field { value, place }| Field { value: setup::text(&value), place });
         let mut settings = setup::of_modes(self.file, self.system, self.access)?;
         let mode = match given.clone().or_else(|| self.of_cluster()) {
             None => self.access.modes(self.system.facts())[0].name,
@@ -35,7 +37,7 @@ impl Selection<'_> {
             return Ok(mode);
         }
         // Settings may refine a mode that was given, as `--with unclean` does `--write all`, but not contradict it.
-        settings.extend(given.map(|_| (self.access.option().to_owned(), mode.to_owned())));
+        settings.extend(given.map(|given| (self.access.option().to_owned(), given.value)));
         self.with_settings(&settings, mode)?.ok_or_else(|| {
             let found: Vec<String> =
                 settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -157,7 +159,9 @@ mod tests {
             ("galera", 3, &[("wsrep_sync_wait", "ON")], Ok(("sync", "commit"))),
             ("ceph", 3, &[("min_size", "1")], Ok(("primary", "min-size-1"))),
             ("kafka", 3, &[("write", "-1")], Ok(("leader", "all"))),
-            ("nats", 3, &[("write", "put"), ("sync_interval", "always")], Ok(("direct", "synced"))),
+            ("nats", 3, &[("write", "ack"), ("sync_interval", "always")], Ok(("direct", "synced"))),
+            ("nats", 3, &[("write", "put"), ("sync_interval", "always")], Err("no mode has")),
+            ("kafka", 3, &[("read", "leader"), ("follower-fetching", "on")], Err("no mode has")),
             ("redis", 5, &[("write", "2")], Ok(("primary", "wait-majority"))),
             ("redis", 3, &[("write", "2")], Err("expected one of async, wait-one, wait-majority")),
             ("nats", 3, &[("write", "synced"), ("sync_interval", "2m")], Err("no mode has")),

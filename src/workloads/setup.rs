@@ -80,7 +80,16 @@ pub(crate) fn can_set(system: &dyn System, name: &str) -> bool {
 /// The table `system.settings` in the order of precedence, the weakest first.
 fn settings(file: &File) -> Result<Vec<(String, String)>, WorkloadError> {
     let table = file.get_or("system.settings", toml::Table::new())?;
-    Ok(table.into_iter().map(|(name, value)| (name, text(&value))).collect())
+    Ok(flattened("", &table))
+}
+
+/// TOML reads a name such as `min.insync.replicas` as nested tables.
+fn flattened(prefix: &str, table: &toml::Table) -> Vec<(String, String)> {
+    let entry = |(name, value): (&String, &toml::Value)| match value {
+        toml::Value::Table(inner) => flattened(&format!("{prefix}{name}."), inner),
+        value => vec![(format!("{prefix}{name}"), text(value))],
+    };
+    table.iter().flat_map(entry).collect()
 }
 
 /// The settings that select the mode of reads or writes.
@@ -162,7 +171,7 @@ pub(super) fn read(
     Ok(())
 }
 
-fn text(value: &toml::Value) -> String {
+pub(super) fn text(value: &toml::Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 

@@ -18,8 +18,8 @@ pub(super) struct Keyspace<'a> {
     /// The first line of the statement that set the replication.
     pub(super) line: Line<'a>,
     pub(super) replication: Vec<(String, String)>,
-    /// The statement that turned `durable_writes` off; `None` if it is on.
-    pub(super) not_durable: Option<Line<'a>>,
+    /// The value of `durable_writes`, and the statement that set it; `None` if none did.
+    pub(super) durable_writes: Option<(bool, Line<'a>)>,
 }
 
 /// A name, a literal or a sign. Only what is quoted keeps its case.
@@ -178,13 +178,13 @@ impl<'a> Schema<'a> {
             Some(tokens) => Keyspace {
                 line,
                 replication: map(tokens).ok_or_else(wrong)?,
-                not_durable: old.and_then(|old| old.not_durable),
+                durable_writes: old.and_then(|old| old.durable_writes),
             },
             None => old.ok_or_else(wrong)?,
         };
         if let Some([value, ..]) = option(options, "durable_writes") {
-            keyspace.not_durable =
-                (line.choice(&value.text, &["true", "false"])? == 1).then_some(line);
+            keyspace.durable_writes =
+                Some((line.choice(&value.text, &["true", "false"])? == 0, line));
         }
         self.keyspaces.insert(name.to_owned(), keyspace);
         Ok(())

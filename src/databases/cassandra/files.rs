@@ -169,9 +169,10 @@ fn dataset(
         }
     };
     dataset.set_replicas(replicas.map_err(|error| format!("{line}: {error}"))?, line.origin());
-    match keyspace.not_durable {
-        Some(line) => dataset.set("durable_writes", false, line.origin()),
-        None => dataset.set_origin("durable_writes", line.origin()),
+    match keyspace.durable_writes {
+        Some((false, line)) => dataset.set("durable_writes", false, line.origin()),
+        Some((true, line)) => dataset.set_origin("durable_writes", line.origin()),
+        None => dataset.set_origin("durable_writes", Origin::VendorDefault),
     }
     Ok(Some(dataset))
 }

@@ -122,7 +122,7 @@ impl ModeNames {
             return None;
         }
         let shown = resolved.iter().map(|(index, value)| self.vendor.settings[*index].show(*value));
-        Some(shown.collect::<Vec<_>>().join(" "))
+        Some(shown.collect::<Vec<_>>().join(" ")).filter(|name| !name.is_empty())
     }
 }
 

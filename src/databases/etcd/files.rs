@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on, uniform};
-use crate::model::topology::{Node, Role};
+use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const FORMAT: Format = Format {
     system: "etcd",
@@ -72,8 +72,12 @@ fn row(line: Line<'_>, cells: &[&str]) -> Result<Node, String> {
         [_, _, name, _, _, learner, ..] => {
             Ok(member(line, name, line.choice(learner, &["false", "true"])? == 1))
         }
-        // There are no learners before version 3.4.
-        [_, _, name, _, _] | [_, "unstarted", name, _] => Ok(member(line, name, false)),
+        // There are no learners before version 3.4, but an older etcdctl may have asked a newer cluster.
+        [_, _, name, _, _] | [_, "unstarted", name, _] => {
+            let mut node = member(line, name, false);
+            node.origins.role = Origin::Assumed;
+            Ok(node)
+        }
         _ => Err(line.wrong(line.text, "ID, status, name, peer URLs and client URLs")),
     }
 }

@@ -41,7 +41,7 @@ pub(super) static HBASE: System = System {
         assumes,
         growth: Growth::CaughtUp,
         modes: &[
-            ModeSettings::write("put", &[]),
+            ModeSettings::write("put", &[("durability", "USE_DEFAULT")]),
             ModeSettings::write("skip-wal", &[("durability", "SKIP_WAL")]),
         ],
         ..Behaviour::BASE

@@ -65,7 +65,7 @@ pub(super) static KAFKA: System = System {
         warns,
         growth: Growth::CaughtUp,
         modes: &[
-            ModeSettings::read("leader", &[]),
+            ModeSettings::read("leader", &[("follower-fetching", "off")]),
             ModeSettings::read("any", &[("follower-fetching", "on")]),
             ModeSettings::write("all", &[("acks", "all")]),
             ModeSettings::write("all", &[("acks", "-1")]),

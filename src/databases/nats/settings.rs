@@ -44,7 +44,7 @@ pub(super) static NATS: System = System {
         size_names: &["num_replicas", "replicas"],
         native,
         modes: &[
-            ModeSettings::write("put", &[("write", "ack")]),
+            ModeSettings::write("put", &[("write", "ack"), ("sync_interval", "2m")]),
             ModeSettings::write("synced", &[("write", "ack"), ("sync_interval", "always")]),
         ],
         ..Behaviour::BASE

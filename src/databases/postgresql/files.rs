@@ -85,11 +85,14 @@ fn truth(value: &str) -> Option<bool> {
 
 fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let (mut lines, mut included, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut has_main_file, mut is_standby) = (false, false);
     for file in files {
         let mut is_last = file.path.ends_with(".auto.conf");
         for line in file.lines() {
             is_last |= is_automatic(line.text);
             let (name, rest) = split(line.text);
+            has_main_file |= !is_last && is_typical(line.text);
+            is_standby |= name == "primary_conninfo";
             if SETTINGS.contains(&name.as_str()) {
                 lines.push((is_last, name, (line, value(line, rest)?)));
             } else if ["include", "include_dir", "include_if_exists"].contains(&name.as_str()) {
@@ -114,8 +117,9 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     };
     let standbys = values.get(STANDBYS).map(|(_, names)| names.trim());
     let standbys = standbys.filter(|names| !names.is_empty()).unwrap_or("''");
-    // An included file may have any setting that these files lack.
-    let unset = if included.is_empty() { Origin::VendorDefault } else { Origin::Assumed };
+    // A setting that these files lack may be in an included file, in `postgresql.conf`, or in the files of the primary.
+    let is_complete = included.is_empty() && has_main_file && !is_standby;
+    let unset = if is_complete { Origin::VendorDefault } else { Origin::Assumed };
     let origin = |name: &str| values.get(name).map_or(unset.clone(), |(line, _)| line.origin());
     let mut dataset = Dataset::default();
     dataset.set(COMMIT, level, origin(COMMIT));

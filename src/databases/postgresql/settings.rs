@@ -62,6 +62,7 @@ pub(super) static POSTGRESQL: System = System {
         complete,
         label,
         fixed: &[NO_FAILOVER.option, FSYNC.option],
+        without_default: &[ANY_STANDBY.option, NO_FAILOVER.option],
         assumes,
         warns,
         reword,

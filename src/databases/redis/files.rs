@@ -70,10 +70,17 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             "No file has `replicaof` or `sentinel monitor`, so the nodes are unknown.".to_owned(),
         );
     }
-    let dataset = dataset(&sentinels, &servers, &mut notes);
+    let mut dataset = dataset(&sentinels, &servers, &mut notes);
     let included = processes.iter().flat_map(|process| &process.included);
     note_on(&mut notes, "Included files are left out", included.collect::<BTreeSet<_>>());
-    Ok(uniform(members.nodes(&mut notes), dataset, notes))
+    let nodes = members.nodes(&mut notes);
+    if servers.len() < nodes.iter().filter(|node| node.has_data()).count() {
+        // A server whose file is missing may have weaker settings.
+        for name in ["appendonly", "appendfsync", "min-replicas-to-write"] {
+            dataset.set_origin(name, Origin::Assumed);
+        }
+    }
+    Ok(uniform(nodes, dataset, notes))
 }
 
 #[derive(Default)]

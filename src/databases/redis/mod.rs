@@ -6,15 +6,17 @@ mod live;
 mod settings;
 
 use super::live::release::{Registry, ServerFile, product};
-use super::live::{Shards, UnderLoad};
-use super::{Database, Server};
-use crate::cluster::setup::View;
+use super::live::{Modes, Shards, UnderLoad};
+use super::settings::behaviour::Given;
+use super::settings::majority;
+use super::{Database, Server, given};
+use crate::cluster::setup::{Setup, View};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::REDIS],
     files: Some(&files::FORMAT),
     servers: &[
-        Server { under_load: UnderLoad::USUAL, units, ..Server::new(&live::Redis) },
+        Server { under_load: UnderLoad::USUAL, units, started_with, ..Server::new(&live::Redis) },
         Server {
             // The settings are those of Redis with Sentinel, which has no shards.
             replicas: |_, _, _| None,
@@ -39,6 +41,12 @@ pub(super) const DATABASE: Database = Database {
         ),
     ],
 };
+
+/// Each node has an append-only file and a Sentinel, and a majority of the Sentinels must agree on a failure.
+fn started_with(_: Modes, _: &Setup, n: u16) -> Option<Given> {
+    let quorum = majority(n).to_string();
+    Some(given(&[("appendonly", "yes"), ("appendfsync", "everysec"), ("quorum", &quorum)]))
+}
 
 fn units(view: Option<&View>) -> Option<String> {
     let is_valkey = view.is_some_and(|view| view.product == "Valkey");

@@ -72,6 +72,7 @@ pub(super) static REDIS: System = System {
         native,
         fixed: &[MIN_REPLICAS.option, QUORUM.option, NO_FAILOVER.option],
         other_defaults: &[(APPEND_ONLY.option, NO_FILE)],
+        without_default: &[QUORUM.option, NO_FAILOVER.option],
         assumes,
         reword: |choice, promise| match promise.condition {
             Condition::Linearizable if choice.is_on(&NO_FAILOVER) => Promise {

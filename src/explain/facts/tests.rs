@@ -52,7 +52,7 @@ fn options_are_given_and_the_rest_is_a_default_or_assumed() {
         appendfsync everysec: the vendor's default
         appendonly yes: assumed
         min-replicas-to-write 0: the vendor's default
-        quorum 1: the vendor's default
+        quorum 1: assumed
         no-failover off: assumed
     "#]]
     .assert_eq(&show(&options));

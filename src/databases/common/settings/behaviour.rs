@@ -49,6 +49,8 @@ pub(crate) struct Behaviour {
     pub(crate) is_advised: fn(&DatabaseSettings<'_>) -> bool,
     /// By option, what to say if the user leaves it to a default that is not the vendor's.
     pub(crate) other_defaults: &'static [(&'static str, &'static str)],
+    /// The options of settings for which the vendor has no default, such as those that describe the surroundings.
+    pub(crate) without_default: &'static [&'static str],
     /// What its rule and its guarantee take for granted.
     pub(crate) assumes: fn(&DatabaseSettings<'_>, &Topology) -> Vec<Assumption>,
     /// Sentences about settings that do not do what they seem to.
@@ -132,6 +134,7 @@ impl Behaviour {
         fixed: &[],
         is_advised: |_| true,
         other_defaults: &[],
+        without_default: &[],
         assumes: |_, _| Vec::new(),
         warns: |_, _| Vec::new(),
         weakened: |_, _| None,
@@ -175,6 +178,14 @@ impl System {
         self
     }
 
+    /// The settings that a mode of `--system` stands for, if a name and its value select one.
+    pub(crate) fn mode(&self, name: &str, text: &str) -> Option<&'static ModeSettings> {
+        self.behaviour
+            .modes
+            .iter()
+            .find(|row| same(row.option, name) && same(row.mode, text.trim()))
+    }
+
     /// Whether two names, with their values, set the same setting.
     pub(crate) fn is_same_setting(&self, one: &(String, String), other: &(String, String)) -> bool {
         let resolve = |(name, text): &(String, String)| {
@@ -200,8 +211,7 @@ impl System {
             Ok(setting) => return Ok(Vec::from_iter(setting)),
             Err(problem) => problem,
         };
-        let is_meant = |row: &&ModeSettings| same(row.option, name) && same(row.mode, text.trim());
-        let row = self.behaviour.modes.iter().find(is_meant).ok_or(problem)?;
+        let row = self.mode(name, text).ok_or(problem)?;
         let mut resolved = Vec::new();
         for (name, text) in row.settings {
             resolved.extend(self.resolve_setting(name, text, n, all)?);

@@ -159,12 +159,30 @@ impl DatabaseConfig {
         for (name, text) in &self.settings {
             for (index, value) in system.resolve(name, text, n, &self.settings).map_err(fault)? {
                 if std::mem::replace(&mut given[index], true) {
-                    return Err(fault(format!("`{name}` is given twice")));
+                    return Err(fault(self.given_twice(system, name)));
                 }
                 values[index] = value;
             }
         }
         Ok(DatabaseSettings { system, replicas: &self.replicas, values })
+    }
+
+    /// The problem with a setting that was already given, perhaps as part of a mode.
+    fn given_twice(&self, system: &System, name: &str) -> String {
+        let mut problem = format!("`{name}` is given twice");
+        for row in self.settings.iter().filter_map(|(name, text)| system.mode(name, text)) {
+            let settings: Vec<String> =
+                row.settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
+            if row.settings.iter().any(|(_, value)| *value != row.mode) {
+                problem += &format!(
+                    " (--{} {} stands for {})",
+                    row.option,
+                    row.mode,
+                    settings.join(" and ")
+                );
+            }
+        }
+        problem
     }
 }
 

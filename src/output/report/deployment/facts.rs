@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Explained;
 use super::blocks::Block;
 use crate::explain::{Fact, Group};
-use crate::model::topology::Origin;
+use crate::model::topology::{Node, Origin};
 
 /// Facts in a line. Neighbours with the same origin name it once.
 fn line(facts: &[Fact]) -> String {
@@ -46,12 +46,10 @@ impl Explained<'_> {
             });
             line(&facts)
         });
-        blocks.push(Block::entry("nodes", nodes));
-        let nodes = &self.deployment.topology.nodes;
-        if nodes.iter().any(|node| !node.is_down && node.origins.state == Origin::Assumed) {
-            blocks
-                .push(Block::entry("", ["Nodes without a state are assumed to be up.".to_owned()]));
-        }
+        let is_assumed = |node: &Node| !node.is_down && node.origins.state == Origin::Assumed;
+        let note = self.deployment.topology.nodes.iter().any(is_assumed);
+        let note = note.then(|| "Nodes without a state are assumed to be up.".to_owned());
+        blocks.push(Block::entry("nodes", nodes.chain(note)));
         for group in &self.review.groups {
             let name = group.datasets.first().map_or(String::new(), |name| format!("{name}: "));
             blocks.push(Block::entry("settings", [name + &line(&self.facts_of(group))]));
