@@ -276,7 +276,7 @@ impl DatabaseArgs {
         let vendor = settings_of(system).map_or(system.facts().name, |vendor| vendor.name);
         let deployment = self.deployment(Some(vendor), counts)?;
         let left_out = deployment.start(system, file)?;
-        for note in deployment.notes.iter().chain(&left_out) {
+        for note in deployment.notes.iter().chain([&left_out]) {
             tracing::warn!("{note}");
         }
         Ok(())

@@ -43,6 +43,7 @@ pub struct Dataset {
 /// The origins of the facts about a dataset.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct DatasetOrigins {
+    /// Without a number of replicas, the origin of the fact that there are no other nodes than those listed.
     pub(crate) replicas: Origin,
     pub(crate) placement: Origin,
     /// By the name under which a setting was given. A setting that was left at its default may have an origin, too.

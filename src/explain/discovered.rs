@@ -35,8 +35,10 @@ impl Deployment {
             let replicas = stored.replicas.as_deref().map(str::parse).transpose();
             let replicas = replicas.map_err(|problem| format!("{}: {problem}", stored.name))?;
             let mut dataset = Dataset { name: stored.name.clone(), ..Dataset::default() };
-            if let Some(replicas) = replicas {
-                dataset.set_replicas(replicas, Origin::Discovered);
+            match replicas {
+                Some(replicas) => dataset.set_replicas(replicas, Origin::Discovered),
+                None if view.is_partial => {}
+                None => dataset.origins.replicas = Origin::Discovered,
             }
             if let Some(placement) = &stored.placement {
                 dataset.set_placement(placement.clone(), Origin::Discovered);

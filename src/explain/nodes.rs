@@ -272,8 +272,14 @@ impl Options {
         let hint =
             if system.is_sized_in_nodes() { "" } else { "; give the number of replicas with --rf" };
         let origin = match topology.nodes.first() {
-            Some(node) if system.is_sized_in_nodes() => node.origins.member.clone(),
-            _ => Origin::Assumed,
+            _ if !system.is_sized_in_nodes() => Origin::Assumed,
+            Some(node)
+                if dataset.origins.unmentioned != Origin::Assumed || !self.counts.is_empty() =>
+            {
+                node.origins.member.clone()
+            }
+            // Files and discovery may show only some nodes, so their readers say whether they know all.
+            _ => dataset.origins.replicas.clone(),
         };
         dataset.set_replicas(replicas.map_err(|problem| format!("{problem}{hint}"))?, origin);
         let note = format!("The number of replicas is taken to be {count}{hint}.");

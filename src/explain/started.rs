@@ -24,7 +24,7 @@ pub(crate) enum StartError {
     )]
     Node { system: &'static str, what: String, node: String },
     #[error(
-        "--from: the deployment has {wanted}, but Quorate starts {system} with {started}. To test that instead, add {options}"
+        "--from: the deployment has {wanted}, but Quorate starts {system} with {started}. To test that instead, use {options} in place of other options for these settings"
     )]
     Differs { system: &'static str, wanted: String, started: String, options: String },
 }
@@ -38,12 +38,8 @@ struct Difference {
 
 impl Deployment {
     /// Gives the installed system of a workload the replicas and the settings of this deployment. Returns a sentence on
-    /// what the run leaves out, if anything. A setting is never left out, since the result would be about another cluster.
-    pub(crate) fn start(
-        &self,
-        system: &dyn System,
-        file: &mut File,
-    ) -> Result<Option<String>, StartError> {
+    /// what the run leaves out. A setting of the guarantee is never left out, since the result would be about another cluster.
+    pub(crate) fn start(&self, system: &dyn System, file: &mut File) -> Result<String, StartError> {
         let dataset = self.only_dataset().map_err(StartError::Deployment)?;
         let wanted = self.config(&dataset).map_err(StartError::Deployment)?;
         if can_set(system, Setting::REPLICAS) {
@@ -112,7 +108,7 @@ impl Deployment {
         Ok(described)
     }
 
-    fn left_out(&self, config: &DatabaseConfig) -> Option<String> {
+    fn left_out(&self, config: &DatabaseConfig) -> String {
         let (topology, nodes) = (&self.topology, &self.topology.nodes);
         let has_regions = topology.zones(Domain::Region).names.len() > 1;
         let left_out = [
@@ -125,12 +121,11 @@ impl Deployment {
         ];
         let left_out: Vec<&str> =
             left_out.into_iter().filter_map(|(what, is_there)| is_there.then_some(what)).collect();
-        (!left_out.is_empty()).then(|| {
-            format!(
-                "the run has the replicas of one key, without {}; `quorate explain` covers these",
-                list(&left_out)
-            )
-        })
+        let settings = "the run has the settings that `quorate explain --details` lists; all others, such as timeouts, are Quorate's own";
+        if left_out.is_empty() {
+            return settings.to_owned();
+        }
+        format!("{settings}. It has the replicas of one key, without {}", list(&left_out))
     }
 }
 

@@ -4,9 +4,10 @@ use super::file::{Field, File, Place};
 use super::{WorkloadError, resolve, setup};
 use crate::cluster::setup::Setup;
 use crate::compat::release::before_0_2;
-use crate::databases::live::{Existing, System};
-use crate::databases::{Access, ModeNames};
+use crate::databases::live::{Existing, Mode, System};
+use crate::databases::{Access, ModeNames, settings_of};
 use crate::model::protocol::NODE_COUNT_MAX;
+use crate::support::text::warn_once;
 
 /// What selects the mode of reads or of writes.
 pub(super) struct Selection<'a> {
@@ -73,7 +74,19 @@ impl Selection<'_> {
             Some(mode) => Ok(Some(mode.name)),
             None => {
                 let setting = (self.access.option().to_owned(), name.to_owned());
-                self.with_settings(&vec![setting], modes[0].name)
+                let mode = self.with_settings(&vec![setting], modes[0].name)?;
+                if let Some(mode) = modes.iter().find(|one| Some(one.name) == mode) {
+                    // A mode may stand for several values of a setting, as PostgreSQL's `any` does.
+                    let (option, Mode { name: own, about }) = (self.access.option(), mode);
+                    let rows =
+                        settings_of(self.system).map_or(&[][..], |vendor| vendor.behaviour.modes);
+                    if rows.iter().filter(|row| (row.option, row.mode) == (option, *own)).count()
+                        > 1
+                    {
+                        warn_once(&format!("--{option} {name} runs as the mode {own}: {about}"));
+                    }
+                }
+                Ok(mode)
             }
         }
     }
@@ -107,7 +120,7 @@ impl Selection<'_> {
 mod tests {
     use super::*;
     use crate::databases::live::Modes;
-    use crate::databases::{SERVER_SYSTEMS, given, settings_of};
+    use crate::databases::{SERVER_SYSTEMS, given};
     use crate::workloads::Overrides;
 
     fn modes(system: &str, n: i64, settings: &[(String, String)]) -> Result<Modes, String> {

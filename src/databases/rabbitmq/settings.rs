@@ -54,7 +54,7 @@ pub(super) static RABBITMQ: System = System {
         },
         modes: &[
             ModeSettings::read("get", &[]),
-            ModeSettings::write("mirrored", &[("write", "classic")]),
+            ModeSettings::write("mirrored", &[("write", "classic"), ("delivery_mode", "2")]),
             ModeSettings::write("transient", &[("write", "classic"), ("delivery_mode", "1")]),
         ],
         ..Behaviour::BASE

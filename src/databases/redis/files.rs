@@ -80,7 +80,12 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             dataset.set_origin(name, Origin::Assumed);
         }
     }
-    Ok(uniform(nodes, dataset, notes))
+    let mut deployment = uniform(nodes, dataset, notes);
+    // Only a Sentinel that has run lists all replicas in its file.
+    if sentinels.iter().flat_map(|one| &one.sentinel).all(|one| one.replicas.is_empty()) {
+        deployment.datasets[0].origins.replicas = Origin::Assumed;
+    }
+    Ok(deployment)
 }
 
 #[derive(Default)]

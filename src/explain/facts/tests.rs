@@ -157,3 +157,21 @@ fn facts_from_a_systems_own_files_name_their_lines() {
         }
     }
 }
+
+#[test]
+fn files_that_may_lack_a_fact_do_not_vouch_for_it() {
+    for (text, fact) in [
+        ("sentinel monitor cache 10.0.0.1 6379 2", "replicas 1"),
+        ("replicaof 10.0.0.1 6379\nappendonly yes", "appendonly yes"),
+        (
+            "# It will be overwritten by the ALTER SYSTEM command.\nfsync = on",
+            "synchronous_commit on",
+        ),
+        ("primary_conninfo = 'host=a'\nfsync = on", "synchronous_commit on"),
+        ("include = 'more.conf'\nfsync = on", "synchronous_commit on"),
+        ("1, started, a, http://a:2380, http://a:2379", "role voter"),
+    ] {
+        let facts = show(&Options { files: pairs(&[("file", text)]), ..Options::default() });
+        assert!(facts.contains(&format!("{fact}: assumed\n")), "{text}\n{facts}");
+    }
+}

@@ -63,8 +63,11 @@ fn expected() -> String {
     format!("expected one of{}", kinds.concat())
 }
 
-/// A cluster whose settings apply to all of its data.
-pub(crate) fn uniform(nodes: Vec<Node>, dataset: Dataset, notes: Vec<String>) -> Deployment {
+/// A cluster whose settings apply to all of its data. If it has nodes, these are taken to be all.
+pub(crate) fn uniform(nodes: Vec<Node>, mut dataset: Dataset, notes: Vec<String>) -> Deployment {
+    if let Some(node) = nodes.first() {
+        dataset.origins.replicas = node.origins.member.clone();
+    }
     Deployment {
         topology: Topology { nodes },
         datasets: vec![dataset],
