@@ -73,6 +73,11 @@ pub(crate) trait World {
         None
     }
 
+    /// Whether it is certain that no node has ever connected to another.
+    fn are_nodes_unconnected(&self) -> bool {
+        false
+    }
+
     /// Message counts so far.
     fn traffic(&self) -> Traffic;
 

@@ -86,8 +86,12 @@ fn nodes_that_do_not_communicate_are_not_eventually_consistent() {
     if has_python() {
         let rest =
             "promise = \"eventual\"\n[clients]\ntime_limit = \"1s\"\nrestart_timeout = \"2s\"\n";
-        // Without a deadline, these nodes may only lag.
         let output = headline("QUORATE_PEERS=", rest, 1);
+        assert!(output.starts_with("✗ BUG: eventual consistency is guaranteed"), "{output}");
+        assert!(output.contains("no node ever connected to another"), "{output}");
+        // Nodes that are in touch may only lag, unless there is a deadline.
+        let greet = "for peer in $QUORATE_PEERS; do curl -sm 1 ${peer#*=}; done; QUORATE_PEERS=";
+        let output = headline(greet, rest, 1);
         assert!(output.starts_with("✗ Not linearizable: stale read"), "{output}");
         let rest = format!("{rest}recovery = \"10s\"\n");
         for clients in ["", "count = 1\n"] {

@@ -37,6 +37,10 @@ const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, eac
 const MAY_LAG: &str = "these replicas may only lag. To fail a run in which they do not catch up in time, add a \
                        deadline such as recovery = \"30s\" to [clients].";
 
+/// Why nodes that differ were not taken for replicas that lag.
+const SEPARATE: &str = "no node ever connected to another, or returned a value that was written through another. If the \
+                        store replicates this seldom, give it time: add recovery = \"5m\" to [clients].";
+
 static COLUMNS: OnceLock<usize> = OnceLock::new();
 
 /// Sets the text width, in columns, for the whole process. Ignored if already set.
@@ -100,6 +104,9 @@ pub(crate) fn judged_with_timing(
         && grounds.is_some_and(is_behind)
     {
         entry(&mut out, "behind", MAY_LAG);
+    }
+    if workload.clients.recovery.is_none() && grounds.is_some_and(|it| it.are_nodes_separate) {
+        entry(&mut out, "separate", SEPARATE);
     }
     if result.verdict != Verdict::Valid {
         for (name, verdict, caveat) in [

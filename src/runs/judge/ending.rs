@@ -16,6 +16,7 @@ use quorate_checker::{
 
 use super::Violation;
 use super::last_reads::{ByNode, Writes, during, is_ok_read};
+use super::separate::are_separate;
 use crate::model::protocol::{Key, NodeId, NodeSet, Object};
 use crate::runs::run::{ObjectOp, Run};
 use crate::runs::timing::Remains;
@@ -71,6 +72,8 @@ pub(super) struct Ending {
     has_silent_nodes: bool,
     /// Whether a replica that is behind may still catch up, for all that is known.
     may_lag: bool,
+    /// Whether the nodes showed no sign of replicating, which is more than lag.
+    pub(super) are_nodes_separate: bool,
 }
 
 /// One round of final reads of all registers.
@@ -104,12 +107,16 @@ impl Ending {
         }
         let is_complete = run.final_reads.is_some() && run.stopped_at.is_none();
         let needs_repair = workload.system.and_then(|real| real.system.needs_repair(real.modes));
+        let are_nodes_separate = is_complete && object == Object::Register && are_separate(run);
         let mut ending = Self {
             is_complete,
+            are_nodes_separate,
             unsettled: if is_complete { needs_repair } else { Some(NOT_QUIET) },
             is_real: workload.is_real(),
             // Only the user can say how long the replicas of a real store may take.
-            may_lag: workload.is_real() && workload.clients.recovery.is_none(),
+            may_lag: workload.is_real()
+                && workload.clients.recovery.is_none()
+                && !are_nodes_separate,
             ..Self::default()
         };
         match object {

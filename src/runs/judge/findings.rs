@@ -29,6 +29,8 @@ pub(crate) struct Grounds {
     pub(crate) loss: Option<Explanation>,
     /// Whether the check of the run exceeded its budget.
     pub(crate) is_over_budget: bool,
+    /// Whether the guarantee needs convergence, and the nodes showed no sign of replicating.
+    pub(crate) are_nodes_separate: bool,
 }
 
 /// What checking a run found.
@@ -182,6 +184,9 @@ impl Findings<'_> {
             durability: case.durability,
             loss: durability::breach(ending, self.violations).filter(|_| has_loss),
             is_over_budget: case.is_over_budget(),
+            are_nodes_separate: ending.are_nodes_separate
+                && self.end.behind.is_some()
+                && needs_convergence(workload, promise.condition),
         };
         (headline.unwrap_or_else(|| case.headline()), grounds)
     }

@@ -19,7 +19,7 @@ pub(super) struct Writes<'h> {
 }
 
 /// The value that an operation may have written.
-fn written(op: &Op) -> Option<ValueId> {
+pub(super) fn written(op: &Op) -> Option<ValueId> {
     match (op.function(), op.outcome()) {
         (Function::Read, _) | (_, Outcome::Fail) => None,
         (Function::Write, _) => Some(op.a),

@@ -16,6 +16,7 @@ mod hierarchy;
 mod history;
 mod last_reads;
 mod objects;
+mod separate;
 mod staleness;
 mod summary;
 mod symptoms;

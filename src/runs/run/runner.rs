@@ -207,6 +207,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.drain(watch)?;
         let verdict = self.verdict();
         self.timing.service.store.contradictions = self.versions.finish();
+        self.timing.service.store.are_nodes_unconnected = self.world.are_nodes_unconnected();
         let duration = self.world.now();
         let windows = self.faults.take_windows(duration, &self.world.unconfirmed());
         for window in windows.unconfirmed {

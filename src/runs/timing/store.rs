@@ -21,6 +21,8 @@ pub(crate) struct StoreEvidence {
     pub(crate) lagging: BTreeSet<Key>,
     /// For the lists and registers of transactions that were written and read at the end, what they lacked then.
     pub(crate) remains: BTreeMap<Key, Remains>,
+    /// Whether Quorate relayed the links between the nodes, and no node ever used one.
+    pub(crate) are_nodes_unconnected: bool,
 }
 
 /// What the final reads found of a list or a register of transactions.

@@ -146,6 +146,11 @@ pub(super) trait Hosts: Debug {
         None
     }
 
+    /// Whether it is certain that no node has ever connected to another.
+    fn are_unconnected(&self) -> bool {
+        false
+    }
+
     /// Message counts, as far as they are known.
     fn traffic(&self) -> Traffic {
         Traffic::default()

@@ -234,6 +234,10 @@ impl Hosts for HttpNodes {
         self.programs.process(id)
     }
 
+    fn are_unconnected(&self) -> bool {
+        !self.links.are_used()
+    }
+
     fn traffic(&self) -> Traffic {
         Traffic { cut: self.links.have_blocked().into(), ..Traffic::default() }
     }

@@ -375,6 +375,10 @@ impl World for Live {
         self.awaited.take()
     }
 
+    fn are_nodes_unconnected(&self) -> bool {
+        self.hosts.are_unconnected()
+    }
+
     fn traffic(&self) -> Traffic {
         self.hosts.traffic()
     }
