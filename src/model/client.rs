@@ -183,6 +183,9 @@ impl KnownError {
     /// The name of the error of a node whose log ends before the offset that was asked for.
     pub(crate) const BEYOND_THE_END: &str = "offset-out-of-range";
 
+    /// The name of the error of a node that does not serve a key, because another shard has it.
+    pub(crate) const OF_ANOTHER_SHARD: &str = "moved";
+
     /// The names of the errors of a node that does not have the table, or the stream, with all test data.
     pub(crate) const NO_TABLE: &str = "no-table";
     pub(crate) const NO_STREAM: &str = "no-stream";
@@ -239,6 +242,11 @@ impl Response {
             | Self::Error(_) => true,
             Self::Refused | Self::ConnectionLost | Self::TimedOut => false,
         }
+    }
+
+    /// Whether the node says that another shard has the key.
+    pub(crate) fn is_of_another_shard(&self) -> bool {
+        matches!(self, Self::Error(KnownError { name: KnownError::OF_ANOTHER_SHARD, .. }))
     }
 
     /// The name of the error, if the node says that the table or stream with the test data does not exist.

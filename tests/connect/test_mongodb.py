@@ -226,6 +226,10 @@ def test_the_rule_agrees_with_the_server_whichever_members_are_down(has_arbiter:
             assert run.code == 0 and run.verdict["system"]["write"] == "1", run
         for down in [subset for count in range(3) for subset in itertools.combinations(hosts.nodes, count)]:
             hosts.until(partial(is_whole, hosts, 2 if has_arbiter else 3))
+            if has_arbiter:
+                # An arbiter that has restarted may need the other members to learn its role.
+                arbiter = "mongodb://n3/?directConnection=true"
+                hosts.until(lambda arbiter=arbiter: command(hosts, arbiter, "admin", {"hello": 1}).get("arbiterOnly"))
             for node in down:
                 hosts.fault("kill", node)
             # A primary without a majority still acknowledges writes until it steps down.

@@ -45,7 +45,7 @@ const NODE_TIMEOUT_MS: u32 = 2000;
 
 const MOVED: KnownError = KnownError::fail(
     "MOVED",
-    "moved",
+    KnownError::OF_ANOTHER_SHARD,
     "no process of the node serves the key, and each refused the command",
 );
 

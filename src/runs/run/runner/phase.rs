@@ -26,6 +26,11 @@ pub(super) trait Phase {
         true
     }
 
+    /// Whether a client goes on without a pause after this failure.
+    fn goes_on_after(&self, _failure: &Response) -> bool {
+        false
+    }
+
     /// Whether the phase ends early, though some clients are not done.
     fn is_over(&self, _now: Nanos) -> bool {
         false
@@ -63,7 +68,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 let is_answered =
                     completion.response == Response::REJECTED && phase.accepts_rejections();
                 let kind = if is_answered { EventKind::Ok } else { kind };
-                if kind != EventKind::Ok {
+                if kind != EventKind::Ok && !phase.goes_on_after(&completion.response) {
                     self.rest(worker, now + RECONNECT.max((now - begun) / 8));
                 }
                 phase.learn(worker, now, kind, completion.response);

@@ -167,7 +167,8 @@ impl Phase for Reading {
             }
         }
         place.tries += 1;
-        if kind == EventKind::Ok {
+        // A node of a sharded store refuses most keys at once, and still has to be asked for its own.
+        if kind == EventKind::Ok || response.is_of_another_shard() {
             place = Place { passed: place.passed + 1, tries: 0, unread: 0, ..place };
         } else if place.tries == TRIES {
             let unread = place.unread + 1;
@@ -175,6 +176,10 @@ impl Phase for Reading {
             place = Place { passed, tries: 0, unread, ..place };
         }
         self.places[worker as usize] = self.seek(place);
+    }
+
+    fn goes_on_after(&self, failure: &Response) -> bool {
+        failure.is_of_another_shard()
     }
 }
 
@@ -208,6 +213,27 @@ mod tests {
         let many = asked(5000, 10, 3, 5000);
         assert_eq!(many.len(), 5000);
         assert!(many.values().all(|asked| asked.len() >= 2));
+    }
+
+    #[test]
+    fn every_key_of_a_sharded_store_is_read_from_its_shard() {
+        use crate::model::client::KnownError;
+        const MOVED: KnownError = KnownError::fail("", KnownError::OF_ANOTHER_SHARD, "");
+        // The more keys of one shard follow each other, the more refusals the other nodes give in a row.
+        for stretch in 1..=40 {
+            let keys = (0..120).collect();
+            let mut reading = Reading::new(Action::Read, keys, (6, 3), NodeSet::EMPTY, 360);
+            for worker in 0..6 {
+                while let Some((node, operation)) = reading.next(worker) {
+                    if operation.key / stretch % 3 == Key::from(node) {
+                        reading.learn(worker, 0, EventKind::Ok, Response::Value(Some(1)));
+                    } else {
+                        reading.learn(worker, 0, EventKind::Fail, Response::Error(&MOVED));
+                    }
+                }
+            }
+            assert_eq!(reading.count(), 120, "{stretch}");
+        }
     }
 
     #[test]
