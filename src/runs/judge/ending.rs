@@ -84,6 +84,8 @@ struct Round {
     reads: Vec<ByNode>,
     /// By register, the nodes of a real store that returned more than one value. `reads` only has the last.
     wavering: Vec<NodeSet>,
+    /// By the name of a register, the nodes that said that another shard has it.
+    of_other_shards: BTreeMap<String, NodeSet>,
     /// Whether its reads are late enough to prove a loss at all.
     is_late: bool,
     /// Whether a loss also needs a later write that the nodes return.
@@ -161,6 +163,7 @@ impl Ending {
             from: u32::MAX,
             reads: all.last().cloned().unwrap_or_default(),
             wavering: Vec::new(),
+            of_other_shards: BTreeMap::new(),
             is_late: after.has_caught_up,
             needs_later_write: false,
             when: "After the script, all nodes were started and all messages delivered".to_owned(),
@@ -194,7 +197,10 @@ impl Ending {
                 if !reads.is_empty() && writes.acknowledged().next().is_some() {
                     tested.insert(index);
                 }
-                let is_by_all = reads.len() == usize::from(serving.len());
+                let is_by_all = serving.iter().all(|node| {
+                    let refusing = || round.of_other_shards.get(&name_of(key));
+                    reads.contains_key(&node) || refusing().is_some_and(|all| all.contains(node))
+                });
                 let mut missed = writes.missed_by(reads.values().copied());
                 let later = during(&key.ops, &(round.from..u32::MAX));
                 let is_missed = !missed.is_empty();
@@ -442,6 +448,7 @@ fn rounds(workload: &Workload, run: &Run) -> Vec<Round> {
     let waits_at_the_end = workload.durability().needs_final_reads();
     let has_all_nodes = run.final_reads.as_ref().is_some_and(|reads| reads.silent_nodes.is_empty());
     let all = &run.timing.service.final_rounds;
+    let of_other_shards = &run.timing.service.store.of_other_shards;
     let round = |(number, positions): (usize, &Range<u32>)| {
         let by_node = |key: &KeyHistory| -> ByNode {
             let reads = during(&key.ops, positions).iter().filter(|op| is_ok_read(op));
@@ -456,6 +463,7 @@ fn rounds(workload: &Workload, run: &Run) -> Vec<Round> {
         Round {
             from: positions.start,
             wavering: of_real.map(wavering).collect(),
+            of_other_shards: of_other_shards.get(number - 1).cloned().unwrap_or_default(),
             reads,
             // A simulated cluster may have no leader yet before the check of its recovery.
             is_late: has_all_nodes && (is_thorough || !waits_at_the_end || number == all.len()),

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::client::{Action, Version};
-use crate::model::protocol::{Key, NodeId, Value};
+use crate::model::protocol::{Key, NodeId, NodeSet, Value};
 use crate::support::time::Nanos;
 
 /// The evidence of a run that its values do not carry.
@@ -21,6 +21,8 @@ pub(crate) struct StoreEvidence {
     pub(crate) lagging: BTreeSet<Key>,
     /// For the lists and registers of transactions that were written and read at the end, what they lacked then.
     pub(crate) remains: BTreeMap<Key, Remains>,
+    /// For each round of final reads, and by the name of a key, the nodes that said that another shard has it.
+    pub(crate) of_other_shards: Vec<BTreeMap<String, NodeSet>>,
     /// Whether Quorate relayed the links between the nodes, and no node ever used one.
     pub(crate) are_nodes_unconnected: bool,
 }

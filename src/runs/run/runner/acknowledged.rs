@@ -6,7 +6,7 @@ use quorate_checker::EventKind;
 
 use super::phase::Phase;
 use crate::model::client::{Action, Operation, Response};
-use crate::model::protocol::{Key, NodeId, Object, Value};
+use crate::model::protocol::{Key, NodeId, NodeSet, Object, Value};
 use crate::support::time::Nanos;
 use crate::workloads::Workload;
 
@@ -84,23 +84,42 @@ impl Acknowledged {
 pub(super) struct Probing {
     /// For each client, the writes that it has left.
     left: Vec<Vec<(NodeId, Operation)>>,
+    /// The nodes that respond.
+    nodes: NodeSet,
+    /// For each client, its write in flight, and the nodes that it has sent that write to.
+    sent: Vec<Option<(Operation, NodeSet)>>,
 }
 
 impl Probing {
     /// Distributes the writes, each with its node, among this many clients. A client begins with its last one.
-    pub(super) fn new(writes: impl Iterator<Item = (NodeId, Operation)>, clients: usize) -> Self {
+    pub(super) fn new(
+        writes: impl Iterator<Item = (NodeId, Operation)>,
+        clients: usize,
+        nodes: NodeSet,
+    ) -> Self {
         let mut left = vec![Vec::new(); clients];
         for (node, write) in writes {
             left[usize::from(node) % clients].push((node, write));
         }
-        Self { left }
+        Self { left, nodes, sent: vec![None; clients] }
     }
 }
 
 impl Phase for Probing {
     fn next(&mut self, worker: u32) -> Option<(NodeId, Operation)> {
-        self.left[worker as usize].pop()
+        let (node, write) = self.left[worker as usize].pop()?;
+        self.sent[worker as usize].get_or_insert((write, NodeSet::EMPTY)).1.insert(node);
+        Some((node, write))
     }
 
-    fn learn(&mut self, _worker: u32, _now: Nanos, _kind: EventKind, _response: Response) {}
+    /// In a sharded store, a write goes from node to node until it finds its shard.
+    fn learn(&mut self, worker: u32, _now: Nanos, _kind: EventKind, response: Response) {
+        let sent = self.sent[worker as usize].take();
+        if let Some((write, asked)) = sent.filter(|_| response.is_of_another_shard())
+            && let Some(node) = self.nodes.iter().find(|node| !asked.contains(*node))
+        {
+            self.left[worker as usize].push((node, write));
+            self.sent[worker as usize] = sent;
+        }
+    }
 }

@@ -50,6 +50,8 @@ pub(super) struct Reading {
     found: BTreeMap<usize, Option<Value>>,
     /// The values that differ from the first one of their object.
     others: BTreeSet<(usize, Option<Value>)>,
+    /// By object, the nodes that said that another shard has it.
+    of_other_shards: BTreeMap<usize, NodeSet>,
 }
 
 impl Reading {
@@ -77,6 +79,7 @@ impl Reading {
             silent,
             places: Vec::new(),
             others: BTreeSet::new(),
+            of_other_shards: BTreeMap::new(),
         };
         let first = |reader| Place { reader, passed: 0, tries: 0, unread: 0 };
         reading.places = (0..clients).map(|client| reading.seek(first(client))).collect();
@@ -101,6 +104,12 @@ impl Reading {
     /// The objects of which two reads returned different values.
     pub(super) fn disputed(&self) -> impl Iterator<Item = Key> {
         self.others.iter().map(|(object, _)| self.keys[*object])
+    }
+
+    /// By the name of a key, the nodes that said that another shard has it.
+    pub(super) fn of_other_shards(&self) -> BTreeMap<String, NodeSet> {
+        let refusals = self.of_other_shards.iter();
+        refusals.map(|(object, nodes)| (self.keys[*object].to_string(), *nodes)).collect()
     }
 
     /// For each object of which no read returned all acknowledged writes, the first value read.
@@ -165,6 +174,10 @@ impl Phase for Reading {
             if *self.found.entry(object).or_insert(value) != value {
                 self.others.insert((object, value));
             }
+        }
+        if response.is_of_another_shard() {
+            let (object, node) = (self.object(place), self.node(place));
+            self.of_other_shards.entry(object).or_default().insert(node);
         }
         place.tries += 1;
         // A node of a sharded store refuses most keys at once, and still has to be asked for its own.
@@ -233,6 +246,8 @@ mod tests {
                 }
             }
             assert_eq!(reading.count(), 120, "{stretch}");
+            let refusing = reading.of_other_shards();
+            assert_eq!(refusing.values().filter(|nodes| nodes.len() == 2).count(), 120);
         }
     }
 

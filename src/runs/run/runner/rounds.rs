@@ -108,6 +108,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 reads.keys = self.keys.len() as u64;
             } else if has_waited {
                 self.timing.service.final_rounds.push(from..self.recorder.position());
+                self.timing.service.store.of_other_shards.push(reading.of_other_shards());
                 self.note_lag(&self.missing(&reading));
                 self.note_remains(&reading);
                 return Ok(());
@@ -252,7 +253,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             }
         }
         let keys = writes.iter().map(|(_, write)| write.key).collect();
-        let mut probing = Probing::new(writes.into_iter(), self.workers.len());
+        let nodes = (0..self.workload.config.n).filter(|node| !silent.contains(*node)).collect();
+        let mut probing = Probing::new(writes.into_iter(), self.workers.len(), nodes);
         let until = self.world.now().saturating_add(limit);
         self.carry_out(&mut probing, until, watch)?;
         Ok(keys)
