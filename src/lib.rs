@@ -26,7 +26,7 @@
 //! | read a stored run | [`store::RunDir`], [`report::VerdictFile`] |
 //! | ask what a database guarantees | [`deployment::Options`], [`deployment::Deployment`], [`deployment::Review`], [`deployment::Requirements`] |
 //! | ask what a protocol guarantees | [`protocol::Configuration`], [`promise::promise`], [`promise::Condition`], [`promise::Hazards`] |
-//! | analyse a quorum system | [`quorum::QuorumSystem`], [`quorum::Formula`] |
+//! | analyse a quorum system | [`quorum::ReadWriteSystem`], [`quorum::Formula`] |
 //!
 //! Histories, the checker and certificates are in the crate `quorate-checker`, which does not depend on this one. The
 //! other items below are what the command line is made of. They stay available, but few programs need them.
