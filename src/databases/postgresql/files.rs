@@ -1,6 +1,7 @@
 //! PostgreSQL: `postgresql.conf` and `postgresql.auto.conf` of the primary.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::files::file::{File, Line};
@@ -14,6 +15,7 @@ pub(super) const FORMAT: Format = Format {
     read,
 };
 
+const INCLUDE_DIR: &str = "include_dir";
 const COMMIT: &str = "synchronous_commit";
 const STANDBYS: &str = "synchronous_standby_names";
 const SETTINGS: [&str; 6] =
@@ -83,19 +85,71 @@ fn truth(value: &str) -> Option<bool> {
     (is_true != starts(["off", "false", "no", "0"])).then_some(is_true)
 }
 
+/// The given files that a line includes, in the server's order; `None` if it is no such directive. Users copy files from
+/// their servers, so only the last part of a path has to match.
+fn included_by(line: Line<'_>, files: &[File<'_>]) -> Result<Option<Vec<usize>>, String> {
+    let (directive, rest) = split(line.text);
+    if !["include", INCLUDE_DIR, "include_if_exists"].contains(&directive.as_str()) {
+        return Ok(None);
+    }
+    let wanted = PathBuf::from(value(line, rest)?);
+    let is_meant = |path: &Path| match directive.as_str() {
+        INCLUDE_DIR => {
+            path.parent().and_then(Path::file_name) == wanted.file_name()
+                && path.extension().is_some_and(|extension| extension == "conf")
+        }
+        _ => path.file_name() == wanted.file_name(),
+    };
+    let is_included = |file: &File<'_>| file.path != line.path && is_meant(Path::new(file.path));
+    let mut found: Vec<usize> = (0..files.len()).filter(|at| is_included(&files[*at])).collect();
+    found.sort_by_key(|at| files[*at].path);
+    Ok(Some(found))
+}
+
+/// Adds the lines of a file, with those of each included file in the place of its directive. `open` has the files that
+/// are being read.
+fn expand<'a>(files: &[File<'a>], open: &[usize], lines: &mut Vec<Line<'a>>) -> Result<(), String> {
+    for line in open.last().into_iter().flat_map(|at| files[*at].lines()) {
+        lines.push(line);
+        for next in included_by(line, files)?.unwrap_or_default() {
+            if open.contains(&next) {
+                return Err(line.wrong(line.text, "no files that include each other"));
+            }
+            expand(files, &[open, &[next]].concat(), lines)?;
+        }
+    }
+    Ok(())
+}
+
+/// The lines of each file that no other one includes, as the server reads them.
+fn expanded<'a>(files: &[File<'a>]) -> Result<Vec<(File<'a>, Vec<Line<'a>>)>, String> {
+    let (mut all, mut included) = (Vec::new(), Vec::new());
+    for (at, file) in files.iter().enumerate() {
+        let mut lines = Vec::new();
+        expand(files, &[at], &mut lines)?;
+        included.extend(lines.iter().map(|line| line.path).filter(|path| *path != file.path));
+        all.push((*file, lines));
+    }
+    all.retain(|(file, _)| !included.contains(&file.path));
+    Ok(all)
+}
+
 fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let (mut lines, mut included, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     let (mut has_main_file, mut is_standby) = (false, false);
-    for file in files {
+    for (file, own_lines) in expanded(files)? {
         let mut is_last = file.path.ends_with(".auto.conf");
-        for line in file.lines() {
+        for line in own_lines {
             is_last |= is_automatic(line.text);
             let (name, rest) = split(line.text);
             has_main_file |= !is_last && is_typical(line.text);
             is_standby |= name == "primary_conninfo";
             if SETTINGS.contains(&name.as_str()) {
                 lines.push((is_last, name, (line, value(line, rest)?)));
-            } else if ["include", "include_dir", "include_if_exists"].contains(&name.as_str()) {
+            } else if let Some(given) = included_by(line, files)?
+                // A directory may have more files than were given.
+                && (given.is_empty() || name == INCLUDE_DIR)
+            {
                 included.push(value(line, rest)?);
             }
         }
@@ -142,4 +196,39 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
         dataset.set_replicas(Replication::new(1).map_err(|error| error.to_string())?, origin(name));
     }
     Ok(uniform(Vec::new(), dataset, notes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The line that decides `synchronous_commit`.
+    fn decisive(files: &[File<'_>]) -> Result<Origin, String> {
+        Ok(read(files)?.datasets[0].origins.settings[COMMIT].clone())
+    }
+
+    #[test]
+    fn an_included_file_counts_in_the_place_of_its_directive() {
+        let inner = File::new("copy/conf.d/b.conf", "synchronous_commit = off");
+        for directive in
+            ["include '/etc/b.conf'", "include_if_exists b.conf", "include_dir 'conf.d/'"]
+        {
+            for place in 0..=2 {
+                let mut lines = vec!["synchronous_commit = local", "synchronous_commit = on"];
+                lines.insert(place, directive);
+                let text = lines.join("\n");
+                let main = File::new("postgresql.conf", &text);
+                let last = if place == 2 { inner.lines().last() } else { main.lines().last() };
+                for files in [[main, inner], [inner, main]] {
+                    assert_eq!(decisive(&files), Ok(last.unwrap().origin()), "{text}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn files_that_include_each_other_are_refused() {
+        let files = [File::new("a.conf", "include b.conf"), File::new("b.conf", "include a.conf")];
+        assert!(decisive(&files).unwrap_err().contains("include each other"));
+    }
 }
