@@ -1,7 +1,7 @@
 //! PostgreSQL: `postgresql.conf` and `postgresql.auto.conf` of the primary.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::files::file::{File, Line};
@@ -15,6 +15,7 @@ pub(super) const FORMAT: Format = Format {
     read,
 };
 
+const AUTOMATIC: &str = ".auto.conf";
 const INCLUDE_DIR: &str = "include_dir";
 const COMMIT: &str = "synchronous_commit";
 const STANDBYS: &str = "synchronous_standby_names";
@@ -85,25 +86,54 @@ fn truth(value: &str) -> Option<bool> {
     (is_true != starts(["off", "false", "no", "0"])).then_some(is_true)
 }
 
-/// The given files that a line includes, in the server's order; `None` if it is no such directive. Users copy files from
-/// their servers, so only the last part of a path has to match.
+/// An absolute path without `.` and `..`.
+fn normalised(path: &Path) -> PathBuf {
+    let mut parts = PathBuf::new();
+    for part in std::path::absolute(path).unwrap_or_default().components() {
+        if part == Component::ParentDir {
+            parts.pop();
+        } else {
+            parts.push(part);
+        }
+    }
+    parts
+}
+
+/// The given files that a line includes, in the server's order; `None` if it is no such directive. A relative path starts
+/// at the file with the line. Users copy files from their servers, so an absolute path means the file that ends most like
+/// it.
 fn included_by(line: Line<'_>, files: &[File<'_>]) -> Result<Option<Vec<usize>>, String> {
     let (directive, rest) = split(line.text);
     if !["include", INCLUDE_DIR, "include_if_exists"].contains(&directive.as_str()) {
         return Ok(None);
     }
-    let wanted = PathBuf::from(value(line, rest)?);
-    let is_meant = |path: &Path| match directive.as_str() {
-        INCLUDE_DIR => {
-            path.parent().and_then(Path::file_name) == wanted.file_name()
-                && path.extension().is_some_and(|extension| extension == "conf")
+    let written = PathBuf::from(value(line, rest)?);
+    let wanted = normalised(&Path::new(line.path).with_file_name(&written));
+    // For each file that may be meant: how many last parts match, the path that has them, and the file.
+    let mut matches = Vec::new();
+    for (at, file) in files.iter().enumerate().filter(|(_, file)| file.path != line.path) {
+        let mut path = normalised(Path::new(file.path));
+        if directive == INCLUDE_DIR {
+            let is_hidden =
+                path.file_name().is_some_and(|it| it.to_string_lossy().starts_with('.'));
+            if is_hidden || path.extension().is_none_or(|extension| extension != "conf") {
+                continue;
+            }
+            path.pop();
         }
-        _ => path.file_name() == wanted.file_name(),
-    };
-    let is_included = |file: &File<'_>| file.path != line.path && is_meant(Path::new(file.path));
-    let mut found: Vec<usize> = (0..files.len()).filter(|at| is_included(&files[*at])).collect();
-    found.sort_by_key(|at| files[*at].path);
-    Ok(Some(found))
+        let parts = path.iter().rev().zip(wanted.iter().rev());
+        let alike = parts.take_while(|(own, other)| own == other).count();
+        if path == wanted || written.is_absolute() && alike > 0 {
+            matches.push((alike, path, at));
+        }
+    }
+    let most = matches.iter().map(|(alike, ..)| *alike).max();
+    matches.retain(|(alike, ..)| Some(*alike) == most);
+    if matches.iter().any(|(_, path, _)| *path != matches[0].1) {
+        return Err(line.wrong(line.text, "only one of the given paths to end like this one"));
+    }
+    matches.sort_by_key(|(.., at)| Path::new(files[*at].path).file_name());
+    Ok(Some(matches.into_iter().map(|(.., at)| at).collect()))
 }
 
 /// Adds the lines of a file, with those of each included file in the place of its directive. `open` has the files that
@@ -130,7 +160,8 @@ fn expanded<'a>(files: &[File<'a>]) -> Result<Vec<(File<'a>, Vec<Line<'a>>)>, St
         included.extend(lines.iter().map(|line| line.path).filter(|path| *path != file.path));
         all.push((*file, lines));
     }
-    all.retain(|(file, _)| !included.contains(&file.path));
+    // The server reads the automatic file last, even if another one has included it.
+    all.retain(|(file, _)| !included.contains(&file.path) || file.path.ends_with(AUTOMATIC));
     Ok(all)
 }
 
@@ -138,7 +169,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let (mut lines, mut included, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     let (mut has_main_file, mut is_standby) = (false, false);
     for (file, own_lines) in expanded(files)? {
-        let mut is_last = file.path.ends_with(".auto.conf");
+        let mut is_last = file.path.ends_with(AUTOMATIC);
         for line in own_lines {
             is_last |= is_automatic(line.text);
             let (name, rest) = split(line.text);
@@ -210,20 +241,35 @@ mod tests {
     #[test]
     fn an_included_file_counts_in_the_place_of_its_directive() {
         let inner = File::new("copy/conf.d/b.conf", "synchronous_commit = off");
-        for directive in
-            ["include '/etc/b.conf'", "include_if_exists b.conf", "include_dir 'conf.d/'"]
-        {
+        for directive in [
+            "include '/etc/b.conf'",
+            "include_if_exists 'x/../conf.d/b.conf'",
+            "include_dir 'conf.d/'",
+        ] {
             for place in 0..=2 {
                 let mut lines = vec!["synchronous_commit = local", "synchronous_commit = on"];
                 lines.insert(place, directive);
                 let text = lines.join("\n");
-                let main = File::new("postgresql.conf", &text);
+                let main = File::new("copy/postgresql.conf", &text);
                 let last = if place == 2 { inner.lines().last() } else { main.lines().last() };
                 for files in [[main, inner], [inner, main]] {
                     assert_eq!(decisive(&files), Ok(last.unwrap().origin()), "{text}");
                 }
             }
         }
+    }
+
+    #[test]
+    fn files_with_the_same_name_are_told_apart() {
+        let inner = ["a/x.conf", "b/x.conf"].map(|path| File::new(path, "synchronous_commit = on"));
+        let with = |text: &str| decisive(&[File::new("postgresql.conf", text), inner[0], inner[1]]);
+        for root in ["", "./", "/etc/postgresql/"] {
+            for [first, last] in [inner, [inner[1], inner[0]]] {
+                let text = format!("include '{root}{}'\ninclude '{root}{}'", first.path, last.path);
+                assert_eq!(with(&text), Ok(last.lines().last().unwrap().origin()), "{text}");
+            }
+        }
+        assert!(with("include '/etc/x.conf'").unwrap_err().contains("only one of the given paths"));
     }
 
     #[test]
