@@ -1,5 +1,6 @@
 //! Campaigns of earlier releases. Those of dff405d have format version 1.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -13,7 +14,7 @@ use crate::runs::judge::{Headline, Judgement, Mark, NO_RESPONSE};
 use crate::support::escape;
 use crate::support::format::Migration;
 use crate::workloads::earlier::{lacks_query, with_earlier_query};
-use crate::workloads::{Workload, slug};
+use crate::workloads::{Expectation, Workload, slug};
 
 /// The migrations of `campaign.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, add_parts), (4, unchanged)];
@@ -99,7 +100,8 @@ pub(crate) fn prefix_of_run(workload: &str) -> String {
     if escape::ascii_words(workload).is_empty() { String::new() } else { slug(workload) }
 }
 
-/// Gives workloads the variant of ABD with which an earlier release started the campaign in `dir`, if one did.
+/// Gives workloads what an earlier release had when it started the campaign in `dir`, if one did: its variant of ABD, or
+/// the default campaign of a real system, which varied less and expected linearizability.
 pub(crate) fn keep_variants(dir: &Path, workloads: &mut [Workload]) {
     let stored = read_manifest(dir).and_then(|manifest| read_workloads(dir, &manifest));
     // Opening the store reports what is wrong with it.
@@ -108,6 +110,15 @@ pub(crate) fn keep_variants(dir: &Path, workloads: &mut [Workload]) {
         let is_earlier = fs::read_to_string(path).ok().is_none_or(|text| lacks_query(&text));
         if is_earlier && with_earlier_query(&workload.config).as_ref() == Some(&stored.config) {
             workload.config = stored.config;
+        } else if workload.target().is_database() && stored.varied().is_empty() {
+            let mut earlier = workload.clone();
+            earlier.vary(BTreeSet::new());
+            if !workload.varied().is_empty() && workload.expect == Expectation::Promise {
+                earlier.expect = stored.expect;
+            }
+            if earlier.to_toml() == stored.to_toml() {
+                *workload = earlier;
+            }
         }
     }
 }

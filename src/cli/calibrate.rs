@@ -142,7 +142,7 @@ impl CalibrateArgs {
         let (mut store, mut rows) =
             CampaignStore::open(dir, &CampaignManifest::of(&plan), &plan.workloads)?;
         let done = (Tally::of(&plan.workloads, &rows), &mut rows);
-        live::run(&campaign, &plan, &mut store, done, self.output.hides_progress())?;
+        live::run(&campaign, &plan, &mut store, done, None, self.output.hides_progress())?;
         Ok(calibrate::live::rates(&subjects, &rows, runs))
     }
 

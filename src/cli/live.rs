@@ -1,6 +1,8 @@
 //! What `torture` and `calibrate` need for real systems and external programs.
 
 use std::collections::BTreeSet;
+use std::thread::available_parallelism;
+use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use quorate_checker::Cancel;
@@ -8,12 +10,16 @@ use quorate_checker::Cancel;
 use super::progress::Progress;
 use super::run::this_program;
 use super::worlds::{reject_unsupported, world_of};
-use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
+use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel, cores_per_cluster};
 use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
+use crate::cluster::setup::Aspect;
 use crate::output::report::counted;
-use crate::support::time::Nanos;
+use crate::support::time::{Nanos, show_duration};
 use crate::workloads::{Target, Workload};
-use crate::worlds::live::enter_own_mounts;
+use crate::worlds::live::{enter_own_mounts, missing_for_own_disks};
+
+/// The most clusters that run at once by default. They also share the disk and the memory.
+const JOBS_MAX: usize = 8;
 
 /// Options, and whether each was given.
 type Given<'a> = &'a [(&'a str, bool)];
@@ -42,7 +48,8 @@ pub(super) fn prepare(
     run_time: Option<Nanos>,
     jobs: Option<u16>,
 ) -> Result<LiveCampaign> {
-    let (jobs, mut names) = (jobs.map_or(1, usize::from), BTreeSet::new());
+    let (jobs, mut names) =
+        (jobs.map_or_else(|| usual_jobs(workloads), usize::from), BTreeSet::new());
     if run_time == Some(0) {
         bail!("--run-time is 0; expected a duration such as 30s");
     }
@@ -52,15 +59,26 @@ pub(super) fn prepare(
             bail!("duplicate workload name {name}; expected distinct names");
         }
         if jobs > 1 && !can_run_in_parallel(workload) {
-            let shared = if workload.target().is_existing() { "one cluster" } else { "addresses" };
+            let shared =
+                if workload.target().is_existing() { "one cluster" } else { "addresses or files" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
         reject_unsupported(workload, world_of(None, workload)?)?;
         if let Target::Installed(choice) = workload.target() {
-            choice.find()?;
-            if workload.hazards().lost_unsynced {
-                enter_own_mounts().context("power failures need root, and a mount namespace")?;
+            let may_need_disks = workload.varied().contains(&Aspect::Faults);
+            match missing_for_own_disks().filter(|_| !workload.hazards_to_prepare().lost_unsynced) {
+                Some(missing) if may_need_disks => {
+                    tracing::warn!("no run has power failures or full disks, which need {missing}");
+                }
+                None if may_need_disks || workload.hazards_to_prepare().lost_unsynced => {
+                    enter_own_mounts().context(
+                        "power failures and full disks need root, and a mount namespace",
+                    )?;
+                }
+                _ => {}
             }
+            // Only now, or the new process in that namespace would repeat the warnings.
+            choice.find()?;
         }
         super::reach::announce_own(workload, &[]);
         workload.clients.time_limit = run_time.unwrap_or(workload.clients.time_limit);
@@ -68,16 +86,34 @@ pub(super) fn prepare(
     Ok(LiveCampaign { program: this_program(), jobs, is_steered: true, cancel: Cancel::NEVER })
 }
 
-/// Runs the trials that are not among `rows` and their tally yet, and shows the progress.
+/// As many clusters as the cores allow, if all workloads are varied. The times of others were chosen for a cluster that
+/// has the machine to itself.
+fn usual_jobs(workloads: &[Workload]) -> usize {
+    let cores = available_parallelism().map_or(1, usize::from);
+    let jobs = |workload: &Workload| {
+        cores_per_cluster(workload)
+            .filter(|_| !workload.varied().is_empty())
+            .map_or(1, |needed| cores / needed)
+    };
+    workloads.iter().map(jobs).min().unwrap_or(1).clamp(1, JOBS_MAX)
+}
+
+/// Runs the trials that are not among `rows` and their tally yet, and shows the progress. From `shrink_from` on, a failure
+/// leaves the remaining time to shrinking.
 pub(super) fn run(
     campaign: &LiveCampaign,
     plan: &Plan,
     store: &mut CampaignStore,
     (tally, rows): (Tally, &mut Vec<Row>),
+    shrink_from: Option<Instant>,
     quiet: bool,
 ) -> Result<Tally> {
+    let goes_on = |tally: &Tally| {
+        shrink_from.is_none_or(|from| Instant::now() < from)
+            || !tally.groups.iter().any(|group| group.is_failure)
+    };
     let mut progress = Progress::begin("running", None, quiet);
-    campaign.continue_from(tally, plan, store, rows, &mut |tally| {
+    campaign.continue_from(tally, plan, store, rows, &goes_on, &mut |tally| {
         let found: u64 = tally.groups.iter().map(|group| group.count).sum();
         progress.describe(|| format!("{}, {found} with findings", counted(tally.trials, "run")));
     })
@@ -94,8 +130,20 @@ pub(super) fn shrink(
     let mut seen = BTreeSet::new();
     for group in tally.groups.iter().filter(|it| it.is_failure && seen.insert(it.workload_index)) {
         let mut progress = Progress::begin("shrinking", None, quiet);
-        progress.describe(|| format!("{}: up to {}", group.finding, counted(runs, "run")));
-        campaign.shrink(store, group, runs)?;
+        let mut tried = 0;
+        campaign.shrink_watched(store, group, runs, &mut |smaller| {
+            tried += 1;
+            let (faults, time) = (
+                counted(smaller.nemesis.len() as u64, "fault"),
+                show_duration(smaller.clients.time_limit),
+            );
+            progress.describe(|| {
+                format!(
+                    "{}: run {tried} of at most {runs}, with {faults} for {time}",
+                    group.finding
+                )
+            });
+        })?;
     }
     Ok(())
 }

@@ -156,7 +156,7 @@ impl RunArgs {
 
 /// Runs a workload and checks its history.
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
-    let Resolved { workload, modelled, seed } = args.resolve()?;
+    let Resolved { workload, modelled, seed, .. } = args.resolve()?;
     let seed = args.seed.or(seed).map_or_else(random_seed, Ok)?;
     let world = world_of(args.world, &workload)?;
     if args.keep.until_violation {
@@ -205,8 +205,11 @@ fn prepare_machine(
     if !args.keep.record_only && !args.keep.until_violation {
         ensure_for_run(workload, seed, world)?;
     }
-    if matches!(workload.target(), Target::Installed(_)) && workload.hazards().lost_unsynced {
-        enter_own_mounts().context("power failures need root, and a mount namespace")?;
+    if matches!(workload.target(), Target::Installed(_))
+        && workload.hazards_to_prepare().lost_unsynced
+    {
+        enter_own_mounts()
+            .context("power failures and full disks need root, and a mount namespace")?;
     }
     super::reach::announce_own(workload, &args.hosts);
     Ok(())

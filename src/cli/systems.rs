@@ -9,10 +9,12 @@ use serde_json::{Value, json};
 use super::Exit;
 use super::output::OutputArgs;
 use crate::cluster::Replication;
+use crate::databases::internals::Internals;
 use crate::databases::live::{
     BuildError, Mode, Modes, Release, System, SystemInfo, SystemWithModes, named,
 };
 use crate::databases::{Access, ModeNames, SERVER_SYSTEMS};
+use crate::model::nemesis::{FaultKind, NodeKind};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::output::report::entry;
 use crate::support::wording::list;
@@ -227,6 +229,18 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
         let option = if setting.has_option() { "--" } else { "--set " };
         entry(&mut text, "setting", &format!("{option}{}: {}", setting.name, setting.about));
     }
+    let internals = Internals::of(system);
+    for setting in internals.settings.unwrap_or_default() {
+        entry(&mut text, "setting", &format!("--set {}: {}", setting.name, setting.about));
+    }
+    let is_of_servers = |kind: &&&FaultKind| {
+        kind.unsupported_by(NodeKind::Embedded).is_some()
+            && kind.unsupported_by(NodeKind::System).or(internals.lacks(kind)).is_none()
+            && !(kind.damages_files && internals.checksummed_files.is_empty())
+    };
+    let faults: Vec<&str> =
+        FaultKind::KINDS.iter().filter(is_of_servers).map(|kind| kind.name).collect();
+    entry(&mut text, "more faults", &faults.join(", "));
     for Guaranteed { reads, writes, guarantee } in guarantees(system) {
         let chosen = [("read", facts.reads, reads), ("write", facts.writes, writes)].into_iter();
         let chosen = chosen.filter(|(_, all, _)| all.len() > 1);

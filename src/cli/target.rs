@@ -1,5 +1,6 @@
 //! The options that say which cluster is tested and how, for `run` and `torture`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
@@ -12,6 +13,7 @@ use super::number::{number, rate};
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
+use crate::cluster::setup::Aspect;
 use crate::databases::live::{COMMANDS, Modes};
 use crate::model::generator::Pace;
 use crate::output::report::entry;
@@ -30,6 +32,9 @@ pub(super) struct TargetArgs {
     /// With --system: the program of the server, or a folder with the programs, instead of the installed ones.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
+    /// With --system: upgrade one node after the other to this version, such as 3.6, while clients work.
+    #[arg(long, value_name = "VERSION")]
+    upgrade_to: Option<String>,
     /// Test a cluster that already runs: etcd://HOST, or cassandra, consul, kafka, mongodb, mysql, nats, postgres, redis,
     /// valkey or zookeeper. The other members are discovered. Quorate only touches data of its own, which it removes, and injects no faults unless asked.
     #[arg(long, value_name = "URL", conflicts_with_all = ["like", "protocol", "r", "w", "system"])]
@@ -70,7 +75,8 @@ pub(super) struct TargetArgs {
     rate: Option<f64>,
     /// Faults to inject, instead of the workload's: partition, crash, wipe, pause, slow-links,
     /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, or none.
-    /// Without a workload file, the default is partition,crash for --system and partition for --maelstrom.
+    /// `quorate systems NAME` lists further ones for --system. Without a workload file, the default is partition,crash
+    /// for `run --system` and partition for --maelstrom.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Option<Vec<String>>,
     /// CSV file of round-trip times between nodes or zones, as for `quorate compare`. With --system, the real links are
@@ -93,6 +99,8 @@ pub(super) struct Resolved {
     pub(super) modelled: Option<Modelled>,
     /// The seed in its file, if any.
     pub(super) seed: Option<Seed>,
+    /// What neither its file nor an option has set, if Quorate starts a real system.
+    pub(super) open: BTreeSet<Aspect>,
 }
 
 /// The replicas of a cluster.
@@ -162,6 +170,7 @@ impl TargetArgs {
     fn usual_faults(&self, path: Option<&Path>) -> Option<Vec<String>> {
         let faults: &[&str] = match (&self.system, &self.maelstrom) {
             _ if path.is_some() => return None,
+            (Some(_), _) if self.upgrade_to.is_some() => &[],
             (Some(_), _) => &["partition", "crash"],
             // Nodes written for Maelstrom keep their state in memory.
             (_, Some(_)) if self.cluster.n != [Nodes::Count(1)] => &["partition"],
@@ -233,6 +242,12 @@ impl TargetArgs {
             self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
         );
         self.tls.set_up(&mut file);
+        if let Some(version) = &self.upgrade_to {
+            if !has_system {
+                bail!("--upgrade-to needs a real system; expected --system as well");
+            }
+            file.upgrade_to(version);
+        }
         if starts_deployment {
             self.database.start(self.cluster.counts(), &mut file)?;
         }
@@ -253,11 +268,19 @@ impl TargetArgs {
             apply(&mut workload, path, &measured(path)?)?;
         }
         let Some(existing) = workload.existing.as_ref().filter(|_| !self.dry_run) else {
-            return Ok(Resolved { workload, modelled, seed: file.seed() });
+            let mut open =
+                workload.system.map(|real| file.open_aspects(real.system)).unwrap_or_default();
+            open.retain(|aspect| *aspect != Aspect::Faults || self.nemesis.is_none());
+            return Ok(Resolved { workload, modelled, seed: file.seed(), open });
         };
         reject_unsupported(&workload, world_of(world, &workload)?)?;
         file.set_discovered(discover_for_test(existing, !workload.nemesis.is_empty())?);
-        Ok(Resolved { workload: file.resolve_to_run()?, modelled, seed: file.seed() })
+        Ok(Resolved {
+            workload: file.resolve_to_run()?,
+            modelled,
+            seed: file.seed(),
+            open: BTreeSet::new(),
+        })
     }
 }
 

@@ -14,7 +14,7 @@ use super::number::number_in;
 use super::outcome::{Outcome, OutcomeArgs, Unsaved};
 use super::progress::Progress;
 use super::regress::Suite;
-use super::target::{self, TargetArgs};
+use super::target::{self, Resolved, TargetArgs};
 use super::{Exit, live};
 use crate::campaigns::calibrate::Power;
 use crate::campaigns::nightly::{About, Campaign, Lock, Night, ensure_manifest};
@@ -22,10 +22,11 @@ use crate::campaigns::torture::live::LiveCampaign;
 use crate::campaigns::torture::{
     self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
 };
+use crate::cluster::setup::Aspect;
 use crate::output::report::{counted, detection_power};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{Overrides, Workload, slug};
+use crate::workloads::{Expectation, Overrides, Target, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate torture --runs 1000
@@ -39,6 +40,8 @@ const EXAMPLES: &str = "Examples:
   quorate torture workloads/first-steps/stale-read.toml --runs 200 \\
     --store ci --junit torture.xml
       for continuous integration
+  quorate torture --system etcd --time-limit 10m
+      a real database, with another cluster, load and faults in each run
   quorate torture --like cassandra --rf 3 --runs 200 --archive nights
       one of many nights: with new seeds, after the findings of earlier nights
 
@@ -69,7 +72,8 @@ pub(super) struct TortureArgs {
     /// Number of operations per simulated run (default: 1000).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]
     ops: Option<u64>,
-    /// Number of parallel runs (default: one per core; for real nodes, 1).
+    /// Number of parallel runs (default: one per core; for --system without a file, as the cores allow; for other real
+    /// nodes, 1).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
     jobs: Option<u16>,
     /// Shard of the campaign to run here, such as 3/8.
@@ -90,20 +94,28 @@ pub(super) struct TortureArgs {
     calibration: Option<PathBuf>,
     #[command(flatten)]
     outcome: OutcomeArgs,
-    /// Duration of each run (default: the time limit of the workload).
+    /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
-    /// Most runs with fewer faults to shrink a workload's first failure, after the time limit (default: 12).
+    /// Most runs with fewer faults to shrink a workload's first failure, within the time limit (default: 12).
     #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
     shrink_runs: Option<u64>,
 }
 
 impl TortureArgs {
-    /// A workload with the options applied. The model of a database is only expected to keep its guarantee.
+    /// A workload with the options applied. Without a file, a database is only expected to keep its guarantee, and
+    /// whatever no option has set varies.
     fn resolve(&self, path: Option<&Path>) -> Result<Workload> {
         let expect = (self.target.is_model() && path.is_none()).then(|| "promise".to_owned());
         let more = Overrides { expect, ..Overrides::default() };
-        let workload = self.target.resolve(path, more, None)?.workload;
+        let Resolved { mut workload, mut open, .. } = self.target.resolve(path, more, None)?;
+        if path.is_none() && matches!(workload.target(), Target::Installed(_)) {
+            open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
+            workload.vary(open);
+            if self.target.expect.is_none() {
+                workload.expect = Expectation::Promise;
+            }
+        }
         if !self.target.is_model() {
             return Ok(workload);
         }
@@ -293,6 +305,9 @@ fn reopen(
 /// The tally of all trials in a store, and [`Outcome::time`].
 type TimedTally = (Tally, Option<[Duration; 2]>);
 
+/// The most of its time limit that a campaign of real nodes sets aside for shrinking.
+const SHRINKING_MAX: Duration = Duration::from_secs(20 * 60);
+
 /// The runs of one command, which share its time limit.
 struct Trials<'a> {
     args: &'a TortureArgs,
@@ -306,6 +321,16 @@ struct Trials<'a> {
 impl Trials<'_> {
     fn time_limit(&self) -> Option<Duration> {
         self.args.time.map(Duration::from_nanos)
+    }
+
+    /// When a campaign with a failure turns to shrinking it. One that owes a number of runs does these first.
+    fn shrink_from(&self) -> Option<Instant> {
+        let shrinks = self.args.runs.is_none()
+            && self.args.shrink_runs != Some(0)
+            && !self.plan.workloads.iter().any(|workload| workload.target().is_existing());
+        self.time_limit()
+            .filter(|_| shrinks)
+            .map(|time| self.begun + time.saturating_sub((time / 4).min(SHRINKING_MAX)))
     }
 
     /// They get half of the time. Otherwise a rare finding could leave no time to look for others.
@@ -331,8 +356,15 @@ impl Trials<'_> {
             Some(real) => {
                 let real = LiveCampaign { cancel: limit.cancel(), ..real };
                 let done = (before, &mut torture::plain(rows));
-                live::run(&real, plan, store, done, args.outcome.hides_progress())
-                    .map(|tally| (tally, None))
+                live::run(
+                    &real,
+                    plan,
+                    store,
+                    done,
+                    self.shrink_from(),
+                    args.outcome.hides_progress(),
+                )
+                .map(|tally| (tally, None))
             }
             None => campaign(args, plan, store, before, limit.cancel()),
         };
@@ -345,12 +377,16 @@ impl Trials<'_> {
         (ran, stop)
     }
 
-    /// Shrinks the failures of real nodes. The time limit does not apply to this.
+    /// Shrinks the failures of real nodes, in the time that is left.
     fn shrink_real_failures(self, store: &CampaignStore, tally: &Tally) -> Result<()> {
-        let Some(real) = self.real else { return Ok(()) };
-        let real = LiveCampaign { cancel: self.interrupt.cancel(), ..real };
+        let left = self.time_limit().map(|time| time.saturating_sub(self.begun.elapsed()));
+        let Some(real) = self.real.filter(|_| left != Some(Duration::ZERO)) else { return Ok(()) };
+        let limit = self.interrupt.limit(left);
+        let real = LiveCampaign { cancel: limit.cancel(), ..real };
         let runs = self.args.shrink_runs.unwrap_or(12);
-        live::shrink(&real, store, tally, runs, self.args.outcome.hides_progress())
+        let shrunk = live::shrink(&real, store, tally, runs, self.args.outcome.hides_progress());
+        limit.end();
+        shrunk
     }
 }
 

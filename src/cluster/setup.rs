@@ -1,6 +1,6 @@
 //! What a real cluster consists of besides the modes of its clients: what the user has chosen, and what its nodes report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
@@ -9,6 +9,7 @@ use crate::model::topology::{Node, Placement};
 /// The setup of a real system.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Setup {
     /// The program of the server, or a folder with the programs, instead of the installed ones.
     pub program: Option<PathBuf>,
@@ -26,6 +27,16 @@ pub struct Setup {
     pub(crate) is_timed: bool,
     /// The size of a value in bytes; 0 for a bare number.
     pub(crate) value_size: usize,
+    /// The number of further keys that each write sets in the same request.
+    pub(crate) extra_keys: usize,
+    /// The settings that are passed to the servers as they are.
+    pub(crate) server_settings: BTreeMap<String, String>,
+    /// The release that nodes run once they have been upgraded, such as `etcd@3.6`.
+    pub(crate) upgrade_to: Option<String>,
+    /// Whether members leave and join, for which some servers must be configured.
+    pub(crate) changes_members: bool,
+    /// What each run of a campaign draws anew.
+    pub(crate) varied: BTreeSet<Aspect>,
     /// Whether no test data will be created, so that discovery must not even try the right to do so.
     pub is_read_only: bool,
     /// What a cluster that already runs has reported.
@@ -34,6 +45,58 @@ pub struct Setup {
     pub version: OnceLock<String>,
     /// How the test data is replicated, as the cluster reports once that exists.
     pub replication: OnceLock<String>,
+}
+
+/// A part of a workload that a campaign can vary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Aspect {
+    Nodes,
+    Object,
+    Read,
+    Write,
+    Isolation,
+    Clients,
+    Keys,
+    Rate,
+    Values,
+    Settings,
+    Faults,
+    Time,
+}
+
+impl Aspect {
+    pub(crate) const ALL: [Self; 12] = [
+        Self::Nodes,
+        Self::Object,
+        Self::Read,
+        Self::Write,
+        Self::Isolation,
+        Self::Clients,
+        Self::Keys,
+        Self::Rate,
+        Self::Values,
+        Self::Settings,
+        Self::Faults,
+        Self::Time,
+    ];
+
+    /// The name used in workload files.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Nodes => "nodes",
+            Self::Object => "object",
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Isolation => "isolation",
+            Self::Clients => "clients",
+            Self::Keys => "keys",
+            Self::Rate => "rate",
+            Self::Values => "values",
+            Self::Settings => "settings",
+            Self::Faults => "faults",
+            Self::Time => "time",
+        }
+    }
 }
 
 /// What one node reports about itself and its cluster.
@@ -119,6 +182,9 @@ impl PartialEq for Setup {
             == (&other.program, &other.release, &other.replicas, &other.settings)
             && (&self.nodes, &self.discovered) == (&other.nodes, &other.discovered)
             && (self.delays_links, self.value_size) == (other.delays_links, other.value_size)
+            && (self.extra_keys, &self.server_settings)
+                == (other.extra_keys, &other.server_settings)
+            && (&self.upgrade_to, &self.varied) == (&other.upgrade_to, &other.varied)
     }
 }
 

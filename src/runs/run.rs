@@ -235,7 +235,9 @@ pub fn start_live(
     let Workload { node_names: names, sim, live, .. } = workload;
     let nodes = match workload.target() {
         Target::Existing(choice, existing) => LiveNodes::Existing(choice, existing),
-        Target::Installed(choice) => LiveNodes::System { choice, hazards: workload.hazards() },
+        Target::Installed(choice) => {
+            LiveNodes::System { choice, hazards: workload.hazards_to_prepare() }
+        }
         Target::Program(program) => LiveNodes::Program(program),
         Target::Simulated => LiveNodes::Embedded(kind),
     };

@@ -13,7 +13,10 @@ use serde::ser::{SerializeMap as _, Serializer};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use service::Service;
-pub(crate) use store::{Absence, BrokenRule, Contradiction, Disagreement, Remains, VersionedOp};
+pub(crate) use store::{
+    Absence, BrokenRule, Contradiction, Disagreement, Divergence, Remains, ReplicaComparison,
+    StoreEvidence, VersionedOp,
+};
 
 use crate::model::client::Action;
 use crate::support::statistics::TimeHistogram;

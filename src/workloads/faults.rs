@@ -2,12 +2,14 @@
 
 use serde::de::DeserializeOwned;
 
+use super::directions;
 use super::file::{Duration, Field, RawFault, Source};
 use super::resolve::{Kind, NodeTraits, Resolved, duration, many_of, one_of, within};
 use crate::model::nemesis::{
     FaultKind, FaultSchedule, FaultSetting, NodeKind, Part, SettingUnit, Targets,
 };
 use crate::model::protocol::typed;
+use crate::support::time::MILLISECOND;
 use crate::support::wording::list;
 use crate::worlds::program::Interface;
 
@@ -20,13 +22,16 @@ pub(super) fn fault(
     raw: &RawFault,
     traits: &NodeTraits,
     has_data_centres: bool,
+    has_previous: bool,
 ) -> Resolved<FaultSchedule> {
     let nodes = node_kind(traits);
     let name = raw.fault.value.to_ascii_lowercase();
     // Errors only suggest a fault that the simulator lacks where it is possible.
     let is_offered = |kind: &&FaultKind| {
         let is_supported = |nodes| kind.unsupported_by(nodes).is_none();
-        is_supported(NodeKind::Embedded) || is_supported(nodes) || kind.name == name
+        is_supported(NodeKind::Embedded)
+            || is_supported(nodes) && traits.internals.lacks(kind).is_none()
+            || kind.name == name
     };
     let offered: Vec<_> = FaultKind::KINDS.iter().copied().filter(is_offered).collect();
     // `kill` is an alias for `crash`.
@@ -34,7 +39,7 @@ pub(super) fn fault(
         "kill" => &FaultKind::CRASH,
         _ => one_of(source, &raw.fault, "nemesis.fault", offered, |kind| kind.name)?,
     };
-    refuse_foreign(source, raw, kind)?;
+    refuse_foreign(source, raw, kind, nodes)?;
     refuse_impossible(source, raw, kind, traits)?;
     let targets = match raw.get(source, kind.field)? {
         None => Targets::of(kind.usual, false, has_data_centres),
@@ -76,13 +81,25 @@ pub(super) fn fault(
         }
         field => field.is_some_and(|field| field.value),
     };
+    let (usual_interval, usual_duration) =
+        kind.usual_times.unwrap_or((traits.interval, traits.duration));
+    let directions = directions::read(source, raw, kind, has_previous)?;
     let interval = match raw.get(source, "interval")? {
         // Each fault replaces the one before.
         Some(Field { value: Duration(0), .. }) if at_message => 0,
-        _ => time("interval", traits.interval)?,
+        // A step of a sequence follows at once.
+        _ if directions.after.is_some() => time("interval", MILLISECOND)?,
+        _ => time("interval", usual_interval)?,
     };
-    let duration = time("duration", traits.duration)?;
-    Ok(FaultSchedule { kind, targets, value, interval, duration, at_message })
+    let duration = time("duration", usual_duration)?;
+    Ok(FaultSchedule {
+        kind: kind.directed(directions),
+        targets,
+        value,
+        interval,
+        duration,
+        at_message,
+    })
 }
 
 fn node_kind(traits: &NodeTraits) -> NodeKind {
@@ -100,8 +117,16 @@ impl RawFault {
         self.fields.contains_key(kind.field)
     }
 
+    pub(super) fn is_of(&self, kind: &FaultKind) -> bool {
+        self.fault.value.eq_ignore_ascii_case(kind.name)
+    }
+
     /// The value of a field, if it is there.
-    fn get<T: DeserializeOwned>(&self, source: &Source, name: &str) -> Resolved<Option<Field<T>>> {
+    pub(super) fn get<T: DeserializeOwned>(
+        &self,
+        source: &Source,
+        name: &str,
+    ) -> Resolved<Option<Field<T>>> {
         let Some(Field { value, place }) = self.fields.get(name) else { return Ok(None) };
         let value = typed(value)
             .map_err(|problem| source.error(place, &format!("nemesis.{name}"), problem))?;
@@ -110,13 +135,25 @@ impl RawFault {
 }
 
 /// Rejects fields that do not apply to this kind of fault.
-fn refuse_foreign(source: &Source, raw: &RawFault, kind: &FaultKind) -> Resolved<()> {
-    let own: Vec<&str> =
+fn refuse_foreign(
+    source: &Source,
+    raw: &RawFault,
+    kind: &FaultKind,
+    nodes: NodeKind,
+) -> Resolved<()> {
+    let mut own: Vec<&str> =
         [kind.field].into_iter().chain(kind.setting.map(|setting| setting.name)).collect();
+    if nodes == NodeKind::System {
+        own.extend(directions::fields(kind));
+    }
     let common = ["interval", "duration", AT_MESSAGE];
     let is_foreign = |name: &str| !own.contains(&name) && !common.contains(&name);
     match raw.fields.iter().find(|(name, _)| is_foreign(name)) {
         None => Ok(()),
+        Some((name, field)) if directions::fields(kind).contains(&name.as_str()) => {
+            let problem = "only applies to a real system; expected a table [system] as well";
+            Err(source.error(&field.place, &format!("nemesis.{name}"), problem))
+        }
         Some((name, field)) => {
             let problem =
                 format!("does not apply to fault \"{}\"; expected {}", kind.name, list(&own));
@@ -157,7 +194,7 @@ fn refuse_impossible(
     };
     let why_not = |kind: &FaultKind| match kind.part {
         Part::Clocks if traits.clock_skew_unsupported.is_some() => traits.clock_skew_unsupported,
-        _ => kind.unsupported_by(node_kind(traits)),
+        _ => kind.unsupported_by(node_kind(traits)).or(traits.internals.lacks(kind)),
     };
     if let Some(why) = why_not(fault) {
         let able = FaultKind::KINDS.iter().filter(|kind| why_not(kind).is_none());

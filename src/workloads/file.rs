@@ -319,7 +319,12 @@ fn fields_of(table: &str) -> Vec<&'static str> {
                 "write",
                 "isolation",
             ];
-            own.into_iter().chain(super::setup::FIELDS).chain(commands).chain([VERIFY]).collect()
+            own.into_iter()
+                .chain(super::setup::FIELDS)
+                .chain(super::servers::FIELDS)
+                .chain(commands)
+                .chain([VERIFY])
+                .collect()
         }
         "sql" => STATEMENTS.map(|(name, _)| name).into(),
         "maelstrom" => vec!["start", "workload", "stop", "kill", "promise"],

@@ -5,6 +5,7 @@
 
 mod builtin;
 mod data_centres;
+mod directions;
 mod durability;
 pub(crate) mod earlier;
 mod faults;
@@ -19,6 +20,7 @@ mod quorums;
 mod remedies;
 mod resolve;
 mod schedule;
+mod servers;
 mod setup;
 mod standard;
 mod symptom;
@@ -44,7 +46,7 @@ use quorate_checker::Anomaly;
 
 use crate::databases::live;
 use crate::model::generator::{Pace, RegisterSettings, Writers};
-use crate::model::nemesis::FaultSchedule;
+use crate::model::nemesis::{FaultKind, FaultSchedule};
 use crate::model::promise::{Hazards, Promise, Survived, promise, survived};
 use crate::model::protocol::{Configuration, NodeId, Object};
 use crate::support::time::Nanos;
@@ -255,6 +257,14 @@ impl Workload {
             Object::Register => Ok(()),
             object => Err(NeedsRegisters { what: what.to_owned(), object: object.name() }),
         }
+    }
+
+    /// The hazards that a real system is started for. Disks can only fill up if each node has its own, as for power
+    /// failures.
+    pub(crate) fn hazards_to_prepare(&self) -> Hazards {
+        let (hazards, fills) =
+            (self.hazards(), self.nemesis.iter().any(|it| *it.kind == FaultKind::FULL_DISKS));
+        Hazards { lost_unsynced: hazards.lost_unsynced || fills, ..hazards }
     }
 
     /// The hazards in this workload that affect what is guaranteed.

@@ -9,6 +9,7 @@ use super::{
     Clients, Expectation, Workload, WorkloadError, data_centres, name, objects, program, quorums,
     schedule, setup, system, tls,
 };
+use crate::databases::internals::Internals;
 use crate::databases::live::{Existing, System};
 use crate::model::client::Action;
 use crate::model::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
@@ -62,6 +63,8 @@ pub(super) struct NodeTraits {
     pub(super) has_leader: bool,
     /// Why clocks cannot be skewed, if so.
     pub(super) clock_skew_unsupported: Option<&'static str>,
+    /// What Quorate knows of the servers of a real system.
+    pub(super) internals: &'static Internals,
     ops: i64,
     time_limit: Nanos,
     timeout: Nanos,
@@ -93,6 +96,7 @@ impl NodeTraits {
             kind: Kind::ProtocolSettings,
             has_leader: false,
             clock_skew_unsupported: None,
+            internals: &Internals::UNKNOWN,
             ops: 10_000,
             time_limit: 60 * SECOND,
             timeout: 100 * MILLISECOND,
@@ -113,6 +117,7 @@ impl NodeTraits {
             kind: Kind::Installed,
             has_leader: true,
             clock_skew_unsupported: system.clock_skew_unsupported(),
+            internals: Internals::of(system),
             ops: 1_000_000,
             time_limit: 30 * SECOND,
             timeout: SECOND,
@@ -135,6 +140,7 @@ impl NodeTraits {
             kind: Kind::Program(program.interface),
             has_leader: program.has_leader(),
             clock_skew_unsupported: Some("how it reads the clock is unknown"),
+            internals: &Internals::UNKNOWN,
             ops: 1_000_000,
             time_limit: 30 * SECOND,
             timeout: SECOND,
@@ -211,8 +217,9 @@ impl File {
             nemesis: self
                 .nemesis
                 .iter()
-                .map(|raw| {
-                    let schedule = fault(source, raw, &traits, has_data_centres)?;
+                .enumerate()
+                .map(|(index, raw)| {
+                    let schedule = fault(source, raw, &traits, has_data_centres, index > 0)?;
                     not_too_frequent(source, &raw.fault.place, schedule)
                 })
                 .collect::<Resolved<_>>()?,
@@ -234,6 +241,7 @@ impl File {
             workload.set_like(terms);
         }
         super::durability::check(self, &workload)?;
+        super::servers::check(self, &workload)?;
         Ok(workload)
     }
 }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::WorkloadError;
 use super::file::{Field, File, Place};
+use super::{WorkloadError, servers};
 use crate::cluster::Replication;
 use crate::cluster::setup::Setup;
+use crate::databases::internals::Internals;
 use crate::databases::live::{Existing, Release, Setting, System, named};
 use crate::databases::settings::table::same;
 use crate::databases::{Access, ModeNames, settings_of};
@@ -159,16 +160,37 @@ pub(super) fn read(
     for (key, value, field) in given {
         let wrong =
             |problem| source.error(file.place(field).unwrap_or(&Place::Default), field, problem);
+        if let Some(name) = servers::setting_name(system, &key) {
+            if existing.is_some() {
+                return Err(wrong(format!(
+                    "`{key}` is a setting of the servers, which already run"
+                )));
+            }
+            if [name, &value].iter().any(|text| text.is_empty() || text.contains(char::is_control))
+            {
+                return Err(wrong(format!(
+                    "`{}` has no value, or one with a line break",
+                    key.escape_debug()
+                )));
+            }
+            setup.server_settings.insert(name.to_owned(), value);
+            continue;
+        }
         let Some(setting) = setting(system, &key).filter(|setting| !setting.has_option()) else {
             let names = system.settings().iter().filter(|setting| !setting.has_option());
-            let names: Vec<&str> = names.map(|setting| setting.name).collect();
+            let mut names: Vec<&str> = names.map(|setting| setting.name).collect();
+            if let Some(known) = Internals::of(system).settings.filter(|_| existing.is_none()) {
+                names.extend(
+                    known.iter().map(|setting| setting.name).chain(["server.NAME for any other"]),
+                );
+            }
             let expected =
                 if names.is_empty() { "only --read and --write".to_owned() } else { list(&names) };
             return Err(wrong(format!("`{key}` cannot be set for {name}; expected {expected}")));
         };
         setup.settings.insert(setting.name.to_owned(), setting.parse(&value).map_err(wrong)?);
     }
-    Ok(())
+    servers::read(file, system, setup)
 }
 
 pub(super) fn text(value: &toml::Value) -> String {
@@ -238,7 +260,8 @@ pub(super) fn add_regions(setup: &Setup, config: &mut Configuration) {
 }
 
 /// Writes the fields.
-pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) {
+pub(super) fn write(system: &dyn System, is_started: bool, out: &mut String) {
+    let setup = system.setup();
     out.optional_field("program", setup.program.as_ref().map(|path| path.to_string_lossy()));
     if !setup.replicas.is_empty() {
         let one = |(region, count): &(String, u16)| {
@@ -258,7 +281,10 @@ pub(super) fn write(setup: &Setup, is_started: bool, out: &mut String) {
     if setup.delays_links {
         out.field("delay_links", true);
     }
-    if !setup.settings.is_empty() {
-        out.field("settings", &setup.settings);
+    let mut settings = servers::settings(system);
+    settings.extend(setup.settings.clone());
+    if !settings.is_empty() {
+        out.field("settings", &settings);
     }
+    servers::write(setup, out);
 }

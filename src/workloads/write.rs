@@ -85,7 +85,7 @@ impl Workload {
                 out.field("tls_key", key.to_string_lossy());
             }
         }
-        setup::write(system.setup(), existing.is_none(), out);
+        setup::write(*system, existing.is_none(), out);
         for (name, command) in existing.iter().flat_map(|one| &one.commands) {
             out.field(name, command);
         }
@@ -254,6 +254,7 @@ fn write_fault(fault: &FaultSchedule, out: &mut String) {
             SettingUnit::Time => out.field(setting.name, exact_duration(*value)),
         }
     }
+    super::directions::write(kind.directions, out);
     out.field("interval", exact_duration(*interval));
     out.field("duration", exact_duration(*duration));
     if *at_message {

@@ -7,6 +7,7 @@ pub mod machine;
 pub(crate) mod node;
 pub(crate) mod program;
 pub mod scheduler;
+pub(crate) mod servers;
 pub mod sim;
 pub(crate) mod trace;
 mod traffic_timeline;
@@ -14,6 +15,7 @@ mod traffic_timeline;
 pub use bandwidth::Bandwidth;
 pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
+use self::servers::Servers;
 use crate::model::client::{Operation, Response};
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{NodeId, RequestId};
@@ -76,6 +78,11 @@ pub(crate) trait World {
     /// Whether it is certain that no node has ever connected to another.
     fn are_nodes_unconnected(&self) -> bool {
         false
+    }
+
+    /// The servers, if this world has started those of a real system.
+    fn servers(&mut self) -> Option<&mut dyn Servers> {
+        None
     }
 
     /// Message counts so far.

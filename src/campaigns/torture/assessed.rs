@@ -54,7 +54,9 @@ impl AssessedRow {
         seed: Seed,
         ops: u64,
     ) -> Self {
-        let mut found: Vec<String> = summary.anomalies.iter().map(ToString::to_string).collect();
+        let mut found: Vec<String> =
+            grounds.corruption.iter().map(|it| it.finding.to_owned()).collect();
+        found.extend(summary.anomalies.iter().map(ToString::to_string));
         found.extend(summary.is_stuck.then(|| UNAVAILABLE.to_owned()));
         let is_kept = summary.verdict == Verdict::Valid && summary.judgement != Judgement::Broken;
         let row = Row {

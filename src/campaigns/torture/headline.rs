@@ -57,6 +57,7 @@ impl Tally {
         }
         let workload = &workloads[place];
         if workload.expect == Expectation::Promise
+            && workload.varied().is_empty()
             && workload.promise().condition <= Condition::WrittenValues
             && data_centre_guarantees(&workload.config, workload.hazards())
                 .iter()

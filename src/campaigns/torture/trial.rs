@@ -10,7 +10,7 @@ use crate::campaigns::guided::{Check, Failure, GuidedSearch};
 use crate::model::nemesis::{FaultKind, FaultSchedule};
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
-use crate::runs::judge::{Judgement, OUT_OF_BUDGET, Summary, summarize_with_grounds};
+use crate::runs::judge::{CORRUPTION, Judgement, OUT_OF_BUDGET, Summary, summarize_with_grounds};
 use crate::runs::record::Recorder;
 use crate::runs::run::{FaultWindow, Run, SimulatedRun, simulate_with};
 use crate::support::rng::Seed;
@@ -84,6 +84,10 @@ impl Row {
         if !self.is_failure() {
             return Vec::new();
         }
+        // Each variant has its own guarantee, so its row only has the findings that this forbids.
+        if !workload.varied().is_empty() && !self.found.is_empty() {
+            return self.found.iter().map(String::as_str).collect();
+        }
         let (condition, is_broken) = (
             workload.promise().condition,
             self.judgement.as_deref() == Some(Judgement::Broken.name()),
@@ -99,7 +103,8 @@ impl Row {
                     && Anomaly::try_from((*found).to_owned()).is_ok_and(|it| condition.forbids(it))
         };
         let found = || self.found.iter().map(String::as_str);
-        let mut failures: Vec<&str> = found().filter(is_anomaly).filter(is_forbidden).collect();
+        let mut failures: Vec<&str> = found().filter(|found| CORRUPTION.contains(found)).collect();
+        failures.extend(found().filter(is_anomaly).filter(is_forbidden));
         if failures.is_empty() && is_broken {
             failures.extend(found().find(is_anomaly));
         }
@@ -279,7 +284,7 @@ pub fn wants_violation(workload: &Workload) -> bool {
 }
 
 /// Separates the counterexamples in the evidence of a run.
-const SEPARATOR: &str = "\n\n----\n\n";
+pub(super) const SEPARATOR: &str = "\n\n----\n\n";
 
 /// What shows that a run failed: a counterexample for each anomaly, or else its headline.
 pub(in crate::campaigns) fn evidence(summary: &Summary, explanations: &[Explanation]) -> String {

@@ -15,6 +15,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CASSANDRA, &settings::SCYLLA],
     files: Some(&files::FORMAT),
     servers: &[Server {
+        internals: &live::INTERNALS,
         under_load: UnderLoad {
             probes: &[("LOCAL_ONE", "LOCAL_ONE"), ("LOCAL_QUORUM", "LOCAL_QUORUM")],
             ..UnderLoad::USUAL

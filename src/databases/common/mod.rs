@@ -1,6 +1,7 @@
 //! What several databases share, and what each must provide.
 
 pub(crate) mod files;
+pub(crate) mod internals;
 pub(crate) mod live;
 mod modes;
 mod row;

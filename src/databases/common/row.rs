@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::files::Format;
+use super::internals::Internals;
 use super::live::release::Product;
 use super::live::{Cluster, Modes, Pending, System, SystemWithModes, UnderLoad};
 use super::settings::behaviour::Given;
@@ -37,7 +38,7 @@ impl Database {
 }
 
 /// A request about one member of a cluster. It is repeated if it fails.
-type MemberRequest = fn(&Arc<Cluster>, NodeId) -> Pending<Result<(), String>>;
+pub(crate) type MemberRequest = fn(&Arc<Cluster>, NodeId) -> Pending<Result<(), String>>;
 
 /// One way in which a database runs, such as Redis with Sentinel.
 pub(crate) struct Server {
@@ -47,6 +48,8 @@ pub(crate) struct Server {
     pub(crate) can_start: bool,
     /// Makes the other members forget one, the opposite of [`System::admit`]; `None` if they are not told.
     pub(crate) dismiss: Option<MemberRequest>,
+    /// What campaigns and the faults of servers need to know.
+    pub(crate) internals: &'static Internals,
     /// What a benchmark needs to know.
     pub(crate) under_load: UnderLoad,
     /// Whether its clients send SQL, which a user may replace.
@@ -77,6 +80,7 @@ impl Server {
             system,
             can_start: true,
             dismiss: None,
+            internals: &Internals::UNKNOWN,
             under_load: UnderLoad::UNKNOWN,
             has_sql: false,
             units: |_| None,

@@ -13,6 +13,7 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     servers: &[Server {
         dismiss: Some(live::dismiss),
+        internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         ..Server::new(&live::Etcd)
     }],

@@ -14,6 +14,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::KAFKA],
     files: Some(&files::FORMAT),
     servers: &[Server {
+        internals: &live::INTERNALS,
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },
         started_with,
         replicas: |modes, setup, n| {

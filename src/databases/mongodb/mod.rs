@@ -15,6 +15,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::MONGODB],
     files: Some(&files::FORMAT),
     servers: &[Server {
+        internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         units: |_| Some("mongod mongodb".to_owned()),
         started_with,

@@ -10,6 +10,7 @@ use super::{Database, Server};
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::NATS],
     servers: &[Server {
+        internals: &live::INTERNALS,
         under_load: UnderLoad { shares_cluster: false, ..UnderLoad::USUAL },
         replicas: |_, _, nodes| Some(nodes.min(live::REPLICAS_MAX)),
         units: |_| Some("nats nats-server".to_owned()),

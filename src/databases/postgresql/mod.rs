@@ -16,6 +16,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::POSTGRESQL],
     files: Some(&files::FORMAT),
     servers: &[Server {
+        internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         has_sql: true,
         units,

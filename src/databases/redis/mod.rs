@@ -16,7 +16,13 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::REDIS],
     files: Some(&files::FORMAT),
     servers: &[
-        Server { under_load: UnderLoad::USUAL, units, started_with, ..Server::new(&live::Redis) },
+        Server {
+            internals: &live::INTERNALS,
+            under_load: UnderLoad::USUAL,
+            units,
+            started_with,
+            ..Server::new(&live::Redis)
+        },
         Server {
             // The settings are those of Redis with Sentinel, which has no shards.
             replicas: |_, _, _| None,

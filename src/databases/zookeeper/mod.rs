@@ -12,7 +12,11 @@ use super::{Database, Server};
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ZOOKEEPER],
     files: Some(&files::FORMAT),
-    servers: &[Server { under_load: UnderLoad::USUAL, ..Server::new(&live::ZooKeeper) }],
+    servers: &[Server {
+        internals: &live::INTERNALS,
+        under_load: UnderLoad::USUAL,
+        ..Server::new(&live::ZooKeeper)
+    }],
     releases: &[product(
         "zookeeper",
         &["zookeeper"],

@@ -2,6 +2,7 @@
 
 use quorate_checker::Datum;
 
+use super::directions::Trigger;
 use super::draw::Targets;
 use crate::model::protocol::NodeId;
 
@@ -50,6 +51,55 @@ pub(crate) enum Change {
     FreeDisks(Vec<NodeId>),
     /// Begins or ends holding messages back, or replaying them.
     Messages(MessageAction),
+    /// Kills each of these nodes as soon as it shows the trigger.
+    KillWhen { nodes: Vec<NodeId>, trigger: Trigger, lose_unsynced: bool },
+    /// Shuts nodes down, as an operator does.
+    Stop(Vec<NodeId>),
+    /// Shuts nodes down, and makes them run the next version from then on.
+    Upgrade(Vec<NodeId>),
+    /// Stops nodes, and damages a file of each before it starts again.
+    Damage(Vec<NodeId>, Damage),
+    /// Asks nodes for maintenance, until they have done it.
+    Maintain(Vec<NodeId>, Maintenance),
+    /// Stops asking.
+    EndMaintenance(Vec<NodeId>, Maintenance),
+    /// Removes nodes from the cluster, and erases their disks.
+    RemoveMembers(Vec<NodeId>),
+    /// Adds removed nodes as new members.
+    AddMembers(Vec<NodeId>),
+    /// Cuts all links of a node, so that it will need a snapshot to catch up.
+    Isolate(NodeId, Vec<Link>),
+}
+
+/// What an operator can ask a running node to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Maintenance {
+    /// Discard old versions.
+    Compact,
+    /// Rewrite the data files, without their unused space.
+    Defragment,
+    /// Write the whole state to disk.
+    Snapshot,
+    /// Take over from the leader.
+    Lead,
+}
+
+/// What happens to a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Damage {
+    pub(crate) kind: DamageKind,
+    /// The pattern of the possible files; `None` for those in which the system keeps checksums.
+    pub(crate) files: Option<&'static str>,
+    /// Decides the file and the place, which cannot be drawn before the node has written it.
+    pub(crate) seed: u64,
+    /// Whether the node is shut down rather than killed. Many systems then rely on their files without a recovery.
+    pub(crate) is_shut_down: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DamageKind {
+    FlipBits,
+    Truncate,
 }
 
 impl Change {
@@ -59,6 +109,15 @@ impl Change {
             Self::Cut(links) | Self::Heal(links) => Self::Heal(links),
             Self::SlowLinks { links, .. } => Self::SlowLinks { links, factor: 1 },
             Self::Kill { nodes, .. } | Self::Wipe(nodes) | Self::Start(nodes) => Self::Start(nodes),
+            Self::KillWhen { nodes, .. }
+            | Self::Stop(nodes)
+            | Self::Upgrade(nodes)
+            | Self::Damage(nodes, _) => Self::Start(nodes),
+            Self::Maintain(nodes, what) | Self::EndMaintenance(nodes, what) => {
+                Self::EndMaintenance(nodes, what)
+            }
+            Self::RemoveMembers(nodes) | Self::AddMembers(nodes) => Self::AddMembers(nodes),
+            Self::Isolate(_, links) => Self::Heal(links),
             Self::Pause(nodes) | Self::Resume(nodes) => Self::Resume(nodes),
             Self::SetClocks(offsets) => {
                 Self::SetClocks(offsets.into_iter().map(|(node, _)| (node, 0)).collect())
@@ -75,6 +134,12 @@ impl Change {
             Self::Kill { nodes, .. }
             | Self::Wipe(nodes)
             | Self::Start(nodes)
+            | Self::KillWhen { nodes, .. }
+            | Self::Stop(nodes)
+            | Self::Upgrade(nodes)
+            | Self::Damage(nodes, _)
+            | Self::RemoveMembers(nodes)
+            | Self::AddMembers(nodes)
             | Self::FillDisks(nodes)
             | Self::FreeDisks(nodes) => nodes,
             _ => &[],
@@ -105,6 +170,12 @@ impl Change {
             Self::Kill { nodes: hit, lose_unsynced } => {
                 vec![nodes(hit), ("lose-unsynced", Datum::Bool(*lose_unsynced))]
             }
+            Self::KillWhen { nodes: hit, trigger, lose_unsynced } => {
+                let (field, sign) = trigger.field();
+                let power = ("lose-unsynced", Datum::Bool(*lose_unsynced));
+                vec![nodes(hit), power, (field, Datum::text(sign))]
+            }
+            Self::Isolate(_, cuts) => vec![("cuts", links(cuts).1)],
             Self::SlowLinks { links: hit, factor: by } => vec![links(hit), factor(*by)],
             Self::SlowDisks { nodes: hit, factor: by } => vec![nodes(hit), factor(*by)],
             Self::Heal(hit) => vec![links(hit)],
@@ -113,6 +184,13 @@ impl Change {
             | Self::Start(hit)
             | Self::Pause(hit)
             | Self::Resume(hit)
+            | Self::Stop(hit)
+            | Self::Upgrade(hit)
+            | Self::Damage(hit, _)
+            | Self::Maintain(hit, _)
+            | Self::EndMaintenance(hit, _)
+            | Self::RemoveMembers(hit)
+            | Self::AddMembers(hit)
             | Self::FillDisks(hit)
             | Self::FreeDisks(hit) => vec![nodes(hit)],
         };

@@ -1,8 +1,10 @@
 //! Draws from the seed which nodes or links a fault affects.
 
+use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
-use super::change::{Change, Link, MessageAction, Staleness};
+use super::change::{Change, Damage, DamageKind, Link, MessageAction, Staleness};
+use super::directions::Directions;
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::Rng;
 
@@ -95,11 +97,23 @@ pub(super) struct Draw<'a> {
     pub(super) targets: &'a [Targets],
     /// The value of the fault's setting.
     pub(super) value: u64,
+    pub(super) directions: Directions,
+    /// The only nodes that may be affected; `None` for all.
+    pub(super) candidates: Option<NodeSet>,
     /// The targets drawn.
     pub(super) drawn: Targets,
+    /// The nodes drawn.
+    pub(super) hit: NodeSet,
 }
 
 impl Draw<'_> {
+    /// Damage to a file on some nodes, which are either killed or shut down first.
+    pub(super) fn damage(&mut self, kind: DamageKind) -> Change {
+        let (nodes, files) = (self.nodes(), self.directions.files);
+        let (seed, is_shut_down) = (self.rng.random(), self.rng.random_ratio(1, 2));
+        Change::Damage(nodes, Damage { kind, files, seed, is_shut_down })
+    }
+
     /// Draws the affected nodes, in ascending order.
     pub(super) fn nodes(&mut self) -> Vec<NodeId> {
         let (mut nodes, count) = self.order(|_, _, count| count > 0);
@@ -142,7 +156,12 @@ impl Draw<'_> {
             let leader = (self.leader)();
             nodes.sort_by_key(|node| Some(*node) != leader);
         }
-        let count = self.drawn.count(self.config, &mut nodes);
+        let mut count = self.drawn.count(self.config, &mut nodes);
+        if let Some(candidates) = self.candidates {
+            nodes.sort_by_key(|node| !candidates.contains(*node));
+            count = count.min(candidates.len().into());
+        }
+        self.hit = nodes[..count].iter().copied().collect();
         (nodes, count)
     }
 }

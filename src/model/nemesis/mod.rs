@@ -2,13 +2,15 @@
 //! changes that faults consist of.
 
 mod change;
+mod directions;
 mod draw;
 mod earlier;
 mod faults;
 mod schedule;
 
-pub(crate) use change::Change;
+pub(crate) use change::{Change, Damage, DamageKind, Maintenance};
 pub use change::{Link, MessageAction, Staleness};
+pub(crate) use directions::{After, Directions, NodeRole, Trigger, remove_fault};
 pub use draw::Targets;
 pub use earlier::FaultAction;
 pub(crate) use faults::NodeKind;

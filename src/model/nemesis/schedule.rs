@@ -1,17 +1,23 @@
 //! Draws from the seed when faults happen and how long they last.
 
+use std::ops::Range;
+
 use quorate_checker::Datum;
 use rand::RngExt as _;
 
 use super::change::{Change, Link};
+use super::directions::{After, Directions, NodeRole};
 use super::draw::{Draw, Targets};
-use super::faults::FaultKind;
+use super::faults::{FaultKind, Rolling};
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{Nanos, SECOND};
 
+/// The time of a fault that waits for another one, or that does not recur.
+const NEVER: Nanos = Nanos::MAX;
+
 /// A fault that recurs.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Eq)]
 pub struct FaultSchedule {
     /// The kind of fault.
     pub kind: &'static FaultKind,
@@ -26,6 +32,16 @@ pub struct FaultSchedule {
     /// Whether faults begin and end right after a message has arrived, rather than at a random time. Its kind is drawn
     /// from those seen so far, so that the few messages of an election count as much as thousands of heartbeats.
     pub at_message: bool,
+}
+
+/// Kinds are compared by name, so their directions are compared here.
+impl PartialEq for FaultSchedule {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { kind, targets, value, interval, duration, at_message } = self;
+        (kind, kind.directions, targets) == (&other.kind, other.kind.directions, &other.targets)
+            && (*value, *interval, *duration) == (other.value, other.interval, other.duration)
+            && *at_message == other.at_message
+    }
 }
 
 /// A fault that begins or ends.
@@ -85,6 +101,10 @@ struct Plan {
     undo: Option<Fault>,
     /// The nodes that crashed after the last operation.
     crashed: NodeSet,
+    /// The number of its faults so far.
+    count: u64,
+    /// The nodes that the last one has hit.
+    hit: NodeSet,
 }
 
 impl Plan {
@@ -93,18 +113,72 @@ impl Plan {
         mean / 2 + self.rng.random_range(0..=mean)
     }
 
+    /// How it follows the plan before it; `None` unless it is a later step of a sequence.
+    fn after(&self) -> Option<After> {
+        self.schedule.kind.directions.after
+    }
+
+    fn is_timed_kill(&self) -> bool {
+        self.undo.is_some() && self.schedule.kind.directions.trigger.is_some()
+    }
+
+    /// The only nodes that its next fault may affect; `None` for all. `earlier` is what each earlier step of its
+    /// sequence has hit.
+    fn candidates(
+        &self,
+        n: u16,
+        earlier: &[NodeSet],
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Option<NodeSet> {
+        let kind = self.schedule.kind;
+        if kind.rolling.is_some() {
+            return Some([(self.count % u64::from(n)) as NodeId].into_iter().collect());
+        }
+        let with_role = kind.directions.role.map(|role| match role {
+            NodeRole::Follower => {
+                leader().map_or(NodeSet::first(n), |leader| NodeSet::first(n).without(leader))
+            }
+            NodeRole::Same => earlier.first().copied().unwrap_or(NodeSet::EMPTY),
+            NodeRole::Others => {
+                (0..n).filter(|node| !earlier.iter().any(|hit| hit.contains(*node))).collect()
+            }
+        });
+        if !kind.damages_files {
+            return with_role;
+        }
+        // These are the last nodes, since a system without failover has its primary on the first.
+        let minority = n / 2 + 1..n;
+        Some(minority.filter(|node| with_role.is_none_or(|nodes| nodes.contains(*node))).collect())
+    }
+
     /// Draws an occurrence of the fault.
     fn draw(
         &mut self,
         config: &Configuration,
+        earlier: &[NodeSet],
         leader: &mut dyn FnMut() -> Option<NodeId>,
     ) -> Fault {
+        let candidates = self.candidates(config.n, earlier, leader);
         let FaultSchedule { kind, targets, value, .. } = &self.schedule;
         let (drawn, last) = (targets[0], self.crashed);
         let (rng, value) = (&mut self.rng, *value);
         let first = self.link.map(|(from, to)| if rng.random_ratio(1, 2) { from } else { to });
-        let mut draw = Draw { config, rng, leader, first, last, targets, value, drawn };
+        let (directions, hit) = (kind.directions, NodeSet::EMPTY);
+        let mut draw = Draw {
+            config,
+            rng,
+            leader,
+            first,
+            last,
+            targets,
+            value,
+            directions,
+            candidates,
+            drawn,
+            hit,
+        };
         let change = (kind.draw)(&mut draw);
+        (self.hit, self.count) = (draw.hit, self.count + 1);
         Fault { kind, targets: draw.drawn, is_end: false, change }
     }
 
@@ -113,7 +187,12 @@ impl Plan {
     fn is_final_crash_due(&self, n: u16) -> bool {
         let FaultSchedule { kind, targets, .. } = &self.schedule;
         let (is_crash, is_wipe) = (*kind == &FaultKind::CRASH, *kind == &FaultKind::WIPE);
-        if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
+        if kind.damages_files {
+            // A write that follows may make a node notice a gap, and repair it by chance.
+            self.after().is_none() && self.crashed.is_empty()
+        } else if kind.directions != Directions::NONE {
+            false
+        } else if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
             self.crashed.len() < n
         } else {
             (is_crash || is_wipe && targets.contains(&Targets::All)) && self.crashed.is_empty()
@@ -131,14 +210,17 @@ impl Nemesis {
                 rng: seed.fork(&name),
                 next_at: 0,
                 held_until: 0,
-                has_begun: false,
+                // Only the step before it may start a later step.
+                has_begun: schedule.kind.directions.after.is_some(),
                 needs_message: schedule.at_message,
                 link: None,
                 is_replaced: false,
                 undo: None,
                 crashed: NodeSet::EMPTY,
+                count: 0,
+                hit: NodeSet::EMPTY,
             };
-            plan.next_at = plan.spread(schedule.interval);
+            plan.next_at = if plan.has_begun { NEVER } else { plan.spread(schedule.interval) };
             plan
         };
         Self { config: config.clone(), plans: schedules.iter().enumerate().map(plan).collect() }
@@ -174,8 +256,12 @@ impl Nemesis {
         &mut self,
         leader: &mut dyn FnMut() -> Option<NodeId>,
     ) -> Option<(Nanos, Fault)> {
-        let plan = self.plans.iter_mut().min_by_key(|plan| plan.next_at)?;
-        let at = plan.next_at;
+        let index = (0..self.plans.len()).min_by_key(|index| self.plans[*index].next_at)?;
+        let sequence = self.sequence_of(index);
+        let earlier: Vec<NodeSet> =
+            self.plans[sequence.start..index].iter().map(|plan| plan.hit).collect();
+        let plan = &mut self.plans[index];
+        let at = Some(plan.next_at).filter(|at| *at != NEVER)?;
         plan.has_begun = true;
         let fault = if let Some(undo) = plan.undo.take() {
             let is_replaced = std::mem::take(&mut plan.is_replaced);
@@ -183,16 +269,65 @@ impl Nemesis {
                 // The next fault replaces this one.
                 return Some((at, undo));
             }
-            plan.next_at = at + plan.spread(plan.schedule.interval).max(1);
+            plan.next_at = NEVER;
             undo
         } else {
-            let fault = plan.draw(&self.config, leader);
+            let fault = plan.draw(&self.config, &earlier, leader);
             plan.undo = fault.undo();
             plan.next_at = at + plan.spread(plan.schedule.duration).max(1);
             fault
         };
         (plan.needs_message, plan.link) = (plan.schedule.at_message, None);
+        self.continue_sequence(index, if fault.is_end { After::End } else { After::Start }, at);
         Some((at, fault))
+    }
+
+    /// The plans of the sequence to which one belongs. Most plans are a sequence by themselves.
+    fn sequence_of(&self, index: usize) -> Range<usize> {
+        let is_first = |plan: &Plan| plan.after().is_none();
+        let start = self.plans[..=index].iter().rposition(is_first).unwrap_or(0);
+        let later = self.plans[index + 1..].iter().take_while(|plan| !is_first(plan));
+        start..index + 1 + later.count()
+    }
+
+    /// Schedules what follows the start or the end of a fault: the next step, or the first one if all steps are over.
+    fn continue_sequence(&mut self, index: usize, event: After, at: Nanos) {
+        let sequence = self.sequence_of(index);
+        let first = &self.plans[sequence.start];
+        let is_finished = first.schedule.kind.rolling == Some(Rolling::Once)
+            && first.count >= self.config.n.into();
+        let next = if self.plans.get(index + 1).is_some_and(|next| next.after() == Some(event)) {
+            index + 1
+        } else if !is_finished && self.plans[sequence.clone()].iter().all(|it| it.next_at == NEVER)
+        {
+            sequence.start
+        } else {
+            return;
+        };
+        let plan = &mut self.plans[next];
+        plan.next_at = at + plan.spread(plan.schedule.interval).max(1);
+    }
+
+    /// Moves the ends of the active faults of this kind forward to `now`.
+    pub(crate) fn end_early(&mut self, kind: &FaultKind, now: Nanos) {
+        for plan in self.plans.iter_mut().filter(|it| it.schedule.kind == kind && it.undo.is_some())
+        {
+            plan.next_at = plan.next_at.min(now);
+        }
+    }
+
+    /// Whether a crash is waiting for its moment.
+    pub(crate) fn has_timed_kill(&self) -> bool {
+        self.plans.iter().any(Plan::is_timed_kill)
+    }
+
+    /// Ends the timed crashes that have struck all their nodes.
+    pub(crate) fn end_timed_kills(&mut self, struck: NodeSet, now: Nanos) {
+        for plan in self.plans.iter_mut().filter(|plan| plan.is_timed_kill()) {
+            if plan.hit.iter().all(|node| struck.contains(node)) {
+                plan.next_at = plan.next_at.min(now);
+            }
+        }
     }
 
     /// Makes the schedule with this index due now. Its current fault ends; if there is none, or it `is_replaced`, a new
@@ -217,10 +352,11 @@ impl Nemesis {
         }
     }
 
-    /// The schedule of the next fault, if that is due, and a beginning.
+    /// The schedule of the next fault, if that is due, a beginning, and no later step of a sequence.
     pub(crate) fn due_to_begin(&self, now: Nanos) -> Option<&FaultSchedule> {
         let plan = self.plans.iter().min_by_key(|plan| plan.next_at)?;
-        (plan.next_at <= now && plan.undo.is_none()).then_some(&plan.schedule)
+        (plan.next_at <= now && plan.undo.is_none() && plan.after().is_none())
+            .then_some(&plan.schedule)
     }
 
     /// Postpones the next fault.
@@ -248,7 +384,9 @@ impl Nemesis {
     pub(crate) fn postpone_overdue(&mut self, now: Nanos) {
         let late = self.next_at().map_or(0, |at| now.saturating_sub(at));
         if late > 2 * SECOND {
-            self.plans.iter_mut().for_each(|plan| plan.next_at += late + SECOND / 2);
+            for plan in &mut self.plans {
+                plan.next_at = plan.next_at.saturating_add(late + SECOND / 2);
+            }
         }
     }
 
@@ -268,8 +406,12 @@ impl Nemesis {
         let mut nodes: Vec<NodeId> = (0..config.n).collect();
         let most = plan.schedule.targets.iter().max_by_key(|it| it.count(config, &mut nodes));
         plan.schedule.targets = most.copied().into_iter().collect();
-        let fault = plan.draw(config, leader);
+        let fault = plan.draw(config, &[], leader);
         fault.change.down().iter().for_each(|node| plan.crashed.insert(*node));
+        if fault.kind.damages_files {
+            // Its role may have left no node to damage.
+            plan.crashed = NodeSet::first(config.n);
+        }
         Some(fault)
     }
 }
@@ -281,6 +423,42 @@ mod tests {
     use super::*;
     use crate::model::protocol::Protocol;
     use crate::support::time::MILLISECOND;
+
+    #[test]
+    fn the_steps_of_a_sequence_keep_their_order_and_their_roles() {
+        let step = |kind: &'static FaultKind, after, role| FaultSchedule {
+            kind: kind.directed(Directions { after, role: Some(role), ..Directions::NONE }),
+            targets: vec![Targets::One],
+            value: 0,
+            interval: MILLISECOND,
+            duration: 100 * MILLISECOND,
+            at_message: false,
+        };
+        let sequence = [
+            step(&FaultKind::PAUSE, None, NodeRole::Follower),
+            step(&FaultKind::CRASH, Some(After::End), NodeRole::Same),
+            step(&FaultKind::COMPACT, Some(After::Start), NodeRole::Others),
+        ];
+        for (seed, n) in (0..200).zip((2..=5).cycle()) {
+            let config = Configuration::new(Protocol::Abd, n, n, n);
+            let mut nemesis = Nemesis::new(&sequence, &config, Seed(seed));
+            for leader in (0..n).cycle().take(10) {
+                let mut next = || nemesis.take_next(&mut || Some(leader)).unwrap().1;
+                let round: Vec<Fault> = (0..6).map(|_| next()).collect();
+                let [
+                    Change::Pause(paused),
+                    Change::Resume(_),
+                    Change::Kill { nodes, .. },
+                    Change::Maintain(asked, _),
+                ] = [0, 1, 2, 3].map(|step| &round[step].change)
+                else {
+                    panic!("{round:?}");
+                };
+                assert!(paused != &[leader] && nodes == paused && asked != paused, "{round:?}");
+                assert!(round[4].is_end && round[5].is_end, "{round:?}");
+            }
+        }
+    }
 
     #[test]
     fn every_fault_ends_and_schedules_are_independent() {

@@ -75,9 +75,11 @@ fn coverage(tally: &Tally) -> String {
 
 fn title(workloads: &[Workload], group: &Group) -> String {
     let sign = if group.is_failure { "FAILED" } else { "found" };
-    let config = subject(&workloads[group.workload_index]);
-    let Group { workload, finding, count, .. } = group;
-    format!("{sign}: {finding} in {} of {workload}, {config}", counted(*count, "run"))
+    let Group { workload, workload_index, finding, count, .. } = group;
+    let title = format!("{sign}: {finding} in {} of {workload}", counted(*count, "run"));
+    // Each run of a varied workload has a cluster of its own.
+    let base = &workloads[*workload_index];
+    if base.varied().is_empty() { format!("{title}, {}", subject(base)) } else { title }
 }
 
 /// The result of a campaign as JSON: `result.json`, and what `--json` prints.

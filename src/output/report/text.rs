@@ -17,7 +17,7 @@ use crate::runs::judge::{
     DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Outcomes,
 };
 use crate::runs::run::{FinalReads, Recovery};
-use crate::runs::timing::Timing;
+use crate::runs::timing::{ReplicaComparison, StoreEvidence, Timing};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, show_duration};
 pub use crate::support::wording::counted;
@@ -108,6 +108,7 @@ pub(crate) fn judged_with_timing(
     if workload.clients.recovery.is_none() && grounds.is_some_and(|it| it.are_nodes_separate) {
         entry(&mut out, "separate", SEPARATE);
     }
+    servers(&mut out, workload, &timing.service.store);
     if result.verdict != Verdict::Valid {
         for (name, verdict, caveat) in [
             ("violated", Verdict::Invalid, ""),
@@ -164,6 +165,21 @@ fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) ->
         let registers = counted(found.registers_tested, noun);
         format!("the final reads found the last acknowledged write to {registers}{promise}")
     })
+}
+
+/// What the servers themselves showed, unless that is a violation or a gap.
+fn servers(out: &mut String, workload: &Workload, store: &StoreEvidence) {
+    if let ReplicaComparison::Equal(count @ 2..) = store.replicas {
+        entry(out, "replicas", &format!("{count} were read at the end, and have the same data"));
+    }
+    for node in store.refusing.iter() {
+        let name = &workload.node_names[usize::from(node)];
+        entry(
+            out,
+            "refused",
+            &format!("{name} exited after its file was damaged, which is correct"),
+        );
+    }
 }
 
 /// What a run says nothing about.

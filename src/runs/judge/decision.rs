@@ -277,7 +277,7 @@ impl Case<'_> {
     }
 
     /// Whether the workload expects the guarantee to be violated, and no anomaly is worse than expected.
-    fn is_bug_expected(&self) -> bool {
+    pub(super) fn is_bug_expected(&self) -> bool {
         let is_only_durability = !matches!(self.guarantee, Guarantee::Violated(_));
         let is_forbidden = match self.expect {
             Expectation::Linearizable | Expectation::Promise | Expectation::DURABLE => false,
@@ -317,7 +317,7 @@ fn decided(is_met: bool) -> Assessment {
 }
 
 /// The words that tell a violation which exits with 0 from one which exits with 1.
-fn as_expected(is_expected: bool) -> &'static str {
+pub(super) fn as_expected(is_expected: bool) -> &'static str {
     if is_expected { ", as expected" } else { "" }
 }
 

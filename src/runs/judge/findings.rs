@@ -2,7 +2,8 @@
 
 use quorate_checker::{Anomaly, Assessment, Explanation, Gap, Verdict};
 
-use super::decision::Case;
+use super::corruption::Corruption;
+use super::decision::{Case, as_expected};
 use super::guarantee::{Guarantee, needs_convergence};
 use super::{
     DurabilityResult, End, Evidence, Headline, Hierarchy, InDataCentre, Judgement, Mark, Violation,
@@ -31,6 +32,8 @@ pub(crate) struct Grounds {
     pub(crate) is_over_budget: bool,
     /// Whether the guarantee needs convergence, and the nodes showed no sign of replicating.
     pub(crate) are_nodes_separate: bool,
+    /// What the servers themselves showed. It fails the run.
+    pub(crate) corruption: Vec<Corruption>,
 }
 
 /// What checking a run found.
@@ -62,7 +65,7 @@ impl Findings<'_> {
         let (headline, grounds) = self.headline(workload, promise, &guarantee);
         let gap = self.gaps.first().filter(|_| headline.mark == Mark::Inconclusive);
         evidence.vacuous = gap.map(ToString::to_string).unwrap_or_default();
-        let across = if grounds.durability.is_broken() {
+        let across = if grounds.durability.is_broken() || !grounds.corruption.is_empty() {
             Judgement::Broken
         } else {
             Judgement::of(kind, self.verdict, &guarantee)
@@ -144,6 +147,11 @@ impl Findings<'_> {
         });
         let (within, End { ending, unreturned, .. }) = (self.in_data_centres, self.end);
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
+        // If clients saw a violation, that says more.
+        let corruption =
+            self.end.corruption.first().filter(|_| !matches!(guarantee, Guarantee::Violated(_)));
+        let guarantee =
+            corruption.map_or(guarantee, |found| Guarantee::Violated(found.clause.clone()));
         let (test, gaps) = (workload.durability(), self.gaps(workload, promise.condition));
         let may_hide_violation = |gap: &&Gap| {
             matches!(gap, Gap::NoResponse { .. } | Gap::Unread { .. } | Gap::Behind { .. })
@@ -167,7 +175,16 @@ impl Findings<'_> {
             unavailable: unavailable.as_deref().unwrap_or_default(),
         };
         let data_centres = workload.config.data_centres.len();
-        let headline = data_centres::headline(&case, promise.condition, within, data_centres);
+        let headline = match corruption {
+            Some(found) => {
+                let is_expected = case.is_bug_expected();
+                Some(Headline::violated(
+                    format!("BUG{}: {}", as_expected(is_expected), found.clause),
+                    is_expected,
+                ))
+            }
+            None => data_centres::headline(&case, promise.condition, within, data_centres),
+        };
         let has_loss = case.has_forbidden_loss() && test.allows_stale_reads
             || self.has_emptied_registers(workload, promise.condition);
         let guarantee = case.assessment();
@@ -187,6 +204,7 @@ impl Findings<'_> {
             are_nodes_separate: ending.are_nodes_separate
                 && self.end.behind.is_some()
                 && needs_convergence(workload, promise.condition),
+            corruption: self.end.corruption.clone(),
         };
         (headline.unwrap_or_else(|| case.headline()), grounds)
     }

@@ -4,7 +4,7 @@ use quorate_checker::{Gap, Verdict};
 
 use super::Evidence;
 use crate::model::generator::Mix;
-use crate::model::nemesis::{FaultKind, Part};
+use crate::model::nemesis::{FaultKind, FaultSchedule, Part};
 use crate::model::object::ObjectOp;
 use crate::runs::run::{FaultWindow, Run};
 use crate::support::time::{Nanos, show_duration};
@@ -47,6 +47,7 @@ impl Witnesses<'_> {
         gaps.extend(self.of_programs());
         gaps.extend(self.workload.clients.registers.object.kind().unmet(self.operations));
         gaps.extend(self.of_faults());
+        gaps.extend(self.of_upgrade());
         if self.run.timing.service.is_known() {
             gaps.extend(self.of_progress());
             gaps.extend(self.too_few());
@@ -176,11 +177,51 @@ impl Witnesses<'_> {
             None if service.unconfirmed.contains_key(kind.name) => Some(self.unconfirmed(kind)),
             _ => Some(Gap::FaultMissed(kind.name.to_owned())),
         };
-        planned().filter_map(gap).collect()
+        // Other crashes do not stand in for one that waits for a moment.
+        let is_missed = |fault: &&FaultSchedule| {
+            let trigger = fault.kind.directions.trigger;
+            trigger.is_some()
+                && evidence.faults.contains_key(fault.kind.name)
+                && run.faults.iter().all(|window| window.kind.directions.trigger != trigger)
+        };
+        let missed =
+            workload.nemesis.iter().find(is_missed).map(|fault| self.unconfirmed(fault.kind));
+        planned().filter_map(gap).chain(missed).collect()
+    }
+
+    /// Whether an upgrade has reached all nodes while clients were at work.
+    fn of_upgrade(&self) -> Option<Gap> {
+        let Self { workload, run, .. } = *self;
+        let upgrades = run.faults.iter().filter(|window| *window.kind == FaultKind::UPGRADE);
+        let (done, n) = (
+            upgrades.filter(|window| window.to < run.timing.service.ended_at).count(),
+            workload.config.n,
+        );
+        let is_planned = workload.nemesis.iter().any(|fault| *fault.kind == FaultKind::UPGRADE);
+        (is_planned && done < n.into()).then(|| {
+            Gap::Untested(format!(
+                "only {done} of {n} nodes were upgraded before the run ended; raise its time limit"
+            ))
+        })
     }
 
     fn unconfirmed(&self, kind: &FaultKind) -> Gap {
+        let is_timed =
+            |fault: &FaultSchedule| fault.kind == kind && fault.kind.directions.trigger.is_some();
         let remedy = match (kind.part, &self.workload.existing) {
+            _ if self.workload.nemesis.iter().any(is_timed) => {
+                "the file or the line never appeared while the crash waited for it; check it, or raise `duration`"
+            }
+            _ if kind.maintenance.is_some() || *kind == FaultKind::REMOVE_MEMBER => {
+                "the cluster refused the request, or did not answer it"
+            }
+            _ if *kind == FaultKind::SLOW_DISKS => {
+                "no sync was delayed; the node must sync, and `strace` must be installed and allowed to trace it"
+            }
+            _ if kind.damages_files => "the node had no such file with data",
+            _ if *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT => {
+                "the node caught up without a snapshot; write more, or take snapshots more often with --set"
+            }
             (Part::Links, Some(_)) => {
                 "check the command `cut`, or add a command `verify` that succeeds only while the link is cut"
             }
@@ -202,9 +243,17 @@ impl Witnesses<'_> {
         if service.during(first..end).writes.ok == 0 {
             return Some(Gap::NoWriteAfterFirstFault);
         }
+        // A sequence counts as one fault, since its steps need leave no time to recover.
+        let is_followed = |window: &FaultWindow| {
+            workload.nemesis.windows(2).any(|pair| {
+                (pair[0].kind, pair[0].kind.directions) == (window.kind, window.kind.directions)
+                    && pair[1].kind.directions.after.is_some()
+            })
+        };
         let (mut served, mut faults) = (0, 0);
         for kind in FaultKind::KINDS.iter().filter(|kind| kind.staleness().is_none()) {
-            let of_kind = run.faults.iter().filter(|window| window.kind == *kind);
+            let of_kind =
+                run.faults.iter().filter(|window| window.kind == *kind && !is_followed(window));
             let mut ends: Vec<Nanos> =
                 of_kind.map(|window| window.to).filter(|to| *to < end).collect();
             ends.sort_unstable();

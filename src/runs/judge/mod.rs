@@ -1,6 +1,7 @@
 //! Judges a run against the guarantee of its configuration: the headline and the evidence behind it.
 
 mod beyond_values;
+mod corruption;
 mod data_centres;
 mod decision;
 mod durability;
@@ -37,6 +38,7 @@ use crate::runs::run::{FinalReads, Recovery, Run};
 use crate::workloads::{Expectation, Symptoms, Workload};
 use crate::worlds::scheduler::Scheduler;
 use beyond_values::BeyondValues;
+use corruption::Corruption;
 use durability::Unreturned;
 use ending::Ending;
 use final_values::FinalValues;
@@ -45,6 +47,7 @@ use gaps::Witnesses;
 use guarantee::Guarantee;
 
 use beyond_values::gaps_beyond_values;
+pub(crate) use corruption::CORRUPTION;
 pub use data_centres::InDataCentre;
 pub(crate) use durability::DurabilityResult;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
@@ -234,7 +237,8 @@ pub(crate) fn judge_with_grounds(
         breach: promised
             .and_then(|(_, violation)| Some(violation?.explanation))
             .or_else(|| guarantee::breach(&checked, &hierarchy))
-            .or(loss),
+            .or(loss)
+            .or_else(|| Some(end.corruption.first()?.explanation.clone())),
         in_data_centres,
         promise,
         evidence,
@@ -292,6 +296,7 @@ struct End {
     beyond_values: Option<Gap>,
     /// Whether the table, stream or other container of the test data no longer exists.
     has_vanished: bool,
+    corruption: Vec<Corruption>,
 }
 
 impl Prechecked {
@@ -320,6 +325,7 @@ impl Prechecked {
             unreturned: Unreturned::of(object, &run, operations),
             beyond_values: gaps_beyond_values(workload, &run).into_iter().next(),
             has_vanished: vanished::vanished(workload, &run).is_some(),
+            corruption: corruption::found(workload, &run),
             ending,
         };
         let final_values = if is_explained {

@@ -160,9 +160,10 @@ pub(crate) fn gaps_of_streamed(workload: &Workload, run: &Run) -> Vec<Gap> {
 /// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
 /// recording. `None` if it was not checked, unless no operation succeeded.
 pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
-    let promise = workload.promise();
+    let (promise, corruption) = (workload.promise(), super::corruption::found(workload, run));
     let verdict = match run.verdict {
         Some(verdict) => verdict,
+        None if !corruption.is_empty() => Verdict::Unknown,
         None if run.timing.is_empty() && workload.script.is_none() => Verdict::Unknown,
         None => return None,
     };
@@ -198,7 +199,7 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         verdict,
         promised: None,
         violations: &violations,
-        end: &End::default(),
+        end: &End { corruption, ..End::default() },
         symptoms: &Symptoms::default(),
         hierarchy: &Hierarchy::default(),
         in_data_centres: &[],

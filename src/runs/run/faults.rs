@@ -114,7 +114,8 @@ impl Faults {
         let mut all = self.on.iter().map(|active| &active.injected).chain(&self.over);
         let is_alone = all
             .all(|one| one.window.kind == end.kind || one.window.to.saturating_add(margin) < from);
-        self.on[index].injected.is_felt |= is_alone && since >= from;
+        self.on[index].injected.is_felt |=
+            is_alone && since >= from && !end.kind.is_more_than_outage();
     }
 
     /// The end of the active fault that `change` undoes.

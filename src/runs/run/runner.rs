@@ -6,6 +6,8 @@ mod comparing;
 mod durability;
 mod ending;
 mod finish;
+mod inspecting;
+mod isolation;
 mod load;
 mod locks;
 mod outages;
@@ -31,6 +33,7 @@ use quorate_checker::{EventKind, Verdict};
 use self::acknowledged::Acknowledged;
 use self::awaited::Awaited;
 use self::durability::WrittenOnce;
+use self::isolation::Isolation;
 use self::locks::Locks;
 use self::outages::{AFTERMATH, Outages};
 use self::pacing::Pacing;
@@ -39,7 +42,7 @@ use super::faults::{Applied, Faults};
 use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
 use crate::model::client::{Action, LockAction, Operation, Response, Version, classify};
 use crate::model::generator::{Context, Generator, Next, Registers};
-use crate::model::nemesis::{Fault, Nemesis};
+use crate::model::nemesis::{Fault, FaultKind, Nemesis};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::{Timing, VersionedOp};
@@ -95,6 +98,7 @@ pub(super) struct Runner<'w, 'f, W> {
     /// These are `None` unless the nodes are those of a real system.
     pacing: Option<Pacing>,
     outages: Option<Outages>,
+    isolation: Option<Isolation>,
     written_once: Option<WrittenOnce>,
     acknowledged: Option<Acknowledged>,
     awaited: Option<Awaited>,
@@ -165,6 +169,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             faults: Faults::default(),
             pacing: Pacing::new(workload),
             outages: workload.system.map(|_| Outages::default()),
+            isolation: Isolation::new(workload),
             written_once: WrittenOnce::new(workload),
             acknowledged: Acknowledged::new(workload),
             awaited: Awaited::new(workload),
@@ -202,9 +207,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         for fault in self.nemesis.stop() {
             self.apply(&fault)?;
         }
-        self.await_changes()?;
+        self.await_changes_watched(watch)?;
         let (final_reads, recovery) = self.finish(watch)?;
         self.drain(watch)?;
+        self.read_logs();
         let verdict = self.verdict();
         self.timing.service.store.contradictions = self.versions.finish();
         self.timing.service.store.are_nodes_unconnected = self.world.are_nodes_unconnected();
@@ -284,6 +290,11 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.start_pending_faults(now);
         if let Some(link) = self.world.take_awaited() {
             self.nemesis.message_arrived(now, link);
+        }
+        if self.nemesis.has_timed_kill()
+            && let Some(servers) = self.world.servers()
+        {
+            self.nemesis.end_timed_kills(servers.struck(), now);
         }
         if self.hold_back(now) {
             return Ok(true);
@@ -445,6 +456,17 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         Ok(())
     }
 
+    /// The same, but a run that is stopped does not wait for the nodes that Quorate has started, since they end with it.
+    fn await_changes_watched(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+        while self.world.is_applying() && self.world.servers().is_some() {
+            if self.is_stopped(watch)? {
+                return Ok(());
+            }
+            self.wait(Nanos::MAX)?;
+        }
+        self.await_changes()
+    }
+
     fn ask(&mut self, now: Nanos) -> Next {
         let free = self.free.make_contiguous();
         let context = Context { now, free, workers: self.workers.len() as u32 };
@@ -563,6 +585,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         if let Some(outages) = &mut self.outages {
             outages.add(node, writes, now, is_ok || is_rejected);
         }
+        if is_ok && writes && self.isolation.as_mut().is_some_and(Isolation::note_write) {
+            self.nemesis.end_early(&FaultKind::ISOLATE_UNTIL_SNAPSHOT, now);
+        }
         if let Some(once) = &mut self.written_once {
             once.complete(worker, action, is_ok);
         }
@@ -595,6 +620,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let Applied { at: now, changed } = self.faults.inject(&mut *self.world, fault);
         self.recorder.nemesis(now, fault, &self.workload.node_names, changed)?;
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");
+        self.isolation.iter_mut().for_each(|isolation| isolation.note_fault(fault));
         if fault.is_end {
             self.pacing.iter_mut().for_each(|pacing| pacing.heal(now));
             if changed {

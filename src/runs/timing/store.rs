@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::model::client::{Action, Version};
 use crate::model::protocol::{Key, NodeId, NodeSet, Value};
 use crate::support::time::Nanos;
+use crate::worlds::servers::CorruptionReport;
 
 /// The evidence of a run that its values do not carry.
 #[derive(Debug, Clone, Default)]
@@ -25,6 +26,42 @@ pub(crate) struct StoreEvidence {
     pub(crate) of_other_shards: Vec<BTreeMap<String, NodeSet>>,
     /// Whether Quorate relayed the links between the nodes, and no node ever used one.
     pub(crate) are_nodes_unconnected: bool,
+    pub(crate) replicas: ReplicaComparison,
+    pub(crate) corruption_reports: Vec<CorruptionReport>,
+    /// The nodes that were down at the end because they refused to run with a damaged file.
+    pub(crate) refusing: NodeSet,
+}
+
+/// The result of reading the replicas by the means of the system.
+#[derive(Debug, Clone, Default)]
+pub(crate) enum ReplicaComparison {
+    #[default]
+    NotCompared,
+    /// So many replicas were read.
+    Equal(usize),
+    Diverged(Divergence),
+    /// A node did not reach the position of the others, or could not be read.
+    Unsettled {
+        node: NodeId,
+        why: String,
+        waited: Nanos,
+    },
+}
+
+/// Two replicas that have applied the same part of the log, and differ.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Divergence {
+    pub(crate) nodes: [NodeId; 2],
+    pub(crate) position: String,
+    /// What differs, with its value on each node.
+    pub(crate) differences: BTreeMap<String, [Option<String>; 2]>,
+}
+
+impl Divergence {
+    /// Whether the same nodes differ in the same names. Their position may move on without any write.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.nodes == other.nodes && self.differences.keys().eq(other.differences.keys())
+    }
 }
 
 /// What the final reads found of a list or a register of transactions.

@@ -21,8 +21,9 @@ use rustix::process::{
     Pid, getppid, kill_process, kill_process_group, set_parent_process_death_signal,
 };
 pub use supervisor::{OnParentDeath, STOP, Supervisor, supervise};
+use table::stop_descendants;
 pub use table::{Identity, end_orphans, exists};
-use table::{signal_descendants, stop_descendants};
+pub(crate) use table::{descendants, signal_descendants};
 
 /// How much of the end of a log is read for its last lines.
 const LAST_BYTES: u64 = 4 << 10;
@@ -145,6 +146,13 @@ impl Process {
             self.signal(Signal::CONT);
         }
         std::mem::take(&mut self.is_paused)
+    }
+
+    /// Sends a signal to the first process of the PID namespace in which the program runs.
+    pub(crate) fn signal_init(&mut self, signal: Signal) {
+        if self.ended().is_none() {
+            table::signal_init_below(self.id(), signal);
+        }
     }
 
     /// The last lines of its log, each after a line break; empty if there are none.

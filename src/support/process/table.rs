@@ -118,13 +118,27 @@ fn descendants_in(all: &[Entry], ancestors: &BTreeSet<u32>) -> Vec<Entry> {
     all.iter().filter(is_below).copied().collect()
 }
 
+/// The ids of all descendants of a process.
+pub(crate) fn descendants(of: u32) -> Vec<u32> {
+    descendants_in(&all(), &BTreeSet::from([of])).iter().map(|entry| entry.process.id).collect()
+}
+
 /// Signals all descendants of a process. Returns whether there are any.
-pub(super) fn signal_descendants(of: u32, signal: Signal) -> bool {
+pub(crate) fn signal_descendants(of: u32, signal: Signal) -> bool {
     let found = descendants_in(&all(), &BTreeSet::from([of]));
     for entry in &found {
         entry.process.signal(signal);
     }
     !found.is_empty()
+}
+
+/// Signals the descendants of a process that are the first of a PID namespace.
+pub(super) fn signal_init_below(of: u32, signal: Signal) {
+    for entry in descendants_in(&all(), &BTreeSet::from([of])) {
+        if own_number(entry.process.id) == Some(1) {
+            entry.process.signal(signal);
+        }
+    }
 }
 
 /// Whether a process serves a file system (FUSE). While it is stopped, no process that has one of its files open can

@@ -10,6 +10,7 @@ use std::time::Instant;
 use super::LiveError;
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::NodeId;
+use crate::worlds::servers::Servers;
 use crate::worlds::{Traffic, TrafficTimeline, each};
 
 /// The directory of the nodes' logs, relative to the run directory.
@@ -48,7 +49,7 @@ pub(super) trait Hosts: Debug {
             Change::SlowDisks { nodes, factor } => {
                 Ok(each(nodes, |node| self.set_disk_slowness(*node, *factor)))
             }
-            Change::FillDisks(nodes) => Ok(each(nodes, |node| self.fill_disk(*node))),
+            Change::FillDisks(nodes) => try_each(nodes, |node| self.fill_disk(node)),
             Change::FreeDisks(nodes) => try_each(nodes, |node| self.free_disk(node)),
             special => self.apply_special(special),
         }
@@ -111,8 +112,8 @@ pub(super) trait Hosts: Debug {
     }
 
     /// Fills a node's disk.
-    fn fill_disk(&mut self, _id: NodeId) -> bool {
-        false
+    fn fill_disk(&mut self, _id: NodeId) -> Result<bool, LiveError> {
+        Ok(false)
     }
 
     /// Frees disk space, and restarts the node if it exited for lack of it.
@@ -149,6 +150,11 @@ pub(super) trait Hosts: Debug {
     /// Whether it is certain that no node has ever connected to another.
     fn are_unconnected(&self) -> bool {
         false
+    }
+
+    /// The nodes as servers of a real system, if Quorate has started such.
+    fn servers(&mut self) -> Option<&mut dyn Servers> {
+        None
     }
 
     /// Message counts, as far as they are known.

@@ -1,7 +1,17 @@
 //! Nodes of an installed system, each one or more programs in its own network namespace.
 
+mod confirmation;
+mod files;
+mod inspection;
+mod lifecycle;
+mod logs;
+mod maintenance;
 mod members;
 mod reconfiguration;
+mod slow_disks;
+mod trigger;
+
+pub(crate) use slow_disks::can_slow_disks;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -12,6 +22,10 @@ use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
 
+use self::confirmation::{Confirmations, Proof};
+use self::lifecycle::Lifecycle;
+use self::logs::LogTail;
+use self::maintenance::Request;
 use self::members::Members;
 use self::reconfiguration::Reconfiguration;
 use super::background::Background;
@@ -23,15 +37,17 @@ use super::power::Disk;
 use super::{DISKS, LiveError, LiveSettings, RunPaths};
 use crate::cluster::endpoint::Access;
 use crate::cluster::setup::Setup;
+use crate::databases::internals::Internals;
 use crate::databases::live::{
     AnyClient, Build, BuildError, Cluster, Member, Pending, Role, Service, Start, Statements,
     System, SystemWithModes,
 };
-use crate::model::nemesis::Link;
+use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
 use crate::model::protocol::NodeId;
-use crate::support::process::{Process, Supervisor};
+use crate::support::process::{Process, Signal, Supervisor, signal_descendants};
 use crate::worlds::each;
+use crate::worlds::servers::Servers;
 use crate::worlds::sim::NetworkSettings;
 
 /// Timeout of a health check.
@@ -45,6 +61,7 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(super) struct Installed {
     system: &'static dyn System,
+    internals: &'static Internals,
     /// All nodes of the run, by id, as clients address them.
     cluster: Arc<Cluster>,
     /// Those of them that the system consists of now.
@@ -63,7 +80,7 @@ pub(super) struct Installed {
     netns: Netns,
     /// Present if the run skews clocks.
     fake_time: Option<FakeTime>,
-    /// The disks of the nodes, if power failures can happen; otherwise empty.
+    /// The disks of the nodes, if power failures can happen or disks can fill up; otherwise empty.
     disks: Vec<Disk>,
     /// The links that the last change has cut.
     new_cut: Option<Vec<Link>>,
@@ -71,6 +88,8 @@ pub(super) struct Installed {
     cuts: Vec<(usize, Vec<Link>)>,
     /// The numbers of all partitions that have not.
     unconfirmed: Vec<usize>,
+    /// The other faults that are only seen later to take effect.
+    confirmations: Confirmations,
 }
 
 /// One node; down if it has no running programs.
@@ -82,15 +101,25 @@ struct Node {
     /// Clock skew in nanoseconds.
     clock_offset: i64,
     reconfiguration: Reconfiguration,
+    lifecycle: Lifecycle,
+    /// The maintenance that it is being asked for.
+    requests: Vec<Request>,
+    /// What slows its disk down.
+    sync_delayer: Option<Process>,
+    /// The logs of its programs.
+    logs: Vec<PathBuf>,
 }
 
 impl Node {
     /// Kills its programs. False if it had none.
     fn stop(&mut self) -> bool {
         let has_run = !self.running.is_empty();
+        self.lifecycle.end();
         for mut process in self.running.drain(..) {
             process.kill();
         }
+        // Only now, or the syncs that it holds back would still happen.
+        self.sync_delayer = None;
         has_run
     }
 }
@@ -146,6 +175,7 @@ impl Installed {
         let (supervisor, max_wait) = (Supervisor::new(&place.program), live.start_timeout());
         let mut installed = Self {
             system,
+            internals: Internals::of(system),
             members: Members::none_of(&cluster),
             cluster,
             nodes,
@@ -161,6 +191,7 @@ impl Installed {
             new_cut: None,
             cuts: Vec::new(),
             unconfirmed: Vec::new(),
+            confirmations: Confirmations::default(),
         };
         installed.delays.apply(&installed.netns).map_err(set_up("the delays of links"))?;
         installed.start_all()?;
@@ -182,17 +213,19 @@ impl Installed {
 
     /// Starts all programs of a member.
     fn launch(&mut self, id: NodeId, start: Start) -> Result<(), LiveError> {
-        let name = &self.cluster.node(id).name;
+        let name = &self.cluster.node(id).name.clone();
         let cannot = |error| LiveError::Start { node: name.clone(), error };
         make_dir(&self.cluster.node(id).dir)?;
         if let Some(disk) = self.disks.get_mut(usize::from(id)) {
             disk.mount().map_err(cannot)?;
+            disk.free();
         }
+        self.damage_files(id).map_err(cannot)?;
         let clock = self.clock(id);
         if self.fake_time.is_some() {
             FakeTime::set(&clock, self.nodes[usize::from(id)].clock_offset).map_err(cannot)?;
         }
-        let (members, position) = (self.members.cluster(), self.members.position(id));
+        let (members, position) = (self.cluster_to_start(id), self.members.position(id));
         let services = self.system.services(&members, position, start).map_err(cannot)?;
         let only = services.len() == 1;
         for Service { name: service, command } in services {
@@ -200,7 +233,7 @@ impl Installed {
             let log = self.dir.join(LOGS).join(log);
             let mut inside = self.netns.inside(id, name, &hosts(&self.dir));
             inside.arg(command.get_program()).args(command.get_args());
-            if let Ok(Some(build)) = Build::of(self.system.facts(), self.system.setup()) {
+            if let Ok(Some(build)) = Build::of(self.system.facts(), members.setup()) {
                 inside.env("PATH", build.search_path());
             }
             inside.envs(command.get_envs().filter_map(|(key, value)| Some((key, value?))));
@@ -210,7 +243,11 @@ impl Installed {
             }
             let process = Process::start_alone(self.supervisor.command(&inside), &log);
             let process = process.map_err(cannot)?;
-            self.nodes[usize::from(id)].running.push(process);
+            let node = &mut self.nodes[usize::from(id)];
+            node.running.push(process);
+            if !node.logs.contains(&log) {
+                node.logs.push(log);
+            }
         }
         Ok(())
     }
@@ -279,10 +316,43 @@ impl Installed {
 }
 
 impl Hosts for Installed {
+    fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
+        Ok(match change {
+            Change::KillWhen { nodes, trigger, lose_unsynced } => {
+                each(nodes, |id| self.kill_when(*id, *trigger, *lose_unsynced))
+            }
+            Change::Stop(nodes) => each(nodes, |id| self.shut_down(*id)),
+            Change::Upgrade(nodes) => each(nodes, |id| self.upgrade(*id)),
+            Change::Damage(nodes, damage) => each(nodes, |id| self.plan_damage(*id, *damage)),
+            Change::Maintain(nodes, what) => each(nodes, |id| self.maintain(*id, *what)),
+            Change::EndMaintenance(nodes, what) => {
+                each(nodes, |id| self.end_maintenance(*id, *what))
+            }
+            Change::RemoveMembers(nodes) => each(nodes, |id| self.decommission(*id)),
+            Change::AddMembers(nodes) => each(nodes, |id| self.recommission(*id)),
+            Change::Isolate(id, links) => {
+                if let Some(transfer) = self.internals.snapshot_transfer {
+                    let tail = LogTail::from_now(&self.nodes[usize::from(*id)].logs);
+                    self.confirmations.expect(Proof::Logged(tail, transfer.logged));
+                }
+                self.set_cuts(links, true).map_err(LiveError::partition)?
+            }
+            _ => false,
+        })
+    }
+
+    fn is_applying(&self) -> bool {
+        self.nodes.iter().any(|node| node.lifecycle.is_awaited())
+    }
+
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
+        if self.prepare_start(id)? {
+            return Ok(true);
+        }
         let node = &self.nodes[usize::from(id)];
         let is_down = node.running.is_empty() && !node.reconfiguration.is_pending();
-        if !is_down || !self.members.ids().contains(id) {
+        // Its configuration could not be written. It starts once there is space again.
+        if !is_down || node.lifecycle.disk.is_full || !self.members.ids().contains(id) {
             return Ok(false);
         }
         if node.is_wiped {
@@ -295,10 +365,24 @@ impl Hosts for Installed {
         Ok(true)
     }
 
-    fn kill(&mut self, id: NodeId, _lose_unsynced: bool) -> bool {
+    fn kill(&mut self, id: NodeId, lose_unsynced: bool) -> bool {
         let node = &mut self.nodes[usize::from(id)];
+        if let Some(disk) = self.disks.get_mut(usize::from(id))
+            && lose_unsynced
+            && !node.running.is_empty()
+        {
+            let kill = || {
+                for process in &node.running {
+                    signal_descendants(process.id(), Signal::KILL);
+                }
+            };
+            // The power failure that follows does the same more slowly, and reports errors.
+            let _ = disk.shut_down_after(kill);
+        }
         // A node that waits to be replaced stays down, too. Its next start begins the replacement anew.
-        let was_returning = node.is_wiped && std::mem::take(&mut node.reconfiguration).is_pending();
+        let was_returning = node.is_wiped
+            && !node.reconfiguration.is_planned()
+            && std::mem::take(&mut node.reconfiguration).is_pending();
         node.stop() || was_returning
     }
 
@@ -317,6 +401,30 @@ impl Hosts for Installed {
         self.lose_power(id)?;
         let formatted = self.disks[usize::from(id)].format();
         formatted.map_err(|error| LiveError::SetUp { what: "an empty disk", error })
+    }
+
+    fn set_disk_slowness(&mut self, id: NodeId, factor: u32) -> bool {
+        self.delay_syncs(id, factor)
+    }
+
+    fn fill_disk(&mut self, id: NodeId) -> Result<bool, LiveError> {
+        let Some(disk) = self.disks.get(usize::from(id)) else { return Ok(false) };
+        let node = &mut self.nodes[usize::from(id)];
+        let state = &mut node.lifecycle.disk;
+        if state.is_full || node.running.is_empty() {
+            return Ok(false);
+        }
+        (state.is_full, state.was_full) = (true, true);
+        disk.fill().map_err(|error| LiveError::SetUp { what: "a full disk", error })
+    }
+
+    /// Many servers refuse writes after such an error until they are restarted, so an operator restarts them.
+    fn free_disk(&mut self, id: NodeId) -> Result<bool, LiveError> {
+        if !std::mem::take(&mut self.lifecycle(id).disk.is_full) {
+            return Ok(false);
+        }
+        self.kill(id, false);
+        self.start(id)
     }
 
     fn pause(&mut self, id: NodeId) -> bool {
@@ -348,6 +456,7 @@ impl Hosts for Installed {
     }
 
     fn watch(&mut self, number: usize) {
+        self.confirmations.watch(number);
         if let Some(cut) = self.new_cut.take() {
             self.cuts.push((number, cut));
             self.unconfirmed.push(number);
@@ -355,7 +464,7 @@ impl Hosts for Installed {
     }
 
     fn unconfirmed(&self) -> Vec<usize> {
-        self.unconfirmed.clone()
+        self.unconfirmed.iter().copied().chain(self.confirmations.unconfirmed()).collect()
     }
 
     fn set_clock_offset(&mut self, id: NodeId, offset: i64) -> bool {
@@ -365,16 +474,19 @@ impl Hosts for Installed {
     }
 
     fn failure(&mut self) -> Option<LiveError> {
-        if let Err(error) =
-            self.cluster.ids().try_for_each(|id| self.reconfigure(id, Duration::ZERO))
-        {
-            return Some(error);
+        for id in self.cluster.ids() {
+            if let Err(error) =
+                self.reconfigure(id, Duration::ZERO).and_then(|()| self.look_after(id))
+            {
+                return Some(error);
+            }
         }
         let nodes = self.cluster.nodes.iter().zip(&mut self.nodes);
         // A member that learns of its removal may exit by itself.
         nodes.filter(|(_, node)| !node.reconfiguration.is_leaving()).find_map(|(member, node)| {
             node.running.iter_mut().find_map(|process| {
-                let how = process.ended()?.to_string();
+                // In this order, since a timed kill may fire in between.
+                let how = process.ended().filter(|_| !node.lifecycle.expects_exit())?.to_string();
                 Some(LiveError::ended(&member.name, &how, process))
             })
         })
@@ -382,6 +494,10 @@ impl Hosts for Installed {
 
     fn leader(&mut self) -> Option<NodeId> {
         self.members.at(leader(self.system, &self.members.cluster(), &self.health_checks)?)
+    }
+
+    fn servers(&mut self) -> Option<&mut dyn Servers> {
+        Some(self)
     }
 
     fn process(&self, id: NodeId) -> Option<u32> {

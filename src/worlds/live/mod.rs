@@ -39,8 +39,10 @@ pub use clients::Clients;
 pub use error::LiveError;
 pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
 pub use external_store::ExternalStore;
+pub(crate) use installed::can_slow_disks;
 pub use links::{Cut, Links};
 pub use power::enter_own_mounts;
+pub(crate) use power::{has_own_mounts, missing_for_own_disks};
 pub use remote::RemoteSettings;
 pub(crate) use testbed::Testbed;
 
@@ -54,6 +56,7 @@ use nodes::EmbeddedNodes;
 
 use quorate_checker::Cancel;
 
+use super::servers::Servers;
 use super::sim::SimSettings;
 use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
 use crate::databases::live::{Existing, SystemWithModes};
@@ -377,6 +380,10 @@ impl World for Live {
 
     fn are_nodes_unconnected(&self) -> bool {
         self.hosts.are_unconnected()
+    }
+
+    fn servers(&mut self) -> Option<&mut dyn Servers> {
+        self.hosts.servers()
     }
 
     fn traffic(&self) -> Traffic {

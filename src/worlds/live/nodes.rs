@@ -333,10 +333,10 @@ impl Hosts for EmbeddedNodes {
     }
 
     /// The node exits at its next write.
-    fn fill_disk(&mut self, id: NodeId) -> bool {
+    fn fill_disk(&mut self, id: NodeId) -> Result<bool, LiveError> {
         let node = self.node(id);
         node.tell(NodeCommand::DiskFull(true));
-        !std::mem::replace(&mut node.is_disk_full, true)
+        Ok(!std::mem::replace(&mut node.is_disk_full, true))
     }
 
     fn free_disk(&mut self, id: NodeId) -> Result<bool, LiveError> {

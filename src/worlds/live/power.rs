@@ -7,19 +7,22 @@
 //! The file systems are mounted in a mount namespace that ends with the run, however it ends.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::netns::call;
+use crate::databases::live::find::path;
 
 /// The size of a file system, most of which is never allocated.
 const BYTES: u64 = 8 << 30;
 /// How long a file system may remain in use after its node was killed.
 const MAX_WAIT: Duration = Duration::from_secs(10);
+/// The file that takes up the free space of a full disk.
+const FILLER: &str = "quorate-filler";
 /// Contains the id of the process that has its own mount namespace.
 const OWN_MOUNTS: &str = "QUORATE_OWN_MOUNTS";
 
@@ -36,8 +39,18 @@ pub fn enter_own_mounts() -> io::Result<()> {
     Err(command.env(OWN_MOUNTS, std::process::id().to_string()).exec())
 }
 
-fn has_own_mounts() -> bool {
+/// Whether nodes can have file systems of their own.
+pub(crate) fn has_own_mounts() -> bool {
     std::env::var(OWN_MOUNTS).is_ok_and(|of| of == std::process::id().to_string())
+}
+
+/// What this machine lacks to give nodes file systems of their own; `None` if nothing.
+pub(crate) fn missing_for_own_disks() -> Option<&'static str> {
+    let tools = [("mkfs.ext4", "the package e2fsprogs"), ("xfs_io", "the package xfsprogs")];
+    let tool =
+        tools.into_iter().find(|(program, _)| path(program).is_none()).map(|(_, package)| package);
+    let has_loop_devices = File::options().write(true).open("/dev/loop-control").is_ok();
+    if has_loop_devices { tool } else { Some("root, and loop devices") }
 }
 
 /// The file system of a node.
@@ -48,6 +61,7 @@ pub(super) struct Disk {
     /// The file that contains it.
     image: PathBuf,
     is_mounted: bool,
+    is_shut_down: bool,
 }
 
 impl Disk {
@@ -57,7 +71,8 @@ impl Disk {
             return Err(io::Error::other("they need a mount namespace: see `enter_own_mounts`"));
         }
         fs::create_dir_all(&dir)?;
-        let mut disk = Self { image: dir.with_extension("ext4"), dir, is_mounted: false };
+        let mut disk =
+            Self { image: dir.with_extension("ext4"), dir, is_mounted: false, is_shut_down: false };
         disk.format()?;
         Ok(disk)
     }
@@ -91,15 +106,60 @@ impl Disk {
         Ok(())
     }
 
+    /// Takes up all free space. False if the file system is not mounted.
+    pub(super) fn fill(&self) -> io::Result<bool> {
+        if !self.is_mounted {
+            return Ok(false);
+        }
+        let filler = self.dir.join(FILLER);
+        // This allocates what there is, and then fails.
+        let _ = call("fallocate", &["--length", &BYTES.to_string(), &filler.to_string_lossy()]);
+        let mut file = File::options().append(true).open(&filler)?;
+        // The last blocks are only given to small writes.
+        match io::copy(&mut io::repeat(0).take(BYTES / 64), &mut file) {
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(true),
+            Err(error) => Err(error),
+            Ok(_) => Err(io::Error::other(format!("{} does not fill up", self.dir.display()))),
+        }
+    }
+
+    /// Gives the space back, if it was taken up.
+    pub(super) fn free(&self) {
+        let _ = fs::remove_file(self.dir.join(FILLER));
+    }
+
     /// Writes everything to the disk.
     pub(super) fn sync(&self) -> io::Result<()> {
         call("sync", &["--file-system", &self.dir.to_string_lossy()]).map(|_| ())
     }
 
+    /// Calls `kill`, and shuts the file system down right afterwards. A killed process still finishes the sync that it is
+    /// in, which would hide that it has acknowledged a write too early.
+    pub(super) fn shut_down_after(&mut self, kill: impl FnOnce()) -> io::Result<()> {
+        let mut command = Command::new("xfs_io");
+        command.arg("-x").arg(&self.dir);
+        let mut tool =
+            command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+        let (Some(mut input), Some(output)) = (tool.stdin.take(), tool.stderr.as_mut()) else {
+            return Err(io::Error::other("xfs_io has no pipes"));
+        };
+        // It buffers all other output, so only its complaint about an unknown command shows that it is ready.
+        let is_ready = input.write_all(b"ready\n").and_then(|()| output.read_exact(&mut [0]));
+        let asked = is_ready.and_then(|()| {
+            kill();
+            input.write_all(b"shutdown\n")
+        });
+        drop(input);
+        self.is_shut_down = tool.wait()?.success() && asked.is_ok();
+        asked
+    }
+
     /// Discards what is not on the disk. The processes of the node have been killed.
     pub(super) fn lose_power(&mut self) -> io::Result<()> {
         let dir = self.dir.to_string_lossy().into_owned();
-        call("xfs_io", &["-x", "-c", "shutdown", &dir])?;
+        if !self.is_shut_down {
+            call("xfs_io", &["-x", "-c", "shutdown", &dir])?;
+        }
         if File::create(self.dir.join("after-shutdown")).is_ok() {
             return Err(io::Error::other(format!("{dir} accepts writes after its shutdown")));
         }
@@ -107,7 +167,7 @@ impl Disk {
     }
 
     fn unmount(&mut self) -> io::Result<()> {
-        self.is_mounted = false;
+        (self.is_mounted, self.is_shut_down) = (false, false);
         call("umount", &["--lazy", &self.dir.to_string_lossy()]).map(|_| ())
     }
 }

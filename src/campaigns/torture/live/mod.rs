@@ -4,7 +4,9 @@
 //! workload and its near misses and, unless all was well, the history and the logs of the nodes.
 
 mod near;
+mod scenarios;
 mod shrink;
+mod swarm;
 mod variant;
 
 use std::fs;
@@ -20,14 +22,17 @@ use rustc_hash::FxHashSet;
 
 pub use near::NearMisses;
 
-use super::trial::{evidence, note_expected, overlaps};
+use super::trial::{SEPARATOR, evidence, evidence_of, note_expected, overlaps};
 use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
+use crate::cluster::setup::Aspect;
+use crate::databases::internals::{Internals, LACKS_READ_MODE};
 use crate::runs::judge::summarize_with_grounds;
 use crate::runs::record::{Recorder, save_gaps_beside};
 use crate::runs::run::{RunError, run_in, start_world};
 use crate::support::rng::Seed;
-use crate::workloads::{File, Workload};
-use crate::worlds::live::{LiveError, RunPaths};
+use crate::support::text::warn_once;
+use crate::workloads::{File, Target, Workload};
+use crate::worlds::live::{LiveError, RunPaths, can_slow_disks, has_own_mounts};
 use crate::worlds::{WorldError, WorldKind};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
@@ -60,9 +65,29 @@ pub(in crate::campaigns) struct Finished {
     pub(in crate::campaigns) evidence: String,
 }
 
-/// Whether a process can run several clusters of a workload at once: those with addresses would share them.
+impl Finished {
+    /// Leaves out the anomalies that the guarantee of this variant allows. Nothing else knows that guarantee later.
+    fn only_failures(mut self, variant: &Workload) -> Self {
+        let failures = self.row.failures(variant);
+        if !failures.is_empty() {
+            let parts =
+                failures.iter().map(|finding| evidence_of(&self.evidence, &self.row, finding));
+            self.evidence = parts.collect::<Vec<_>>().join(SEPARATOR);
+        }
+        self.row.row.found = failures.into_iter().map(str::to_owned).collect();
+        self
+    }
+}
+
+/// Whether a process can run several clusters of a workload at once. Others might share addresses or files.
 pub fn can_run_in_parallel(workload: &Workload) -> bool {
-    variant::has_messages(workload)
+    variant::has_messages(workload) || cores_per_cluster(workload).is_some()
+}
+
+/// The cores that a cluster of a real system needs; `None` unless its clusters are known to keep to their namespaces.
+pub(crate) fn cores_per_cluster(workload: &Workload) -> Option<usize> {
+    let Target::Installed(choice) = workload.target() else { return None };
+    Some(Internals::of(choice.system).campaign?.cores)
 }
 
 impl LiveCampaign {
@@ -81,16 +106,17 @@ impl LiveCampaign {
         rows: &mut Vec<Row>,
         watch: &mut dyn FnMut(&Tally),
     ) -> Result<Tally> {
-        self.continue_from(Tally::of(&plan.workloads, rows), plan, store, rows, watch)
+        self.continue_from(Tally::of(&plan.workloads, rows), plan, store, rows, &|_| true, watch)
     }
 
-    /// Like [`Self::torture`], with the tally of these rows.
+    /// Like [`Self::torture`], with the tally of these rows. Further trials only begin while `goes_on` says so.
     pub(crate) fn continue_from(
         &self,
         mut tally: Tally,
         plan: &Plan,
         store: &mut CampaignStore,
         rows: &mut Vec<Row>,
+        goes_on: &dyn Fn(&Tally) -> bool,
         watch: &mut dyn FnMut(&Tally),
     ) -> Result<Tally> {
         let done = tally.numbers().clone();
@@ -101,6 +127,7 @@ impl LiveCampaign {
             loop {
                 while running < self.jobs
                     && !self.cancel.is_requested()
+                    && goes_on(&tally)
                     && let Some(trial) = left.next()
                 {
                     let (workload, seed) = plan.trial(trial);
@@ -108,15 +135,9 @@ impl LiveCampaign {
                     let (sender, dir) = (sender.clone(), run_dir(store, seed));
                     let has_started = rows.iter().any(|row| row.workload == workload);
                     scope.spawn(move || {
-                        let run =
-                            std::panic::AssertUnwindSafe(|| match self.run(&drawn, seed, &dir) {
-                                // One slow start must not end a night of runs.
-                                Err(error) if has_started && error.is::<LiveError>() => {
-                                    self.run(&drawn, seed, &dir)
-                                }
-                                run => run,
-                            });
-                        let _ = sender.send((trial, workload, std::panic::catch_unwind(run)));
+                        let run = || self.run_trial(plan, trial, drawn, &dir, has_started);
+                        let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
+                        let _ = sender.send((trial, workload, result));
                     });
                     running += 1;
                 }
@@ -137,6 +158,37 @@ impl LiveCampaign {
         })
     }
 
+    /// Runs the variant of a trial. `has_started` says whether a cluster of its workload has started before.
+    fn run_trial(
+        &self,
+        plan: &Plan,
+        trial: u64,
+        mut variant: Workload,
+        dir: &Path,
+        has_started: bool,
+    ) -> Result<Option<Finished>> {
+        let (place, seed) = plan.trial(trial);
+        let base = &plan.workloads[place];
+        let mut run = self.run(&variant, seed, dir);
+        match run.as_ref().err().and_then(|error| error.downcast_ref()) {
+            Some(LiveError::Unprepared { why, .. })
+                if why.contains(LACKS_READ_MODE) && base.varied().contains(&Aspect::Read) =>
+            {
+                warn_once(&format!("runs go without a mode: {why}"));
+                let mut fixed = base.clone();
+                fixed
+                    .vary(base.varied().iter().copied().filter(|it| *it != Aspect::Read).collect());
+                variant = draw_varied(plan, &fixed, trial);
+                let _ = fs::remove_dir_all(dir);
+                run = self.run(&variant, seed, dir);
+            }
+            // One slow start must not end a night of runs.
+            Some(_) if has_started => run = self.run(&variant, seed, dir),
+            _ => {}
+        }
+        Ok(run?.map(|run| if base.varied().is_empty() { run } else { run.only_failures(&variant) }))
+    }
+
     /// The variant for a trial: a new one, or one like that of a nearest miss so far.
     fn draw(
         &self,
@@ -149,6 +201,9 @@ impl LiveCampaign {
         if plan.workloads[place].existing.is_some() {
             // The load and the faults of a cluster that already runs are the user's decision.
             return Ok(plan.workloads[place].clone());
+        }
+        if !plan.workloads[place].varied().is_empty() {
+            return Ok(draw_varied(plan, &plan.workloads[place], trial));
         }
         let turn = trial / plan.workloads.len() as u64;
         let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
@@ -209,8 +264,10 @@ impl LiveCampaign {
         save_gaps_beside(&dir.join(HISTORY), &grounds.gaps_of_history).with_context(in_dir)?;
         let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
         note_expected(&mut row.row, workload, &summary);
-        let evidence = evidence(&summary, &explanations);
-        let is_violated = summary.verdict == Verdict::Invalid && row.is_failure();
+        let of_servers = grounds.corruption.iter().map(|found| found.explanation.clone());
+        let evidence = evidence(&summary, &of_servers.chain(explanations).collect::<Vec<_>>());
+        let is_violated = (summary.verdict == Verdict::Invalid || !grounds.corruption.is_empty())
+            && row.is_failure();
         Ok((is_violated || !was_stopped && !cancel.is_requested()).then_some(Finished {
             row,
             covered,
@@ -224,6 +281,17 @@ impl LiveCampaign {
     /// # Errors
     /// As for [`torture`](Self::torture).
     pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
+        self.shrink_watched(store, group, runs, &mut |_| {})
+    }
+
+    /// Like [`Self::shrink`], and calls `watch` with each workload that it is about to try.
+    pub(crate) fn shrink_watched(
+        &self,
+        store: &CampaignStore,
+        group: &Group,
+        runs: u64,
+        watch: &mut dyn FnMut(&Workload),
+    ) -> Result<()> {
         let name = saved_as(&group.workload, group.seed, "-shrunk");
         if runs == 0 || store.file(&name).exists() {
             return Ok(());
@@ -237,17 +305,29 @@ impl LiveCampaign {
             if self.cancel.is_requested() {
                 return Ok(false);
             }
+            watch(smaller);
             // The finding must be reported even if it cannot be shrunk.
             let run = self.run(smaller, group.seed, &dir).unwrap_or(None);
             fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
             Ok(run
                 .is_some_and(|run| run.row.is_failure() && run.row.found.contains(&group.finding)))
         })?;
-        if !self.cancel.is_requested() {
-            store.save(&name, &shrunk.unwrap_or(workload).to_toml_with_seed(group.seed))?;
+        // If it was stopped before it had found anything smaller, the next command tries again.
+        if let Some(smallest) = shrunk.or((!self.cancel.is_requested()).then_some(workload)) {
+            store.save(&name, &smallest.to_toml_with_seed(group.seed))?;
         }
         Ok(())
     }
+}
+
+/// The variant for a trial of a workload that leaves some aspects open.
+fn draw_varied(plan: &Plan, base: &Workload, trial: u64) -> Workload {
+    // Counting from the first seed lets short campaigns with other seeds have other scenarios.
+    let turn = plan.first.0.wrapping_add(trial / plan.workloads.len() as u64);
+    let (_, seed) = plan.trial(trial);
+    let machine =
+        scenarios::Machine { has_own_disks: has_own_mounts(), can_slow_disks: can_slow_disks() };
+    swarm::draw(base, turn, seed, machine).unwrap_or_else(|| variant::draw(base, turn, seed))
 }
 
 fn node_failure(seed: Seed) -> Finished {

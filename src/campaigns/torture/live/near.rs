@@ -10,6 +10,7 @@ use crate::model::client::{Action, Operation, classify};
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{Key, NodeId, Value};
 use crate::support::time::Nanos;
+use crate::worlds::servers::Servers;
 use crate::worlds::{Completion, Traffic, World, WorldError};
 
 /// The nearest misses of a run, or of several.
@@ -197,6 +198,14 @@ impl World for Measured {
 
     fn take_awaited(&mut self) -> Option<Link> {
         self.world.take_awaited()
+    }
+
+    fn are_nodes_unconnected(&self) -> bool {
+        self.world.are_nodes_unconnected()
+    }
+
+    fn servers(&mut self) -> Option<&mut dyn Servers> {
+        self.world.servers()
     }
 
     fn traffic(&self) -> Traffic {

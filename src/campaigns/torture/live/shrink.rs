@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 
+use crate::model::nemesis::{FaultKind, remove_fault};
 use crate::support::time::SECOND;
 use crate::workloads::Workload;
 
@@ -39,8 +40,11 @@ fn smaller(workload: &Workload) -> Vec<Workload> {
         change(&mut smaller);
         all.push(smaller);
     };
-    for fault in 0..workload.nemesis.len() {
-        add(&|it| drop(it.nemesis.remove(fault)));
+    // An upgrade is part of the system under test.
+    for fault in
+        (0..workload.nemesis.len()).filter(|it| *workload.nemesis[*it].kind != FaultKind::UPGRADE)
+    {
+        add(&|it| remove_fault(&mut it.nemesis, fault));
     }
     for (place, fault) in workload.nemesis.iter().enumerate() {
         for target in (0..fault.targets.len()).filter(|_| fault.targets.len() > 1) {

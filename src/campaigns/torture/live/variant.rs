@@ -123,11 +123,15 @@ fn draw_clients(mut clients: Clients, aim: Aim, rng: &mut Rng) -> Clients {
 fn may_hit_leader(base: &Workload, fault: &FaultSchedule) -> bool {
     base.program.as_ref().is_none_or(Program::has_leader)
         && fault.targets.iter().any(|it| matches!(it, Targets::One | Targets::Leader))
+        && fault.kind.targets.contains(&Targets::Leader)
+        && fault.kind.directions.role.is_none()
 }
 
 fn draw_faults(base: &Workload, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
     let all: Vec<&FaultSchedule> = base.nemesis.iter().collect();
-    let chosen = if aim == Aim::Random { all } else { some(&all, rng) };
+    // The steps of a sequence only make sense together.
+    let has_sequence = all.iter().any(|fault| fault.kind.directions.after.is_some());
+    let chosen = if aim == Aim::Random || has_sequence { all } else { some(&all, rng) };
     let mut faults: Vec<FaultSchedule> = chosen.into_iter().cloned().collect();
     for fault in &mut faults {
         fault.targets = match aim {
@@ -146,7 +150,8 @@ pub(super) fn has_messages(workload: &Workload) -> bool {
     workload.program.as_ref().is_some_and(|it| matches!(it.interface, Interface::Maelstrom(_)))
 }
 
-fn stretch(fault: &mut FaultSchedule, rng: &mut Rng) {
+/// Makes a fault half to twice as long, and as frequent.
+pub(super) fn stretch(fault: &mut FaultSchedule, rng: &mut Rng) {
     // No system survives if disks are wiped faster than they are restored.
     if fault.kind != &FaultKind::WIPE {
         fault.duration = scale(fault.duration, 2, rng);

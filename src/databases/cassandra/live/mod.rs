@@ -4,6 +4,7 @@ mod client;
 mod describe;
 mod error;
 mod guarantee;
+mod internals;
 mod keyspace;
 mod level;
 mod node;
@@ -13,6 +14,7 @@ mod session;
 use std::io;
 use std::sync::Arc;
 
+pub(super) use self::internals::INTERNALS;
 use self::level::Level;
 use self::session::Session;
 use crate::cluster::setup::{Discovered, Setup, Stored, View};

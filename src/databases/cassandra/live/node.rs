@@ -51,7 +51,11 @@ pub(super) fn command(
     lib: &Path,
 ) -> io::Result<Command> {
     let own = cluster.node(node);
-    own.write("conf/cassandra.yaml", &settings(cluster, node, start))?;
+    let mut text = settings(cluster, node, start);
+    for (name, value) in &cluster.setup().server_settings {
+        text += &format!("{name}: {value}\n");
+    }
+    own.write("conf/cassandra.yaml", &text)?;
     let centre = cluster.setup().nodes.get(usize::from(node)).map(|node| node.region.as_str());
     let centre = centre.filter(|centre| !centre.is_empty()).unwrap_or(USUAL_CENTRE);
     own.write("conf/cassandra-rackdc.properties", &format!("dc={centre}\nrack=rack1\n"))?;

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use super::facts::{Program, SystemInfo};
 use super::release::Release;
+use crate::support::text::warn_once;
 
 /// An installed system.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,7 +43,7 @@ pub enum NotFound {
         /// The first line of its output.
         said: String,
     },
-    /// The installed version is too old.
+    /// The installed version is too old. This is no longer returned: such a version gets a warning.
     #[error("{system} {version} is too old: expected {}.{} or newer; {tried} is known to work", oldest.0, oldest.1)]
     Old {
         /// The system.
@@ -83,16 +84,19 @@ impl SystemInfo {
         let asked = self.programs.iter().chain(installed);
         let asked = asked.into_iter().find(|program| !program.version.is_empty());
         let version = asked.map_or_else(|| Ok(String::new()), version)?;
-        self.supported(version)
+        Ok(self.accept(version))
     }
 
-    /// Checks that a version is not too old.
-    pub(crate) fn supported(&self, version: String) -> Result<Found, NotFound> {
+    /// Accepts a version, with a warning if it is older than those that Quorate is tested with.
+    pub(crate) fn accept(&self, version: String) -> Found {
         if number(&version).is_some_and(|number| number < self.oldest) {
-            let (system, oldest, tried) = (self.name, self.oldest, self.tried);
-            return Err(NotFound::Old { system, version, oldest, tried });
+            let (name, (major, minor)) = (self.name, self.oldest);
+            warn_once(&format!(
+                "{name} {version} is older than {major}.{minor}, the oldest version that Quorate is tested with. It may \
+                 not start, and its documentation may promise less"
+            ));
         }
-        Ok(Found { version })
+        Found { version }
     }
 
     /// The installed program that replaces the download.

@@ -353,9 +353,12 @@ impl SystemWithModes {
     /// Checks that the programs of its setup are there, and returns their version.
     pub fn find(&self) -> Result<Found, BuildError> {
         let facts = self.system.facts();
+        if let Some(next) = &self.system.setup().upgrade_to {
+            Release::parse(next).map_err(BuildError::Unknown)?.find()?;
+        }
         match Build::of(facts, self.system.setup())? {
             None => Ok(facts.find()?),
-            Some(build) => Ok(facts.supported(build.version()?)?),
+            Some(build) => Ok(facts.accept(build.version()?)),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! etcd: a key-value store on Raft, accessed through its JSON gateway.
 
 mod discovery;
+mod internals;
 mod lease;
 
 use std::io;
@@ -12,6 +13,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value as Json, json};
 
+pub(super) use self::internals::INTERNALS;
 use crate::cluster::endpoint::{Endpoint, Login};
 use crate::cluster::http::{Answer, Http, NoAnswer};
 use crate::cluster::setup::View;
@@ -143,7 +145,8 @@ impl System for Etcd {
         let url = |port| format!("http://{}", own.at(port));
         let all = cluster.nodes.iter();
         let all = all.map(|node| format!("{}=http://{}", node.name, node.at(PEERS)));
-        let mut command = Command::new(cluster.program(&FACTS, "etcd"));
+        let program = cluster.program(&FACTS, "etcd");
+        let mut command = Command::new(&program);
         command.args(["--name", &own.name]).arg("--data-dir").arg(own.file("etcd"));
         command.args(["--listen-peer-urls", &url(PEERS)]);
         command.args(["--initial-advertise-peer-urls", &url(PEERS)]);
@@ -153,6 +156,7 @@ impl System for Etcd {
         let state = if start == Start::Wiped { "existing" } else { "new" };
         command.args(["--initial-cluster-state", state]);
         command.args(["--logger", "zap", "--log-outputs", "stderr"]);
+        command.args(internals::flags(&program, cluster.setup())?);
         Ok(vec![Service { name: "etcd", command }])
     }
 
@@ -316,7 +320,10 @@ impl Client for EtcdClient {
             Action::Read => ("/v3/kv/range", range(key, is_serializable)),
             Action::Write(value) => {
                 let text = padded(value, self.cluster.setup().value_size);
-                ("/v3/kv/put", put(key, &text))
+                match self.cluster.setup().extra_keys {
+                    0 => ("/v3/kv/put", put(key, &text)),
+                    extra_keys => ("/v3/kv/txn", batch(key, &text, extra_keys)),
+                }
             }
             Action::Cas { expected, new } => ("/v3/kv/txn", compare_and_set(key, expected, new)),
             Action::Lock(action) => {
@@ -380,6 +387,14 @@ fn range(key: Key, is_serializable: bool) -> Json {
 
 fn put(key: Key, value: &str) -> Json {
     json!({ "key": name(key), "value": BASE64.encode(value) })
+}
+
+/// A transaction that writes a value, and sets further keys that no client reads.
+fn batch(key: Key, value: &str, extra_keys: usize) -> Json {
+    let extra = (0..extra_keys)
+        .map(|number| json!({ "key": BASE64.encode(format!("quorate/batch/{number}")) }));
+    let puts = extra.chain([put(key, value)]).map(|put| json!({ "requestPut": put }));
+    json!({ "success": puts.collect::<Vec<_>>() })
 }
 
 /// Writes a value if the key holds the expected one; otherwise returns the current value.

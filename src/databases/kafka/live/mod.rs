@@ -2,6 +2,7 @@
 
 mod client;
 mod describe;
+mod internals;
 mod login;
 mod records;
 mod replication;
@@ -14,6 +15,7 @@ use std::io;
 use std::process::Command;
 use std::sync::Arc;
 
+pub(super) use self::internals::INTERNALS;
 use self::session::{NO_ERROR, Session, UNKNOWN_TOPIC, only};
 use crate::cluster::setup::{Discovered, Setup, View};
 use crate::databases::live::client::{AnyClient, SessionClient};
@@ -136,7 +138,11 @@ impl System for Kafka {
             );
             own.write("data/meta.properties", &text)?;
         }
-        let file = own.write("server.properties", &settings(cluster, node))?;
+        let mut text = settings(cluster, node);
+        for (name, value) in &cluster.setup().server_settings {
+            text += &format!("{name}={value}\n");
+        }
+        let file = own.write("server.properties", &text)?;
         let archives = cluster.build(&FACTS).unwrap_or_else(|| FACTS.home().join("lib"));
         let mut command = Command::new("java");
         command.args(JAVA).arg(archives.join("*")).arg("kafka.Kafka").arg(file);

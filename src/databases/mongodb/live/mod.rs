@@ -4,6 +4,7 @@ mod client;
 mod concerns;
 mod discovery;
 mod existing;
+mod internals;
 mod login;
 mod wire;
 
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use bson::{Document, doc};
 
 use self::concerns::{Concerns, JOURNAL, LINEARIZABLE, MAJORITY, PREFERENCE, SOURCE, TIMEOUT};
+pub(super) use self::internals::INTERNALS;
 use self::wire::{Connection, is_set, text};
 use crate::cluster::endpoint::{Access, Endpoint};
 use crate::cluster::setup::Setup;
@@ -133,6 +135,9 @@ impl System for MongoDb {
         {
             command.args(["--setParameter", "allowMultipleArbiters=true"]);
         }
+        for (name, value) in &cluster.setup().server_settings {
+            command.args(["--setParameter", &format!("{name}={value}")]);
+        }
         Ok(vec![Service { name: "mongod", command }])
     }
 
@@ -213,23 +218,28 @@ fn state(hello: &Document) -> io::Result<Role> {
 }
 
 fn role(cluster: &Cluster, node: NodeId) -> topology::Role {
-    let node = cluster.setup().nodes.get(usize::from(node));
+    // The position of a member changes if one before it leaves.
+    let (all, name) = (&cluster.setup().nodes, &cluster.node(node).name);
+    let node = all.iter().find(|node| node.name == *name).or(all.get(usize::from(node)));
     node.and_then(|node| node.roles.first().copied()).unwrap_or(topology::Role::Voter)
+}
+
+/// The entry of a node in the configuration of the replica set.
+fn member(cluster: &Cluster, node: NodeId) -> Document {
+    let host = SocketAddr::new(cluster.node(node).address(), PORT).to_string();
+    let mut member = doc! { "_id": i32::from(node), "host": host };
+    member.extend(match role(cluster, node) {
+        topology::Role::Arbiter => doc! { "arbiterOnly": true },
+        topology::Role::Passive => doc! { "priority": 0 },
+        topology::Role::Learner => doc! { "priority": 0, "votes": 0 },
+        _ => doc! {},
+    });
+    member
 }
 
 /// The configuration of the replica set. Failures are detected within two seconds instead of ten.
 fn config(cluster: &Cluster) -> Document {
-    let member = |node: NodeId| {
-        let host = SocketAddr::new(cluster.node(node).address(), PORT).to_string();
-        let mut member = doc! { "_id": i32::from(node), "host": host };
-        member.extend(match role(cluster, node) {
-            topology::Role::Arbiter => doc! { "arbiterOnly": true },
-            topology::Role::Passive => doc! { "priority": 0 },
-            topology::Role::Learner => doc! { "priority": 0, "votes": 0 },
-            _ => doc! {},
-        });
-        member
-    };
+    let member = |node| member(cluster, node);
     doc! {
         "_id": NAME,
         "members": cluster.ids().map(member).collect::<Vec<_>>(),

@@ -24,6 +24,7 @@ const ANSWER: Duration = Duration::from_secs(4);
 /// The size of the bucket in accounts that require one.
 const BYTES_MAX: u32 = 16 << 20;
 
+const BAD_REQUEST: u64 = 10003;
 const NO_STREAM: u64 = 10059;
 const SIZE_REQUIRED: u64 = 10113;
 
@@ -61,6 +62,16 @@ async fn request(server: &mut Connection, what: &str, body: &str) -> io::Result<
 /// The same for a request that must succeed.
 pub(super) async fn ask(server: &mut Connection, what: &str, body: &str) -> io::Result<Json> {
     request(server, what, body).await?.success()
+}
+
+/// Asks the leader of the stream to make way for a server. One that takes no preference just steps down.
+pub(super) async fn step_down(server: &mut Connection, preferred: &str) -> io::Result<()> {
+    let placement = json!({ "placement": { "preferred": preferred } }).to_string();
+    let mut answer = request(server, "LEADER.STEPDOWN", &placement).await?;
+    if answer.error_code() == Some(BAD_REQUEST) {
+        answer = request(server, "LEADER.STEPDOWN", "").await?;
+    }
+    answer.success().map(drop)
 }
 
 pub(super) async fn exists(cluster: Arc<Cluster>, node: NodeId) -> io::Result<bool> {

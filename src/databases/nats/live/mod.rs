@@ -3,6 +3,7 @@
 mod bucket;
 mod connection;
 mod discovery;
+mod internals;
 mod keys;
 mod registers;
 
@@ -13,14 +14,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Request as HttpRequest;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 use tokio::time::timeout;
 
 pub(super) use self::bucket::REPLICAS_MAX;
 use self::bucket::STREAM;
 use self::connection::Connection;
+pub(super) use self::internals::INTERNALS;
 use crate::cluster::http::Http;
 use crate::cluster::setup::{Discovered, Setup, View};
+use crate::databases::internals::LACKS_READ_MODE;
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::install::{Download, Source};
@@ -94,6 +97,11 @@ const FACTS: SystemInfo = SystemInfo {
             "10071",
             "wrong-last-sequence",
             "a leader that was replaced rejects what the new one, which also receives it, may accept",
+        ),
+        KnownError::info(
+            "10164",
+            "write-in-process",
+            "another write to the key is being replicated; as with 10071, a new leader may accept this one",
         ),
         KnownError::fail(
             NOT_AS_EXPECTED,
@@ -248,11 +256,13 @@ impl System for Nats {
         command.args(["--name", &own.name, "--addr", &own.ip.to_string()]);
         command.args(["--port", &CLIENTS.to_string(), "--http_port", &MONITORING.to_string()]);
         command.arg("--jetstream").arg("--store_dir").arg(own.file("data"));
-        command.args(["--cluster_name", "quorate", "--cluster", &url(own.at(PEERS))]);
-        command.args(["--routes", &routes.join(",")]);
-        if cluster.modes.write == SYNCED {
-            let config = own.write("nats.conf", "jetstream { sync_interval: always }\n")?;
-            command.arg("--config").arg(config);
+        // A cluster waits for a second server.
+        if !is_alone(cluster) {
+            command.args(["--cluster_name", "quorate", "--cluster", &url(own.at(PEERS))]);
+            command.args(["--routes", &routes.join(",")]);
+        }
+        if let Some(config) = internals::config(cluster) {
+            command.arg("--config").arg(own.write("nats.conf", &config)?);
         }
         Ok(vec![Service { name: "nats", command }])
     }
@@ -271,6 +281,7 @@ impl System for Nats {
                 .find(|stream| stream["name"] == STREAM);
             let is_spare = bucket::replicas(&cluster) < cluster.nodes.len();
             match stream.and_then(|stream| leader(&stream["cluster"])) {
+                _ if stream.is_some() && is_alone(&cluster) => Ok(Role::Leader),
                 Some(leader) if leader == cluster.node(node).name => Ok(Role::Leader),
                 Some(_) => Ok(Role::Follower),
                 None if stream.is_none()
@@ -289,8 +300,8 @@ impl System for Nats {
         let cluster = Arc::clone(cluster);
         Box::pin(async move {
             match leader(&status(&cluster, node).await?["meta_cluster"]) {
-                None => Err("the cluster has no leader".to_owned()),
-                Some(_) => Ok(()),
+                None if !is_alone(&cluster) => Err("the cluster has no leader".to_owned()),
+                _ => Ok(()),
             }
         })
     }
@@ -301,6 +312,17 @@ impl System for Nats {
             // Servers that have just started lose requests and responses until they all know each other.
             while !matches!(timeout(MAX_WAIT, create_bucket(&cluster)).await, Ok(Ok(true))) {
                 tokio::time::sleep(RETRY_EVERY).await;
+            }
+            if cluster.modes.read == CONFIRMED
+                && matches!(
+                    timeout(MAX_WAIT, registers::can_confirm(&cluster)).await,
+                    Ok(Ok(false))
+                )
+            {
+                return Err(format!(
+                    "the server {LACKS_READ_MODE} {CONFIRMED}, since it takes no condition on another subject; expected \
+                     NATS 2.11 or later, or read = \"{LEADER}\""
+                ));
             }
             Ok(())
         })
@@ -366,6 +388,10 @@ fn pending<T>(
 }
 
 /// Checks that there is a server for each replica.
+fn is_alone(cluster: &Cluster) -> bool {
+    cluster.nodes.len() == 1
+}
+
 fn check_size(setup: &Setup, servers: usize) -> Result<(), String> {
     match setup.replicas.first() {
         Some((_, replicas)) if usize::from(*replicas) > servers => {
@@ -402,13 +428,12 @@ async fn create_bucket(cluster: &Cluster) -> io::Result<bool> {
     let status = status(cluster, 0).await.map_err(io::Error::other)?;
     let (Some(own), Some(wanted)) = (leader(&created["cluster"]), leader(&status["meta_cluster"]))
     else {
-        return Ok(false);
+        return Ok(is_alone(cluster));
     };
     if own == wanted || !servers(&created["cluster"]).contains(&wanted) {
         return Ok(true);
     }
-    let preferred = json!({ "placement": { "preferred": wanted } }).to_string();
-    bucket::ask(&mut server, "LEADER.STEPDOWN", &preferred).await?;
+    bucket::step_down(&mut server, wanted).await?;
     Ok(false)
 }
 

@@ -1,6 +1,7 @@
 //! The operations on registers, which are the keys of the bucket.
 
 use std::io;
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -20,6 +21,15 @@ pub(super) const CONFIRMATION: &str = "$KV.quorate.confirmation";
 pub(super) const GET: &str = "$JS.API.STREAM.MSG.GET.KV_quorate";
 /// The prefix of the subjects of direct gets.
 pub(super) const DIRECT_GET: &str = "$JS.API.DIRECT.GET.KV_quorate";
+/// The error of a get that finds nothing.
+pub(super) const NO_MESSAGE: u64 = 10037;
+/// The error of a conditional write whose condition does not hold.
+const WRONG_LAST_SEQUENCE: u64 = 10071;
+/// The error of a conditional write while another write about its subject is being replicated.
+const IN_PROCESS: u64 = 10164;
+/// How often a read tries to be confirmed despite that error, and the step by which its pauses grow.
+const CONFIRMATIONS_MAX: u32 = 6;
+const RETRY_PAUSE: Duration = Duration::from_millis(2);
 /// The status of a request that no server has subscribed to.
 const NO_RESPONDERS: u16 = 503;
 
@@ -61,22 +71,11 @@ async fn carry_out(
                 None => Ok(answer.error()),
             }
         }
-        Action::Read => {
+        Action::Read if read == LEADER => {
             let answer = get(server, &subject).await?;
-            let Some(found) = answer.stored() else { return Ok(answer.error()) };
-            if read == LEADER {
-                return Ok(found.response());
-            }
-            let condition = format!(
-                "{}Nats-Expected-Last-Subject-Sequence-Subject: {subject}\r\n",
-                if_last(found.version)
-            );
-            let answer = server.ask(CONFIRMATION, &condition, "").await?;
-            Ok(match answer.written() {
-                Response::WrittenAt(_) => found.response(),
-                other => other,
-            })
+            Ok(answer.stored().map_or_else(|| answer.error(), Found::response))
         }
+        Action::Read => read_and_confirm(server, &subject).await,
         Action::Write(value) => {
             Ok(server.ask(&subject, "", &padded(value, value_size)).await?.written())
         }
@@ -91,6 +90,40 @@ async fn carry_out(
         }
         _ => Ok(Response::Unavailable),
     }
+}
+
+/// Reads from the leader, and confirms through the log that nothing was written since.
+async fn read_and_confirm(server: &mut Connection, subject: &str) -> io::Result<Response> {
+    let mut attempts = 0;
+    loop {
+        let answer = get(server, subject).await?;
+        let Some(found) = answer.stored() else { return Ok(answer.error()) };
+        let answer = confirm(server, subject, found.version).await?;
+        attempts += 1;
+        match answer.written() {
+            Response::WrittenAt(_) => return Ok(found.response()),
+            // Otherwise clients that read one key at the same time could keep each other from ever succeeding.
+            _ if answer.error_code() == Some(IN_PROCESS) && attempts < CONFIRMATIONS_MAX => {
+                tokio::time::sleep(attempts * RETRY_PAUSE).await;
+            }
+            other => return Ok(other),
+        }
+    }
+}
+
+/// A write that is only accepted if the last message of another subject has this version.
+async fn confirm(server: &mut Connection, subject: &str, version: Version) -> io::Result<Answer> {
+    let condition =
+        format!("{}Nats-Expected-Last-Subject-Sequence-Subject: {subject}\r\n", if_last(version));
+    server.ask(CONFIRMATION, &condition, "").await
+}
+
+/// A server that ignores the other subject applies the condition to the confirmation itself, and rejects the second one.
+pub(super) async fn can_confirm(cluster: &Cluster) -> io::Result<bool> {
+    const UNUSED: &str = "$KV.quorate.unused";
+    let mut server = Connection::open(&cluster.node(0).endpoint(CLIENTS)).await?;
+    confirm(&mut server, UNUSED, 0).await?;
+    Ok(confirm(&mut server, UNUSED, 0).await?.error_code() != Some(WRONG_LAST_SEQUENCE))
 }
 
 /// Asks the leader for the last message of a subject.
@@ -140,7 +173,6 @@ impl Answer {
 
     /// Interprets the response of the leader to a get; `None` if it is an error.
     fn stored(&self) -> Option<Found> {
-        const NO_MESSAGE: u32 = 10037;
         let json = self.json();
         if json["error"]["err_code"] == NO_MESSAGE {
             return Some(Found::NOTHING);

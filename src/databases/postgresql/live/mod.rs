@@ -4,6 +4,7 @@
 mod client;
 mod describe;
 mod guarantee;
+mod internals;
 mod members;
 mod own;
 mod session;
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use quorate_checker::Isolation;
 
 use self::client::Registers;
+pub(super) use self::internals::INTERNALS;
 use self::session::{DIALECT, Session, text};
 use crate::cluster::setup::{Discovered, Setup, View};
 use crate::databases::live::client::{AnyClient, SessionClient};
@@ -50,15 +52,17 @@ const PROGRAMS: &str = "/usr/lib/postgresql/15/bin";
 const AS_NOBODY: [&str; 4] = ["--user", "--map-user=65534", "--map-group=65534", "--ipc"];
 /// With these settings, standbys notice a lost primary within seconds, and the other way round. A standby can be copied
 /// while the log grows, and asynchronous commits reach the disk as late as possible.
-const SETTINGS: [&str; 7] = [
+const SETTINGS: [&str; 6] = [
     "unix_socket_directories=",
     "dynamic_shared_memory_type=mmap",
     "wal_sender_timeout=5s",
     "wal_receiver_timeout=5s",
     "wal_retrieve_retry_interval=1s",
-    "wal_keep_size=256MB",
     "wal_writer_delay=10s",
 ];
+/// Keeps 256 MB of the log for standbys, under the name that the configuration file of this version has for that.
+const KEEP_LOG: &str = "if grep -q wal_keep_size data/postgresql.conf; then keep=wal_keep_size=256MB; \
+                        else keep=wal_keep_segments=16; fi";
 /// Who may connect: everyone, without a password.
 const ACCESS: &str = "host all all 0.0.0.0/0 trust\nhost replication all 0.0.0.0/0 trust\n";
 
@@ -164,6 +168,9 @@ impl System for PostgreSql {
         ];
         for setting in SETTINGS.into_iter().chain(own_settings.iter().map(String::as_str)) {
             command.args(["-c", setting]);
+        }
+        for (name, value) in &cluster.setup().server_settings {
+            command.args(["-c", &format!("{name}={value}")]);
         }
         Ok(vec![Service { name: "postgres", command }])
     }
@@ -334,7 +341,7 @@ fn script(cluster: &Cluster, node: NodeId) -> io::Result<String> {
     let [tool, server] = [tool, server].map(quoted);
     Ok(format!(
         "[ -d data ] || {{ rm -rf partial; {tool} {options} --username=postgres --no-sync --pgdata=partial && \
-         mv partial data; }} && exec {server} -D data \"$@\""
+         mv partial data; }} && {KEEP_LOG} && exec {server} -D data -c $keep \"$@\""
     ))
 }
 

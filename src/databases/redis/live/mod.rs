@@ -3,6 +3,7 @@
 mod cluster;
 mod describe;
 mod existing;
+mod internals;
 mod keys;
 mod merge;
 mod sentinel;
@@ -13,5 +14,6 @@ mod watchers;
 mod wire;
 
 pub(super) use cluster::RedisCluster;
+pub(super) use internals::INTERNALS;
 pub(super) use keys::HASHES;
 pub(super) use sentinel::Redis;

@@ -176,6 +176,9 @@ fn server_file(cluster: &Cluster, node: NodeId) -> String {
     if let Some(primary) = first_primary(cluster, node) {
         text += &format!("replicaof {} {SERVER}\n", primary.ip());
     }
+    for (name, value) in &cluster.setup().server_settings {
+        text += &format!("{name} {value}\n");
+    }
     text
 }
 

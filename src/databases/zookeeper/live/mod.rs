@@ -1,16 +1,20 @@
 //! ZooKeeper: a tree of znodes, replicated by a leader. Every server answers reads from its applied state.
 
 mod discovery;
+mod internals;
 mod registers;
 mod sasl;
 mod session;
 mod wire;
 
-use std::io;
+use std::ffi::OsString;
+use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
+use std::{fs, io};
 
 use self::discovery::Status;
+pub(super) use self::internals::INTERNALS;
 use self::registers::ZooKeeperClient;
 use self::session::Session;
 use self::wire::{Ask, NO_NODE};
@@ -94,6 +98,19 @@ const DIALECT: Dialect = Dialect {
     ..Dialect::PLAIN
 };
 
+/// The archives in a folder. The first logger wins, and all but the simple one say nothing without a configuration.
+fn classes_in(folder: &Path) -> OsString {
+    let files = fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut classes = OsString::new();
+    for logger in
+        files.filter(|file| file.file_name().to_string_lossy().starts_with("slf4j-simple"))
+    {
+        classes.extend([logger.path().as_os_str(), ":".as_ref()]);
+    }
+    classes.push(folder.join("*"));
+    classes
+}
+
 #[derive(Debug)]
 pub(super) struct ZooKeeper;
 
@@ -124,12 +141,16 @@ impl System for ZooKeeper {
         }
     }
 
-    fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
+    fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
-        own.write("data/myid", &(node + 1).to_string())?;
-        let file = own.write("zoo.cfg", &settings(cluster, node))?;
+        let file = own.file("zoo.cfg");
+        // Once members change, the server keeps its own list of them in its configuration.
+        if start != Start::Again || !cluster.setup().changes_members || !file.exists() {
+            own.write("data/myid", &server_id(cluster, node).to_string())?;
+            own.write("zoo.cfg", &settings(cluster, node))?;
+        }
         let mut command = Command::new("java");
-        let classes = cluster.build(&FACTS).map_or(CLASSES.into(), |folder| folder.join("*"));
+        let classes = cluster.build(&FACTS).map_or(CLASSES.into(), |folder| classes_in(&folder));
         command.args(JAVA).arg(classes);
         command.arg("org.apache.zookeeper.server.quorum.QuorumPeerMain").arg(file);
         Ok(vec![Service { name: "zookeeper", command }])
@@ -227,8 +248,27 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
         own.file("data").display(),
         own.ip,
     );
-    for (id, node) in cluster.ids().zip(&cluster.nodes) {
-        text += &format!("server.{}={}:{PEERS}:{ELECTION}\n", id + 1, node.ip);
+    if cluster.setup().changes_members {
+        text += "reconfigEnabled=true\nstandaloneEnabled=false\nskipACL=yes\n";
     }
-    text
+    for (name, value) in &cluster.setup().server_settings {
+        text += &format!("{name}={value}\n");
+    }
+    cluster.ids().fold(text, |text, node| text + &server_line(cluster, node) + "\n")
+}
+
+/// The position of a server changes if one before it leaves, but its address does not.
+fn server_id(cluster: &Cluster, node: NodeId) -> u16 {
+    if cluster.setup().changes_members {
+        cluster.node(node).ip.octets()[3].into()
+    } else {
+        node + 1
+    }
+}
+
+fn server_line(cluster: &Cluster, node: NodeId) -> String {
+    let (id, ip) = (server_id(cluster, node), cluster.node(node).ip);
+    let line = format!("server.{id}={ip}:{PEERS}:{ELECTION}");
+    // A reconfiguration needs the address for clients, too.
+    if cluster.setup().changes_members { format!("{line};{ip}:{CLIENTS}") } else { line }
 }

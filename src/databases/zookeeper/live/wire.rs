@@ -40,6 +40,8 @@ pub(super) enum Ask<'a> {
     Acl(&'a str),
     /// Create and delete a znode in a transaction that is bound to fail, since its last step expects the deleted znode.
     Rehearse(&'a str),
+    /// Add the server of a line of the configuration, or remove the one with an id. Either may be empty.
+    Reconfigure { joining: &'a str, leaving: &'a str },
     /// End the session.
     Close,
 }
@@ -153,6 +155,7 @@ impl Ask<'_> {
             Self::Children(_) => 8,
             Self::Sync(_) => 9,
             Self::Rehearse(_) => 14,
+            Self::Reconfigure { .. } => 16,
             Self::LogIn(_) => 100,
             Self::Sasl(_) => 102,
             Self::Close => -11,
@@ -208,6 +211,16 @@ fn put_request(frame: &mut BytesMut, ask: Ask<'_>) {
                 put_request(frame, step);
             }
             put_step(frame, -1, true);
+        }
+        Ask::Reconfigure { joining, leaving } => {
+            // The third field would replace all members. A length of -1 stands for null.
+            for servers in [joining, leaving, ""] {
+                match servers {
+                    "" => frame.put_i32(-1),
+                    servers => put_bytes(frame, servers.as_bytes()),
+                }
+            }
+            frame.put_i64(-1);
         }
         Ask::Close => {}
     }

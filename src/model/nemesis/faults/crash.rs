@@ -12,7 +12,13 @@ impl FaultKind {
         setting: Some(FaultSetting { name: "lose_unsynced", unit: SettingUnit::Flag, usual: 1 }),
         endangers: |hazards, lose_unsynced| hazards.lost_unsynced |= lose_unsynced != 0,
         changes_state: true,
-        draw: |draw| Change::Kill { nodes: draw.nodes(), lose_unsynced: draw.value != 0 },
+        draw: |draw| {
+            let (nodes, lose_unsynced) = (draw.nodes(), draw.value != 0);
+            match draw.directions.trigger {
+                None => Change::Kill { nodes, lose_unsynced },
+                Some(trigger) => Change::KillWhen { nodes, trigger, lose_unsynced },
+            }
+        },
         ..Self::BASE
     };
 }

@@ -1,23 +1,36 @@
 //! The kinds of faults: one file for each, and a row in [`FaultKind::KINDS`].
 
 mod clock_skew;
+mod compact;
 mod crash;
+mod defragment;
+mod flip_bits;
 mod full_disks;
 mod hold_messages;
+mod isolate_until_snapshot;
 mod partition;
 mod pause;
+mod remove_member;
 mod replay_messages;
+mod rolling_restart;
 mod slow_disks;
 mod slow_links;
+mod snapshot;
+mod transfer_leadership;
+mod truncate;
+mod upgrade;
 mod wipe;
 
 use std::fmt;
 
-use super::change::{Change, Staleness};
+use super::change::{Change, Maintenance, Staleness};
+use super::directions::Directions;
 use super::draw::{Draw, Targets};
 use crate::model::promise::Hazards;
+use crate::support::time::{Nanos, SECOND};
 
 /// A kind of fault.
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub struct FaultKind {
     /// The name used in workload files and reports.
     pub name: &'static str,
@@ -43,6 +56,16 @@ pub struct FaultKind {
     pub(crate) changes_state: bool,
     /// The nodes that it is limited to; `None` if it can be injected into all.
     pub(crate) restriction: Option<Restriction>,
+    /// What a workload says about this occurrence of the kind. Kinds are equal whatever their directions.
+    pub(crate) directions: Directions,
+    /// Its interval and duration unless the workload chooses; `None` for those that suit the nodes.
+    pub(crate) usual_times: Option<(Nanos, Nanos)>,
+    /// Whether it goes through the nodes in turn.
+    pub(crate) rolling: Option<Rolling>,
+    /// Whether it damages files. Such damage may last, so a run only does it to one minority of the nodes.
+    pub(crate) damages_files: bool,
+    /// What it asks of a node, if it is maintenance.
+    pub(crate) maintenance: Option<Maintenance>,
     /// Draws an occurrence.
     pub(super) draw: fn(&mut Draw<'_>) -> Change,
 }
@@ -60,6 +83,16 @@ impl FaultKind {
         &Self::FULL_DISKS,
         &Self::HOLD_MESSAGES,
         &Self::REPLAY_MESSAGES,
+        &Self::COMPACT,
+        &Self::DEFRAGMENT,
+        &Self::SNAPSHOT,
+        &Self::TRANSFER_LEADERSHIP,
+        &Self::REMOVE_MEMBER,
+        &Self::ROLLING_RESTART,
+        &Self::UPGRADE,
+        &Self::ISOLATE_UNTIL_SNAPSHOT,
+        &Self::FLIP_BITS,
+        &Self::TRUNCATE,
     ];
 
     /// The properties that most kinds share.
@@ -76,6 +109,11 @@ impl FaultKind {
         endangers: |_, _| {},
         changes_state: false,
         restriction: None,
+        directions: Directions::NONE,
+        usual_times: None,
+        rolling: None,
+        damages_files: false,
+        maintenance: None,
         draw: |draw| Change::Pause(draw.nodes()),
     };
 
@@ -90,6 +128,30 @@ impl FaultKind {
         }),
         ..Self::BASE
     };
+
+    /// The properties that the faults of real servers share.
+    const BASE_OF_SERVERS: Self = Self {
+        in_torture: false,
+        changes_state: true,
+        restriction: Some(Restriction {
+            nodes: &[NodeKind::System],
+            reason: "it needs a real system, as with --system",
+        }),
+        ..Self::BASE
+    };
+
+    const BASE_OF_MAINTENANCE: Self = Self {
+        usual: &[Targets::One],
+        usual_times: Some((2 * SECOND, 2 * SECOND)),
+        ..Self::BASE_OF_SERVERS
+    };
+
+    /// Whether it is more than the outage that it may cause, so that an outage does not show that it took effect.
+    pub(crate) fn is_more_than_outage(&self) -> bool {
+        self.directions.trigger.is_some()
+            || self.part == Part::Disks
+            || self.restriction.is_some_and(|only| only.nodes == [NodeKind::System])
+    }
 
     /// Why it cannot be injected into such nodes; `None` if it can.
     pub(crate) fn unsupported_by(&self, nodes: NodeKind) -> Option<&'static str> {
@@ -123,6 +185,13 @@ impl fmt::Debug for FaultKind {
     }
 }
 
+/// How often a fault goes through all nodes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rolling {
+    Once,
+    Repeatedly,
+}
+
 /// What runs as the nodes of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NodeKind {
@@ -144,8 +213,10 @@ pub(crate) struct Restriction {
 
 impl Restriction {
     /// For faults that change how a disk behaves.
-    const OWN_DISKS: Self =
-        Self { nodes: &[NodeKind::Embedded], reason: "it uses the machine's disk" };
+    const OWN_DISKS: Self = Self {
+        nodes: &[NodeKind::Embedded, NodeKind::System],
+        reason: "it uses the machine's disk",
+    };
 }
 
 /// A part of a cluster that faults change, and that worlds may not be able to.

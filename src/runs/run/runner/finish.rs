@@ -17,6 +17,9 @@ use crate::worlds::World;
 /// Fraction (1/n) of the timeout to wait for nodes that return errors while others serve reads.
 const ERRORS_SHARE: Nanos = 12;
 
+/// Fraction (1/n) of the timeout after which the wait begins anew without the nodes that have refused a damaged file.
+const REFUSAL_SHARE: Nanos = 6;
+
 /// How long nodes are down that crash after the last operation.
 const DOWN: Nanos = 100 * MILLISECOND;
 
@@ -69,6 +72,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             restart_timeout: clients.restart_timeout,
             ..FinalReads::default()
         };
+        let silent: NodeSet = silent.iter().chain(self.refusing_nodes().iter()).collect();
         let is_read_again = clients.recovery.is_some() && recovered.is_none();
         let mut disputed = BTreeSet::new();
         if is_read && !has_end {
@@ -93,6 +97,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         }
         if is_read && !has_end {
             self.compare_nodes(begun, silent, watch)?;
+        }
+        let store = &self.timing.service.store;
+        if is_read && self.has_succeeded() && store.absence.is_none() {
+            self.compare_replicas(silent, watch)?;
         }
         Ok((is_read.then_some(reads), recovery))
     }
@@ -131,17 +139,30 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         }
         let clients = &self.workload.clients;
         let (count, n) = (clients.count as usize, self.workload.config.n);
-        let mut left = vec![VecDeque::new(); count];
-        for reader in 0..count.max(n.into()) {
-            left[reader % count].push_back((reader % usize::from(n)) as NodeId);
-        }
         let timeout = clients.restart_timeout.max(clients.recovery.unwrap_or(0));
         let look = Action::read_of(clients.registers.object);
-        let keys = self.keys.iter().copied().collect();
-        let mut waiting = Waiting::new(look, keys, left, (n, self.served), timeout / ERRORS_SHARE);
         let until = self.world.now().saturating_add(timeout);
-        self.carry_out(&mut waiting, until, watch)?;
-        Ok(waiting.silent().collect())
+        let can_refuse = self.workload.nemesis.iter().any(|fault| fault.kind.damages_files);
+        loop {
+            let refusing = self.refusing_nodes();
+            let mut left = vec![VecDeque::new(); count];
+            for reader in 0..count.max(n.into()) {
+                let node = (reader % usize::from(n)) as NodeId;
+                left[reader % count].extend((!refusing.contains(node)).then_some(node));
+            }
+            let keys = self.keys.iter().copied().collect();
+            let mut waiting =
+                Waiting::new(look, keys, left, (n, self.served), timeout / ERRORS_SHARE);
+            refusing.iter().for_each(|node| waiting.excuse(node));
+            // A node may give up on a damaged file while clients wait for it.
+            let part = if can_refuse { self.world.now() + timeout / REFUSAL_SHARE } else { until };
+            self.carry_out(&mut waiting, part.min(until), watch)?;
+            let is_cut_short =
+                part < until && self.world.now() >= part && self.stopped_at.is_none();
+            if !is_cut_short {
+                return Ok(waiting.silent().collect());
+            }
+        }
     }
 
     /// Whether any operation has succeeded.

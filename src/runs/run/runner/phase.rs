@@ -31,6 +31,11 @@ pub(super) trait Phase {
         false
     }
 
+    /// Whether a client gives up a node after a fixed number of failures, and moves on to the next.
+    fn has_few_tries(&self) -> bool {
+        false
+    }
+
     /// Whether the phase ends early, though some clients are not done.
     fn is_over(&self, _now: Nanos) -> bool {
         false
@@ -49,6 +54,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         self.drain(watch)?;
         let begun = self.world.now();
         let mut finished = Vec::new();
+        // The node of each client, and since when. On a real cluster, short pauses for each new node save much time.
+        let mut asking = vec![(None, begun); self.workers.len()];
         while finished.len() < self.workers.len() && !self.is_stopped(watch)? {
             let now = self.world.now();
             if now >= until || phase.is_over(now) {
@@ -56,7 +63,16 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             }
             if let Some(worker) = self.free.front().copied() {
                 match phase.next(worker) {
-                    Some((node, operation)) => self.begin(worker, node, operation, now)?,
+                    Some((node, operation)) => {
+                        let (last, since) = &mut asking[worker as usize];
+                        if last.replace(node) != Some(node)
+                            && phase.has_few_tries()
+                            && self.workload.is_real()
+                        {
+                            *since = now;
+                        }
+                        self.begin(worker, node, operation, now)?;
+                    }
                     None => finished.extend(self.free.pop_front()),
                 }
                 continue;
@@ -69,7 +85,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                     completion.response == Response::REJECTED && phase.accepts_rejections();
                 let kind = if is_answered { EventKind::Ok } else { kind };
                 if kind != EventKind::Ok && !phase.goes_on_after(&completion.response) {
-                    self.rest(worker, now + RECONNECT.max((now - begun) / 8));
+                    self.rest(worker, now + RECONNECT.max((now - asking[worker as usize].1) / 8));
                 }
                 phase.learn(worker, now, kind, completion.response);
             }

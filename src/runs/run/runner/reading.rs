@@ -191,6 +191,10 @@ impl Phase for Reading {
         self.places[worker as usize] = self.seek(place);
     }
 
+    fn has_few_tries(&self) -> bool {
+        true
+    }
+
     fn goes_on_after(&self, failure: &Response) -> bool {
         failure.is_of_another_shard()
     }

@@ -51,6 +51,11 @@ impl Waiting {
         Self { look, keys, attempts: 0, left, nodes, served, max_wait, responds_from: None }
     }
 
+    /// Stops waiting for a node that is right to be down.
+    pub(super) fn excuse(&mut self, node: NodeId) {
+        self.nodes[usize::from(node)] = NodeStatus::Errors;
+    }
+
     /// The nodes that have not responded.
     pub(super) fn silent(&self) -> impl Iterator<Item = NodeId> {
         let nodes = (0..).zip(&self.nodes);

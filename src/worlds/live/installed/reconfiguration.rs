@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
+use super::confirmation::Flag;
 use super::{ASK_EVERY, CHANGE, Installed, MAX_WAIT};
 use crate::databases::Server;
 use crate::databases::live::Start;
@@ -21,6 +22,10 @@ enum Step {
     Join(Start),
     /// The node is dismissed, and then stops and loses its disk.
     Leave,
+    /// The same as a planned change of the members. Systems in which a wiped node just returns have this, too.
+    Decommission,
+    /// The node is added as a new member, and then starts with an empty disk.
+    Recommission,
 }
 
 /// The steps that a node has yet to take.
@@ -31,6 +36,10 @@ pub(super) struct Reconfiguration {
     answer: Option<Receiver<Result<(), String>>>,
     /// Why the last request has failed.
     refusal: Option<String>,
+    /// Whether a fault has removed it, and has not ended yet.
+    is_removed: bool,
+    /// Confirms that fault once the system has agreed to the removal.
+    confirmation: Option<Flag>,
 }
 
 impl Reconfiguration {
@@ -38,8 +47,13 @@ impl Reconfiguration {
         !self.steps.is_empty()
     }
 
+    /// Whether the node has been removed by plan, or is being removed or added like that.
+    pub(super) fn is_planned(&self) -> bool {
+        self.is_removed || self.steps.contains(&Step::Recommission)
+    }
+
     pub(super) fn is_leaving(&self) -> bool {
-        self.steps.front() == Some(&Step::Leave)
+        matches!(self.steps.front(), Some(Step::Leave | Step::Decommission))
     }
 }
 
@@ -52,6 +66,30 @@ impl Installed {
     /// Begins to remove a member.
     pub(super) fn remove_member(&mut self, id: NodeId) {
         self.reconfiguration(id).steps.push_back(Step::Leave);
+    }
+
+    /// Begins to remove a member as a fault. Members change one at a time, so this does nothing during another change.
+    pub(super) fn decommission(&mut self, id: NodeId) -> bool {
+        let is_changing =
+            self.nodes.iter().any(|node| node.reconfiguration.is_pending() || node.is_wiped);
+        if is_changing || self.internals.membership.is_none() {
+            return false;
+        }
+        let confirmation = self.confirmations.expect_flag();
+        let state = self.reconfiguration(id);
+        (state.is_removed, state.confirmation) = (true, Some(confirmation));
+        state.steps.push_back(Step::Decommission);
+        true
+    }
+
+    /// Begins to add the node that such a fault has removed.
+    pub(super) fn recommission(&mut self, id: NodeId) -> bool {
+        let was_removed = std::mem::take(&mut self.reconfiguration(id).is_removed);
+        if was_removed {
+            self.reconfiguration(id).steps.push_back(Step::Recommission);
+            self.lifecycle(id).await_return();
+        }
+        was_removed
     }
 
     /// Takes the steps of a node to which the system has agreed, and waits at most `max_wait` for each answer.
@@ -68,7 +106,12 @@ impl Installed {
                     self.nodes[usize::from(id)].is_wiped = false;
                     self.launch(id, start)?;
                 }
-                Step::Leave => {
+                Step::Recommission => {
+                    self.nodes[usize::from(id)].is_wiped = false;
+                    self.launch(id, Start::Wiped)?;
+                }
+                Step::Leave | Step::Decommission => {
+                    self.reconfiguration(id).confirmation.take().inspect(Flag::set);
                     self.members.remove(id);
                     self.nodes[usize::from(id)].stop();
                     if !self.nodes[usize::from(id)].is_wiped {
@@ -104,7 +147,10 @@ impl Installed {
         let Some(answer) = under_way.or_else(|| self.request(id, step)) else { return true };
         match answer.recv_timeout(max_wait) {
             Ok(Ok(())) => return true,
-            Ok(Err(why)) => self.reconfiguration(id).refusal = Some(why),
+            Ok(Err(why)) => {
+                tracing::debug!(node = id, ?step, why, "a change of the members has failed");
+                self.reconfiguration(id).refusal = Some(why);
+            }
             Err(RecvTimeoutError::Disconnected) => self.reconfiguration(id).refusal = None,
             Err(RecvTimeoutError::Timeout) => self.reconfiguration(id).answer = Some(answer),
         }
@@ -119,6 +165,8 @@ impl Installed {
         let request = match step {
             Step::Join(start) => self.system.admit(&cluster, position, start),
             Step::Leave => Server::of(self.system)?.dismiss?(&cluster, position),
+            Step::Decommission => (self.internals.membership?.remove)(&cluster, position),
+            Step::Recommission => (self.internals.membership?.add)(&cluster, position),
         };
         let paced = async {
             let answer = request.await;

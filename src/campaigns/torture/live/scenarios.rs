@@ -1,0 +1,426 @@
+//! The faults of the runs of a campaign on a real system. A scenario knows nothing of any system but its row.
+
+use rand::RngExt as _;
+use rand::seq::{IndexedRandom as _, SliceRandom as _};
+
+use crate::campaigns::torture::swarm::{scale, some};
+use crate::databases::internals::{Cause, Internals, Moment};
+use crate::model::nemesis::Targets::{self, All, Leader, Majority, Minority, One};
+use crate::model::nemesis::{After, Directions, FaultKind, FaultSchedule, NodeRole, Trigger};
+use crate::support::rng::Rng;
+use crate::support::time::MILLISECOND;
+use crate::workloads::Workload;
+
+/// The mean time in milliseconds for which a kill waits for a moment of a recovery.
+const MOMENT_WAIT: u64 = 5000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scenario {
+    Mixed,
+    RapidKills,
+    TimedKills,
+    DamagedFiles,
+    LongOutage,
+    Relapse,
+    PowerFailures,
+    CatchUp,
+    Operations,
+    PausedLeaders,
+    FullDisks,
+    Saturation,
+}
+
+/// Recovery has more paths than anything else, so the scenarios that restart nodes most often have several turns.
+pub(super) const TURNS: [Scenario; 22] = [
+    Scenario::Mixed,
+    Scenario::RapidKills,
+    Scenario::TimedKills,
+    Scenario::DamagedFiles,
+    Scenario::Saturation,
+    Scenario::LongOutage,
+    Scenario::Relapse,
+    Scenario::PowerFailures,
+    Scenario::RapidKills,
+    Scenario::DamagedFiles,
+    Scenario::Operations,
+    Scenario::TimedKills,
+    Scenario::LongOutage,
+    Scenario::CatchUp,
+    Scenario::RapidKills,
+    Scenario::PowerFailures,
+    Scenario::PausedLeaders,
+    Scenario::Relapse,
+    Scenario::DamagedFiles,
+    Scenario::LongOutage,
+    Scenario::Saturation,
+    Scenario::FullDisks,
+];
+
+/// The cluster and the load that give the faults of a scenario something to break.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Shape {
+    /// The numbers of nodes, which take turns.
+    pub(super) nodes: &'static [u16],
+    pub(super) clients: &'static [u32],
+    pub(super) ops_per_key: &'static [u32],
+    /// Operations per second; `None` for as many as the cluster takes.
+    pub(super) rates: &'static [Option<u32>],
+    /// The most new keys per second. Each key is read through every node at the end.
+    pub(super) new_keys_max: u32,
+    /// Whether every setting of the servers gets a small value.
+    pub(super) has_all_settings: bool,
+    /// Whether clients mostly write.
+    pub(super) is_busy: bool,
+    /// The factor on the usual time of a run.
+    pub(super) length: u64,
+}
+
+impl Shape {
+    const USUAL: Self = Self {
+        nodes: &[3, 5, 3, 2, 4, 1],
+        clients: &[6, 10, 16, 32],
+        ops_per_key: &[2, 4, 8, 8, 32, 200],
+        rates: &[Some(200), Some(1000), None],
+        new_keys_max: 125,
+        has_all_settings: false,
+        is_busy: false,
+        length: 1,
+    };
+    const BUSY: Self = Self {
+        clients: &[16, 32, 60],
+        ops_per_key: &[8, 8, 32, 200],
+        rates: &[None],
+        is_busy: true,
+        ..Self::USUAL
+    };
+}
+
+/// The scenario of a turn, and how many turns it has had before.
+pub(super) fn of_turn(turn: u64) -> (Scenario, u64) {
+    let (cycles, place) = (turn / TURNS.len() as u64, (turn % TURNS.len() as u64) as usize);
+    let count = |turns: &[Scenario]| turns.iter().filter(|it| **it == TURNS[place]).count() as u64;
+    (TURNS[place], cycles * count(&TURNS) + count(&TURNS[..place]))
+}
+
+/// The cluster for which faults are drawn.
+pub(super) struct Stage<'a> {
+    /// The number of earlier turns of the scenario.
+    pub(super) round: u64,
+    pub(super) workload: &'a Workload,
+    pub(super) internals: &'a Internals,
+    /// The factor on all times.
+    pub(super) slowness: u64,
+    pub(super) machine: Machine,
+}
+
+/// What this machine can do to the disks of nodes.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Machine {
+    /// For power failures and full disks.
+    pub(super) has_own_disks: bool,
+    pub(super) can_slow_disks: bool,
+}
+
+impl Stage<'_> {
+    fn has(&self, kind: &FaultKind) -> bool {
+        let n = self.workload.config.n;
+        let least = match kind {
+            _ if kind.damages_files && self.internals.checksummed_files.is_empty() => u16::MAX,
+            _ if kind.damages_files => 3,
+            _ if [&FaultKind::REMOVE_MEMBER, &FaultKind::ISOLATE_UNTIL_SNAPSHOT]
+                .contains(&kind) =>
+            {
+                3
+            }
+            _ if [&FaultKind::PARTITION, &FaultKind::TRANSFER_LEADERSHIP].contains(&kind) => 2,
+            _ => 1,
+        };
+        n >= least && self.internals.lacks(kind).is_none()
+    }
+
+    /// A fault with its mean interval and duration in milliseconds; `None` if this cluster cannot have it.
+    fn fault(
+        &self,
+        kind: &'static FaultKind,
+        targets: &[Targets],
+        (interval, duration): (u64, u64),
+    ) -> Option<FaultSchedule> {
+        let [interval, duration] =
+            [interval, duration].map(|time| time * self.slowness * MILLISECOND);
+        let targets = targets.to_vec();
+        self.has(kind).then_some(FaultSchedule {
+            kind,
+            targets,
+            value: 0,
+            interval,
+            duration,
+            at_message: false,
+        })
+    }
+
+    fn slow_disks(&self, targets: &[Targets], times: (u64, u64)) -> Option<FaultSchedule> {
+        let fault = self.fault(&FaultKind::SLOW_DISKS, targets, times)?;
+        self.machine.can_slow_disks.then_some(FaultSchedule { value: 40, ..fault })
+    }
+
+    /// All maintenance that the system has.
+    fn maintenance(&self) -> Vec<FaultSchedule> {
+        let kinds = FaultKind::KINDS.iter().filter(|kind| kind.maintenance.is_some());
+        kinds.filter_map(|kind| self.fault(kind, &[One], (1000, 1500))).collect()
+    }
+
+    /// The choice of this round. A campaign has so few rounds that random choices would miss some.
+    fn in_turn<T>(&self, choices: impl IntoIterator<Item = T>) -> Option<T> {
+        let choices: Vec<T> = choices.into_iter().collect();
+        let place = self.round.checked_rem(choices.len() as u64)?;
+        choices.into_iter().nth(place as usize)
+    }
+
+    /// A crash that waits for a moment, in a sequence with what brings the moment about.
+    fn kill_at(&self, Moment { trigger, cause }: Moment) -> Option<Vec<FaultSchedule>> {
+        let kill = |times| {
+            self.fault(&FaultKind::CRASH, &[One], times).map(|crash| waiting_for(crash, trigger))
+        };
+        Some(match cause {
+            // It chooses its node itself, and lasts until the node has shut down.
+            Cause::During(kind) if kind.rolling.is_some() => {
+                vec![
+                    self.fault(kind, &[One], (1000, 1000))?,
+                    step(kill((1, 1000))?, After::Start, NodeRole::Same),
+                ]
+            }
+            Cause::During(kind) => {
+                vec![
+                    kill((1000, 2000))?,
+                    step(self.fault(kind, &[One], (100, 500))?, After::Start, NodeRole::Same),
+                ]
+            }
+            Cause::After(kind) => {
+                let duration =
+                    if *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT { 60_000 } else { 700 };
+                let first = aimed(self.fault(kind, &[One], (700, duration))?, NodeRole::Follower);
+                vec![first, step(kill((1, MOMENT_WAIT))?, After::End, NodeRole::Same)]
+            }
+        })
+    }
+
+    /// The nodes that lagged help to elect a new leader, and die at the end of their catch-up. They return with the old
+    /// leader alone, and must not claim to have what they had not stored yet.
+    fn relapse(&self) -> Option<Vec<FaultSchedule>> {
+        let crash = |targets, times| self.fault(&FaultKind::CRASH, &[targets], times);
+        let is_of_recovery = |moment: &&Moment| matches!(moment.cause, Cause::After(kind) if *kind == FaultKind::CRASH);
+        let death = match self.internals.moments.iter().rfind(is_of_recovery) {
+            Some(moment) => waiting_for(crash(Minority, (1, MOMENT_WAIT))?, moment.trigger),
+            None => crash(Minority, (1200, 600))?,
+        };
+        (self.workload.config.n >= 3).then_some(vec![
+            aimed(crash(Minority, (700, 500))?, NodeRole::Follower),
+            directed(crash(Leader, (1, 2800))?, |it| it.after = Some(After::End)),
+            step(death, After::Start, NodeRole::Same),
+            step(crash(Majority, (1, 3000))?, After::End, NodeRole::Others),
+        ])
+    }
+}
+
+fn directed(fault: FaultSchedule, change: impl FnOnce(&mut Directions)) -> FaultSchedule {
+    let mut directions = fault.kind.directions;
+    change(&mut directions);
+    FaultSchedule { kind: fault.kind.directed(directions), ..fault }
+}
+
+fn aimed(fault: FaultSchedule, role: NodeRole) -> FaultSchedule {
+    directed(fault, |it| it.role = Some(role))
+}
+
+fn step(fault: FaultSchedule, after: After, role: NodeRole) -> FaultSchedule {
+    directed(aimed(fault, role), |it| it.after = Some(after))
+}
+
+fn waiting_for(crash: FaultSchedule, trigger: Trigger) -> FaultSchedule {
+    directed(crash, |it| it.trigger = Some(trigger))
+}
+
+/// One to `most` of these faults.
+fn few(mut faults: Vec<FaultSchedule>, most: usize, rng: &mut Rng) -> Vec<FaultSchedule> {
+    faults.shuffle(rng);
+    faults.truncate(rng.random_range(1..=most));
+    faults
+}
+
+impl Scenario {
+    /// What happens in it, for the workload of a run.
+    pub(super) fn about(self) -> &'static str {
+        match self {
+            Self::Mixed => "A few kinds of faults at once.",
+            Self::RapidKills => "Nodes are killed as soon as the cluster serves clients again.",
+            Self::TimedKills => "Nodes are killed in the middle of maintenance or of a recovery.",
+            Self::DamagedFiles => "Files of a minority of the nodes are damaged.",
+            Self::LongOutage => "One node is away for long, while leaders keep failing.",
+            Self::Relapse => {
+                "A node that lagged dies as it catches up, and then forms a majority with the old leader."
+            }
+            Self::PowerFailures => "Nodes lose their power, and whatever they had not synced.",
+            Self::CatchUp => "A follower falls so far behind that it needs a snapshot.",
+            Self::Operations => "Maintenance, restarts and changes of the members.",
+            Self::PausedLeaders => "Leaders are paused until they have been replaced.",
+            Self::FullDisks => "Disks fill up.",
+            Self::Saturation => "No faults, so that clients contend with each other all the time.",
+        }
+    }
+
+    pub(super) fn shape(self) -> Shape {
+        match self {
+            Self::RapidKills => Shape { nodes: &[3, 3, 1, 5, 3, 2, 4], ..Shape::BUSY },
+            // Clients contend most for keys that are just being created.
+            Self::Saturation => Shape {
+                nodes: &[3, 1, 2],
+                clients: &[10, 16, 32],
+                ops_per_key: &[4, 8],
+                new_keys_max: 500,
+                has_all_settings: true,
+                ..Shape::BUSY
+            },
+            Self::CatchUp => {
+                Shape { ops_per_key: &[200], has_all_settings: true, length: 2, ..Shape::BUSY }
+            }
+            // Nothing overwrites the damaged data.
+            Self::DamagedFiles => {
+                Shape { nodes: &[3, 3, 3, 5], ops_per_key: &[2, 4], ..Shape::USUAL }
+            }
+            // Five nodes go on without two. A node that has missed few writes gets them from the log, where a snapshot
+            // would replace whatever is wrong.
+            Self::LongOutage => Shape {
+                nodes: &[5, 5, 5, 3],
+                ops_per_key: &[2, 4],
+                rates: &[Some(40), Some(40), Some(200)],
+                length: 2,
+                ..Shape::USUAL
+            },
+            Self::Relapse => Shape {
+                nodes: &[3, 3, 3, 5],
+                ops_per_key: &[2, 4, 8],
+                rates: &[Some(200)],
+                length: 2,
+                ..Shape::USUAL
+            },
+            // A single node has no other copy that hides a missing sync.
+            Self::PowerFailures => Shape {
+                nodes: &[1, 3, 1, 5, 3, 2],
+                clients: &[6, 10, 16],
+                ops_per_key: &[2, 2, 4],
+                ..Shape::USUAL
+            },
+            _ => Shape::USUAL,
+        }
+    }
+
+    /// Draws its faults; `None` if this cluster cannot have them.
+    pub(super) fn faults(self, stage: &Stage<'_>, rng: &mut Rng) -> Option<Vec<FaultSchedule>> {
+        let crash = |targets: &[Targets], times| stage.fault(&FaultKind::CRASH, targets, times);
+        let transfer = || stage.fault(&FaultKind::TRANSFER_LEADERSHIP, &[One], (1000, 1500));
+        Some(match self {
+            Self::Mixed => mixed(stage, rng),
+            Self::Saturation => Vec::new(),
+            Self::RapidKills => {
+                let kills = crash(&some(&[One, Minority, Leader, All], rng), (300, 200))?;
+                // The cluster goes on without a follower, so the next kill need not wait for an election.
+                let spares_leader = stage.workload.config.n >= 3 && rng.random_ratio(1, 2);
+                let followers = aimed(crash(&[Minority], (700, 100))?, NodeRole::Follower);
+                vec![if spares_leader { followers } else { kills }]
+            }
+            Self::TimedKills => {
+                let is_quick = |moment: &&Moment| !moment.needs_snapshot();
+                stage.kill_at(*stage.in_turn(stage.internals.moments.iter().filter(is_quick))?)?
+            }
+            Self::DamagedFiles => {
+                // A file without its end looks like a node that lags, which every system handles all the time.
+                let kinds = [&FaultKind::FLIP_BITS, &FaultKind::TRUNCATE, &FaultKind::FLIP_BITS];
+                let kind = stage.in_turn(kinds)?;
+                let damage = stage.fault(kind, &[Minority], (1500, 200))?;
+                // A node that has accepted its file gets its chance to lead in an election.
+                let election = step(crash(&[Leader], (1500, 500))?, After::End, NodeRole::Others);
+                if rng.random_ratio(1, 2) { vec![damage, election] } else { vec![damage] }
+            }
+            Self::LongOutage => {
+                let kind =
+                    *[&FaultKind::PARTITION, &FaultKind::PAUSE, &FaultKind::CRASH].choose(rng)?;
+                let outage = aimed(stage.fault(kind, &[One], (2000, 12_000))?, NodeRole::Follower);
+                // A leader that was only paused keeps what it has in memory, and a killed one does not.
+                let pauses = stage.fault(&FaultKind::PAUSE, &[Leader], (600, 2000))?;
+                let leaders =
+                    stage.in_turn([pauses.clone(), crash(&[Leader], (600, 200))?, pauses])?;
+                (stage.workload.config.n >= 3).then_some(vec![outage, leaders])?
+            }
+            Self::Relapse => stage.relapse()?,
+            Self::PowerFailures => {
+                let failures = crash(&some(&[One, Leader, Majority, All], rng), (400, 100))?;
+                let failures = FaultSchedule { value: 1, ..failures };
+                // On a slow disk, much is on its way when the power fails.
+                let faults = match stage
+                    .slow_disks(&[All], (600, 1400))
+                    .filter(|_| stage.round.is_multiple_of(2))
+                {
+                    Some(slow) => {
+                        vec![slow, directed(failures, |it| it.after = Some(After::Start))]
+                    }
+                    None => vec![failures],
+                };
+                stage.machine.has_own_disks.then_some(faults)?
+            }
+            Self::CatchUp => {
+                let isolation =
+                    stage.fault(&FaultKind::ISOLATE_UNTIL_SNAPSHOT, &[One], (500, 60_000))?;
+                let moment = stage.internals.moments.iter().find(|moment| moment.needs_snapshot());
+                match moment.filter(|_| rng.random_ratio(1, 2)) {
+                    Some(moment) => stage.kill_at(*moment)?,
+                    None => vec![isolation],
+                }
+            }
+            Self::Operations => {
+                let removal = stage.fault(&FaultKind::REMOVE_MEMBER, &[One, Leader], (2000, 2000));
+                let restart = stage.fault(&FaultKind::ROLLING_RESTART, &[One], (1000, 300));
+                let maintenance =
+                    Some(few(stage.maintenance(), 3, rng)).filter(|it| !it.is_empty());
+                // The first two make all other faults wait until their node is back, so they come alone.
+                let alone = [removal, restart].into_iter().flatten().map(|fault| vec![fault]);
+                stage.in_turn(alone.chain(maintenance))?
+            }
+            Self::PausedLeaders => {
+                let pauses = stage.fault(&FaultKind::PAUSE, &[Leader], (1000, 2500))?;
+                [Some(pauses), transfer().filter(|_| rng.random_ratio(1, 3))]
+                    .into_iter()
+                    .flatten()
+                    .collect()
+            }
+            Self::FullDisks => {
+                let full = stage.fault(
+                    &FaultKind::FULL_DISKS,
+                    &some(&[One, Minority, Leader], rng),
+                    (2000, 1500),
+                )?;
+                stage.machine.has_own_disks.then_some(vec![full])?
+            }
+        })
+    }
+}
+
+fn mixed(stage: &Stage<'_>, rng: &mut Rng) -> Vec<FaultSchedule> {
+    let shapes = Targets::of(FaultKind::PARTITION.targets, true, false);
+    let failures = [
+        stage.fault(&FaultKind::PARTITION, &some(&shapes, rng), (2500, 2000)),
+        stage.fault(
+            &FaultKind::CRASH,
+            &some(&[One, Minority, Leader, Majority, All], rng),
+            (3000, 700),
+        ),
+        stage.fault(&FaultKind::PAUSE, &some(&[One, Minority, Leader], rng), (3000, 1500)),
+    ];
+    let mut faults = few(failures.into_iter().flatten().collect(), 2, rng);
+    if rng.random_ratio(1, 2) {
+        faults.extend(few(stage.maintenance(), 1, rng));
+    }
+    for fault in &mut faults {
+        fault.duration = scale(fault.duration, 2, rng).next_multiple_of(MILLISECOND);
+    }
+    faults
+}

@@ -1,0 +1,27 @@
+//! The log and the settings of Cassandra.
+
+use crate::databases::internals::{CampaignScale, Cause, Internals, Moment, ServerSetting};
+use crate::model::nemesis::{FaultKind, Trigger};
+
+pub(crate) const INTERNALS: Internals = Internals {
+    moments: &[Moment {
+        trigger: Trigger::Log("Replaying "),
+        cause: Cause::After(&FaultKind::CRASH),
+    }],
+    corruption_reports: &["CorruptSSTableException", "java.lang.AssertionError"],
+    settings: Some(&[
+        ServerSetting {
+            name: "memtable_cleanup_threshold",
+            about: "the share of the memory for memtables at which one is flushed",
+            small: &["0.02"],
+        },
+        ServerSetting {
+            name: "paxos_variant",
+            about: "the protocol of lightweight transactions",
+            small: &["v2"],
+        },
+    ]),
+    has_value_sizes: true,
+    campaign: Some(CampaignScale { slowness: 5, cores: 2 }),
+    ..Internals::UNKNOWN
+};

@@ -1,0 +1,184 @@
+//! The maintenance, files, log and settings of etcd.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use base64::Engine as _;
+use serde_json::{Value as Json, json};
+
+use super::{BASE64, all, call, dismiss, number, set_member, status};
+use crate::cluster::setup::Setup;
+use crate::databases::internals::{
+    CampaignScale, Cause, Internals, Membership, Moment, Replica, ServerSetting, SnapshotTransfer,
+    pending,
+};
+use crate::databases::live::Cluster;
+use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::model::protocol::NodeId;
+use crate::support::text::warn_once;
+
+const SNAPSHOT_COUNT: &str = "snapshot-count";
+const CATCH_UP: &str = "snapshot-catchup-entries";
+/// The entries that a member keeps behind its last snapshot, unless its version has a setting for that.
+const USUAL_CATCH_UP: u64 = 5000;
+const APPLYING_SNAPSHOT: &str = "\"applying snapshot\"";
+
+pub(crate) const INTERNALS: Internals = Internals {
+    maintenance: &[
+        (Maintenance::Compact, |all, node| {
+            pending(all, |all| async move { compact(&all, node).await })
+        }),
+        (Maintenance::Defragment, |all, node| {
+            pending(all, |all| async move {
+                call(&all, node, "/v3/maintenance/defragment", &json!({})).await.map(drop)
+            })
+        }),
+        (Maintenance::Lead, |all, node| pending(all, |all| async move { lead(&all, node).await })),
+    ],
+    membership: Some(Membership {
+        remove: dismiss,
+        add: |all, node| pending(all, |all| async move { set_member(&all, node, true).await }),
+    }),
+    // The pages of the database itself have no checksums.
+    checksummed_files: &["wal/*.wal", "snap/*.snap"],
+    moments: &[
+        Moment {
+            trigger: Trigger::File("snap/db.tmp*"),
+            cause: Cause::During(&FaultKind::DEFRAGMENT),
+        },
+        Moment {
+            trigger: Trigger::Log("compact tree index"),
+            cause: Cause::During(&FaultKind::COMPACT),
+        },
+        Moment {
+            trigger: Trigger::Log(APPLYING_SNAPSHOT),
+            cause: Cause::After(&FaultKind::ISOLATE_UNTIL_SNAPSHOT),
+        },
+    ],
+    snapshot_transfer: Some(SnapshotTransfer {
+        writes: writes_until_snapshot,
+        logged: APPLYING_SNAPSHOT,
+    }),
+    corruption_reports: &[
+        "found different hash values",
+        "found data inconsistency",
+        "compaction hash mismatch",
+        "\"alarm\":\"CORRUPT\"",
+    ],
+    read_replica: Some(|all, node| {
+        pending(all, |all| async move { replica(&all, node).await.map(Some) })
+    }),
+    settings: Some(&[
+        ServerSetting {
+            name: SNAPSHOT_COUNT,
+            about: "the entries of the log between two snapshots",
+            small: &["10", "100", "1000"],
+        },
+        ServerSetting {
+            name: CATCH_UP,
+            about: "the entries that are kept for followers after a snapshot",
+            small: &["10", "100"],
+        },
+        ServerSetting {
+            name: "compaction-batch-limit",
+            about: "the revisions that a compaction deletes in one transaction",
+            small: &["10", "100"],
+        },
+        ServerSetting {
+            name: "backend-batch-limit",
+            about: "the changes after which the database is committed",
+            small: &["10", "1000"],
+        },
+        ServerSetting {
+            name: "backend-batch-interval",
+            about: "the time after which the database is committed",
+            small: &["10ms"],
+        },
+        ServerSetting { name: "heartbeat-interval", about: "in milliseconds", small: &[] },
+        ServerSetting { name: "election-timeout", about: "in milliseconds", small: &[] },
+    ]),
+    has_value_sizes: true,
+    // The default of `--max-txn-ops`.
+    batch_size_max: 128,
+    campaign: Some(CampaignScale { slowness: 1, cores: 1 }),
+    ..Internals::UNKNOWN
+};
+
+/// The flags for the settings of a setup. Some began as experimental ones, so the program is asked what it calls them.
+pub(super) fn flags(program: &Path, setup: &Setup) -> io::Result<Vec<String>> {
+    if setup.server_settings.is_empty() {
+        return Ok(Vec::new());
+    }
+    let help = Command::new(program).arg("--help").stdin(Stdio::null()).output()?;
+    let help = String::from_utf8_lossy(&[help.stdout, help.stderr].concat()).into_owned();
+    let flag = |(name, value): (&String, &String)| {
+        let names = [format!("--{name}"), format!("--experimental-{name}")];
+        match names.iter().find(|flag| help.split_whitespace().any(|word| word == *flag)) {
+            Some(flag) => Some(format!("{flag}={value}")),
+            // The help leaves out some flags, and the server refuses one that it does not know.
+            None if INTERNALS.setting(name).is_none() => Some(format!("--{name}={value}")),
+            None => {
+                warn_once(&format!(
+                    "this version of etcd has no setting {name}, so it runs without"
+                ));
+                None
+            }
+        }
+    };
+    Ok(setup.server_settings.iter().filter_map(flag).collect())
+}
+
+fn writes_until_snapshot(setup: &Setup) -> u64 {
+    let value = |name: &str| setup.server_settings.get(name)?.parse::<u64>().ok();
+    // These are the highest defaults of any version.
+    value(SNAPSHOT_COUNT).unwrap_or(100_000) + value(CATCH_UP).unwrap_or(0).max(USUAL_CATCH_UP)
+}
+
+async fn state(cluster: &Cluster, node: NodeId) -> Result<Json, String> {
+    call(cluster, node, "/v3/maintenance/status", &json!({})).await
+}
+
+/// Discards all revisions but the current one, on all members.
+async fn compact(cluster: &Cluster, node: NodeId) -> Result<(), String> {
+    let revision = state(cluster, node).await?["header"]["revision"].take();
+    call(cluster, node, "/v3/kv/compaction", &json!({ "revision": revision })).await.map(drop)
+}
+
+async fn lead(cluster: &Cluster, node: NodeId) -> Result<(), String> {
+    let (own, leader) = status(cluster, node).await?;
+    for other in cluster.ids() {
+        let answer = tokio::time::timeout(super::MAX_WAIT, status(cluster, other)).await;
+        if answer.is_ok_and(|answer| answer.is_ok_and(|(id, _)| Some(id) == leader)) {
+            let target = json!({ "targetID": own });
+            return call(cluster, other, "/v3/maintenance/transfer-leadership", &target)
+                .await
+                .map(drop);
+        }
+    }
+    Err("there is no leader".to_owned())
+}
+
+/// The revision of a member and of each of its keys. Its hash also depends on how far a compaction has got.
+async fn replica(cluster: &Cluster, node: NodeId) -> Result<Replica, String> {
+    let applied =
+        |state: Json| number(&state["raftAppliedIndex"]).ok_or("it reports no applied index");
+    let before = applied(state(cluster, node).await?)?;
+    let mut range = all();
+    (range["serializable"], range["keys_only"]) = (true.into(), true.into());
+    let range = call(cluster, node, "/v3/kv/range", &range).await?;
+    if applied(state(cluster, node).await?)? != before {
+        return Err("it is still applying entries".to_owned());
+    }
+    let text = |json: &Json| json.as_str().unwrap_or_default().to_owned();
+    let mut contents =
+        BTreeMap::from([("the revision".to_owned(), text(&range["header"]["revision"]))]);
+    for entry in range["kvs"].as_array().into_iter().flatten() {
+        let key = BASE64.decode(text(&entry["key"])).map_err(|error| error.to_string())?;
+        let [revision, version] = ["mod_revision", "version"].map(|field| text(&entry[field]));
+        let key = format!("the key {}", String::from_utf8_lossy(&key));
+        contents.insert(key, format!("version {version} at revision {revision}"));
+    }
+    Ok(Replica { position: format!("the applied index {before}"), contents })
+}

@@ -1,0 +1,33 @@
+//! The files, log and settings of Kafka.
+
+use crate::databases::internals::{CampaignScale, Cause, Internals, Moment, ServerSetting};
+use crate::model::nemesis::{FaultKind, Trigger};
+
+pub(crate) const INTERNALS: Internals = Internals {
+    checksummed_files: &["quorate-*/*.log"],
+    moments: &[Moment {
+        trigger: Trigger::Log("Recovering unflushed segment"),
+        cause: Cause::After(&FaultKind::CRASH),
+    }],
+    corruption_reports: &["UnexpectedAppendOffsetException", "OffsetsOutOfOrderException"],
+    settings: Some(&[
+        ServerSetting {
+            name: "log.roll.ms",
+            about: "the age at which a segment is closed",
+            small: &["1000"],
+        },
+        ServerSetting {
+            name: "log.index.interval.bytes",
+            about: "the bytes between two entries of an index",
+            small: &["64"],
+        },
+        ServerSetting {
+            name: "metadata.log.max.record.bytes.between.snapshots",
+            about: "the bytes of metadata between two snapshots",
+            small: &["1024"],
+        },
+    ]),
+    has_value_sizes: true,
+    campaign: Some(CampaignScale { slowness: 4, cores: 2 }),
+    ..Internals::UNKNOWN
+};

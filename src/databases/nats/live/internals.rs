@@ -1,0 +1,120 @@
+//! The maintenance, files and settings of NATS.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use serde_json::{Value as Json, json};
+
+use super::bucket::{self, STREAM};
+use super::connection::Connection;
+use super::registers::{GET, NO_MESSAGE};
+use super::{CLIENTS, SYNCED, is_alone, items, leader, servers, status};
+use crate::databases::internals::{
+    CampaignScale, Cause, Internals, Moment, Replica, ServerSetting, pending,
+};
+use crate::databases::live::Cluster;
+use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::model::protocol::NodeId;
+
+/// How often the leader is asked to step down for a server, and how long that server is watched each time.
+const STEP_DOWNS_MAX: u32 = 6;
+const LOOKS: u32 = 12;
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+pub(crate) const INTERNALS: Internals = Internals {
+    maintenance: &[(Maintenance::Lead, |all, node| {
+        pending(all, |all| async move { lead(&all, node).await })
+    })],
+    checksummed_files: &["KV_quorate/msgs/*.blk", "_js_/*/msgs/*.blk", "snapshots/snap.*"],
+    moments: &[
+        Moment { trigger: Trigger::Log("Restored "), cause: Cause::After(&FaultKind::CRASH) },
+        Moment {
+            trigger: Trigger::File("snapshots/snap.*"),
+            cause: Cause::During(&FaultKind::ROLLING_RESTART),
+        },
+    ],
+    read_replica: Some(|all, node| pending(all, |all| async move { replica(&all, node).await })),
+    settings: Some(&[ServerSetting {
+        name: "max_outstanding_catchup",
+        about: "the bytes that a leader sends ahead to a server that catches up",
+        small: &["1024", "65536"],
+    }]),
+    has_value_sizes: true,
+    campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
+    ..Internals::UNKNOWN
+};
+
+/// The block `jetstream` of the configuration; `None` if it has nothing but defaults.
+pub(super) fn config(cluster: &Cluster) -> Option<String> {
+    let own =
+        cluster.setup().server_settings.iter().map(|(name, value)| format!("{name}: {value}"));
+    let synced = (cluster.modes.write == SYNCED).then(|| "sync_interval: always".to_owned());
+    let lines: Vec<String> = synced.into_iter().chain(own).collect();
+    (!lines.is_empty()).then(|| format!("jetstream {{ {} }}\n", lines.join(", ")))
+}
+
+/// What a server itself knows of the stream; null if it has no replica.
+async fn own_stream(cluster: &Cluster, node: NodeId) -> io::Result<Json> {
+    let status = status(cluster, node).await.map_err(io::Error::other)?;
+    let mut streams =
+        items(&status["account_details"]).flat_map(|account| items(&account["stream_detail"]));
+    Ok(streams.find(|stream| stream["name"] == STREAM).cloned().unwrap_or_default())
+}
+
+async fn leads(cluster: &Cluster, node: NodeId) -> io::Result<bool> {
+    Ok(is_alone(cluster)
+        || leader(&own_stream(cluster, node).await?["cluster"]) == Some(&cluster.node(node).name))
+}
+
+async fn lead(cluster: &Cluster, node: NodeId) -> io::Result<()> {
+    if leads(cluster, node).await? {
+        return Ok(());
+    }
+    let mut server = Connection::open(&cluster.node(node).endpoint(CLIENTS)).await?;
+    for _ in 0..STEP_DOWNS_MAX {
+        bucket::step_down(&mut server, &cluster.node(node).name).await?;
+        for _ in 0..LOOKS {
+            tokio::time::sleep(LOOK_EVERY).await;
+            if leads(cluster, node).await? {
+                return Ok(());
+            }
+        }
+    }
+    Err(io::Error::other("it does not become the leader of the stream"))
+}
+
+/// All messages of a server. Only a leader can be asked for its own, so the server is made the leader first.
+async fn replica(cluster: &Cluster, node: NodeId) -> io::Result<Option<Replica>> {
+    let mut server = Connection::open(&cluster.node(node).endpoint(CLIENTS)).await?;
+    let group = bucket::ask(&mut server, "INFO", "").await?["cluster"].take();
+    if bucket::replicas(cluster) < cluster.nodes.len() && !servers(&group).contains(&server.name())
+    {
+        return Ok(None);
+    }
+    lead(cluster, node).await?;
+    let last = own_stream(cluster, node).await?["state"]["last_seq"].take();
+    let (mut contents, mut next) = (BTreeMap::new(), 1);
+    loop {
+        let request = json!({ "seq": next, "next_by_subj": "$KV.quorate.>" }).to_string();
+        let answer = server.ask(GET, "", &request).await?;
+        if answer.error_code() == Some(NO_MESSAGE) {
+            break;
+        }
+        let message = answer.success()?["message"].take();
+        let (Some(subject), Some(sequence)) =
+            (message["subject"].as_str(), message["seq"].as_u64())
+        else {
+            return Err(io::Error::other(
+                "expected a message with a subject and a sequence number",
+            ));
+        };
+        contents.insert(format!("the subject {subject}"), format!("message {sequence}"));
+        next = sequence.max(next) + 1;
+    }
+    if !leads(cluster, node).await? || own_stream(cluster, node).await?["state"]["last_seq"] != last
+    {
+        return Err(io::Error::other("the stream has changed while it was read"));
+    }
+    Ok(Some(Replica { position: format!("the sequence number {last}"), contents }))
+}

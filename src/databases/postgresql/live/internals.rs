@@ -1,0 +1,89 @@
+//! The maintenance, log and settings of PostgreSQL.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{LOCAL, OFF, PRIMARY_NODE, ask_once};
+use crate::databases::internals::{
+    CampaignScale, Cause, Internals, Moment, Replica, ServerSetting,
+};
+use crate::databases::live::{Cluster, Pending};
+use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::model::protocol::NodeId;
+use crate::support::process::Signal;
+
+pub(crate) const INTERNALS: Internals = Internals {
+    // Standbys replay the first two from the log of the primary.
+    maintenance: &[
+        (Maintenance::Compact, |all, _| execute(all, PRIMARY_NODE, "VACUUM quorate_registers")),
+        (Maintenance::Defragment, |all, _| {
+            execute(all, PRIMARY_NODE, "VACUUM FULL quorate_registers")
+        }),
+        (Maintenance::Snapshot, |all, node| execute(all, node, "CHECKPOINT")),
+    ],
+    // After SIGTERM, it would wait until all clients have left.
+    stop_signal: Signal::INT,
+    moments: &[Moment {
+        trigger: Trigger::Log("redo starts at"),
+        cause: Cause::After(&FaultKind::CRASH),
+    }],
+    corruption_reports: &[
+        "PANIC:",
+        "TRAP: ",
+        "invalid page in block",
+        "could not access status of transaction",
+    ],
+    read_replica: Some(replica),
+    settings: Some(&[
+        ServerSetting { name: "shared_buffers", about: "the memory for pages", small: &["1MB"] },
+        ServerSetting { name: "wal_buffers", about: "the memory for the log", small: &["32kB"] },
+        ServerSetting {
+            name: "autovacuum_naptime",
+            about: "the time between two vacuums",
+            small: &["1s"],
+        },
+        ServerSetting {
+            name: "deadlock_timeout",
+            about: "the time for which a deadlock stops its transactions",
+            small: &["20ms"],
+        },
+        ServerSetting {
+            name: "max_pred_locks_per_page",
+            about: "the locks on rows after which their page is locked",
+            small: &["0", "100"],
+        },
+    ]),
+    has_value_sizes: true,
+    campaign: Some(CampaignScale { slowness: 1, cores: 1 }),
+    ..Internals::UNKNOWN
+};
+
+fn execute(cluster: &Cluster, node: NodeId, statement: &str) -> Pending<Result<(), String>> {
+    let answer = ask_once(cluster, node, Some(LOCAL), statement);
+    Box::pin(async move { answer.await.map(drop) })
+}
+
+fn replica(cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Option<Replica>, String>> {
+    const ROWS: &str =
+        "SELECT coalesce(string_agg(key || '=' || value, ','), '') FROM quorate_registers";
+    const REPLAYED: &str =
+        "SELECT coalesce(pg_last_wal_replay_lsn() >= '{}', false) OR NOT pg_is_in_recovery()";
+    let cluster = Arc::clone(cluster);
+    Box::pin(async move {
+        // Otherwise a commit with `synchronous_commit = off` shows on the primary long before it is flushed.
+        if cluster.modes.write == OFF {
+            execute(&cluster, PRIMARY_NODE, "CHECKPOINT").await?;
+        }
+        // The log goes on without any write, so no two nodes need ever be at the same place in it.
+        let flushed =
+            ask_once(&cluster, PRIMARY_NODE, None, "SELECT pg_current_wal_flush_lsn()").await?;
+        if ask_once(&cluster, node, None, &REPLAYED.replace("{}", &flushed)).await? != "t" {
+            return Err(format!("it has not replayed the log up to {flushed}"));
+        }
+        let rows = ask_once(&cluster, node, None, ROWS).await?;
+        let rows = rows.split(',').filter_map(|row| row.split_once('='));
+        let contents: BTreeMap<_, _> =
+            rows.map(|(key, value)| (format!("the row {key}"), value.to_owned())).collect();
+        Ok(Some(Replica { position: "the end of the primary's log".to_owned(), contents }))
+    })
+}

@@ -1,0 +1,100 @@
+//! The members, files, log and settings of ZooKeeper.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use super::session::Session;
+use super::wire::Ask;
+use super::{CLIENTS, registers, server_id, server_line};
+use crate::databases::internals::{
+    CampaignScale, Cause, Internals, Membership, Moment, Replica, ServerSetting, SnapshotTransfer,
+    pending,
+};
+use crate::databases::live::Cluster;
+use crate::model::nemesis::{FaultKind, Trigger};
+use crate::model::protocol::NodeId;
+
+const GETTING_SNAPSHOT: &str = "Getting a snapshot from leader";
+
+pub(crate) const INTERNALS: Internals = Internals {
+    membership: Some(Membership {
+        remove: |all, node| pending(all, |all| async move { reconfigure(&all, node, false).await }),
+        add: |all, node| pending(all, |all| async move { reconfigure(&all, node, true).await }),
+    }),
+    checksummed_files: &["version-2/log.*", "version-2/snapshot.*"],
+    moments: &[
+        Moment { trigger: Trigger::Log("Getting a "), cause: Cause::After(&FaultKind::CRASH) },
+        Moment {
+            trigger: Trigger::Log("Learner received NEWLEADER"),
+            cause: Cause::After(&FaultKind::CRASH),
+        },
+        Moment {
+            trigger: Trigger::Log("Learner received UPTODATE"),
+            cause: Cause::After(&FaultKind::CRASH),
+        },
+        Moment {
+            trigger: Trigger::Log(GETTING_SNAPSHOT),
+            cause: Cause::After(&FaultKind::ISOLATE_UNTIL_SNAPSHOT),
+        },
+    ],
+    // A leader has its last 500 transactions in memory. It only reads older ones from disk if they are small compared
+    // with a snapshot.
+    snapshot_transfer: Some(SnapshotTransfer { writes: |_| 2000, logged: GETTING_SNAPSHOT }),
+    corruption_reports: &["First digest mismatch on txn"],
+    read_replica: Some(|all, node| {
+        pending(all, |all| async move { replica(&all, node).await.map(Some) })
+    }),
+    settings: Some(&[
+        ServerSetting {
+            name: "snapCount",
+            about: "about twice the transactions between two snapshots",
+            small: &["100", "1000"],
+        },
+        ServerSetting {
+            name: "preAllocSize",
+            about: "the kilobytes by which a log grows",
+            small: &["64", "1024"],
+        },
+        ServerSetting {
+            name: "snapshotSizeFactor",
+            about: "the share of a snapshot up to which a leader sends its log instead",
+            small: &["-1", "1"],
+        },
+    ]),
+    has_value_sizes: true,
+    campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
+    ..Internals::UNKNOWN
+};
+
+/// Adds or removes a server through any other one. Repeating either changes nothing.
+async fn reconfigure(cluster: &Cluster, node: NodeId, joins: bool) -> io::Result<()> {
+    let (line, id) = (server_line(cluster, node), server_id(cluster, node).to_string());
+    let (joining, leaving) = if joins { (line.as_str(), "") } else { ("", id.as_str()) };
+    let mut failure = io::Error::other("there is no other server");
+    for other in cluster.ids().filter(|other| *other != node) {
+        match Session::open(cluster.node(other).endpoint(CLIENTS), 0).await {
+            Ok(mut session) => {
+                let answer = session.ask(Ask::Reconfigure { joining, leaving }).await?;
+                return answer.success("reconfig").map(drop);
+            }
+            Err(error) => failure = error,
+        }
+    }
+    Err(failure)
+}
+
+/// A session is created by a transaction, so a server that has accepted one has applied all transactions before it.
+async fn replica(cluster: &Cluster, node: NodeId) -> io::Result<Replica> {
+    let mut session = Session::open(cluster.node(node).endpoint(CLIENTS), 0).await?;
+    let mut contents = BTreeMap::new();
+    for name in registers(&mut session).await? {
+        let path = session.child(&name);
+        let (_, stat) = session.ask(Ask::Get(&path)).await?.success(&path)?.entry()?;
+        contents.insert(
+            format!("the znode {path}"),
+            format!("version {} at zxid {:#x}", stat.version, stat.mzxid),
+        );
+    }
+    session.close().await;
+    Ok(Replica { position: "the last transaction of the leader".to_owned(), contents })
+}

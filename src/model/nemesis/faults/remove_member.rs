@@ -1,0 +1,16 @@
+//! A node is removed from the cluster, and joins it again as a new member with an empty disk.
+
+use super::FaultKind;
+use crate::model::nemesis::{Change, Targets};
+
+impl FaultKind {
+    /// The cluster has one member less.
+    pub(crate) const REMOVE_MEMBER: Self = Self {
+        name: "remove-member",
+        events: ["remove-member", "add-member"],
+        targets: &[Targets::One, Targets::Leader],
+        usual: &[Targets::One],
+        draw: |draw| Change::RemoveMembers(draw.nodes()),
+        ..Self::BASE_OF_SERVERS
+    };
+}

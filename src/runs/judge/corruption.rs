@@ -1,0 +1,98 @@
+//! Corruption that the servers themselves show, whatever clients saw: replicas that have diverged, and reports in their
+//! logs.
+
+use quorate_checker::{Explanation, Gap};
+
+use crate::model::protocol::NodeId;
+use crate::runs::run::Run;
+use crate::runs::timing::{Divergence, ReplicaComparison};
+use crate::support::time::show_duration;
+use crate::support::wording::counted;
+use crate::workloads::Workload;
+use crate::worlds::servers::CorruptionReport;
+
+/// The names of the findings.
+pub(crate) const CORRUPTION: [&str; 2] = [DIVERGED, REPORTED];
+const DIVERGED: &str = "diverged-replicas";
+const REPORTED: &str = "reported-corruption";
+
+/// The number of differences that an explanation lists.
+const SHOWN_MAX: usize = 5;
+/// The number of characters of a log line that it quotes.
+const LINE_MAX: usize = 400;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Corruption {
+    pub(crate) finding: &'static str,
+    /// What was found, as a clause.
+    pub(super) clause: String,
+    pub(crate) explanation: Explanation,
+}
+
+impl Corruption {
+    fn new(finding: &'static str, clause: String, story: Vec<String>) -> Self {
+        let explanation =
+            Explanation { title: format!("{finding}: {clause}"), story, timeline: String::new() };
+        Self { finding, clause, explanation }
+    }
+}
+
+/// At most one of each finding.
+pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Corruption> {
+    let store = &run.timing.service.store;
+    let diverged = match &store.replicas {
+        ReplicaComparison::Diverged(divergence) => Some(diverged(workload, divergence)),
+        _ => None,
+    };
+    diverged.into_iter().chain(reported(workload, &store.corruption_reports)).collect()
+}
+
+/// Why the history alone cannot show that the store is correct. A later check sees nothing else.
+pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+    let why = match (found(workload, run).first(), &run.timing.service.store.replicas) {
+        (Some(found), _) => {
+            format!("the run found that {}, which a check of the values does not see", found.clause)
+        }
+        (None, ReplicaComparison::Unsettled { node, why, waited }) => format!(
+            "the replica of {} could not be compared with the others within {}: {why}",
+            name(workload, *node),
+            show_duration(*waited)
+        ),
+        _ => return None,
+    };
+    Some(Gap::Untested(why))
+}
+
+fn name(workload: &Workload, node: NodeId) -> &str {
+    &workload.node_names[usize::from(node)]
+}
+
+fn diverged(
+    workload: &Workload,
+    Divergence { nodes, position, differences }: &Divergence,
+) -> Corruption {
+    let [one, other] = nodes.map(|node| name(workload, node));
+    let mut story = vec![format!(
+        "All faults were healed, and clients paused. Both {one} and {other} are at {position}, so they must have the \
+         same data. They have {}.",
+        counted(differences.len() as u64, "difference")
+    )];
+    for (what, values) in differences.iter().take(SHOWN_MAX) {
+        let [here, there] = values.each_ref().map(|value| value.as_deref().unwrap_or("nothing"));
+        story.push(format!("For {what}, {one} has {here}, and {other} has {there}."));
+    }
+    Corruption::new(DIVERGED, format!("the replicas of {one} and {other} have diverged"), story)
+}
+
+fn reported(workload: &Workload, reports: &[CorruptionReport]) -> Option<Corruption> {
+    let clause = format!(
+        "{} has reported corruption or a failed assertion",
+        name(workload, reports.first()?.node)
+    );
+    let quote = |CorruptionReport { log, line, .. }: &CorruptionReport| {
+        let line: String =
+            line.chars().filter(|letter| !letter.is_control()).take(LINE_MAX).collect();
+        format!("{} says: {line}", log.display())
+    };
+    Some(Corruption::new(REPORTED, clause, reports.iter().map(quote).collect()))
+}
