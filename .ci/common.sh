@@ -155,7 +155,7 @@ apt_install() (
 # The programs that tests use, besides the real systems.
 step_packages() {
     apt_install chromium chromium-driver curl e2fsprogs faketime iproute2 jq nftables openssh-client openssh-server \
-        xfsprogs
+        strace xfsprogs
     command -v mvn > /dev/null || apt_install maven default-jdk-headless
 }
 

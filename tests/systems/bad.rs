@@ -49,15 +49,14 @@ fn missing_or_outdated_systems_are_reported_before_the_run() {
     assert!(err.contains("etcd is not installed: etcd not found"), "{err}");
     assert!(err.contains("apt-get install --no-install-recommends etcd-server"), "{err}");
     assert!(!shell.path("store").exists(), "a run was created");
-    for (says, problem) in [
-        ("echo no idea", "`etcd --version` did not print a version: no idea"),
-        ("echo etcd Version: 2.1.0", "etcd 2.1.0 is too old: expected 3.4 or newer"),
-    ] {
-        let (shell, called) = with(Some(&format!("#!/bin/sh\n{says}\n")));
-        let err = called.ends(254).err;
-        assert!(err.contains(problem), "{err}");
-        assert!(!shell.path("store").exists(), "a run was created");
-    }
+    let (shell, called) = with(Some("#!/bin/sh\necho no idea\n"));
+    let err = called.ends(254).err;
+    assert!(err.contains("`etcd --version` did not print a version: no idea"), "{err}");
+    assert!(!shell.path("store").exists(), "a run was created");
+    // An old version is started all the same. This one exits at once.
+    let err = with(Some("#!/bin/sh\necho etcd Version: 2.1.0\n")).1.ends(254).err;
+    assert!(err.contains("etcd 2.1.0 is older than 3.4"), "{err}");
+    assert!(err.contains("exited unexpectedly"), "{err}");
 }
 
 #[test]

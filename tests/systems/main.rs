@@ -15,6 +15,7 @@ mod known;
 mod left;
 mod pages;
 mod rules;
+mod servers;
 #[path = "../command_line/shell.rs"]
 mod shell;
 #[path = "../common/skip.rs"]

@@ -1,0 +1,125 @@
+//! What operators do to real servers: maintenance, restarts, upgrades and changes of members; and timed kills and disk faults.
+
+use super::is_there;
+use super::shell::Shell;
+
+/// Runs a workload, which must pass. Each of its kinds of faults must have been seen to take effect.
+fn passes(system: &str, fields: &str, seconds: u32, faults: &[&str]) {
+    let shell = Shell::new();
+    let tables: String = faults.iter().flat_map(|fault| ["[[nemesis]]\n", fault, "\n"]).collect();
+    shell.write(
+        "faults.toml",
+        format!(
+            "expect = \"promise\"\n[system]\nname = \"{system}\"\n{fields}\n\
+             [clients]\nrate = 200\nops = 1000000\ntime_limit = \"{seconds}s\"\n{tables}"
+        ),
+    );
+    let verdict = shell.quorate("run faults.toml --json --seed 1").ends(0).json();
+    let seen = verdict["evidence"]["faults"].as_object().expect("it has the faults by name");
+    for fault in faults {
+        let name = fault.split('"').nth(1).expect("a fault begins with its name");
+        assert!(seen.contains_key(name), "{name} is not among {seen:?}");
+    }
+}
+
+fn install(releases: &str) {
+    Shell::new().quorate(&format!("systems install {releases}")).ends(0);
+}
+
+#[test]
+fn etcd_survives_its_maintenance() {
+    if is_there("etcd") {
+        let faults = ["fault = \"compact\"", "fault = \"defragment\""];
+        passes("etcd", "settings = { snapshot-count = 100 }", 8, &faults);
+    }
+}
+
+#[test]
+fn current_etcd_survives_timed_kills_and_disk_faults() {
+    if !is_there("etcd") {
+        return;
+    }
+    install("etcd@3.6");
+    let sequences: [&[&str]; 7] = [
+        &[
+            "fault = \"crash\"\ntargets = [\"one\"]\nwhen_file = \"snap/db.tmp*\"\ninterval = \"1s\"",
+            "fault = \"defragment\"\nafter = \"start\"\nrole = \"same\"\ninterval = \"100ms\"",
+        ],
+        &["fault = \"transfer-leadership\""],
+        &["fault = \"rolling-restart\""],
+        &["fault = \"flip-bits\""],
+        &["fault = \"truncate\""],
+        &["fault = \"slow-disks\""],
+        &["fault = \"full-disks\"\ntargets = [\"one\"]"],
+    ];
+    for faults in sequences {
+        passes("etcd@3.6", "", 20, faults);
+    }
+}
+
+#[test]
+fn a_rolling_upgrade_of_etcd_passes_under_load() {
+    if is_there("etcd") {
+        install("etcd@3.5 etcd@3.6");
+        passes("etcd@3.5", "upgrade_to = \"3.6\"", 30, &["fault = \"upgrade\""]);
+    }
+}
+
+fn replaces_members(system: &str, fields: &str) {
+    if is_there(system) {
+        passes(system, fields, 45, &["fault = \"remove-member\"\ntargets = [\"one\", \"leader\"]"]);
+    }
+}
+
+#[test]
+fn replacing_a_member_of_etcd_passes_under_load() {
+    replaces_members("etcd", "");
+}
+
+#[test]
+fn replacing_a_member_of_mongodb_passes_under_load() {
+    replaces_members("mongodb", "read = \"linearizable\"\nwrite = \"majority\"");
+}
+
+#[test]
+fn replacing_a_member_of_zookeeper_passes_under_load() {
+    replaces_members("zookeeper", "read = \"sync\"");
+}
+
+#[test]
+fn a_kill_whose_moment_never_comes_is_no_pass() {
+    if !is_there("etcd") {
+        return;
+    }
+    let shell = Shell::new();
+    shell.write(
+        "never.toml",
+        "[system]\nname = \"etcd\"\n[clients]\ntime_limit = \"3s\"\n[[nemesis]]\nfault = \"crash\"\n\
+         when_log = \"no such line\"\ninterval = \"500ms\"\nduration = \"500ms\"",
+    );
+    let out = shell.quorate("run never.toml --seed 1").ends(2).out;
+    assert!(
+        out.split_whitespace().collect::<Vec<_>>().join(" ").contains("never appeared"),
+        "{out}"
+    );
+}
+
+#[test]
+fn other_crashes_do_not_stand_in_for_a_timed_one() {
+    if !is_there("etcd") {
+        return;
+    }
+    let shell = Shell::new();
+    shell.write(
+        "never.toml",
+        "[system]\nname = \"etcd\"\n[clients]\ntime_limit = \"6s\"\n\
+         [[nemesis]]\nfault = \"crash\"\nrole = \"follower\"\ntargets = [\"one\"]\ninterval = \"500ms\"\nduration = \"2s\"\n\
+         [[nemesis]]\nfault = \"crash\"\nafter = \"start\"\nrole = \"others\"\ntargets = [\"one\"]\n\
+         when_log = \"no such line\"\ninterval = \"1ms\"\nduration = \"500ms\"",
+    );
+    let out = shell.quorate("run never.toml --seed 1").ends(2).out;
+    assert!(
+        out.split_whitespace().collect::<Vec<_>>().join(" ").contains("never appeared"),
+        "{out}"
+    );
+}
