@@ -4,6 +4,8 @@ use quorate_checker::{Anomaly, Isolation};
 
 use super::file::File;
 use super::{Expectation, Target, Workload, WorkloadError};
+use crate::databases::internals::Internals;
+use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Condition, keeps_acknowledged, reads_meet_writes};
 use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting};
 
@@ -101,9 +103,21 @@ impl Workload {
     /// Whether `quorate explain` guarantees anything. A real system may document more, such as convergence after a
     /// crash that loses writes.
     fn model_has_guarantee(&self) -> bool {
-        let explained =
-            || self.system?.terms(self.config.n)?.choice().ok()?.promise(self.hazards());
+        let mut hazards = self.hazards();
+        hazards.lost_unsynced |= self.kills_deferred_writes();
+        let explained = || self.system?.terms(self.config.n)?.choice().ok()?.promise(hazards);
         explained().is_none_or(|promise| promise.condition > Condition::WrittenValues)
+    }
+
+    /// Whether it kills nodes of a real system that may not have handed an acknowledged write to the kernel yet.
+    fn kills_deferred_writes(&self) -> bool {
+        let kills = |kind: &FaultKind| {
+            *kind == FaultKind::CRASH || *kind == FaultKind::FULL_DISKS || kind.damages_files
+        };
+        self.nemesis.iter().any(|fault| kills(fault.kind))
+            && self
+                .system
+                .is_some_and(|real| (Internals::of(real.system).defers_writes)(real.system.setup()))
     }
 
     /// Whether every read finds what a write quorum holds, whichever node it goes through.

@@ -35,6 +35,8 @@ pub(crate) struct Internals {
     pub(crate) read_replica: Option<ReplicaRequest>,
     /// The settings of its servers that leave its guarantee as it is; `None` if no setting can be passed to them.
     pub(crate) settings: Option<&'static [ServerSetting]>,
+    /// Whether it may acknowledge a write before even the kernel has it, so that a plain kill loses it.
+    pub(crate) defers_writes: fn(&Setup) -> bool,
     /// Whether its client can write values of a given size.
     pub(crate) has_value_sizes: bool,
     /// The most keys that its client can write in one request.
@@ -129,6 +131,7 @@ impl Internals {
         corruption_reports: &[],
         read_replica: None,
         settings: None,
+        defers_writes: |_| false,
         has_value_sizes: false,
         batch_size_max: 1,
         campaign: None,

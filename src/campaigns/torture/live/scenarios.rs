@@ -365,7 +365,10 @@ impl Scenario {
                     }
                     None => vec![failures],
                 };
-                stage.machine.has_own_disks.then_some(faults)?
+                // A node that never waits for its disk may find its file torn, and is right to refuse it.
+                let defers_writes =
+                    (stage.internals.defers_writes)(stage.workload.system?.system.setup());
+                (stage.machine.has_own_disks && !defers_writes).then_some(faults)?
             }
             Self::CatchUp => {
                 let isolation =

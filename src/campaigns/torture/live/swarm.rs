@@ -117,6 +117,10 @@ impl Swarm<'_> {
         self.draw_load(&mut draft, object, scenario, rng);
         self.draw_settings(&mut draft, scenario.shape().has_all_settings, rng);
         let mut variant = draft.resolve(&base.name)?;
+        // The modes may wait for more replicas than there are.
+        if variant.system?.terms(variant.config.n).is_some_and(|terms| terms.choice().is_err()) {
+            return None;
+        }
         self.set_times(&mut variant, scenario);
         let promised = variant.promise().condition;
         if self.varies(Aspect::Faults) {
@@ -362,6 +366,18 @@ mod tests {
         assert!(all.iter().any(|it| it.hazards().lost_unsynced));
         assert!(all.iter().any(|it| it.clients.registers.ops_per_key == Some(2)));
         assert!(all.iter().any(|it| it.clients.pace.is_none()));
+    }
+
+    #[test]
+    fn a_kill_of_a_single_redis_may_lose_writes() {
+        let all = variants("[system]\nname = \"redis\"", &[], 100, true);
+        let alone: Vec<_> = all.iter().filter(|it| it.config.n == 1).collect();
+        let is_killed =
+            |it: &&&Workload| it.nemesis.iter().any(|fault| *fault.kind == FaultKind::CRASH);
+        assert!(alone.iter().filter(is_killed).count() > 1);
+        assert!(alone.iter().filter(is_killed).all(|it| !it.durability().needs_final_reads()));
+        assert!(alone.iter().all(|it| it.system.unwrap().modes.write != "wait-one"));
+        assert!(all.iter().all(|it| !it.hazards().lost_unsynced));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The maintenance, log and settings of Redis with Sentinel.
 
+use super::describe::SYNC;
 use super::server::{SERVER, look};
 use super::wire::command;
 use crate::databases::internals::{CampaignScale, Cause, Internals, Moment, ServerSetting};
@@ -39,6 +40,11 @@ pub(crate) const INTERNALS: Internals = Internals {
             small: &["64kb"],
         },
     ]),
+    // With `everysec`, it postpones writing its file for up to two seconds while the last sync is still running.
+    defers_writes: |setup| {
+        let own = setup.server_settings.get(SYNC).map(String::as_str);
+        own.or(setup.reported(SYNC)).is_none_or(|sync| sync == "everysec")
+    },
     has_value_sizes: true,
     campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
     ..Internals::UNKNOWN
