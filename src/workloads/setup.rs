@@ -180,6 +180,9 @@ pub(super) fn read(
             let names = system.settings().iter().filter(|setting| !setting.has_option());
             let mut names: Vec<&str> = names.map(|setting| setting.name).collect();
             if let Some(known) = Internals::of(system).settings.filter(|_| existing.is_none()) {
+                if names.is_empty() {
+                    names.extend(["--read", "--write"]);
+                }
                 names.extend(
                     known.iter().map(|setting| setting.name).chain(["server.NAME for any other"]),
                 );
