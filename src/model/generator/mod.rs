@@ -133,6 +133,13 @@ impl Generator {
         }
     }
 
+    /// Lets an outermost time limit expire at this time instead.
+    pub(crate) fn set_deadline(&mut self, deadline: Nanos) {
+        if let Self::TimeLimit { until, .. } = self {
+            *until = Some(deadline);
+        }
+    }
+
     /// A key that no operation has used, or will.
     pub(crate) fn take_key(&mut self) -> Key {
         match self {

@@ -275,6 +275,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                 }
                 Next::At(at) => at,
                 Next::Wait => Nanos::MAX,
+                Next::Done if self.prolong(now) => continue,
                 Next::Done => break,
             };
             let fault = self.nemesis.next_at().unwrap_or(Nanos::MAX);

@@ -21,6 +21,8 @@ pub(super) struct Pacing {
     /// When the first read and the first write succeeded that began since.
     read_at: Option<Nanos>,
     written_at: Option<Nanos>,
+    /// Since when the run goes on after its time limit.
+    overtime_from: Option<Nanos>,
 }
 
 impl Pacing {
@@ -31,7 +33,7 @@ impl Pacing {
 
     /// Notes that a fault is being ended.
     pub(super) fn heal(&mut self, now: Nanos) {
-        *self = Self { healed_at: now, is_healing: true, ..Self::default() };
+        *self = Self { healed_at: now, is_healing: true, read_at: None, written_at: None, ..*self };
     }
 
     /// Notes a successful operation.
@@ -62,7 +64,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             .into_iter()
             .all(has_lasted);
         let is_overdue = now >= pacing.healed_at.saturating_add(clients.restart_timeout);
-        let is_ready = !is_applying && (is_served || is_overdue);
+        let is_ready = !is_applying && (is_served || is_overdue) && pacing.overtime_from.is_none();
         // The effect of a cut is only certain while no other fault could explain it.
         let cut_first =
             self.workload.target().is_existing() && schedule.kind != &FaultKind::PARTITION;
@@ -74,5 +76,27 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             self.nemesis.start_pending_of(&FaultKind::PARTITION, now);
         }
         true
+    }
+
+    /// Lets clients go on after the time limit, if the cluster has not served them since the last fault ended. Otherwise
+    /// the moment of that fault would decide whether the run is conclusive. Returns whether they go on.
+    pub(super) fn prolong(&mut self, now: Nanos) -> bool {
+        // The load of a cluster that already runs is the user's decision.
+        let applies = self.world.servers().is_some()
+            && now >= self.generator.deadline()
+            && self.has_succeeded();
+        let Some(pacing) = self.pacing.as_mut().filter(|it| applies && it.healed_at > 0) else {
+            return false;
+        };
+        let clients = &self.workload.clients;
+        let mix = clients.registers.mix;
+        let is_unserved = (mix.read > 0 && pacing.read_at.is_none())
+            || (mix.write + mix.cas > 0 && pacing.written_at.is_none());
+        let overtime = now - *pacing.overtime_from.get_or_insert(now);
+        let goes_on = is_unserved && overtime < clients.time_limit.min(clients.restart_timeout);
+        if goes_on {
+            self.generator.set_deadline(now + RECONNECT);
+        }
+        goes_on
     }
 }
