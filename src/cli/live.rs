@@ -9,7 +9,7 @@ use quorate_checker::Cancel;
 
 use super::progress::Progress;
 use super::run::this_program;
-use super::worlds::{reject_unsupported, world_of};
+use super::worlds::{enter_namespace_of_user, reject_unsupported, world_of};
 use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel, cores_per_cluster};
 use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
 use crate::cluster::setup::Aspect;
@@ -63,6 +63,7 @@ pub(super) fn prepare(
                 if workload.target().is_existing() { "one cluster" } else { "addresses or files" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
+        enter_namespace_of_user(workload)?;
         reject_unsupported(workload, world_of(None, workload)?)?;
         if let Target::Installed(choice) = workload.target() {
             let may_need_disks = workload.varied().contains(&Aspect::Faults);

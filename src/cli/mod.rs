@@ -17,6 +17,7 @@ mod deployment;
 mod doctor;
 mod explain;
 mod failure;
+mod failure_page;
 mod help;
 mod input;
 mod interrupt;

@@ -7,11 +7,12 @@ use std::time::Duration;
 use anyhow::{Context, Error, Result, anyhow};
 use clap::Args;
 
+use super::failure_page;
 use super::interrupt::Interrupt;
 use crate::campaigns::nightly::{
     About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
 };
-use crate::output::report::trend_page;
+use crate::output::report::{href, trend_page};
 use crate::runs::store::replace;
 use crate::support::time::{Nanos, parse_duration};
 
@@ -142,7 +143,11 @@ impl Nights<'_> {
         let Some(archive) = self.target() else { return };
         let (dir, limits) = (archive.dir(), self.limits());
         let write_page = || {
-            let page = trend_page(&Trend::of_ended(archive)?);
+            let report = |id: &str| {
+                let report = failure_page::of_finding(Path::new(""), id);
+                dir.join(&report).is_file().then(|| href(&report))
+            };
+            let page = trend_page(&Trend::of_ended(archive)?, &report);
             replace(&dir.join(PAGE), |out| out.write_all(page.as_bytes()))
         };
         let publish = || {

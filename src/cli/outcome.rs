@@ -8,11 +8,11 @@ use anyhow::{Error, Result};
 use clap::Args;
 use serde_json::{Value as Json, json};
 
-use super::Exit;
 use super::interrupt::Interrupt;
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
+use super::{Exit, failure_page};
 use crate::campaigns::nightly::{
     Campaign, Concluded, FINDINGS, Night, OfWorkload, shrink_to_script,
 };
@@ -106,6 +106,7 @@ impl Outcome {
             concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
         }
         drop(progress);
+        concluded.runs().for_each(|(_, run)| failure_page::write(run));
         let (mut misses, mut scope) = (live::NearMisses::default(), None);
         if self.campaign.workloads.iter().any(Workload::is_real) {
             let rows = torture::plain(StoredRows::read(&dir)?.rows);
@@ -173,6 +174,20 @@ impl Reported {
         json
     }
 
+    /// The reports of the findings in real nodes: those in the archive, if it has them.
+    fn reports(&self) -> String {
+        let line = |(id, run): (String, &Path)| {
+            let places =
+                [self.findings.join(id), run.to_owned()].map(|dir| dir.join("report.html"));
+            Some(format!(
+                "report       {}\n",
+                places.iter().find(|report| report.is_file())?.display()
+            ))
+        };
+        let lines: String = self.concluded.runs().filter_map(line).collect();
+        if lines.is_empty() { lines } else { format!("\n{lines}") }
+    }
+
     /// `findings` is the text about these, and `page` that of the archive.
     fn text(&self, findings: &str, page: Option<PathBuf>) -> String {
         let Outcome { campaign, power, time, .. } = &self.outcome;
@@ -185,6 +200,7 @@ impl Reported {
             entry(&mut text, if place == 0 { "power" } else { "" }, line);
         }
         text += findings;
+        text += &self.reports();
         text.push('\n');
         if let Some(scope) = &self.scope {
             text += &scope_text(&workloads[0], manifest.workloads[0].software.as_deref(), scope);

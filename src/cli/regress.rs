@@ -35,8 +35,9 @@ const EXAMPLES: &str = "Examples:
       the same with the cluster that this workload describes today
 
 A test fails with its first run that fails. It passes after as many runs as
-would show the bug with a probability of 99 % at its known rate; a simulated one
-after its script and 20 to 1,000 further runs.
+would almost surely show the unchanged bug. Real nodes then have 8 runs with
+other faults; a simulated test has its script and 20 to 1,000 further runs.
+A fix that only makes the bug rarer can pass, and the result says how rare.
 
 Exit codes: 0 all tests passed, 1 a bug exists, 2 too few runs or a damaged file.";
 
@@ -91,7 +92,9 @@ impl Suite {
         let tests = dir.map(|dir| RegressionTest::read_all(dir, workloads)).transpose();
         let Tests { ready, unreadable } = tests.context("--regressions")?.unwrap_or_default();
         let mut suite = Self { tests: Vec::new(), unreadable, jobs };
-        for test in ready {
+        for mut test in ready {
+            // The campaign that follows has other faults.
+            test.varied = None;
             // The campaign itself is the search for a simulated finding.
             let is_searched = !test.workload.is_real() && test.against.is_some();
             let runs = if is_searched { 1 } else { test.runs_needed() };
@@ -112,7 +115,8 @@ impl Suite {
         self.unreadable.extend(unreadable);
         // A time limit should first cut those short that have been gone for long.
         tests.sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
-        for test in tests {
+        for mut test in tests {
+            test.varied = None;
             if self.tests.iter().any(|planned| planned.test.id == test.id) {
                 continue;
             }
@@ -141,6 +145,9 @@ impl Suite {
                 discovered(File::parse(&test.path, &workload.to_toml())?).context(path.clone())?;
         }
         let jobs = self.jobs.filter(|_| can_run_in_parallel(workload));
+        if let Some(varied) = &mut test.varied {
+            live::prepare(slice::from_mut(varied), None, jobs).context(path.clone())?;
+        }
         let live = workload.is_real().then(|| live::prepare(slice::from_mut(workload), None, jobs));
         let live = live.transpose().context(path)?;
         self.tests.push(Planned { test, live, runs, is_required });
@@ -258,6 +265,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let results = suite.run(&args.store, limit.cancel(), args.output.hides_progress(), &|_| Ok(()));
     limit.end();
     let (results, headline) = results.map(|results| (results.tests.clone(), results.headline()))?;
+    results.iter().filter_map(|test| test.run.as_deref()).for_each(super::failure_page::write);
     args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results))?;
     let json = || json!({ "version": 1, "headline": headline, "regressions": results });
     let text = || {

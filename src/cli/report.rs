@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_checker::{Assessment, Certificate, Event, Format, KeyResult, ReadOptions, Verdict};
+use quorate_checker::{
+    Assessment, Budget, Certificate, Event, Format, HistoryOptions, KeyResult, ReadOptions, Verdict,
+};
 
 use super::budget::BudgetArgs;
 use super::input::ensure_readable_twice;
@@ -16,15 +18,15 @@ use super::reading::ReadingArgs;
 use super::replay::why_not_repeatable;
 use super::source::{Source, load};
 use super::writable::try_file;
-use super::{Exit, print};
+use super::{Exit, failure_page, print};
 use crate::campaigns::nightly::{FINDINGS, Trend, has_nights};
 use crate::output::report::{
-    ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind, conditions,
-    diagram_count, fit, isolation_levels, junit, markdown, one_line, page, plots, runs_junit,
-    runs_page, trend_page,
+    Contexts, ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind,
+    conditions, diagram_count, fit, href, isolation_levels, junit, markdown, one_line, page_with,
+    plots, runs_junit, runs_page, trend_page,
 };
 use crate::runs::judge::{CheckedProperty, Headline, Until, combined, examine};
-use crate::runs::store::{RunDir, RunInfo};
+use crate::runs::store::{RunDir, RunInfo, replace};
 use crate::support::escape::shell_path;
 use crate::worlds::WorldKind;
 
@@ -40,6 +42,9 @@ const EXAMPLES: &str = "Examples:
       several runs: one page that links to their reports, and one test for each
   quorate report shard-1 -o trend.html
       a campaign, or the trend over the nights of an archive";
+
+/// The name of the wall-clock time from which the times of a history count.
+const TIME_ZERO: &str = "time 0";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
@@ -57,6 +62,14 @@ pub(super) struct ReportArgs {
     reading: ReadingArgs,
     #[command(flatten)]
     budget: BudgetArgs,
+}
+
+impl ReportArgs {
+    /// The budget of a check, which also limits the reading from now on.
+    fn budget(&self) -> Budget {
+        self.budget.limit_reading();
+        self.budget.within(quorate_checker::Cancel::NEVER)
+    }
 }
 
 /// Writes a report. The exit code does not depend on the verdict.
@@ -93,7 +106,11 @@ fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
     let trend = Trend::read(dirs)?;
     let night =
         trend.nights.last().with_context(|| format!("{} has no nights yet", dirs[0].display()))?;
-    write_file(path, &trend_page(&trend))?;
+    let report = |id: &str| {
+        let reports = dirs.iter().rev().map(|dir| failure_page::of_finding(dir, id));
+        reports.filter_map(|report| relative(&report, path).ok()).map(|report| href(&report)).next()
+    };
+    write_file(path, &trend_page(&trend, &report))?;
     let folders = dirs.iter().map(|dir| dir.join(FINDINGS));
     let has_all =
         |folder: &PathBuf| night.seen().all(|it| folder.join(format!("{}.toml", it.id)).exists());
@@ -149,19 +166,41 @@ fn relative(file: &Path, page: &Path) -> Result<PathBuf> {
 /// Writes the report of one run or history to `path`. `beside` is its default.
 fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Result<Exit> {
     let is_run = source.is_dir();
-    let subject = if is_run { of_run(&RunDir::open(source)?)? } else { of_history(args, source)? };
+    let subject = if !is_run {
+        of_history(
+            source,
+            &args.reading.for_history(source),
+            &args.reading.format(),
+            args.budget(),
+        )?
+    } else if failure_page::is_failure(source) {
+        failure_page::subject(source)?
+    } else {
+        of_run(&RunDir::open(source)?)?
+    };
+    // The logs are beside a history that a run has recorded.
+    let dir = if is_run {
+        Some(source)
+    } else {
+        source.parent().filter(|_| source.ends_with("history.jsonl"))
+    };
+    let contexts = match dir.map(|dir| Path::new(".").join(dir)) {
+        Some(dir) => contexts(&dir, &relative(&dir, path)?, &subject),
+        None => Contexts::default(),
+    };
+    let page = page_with(&subject, &contexts);
     let stored = fs::read_to_string(beside).ok().filter(|_| is_run && is_same_file(path, beside));
     match stored {
-        // Only the simulator that made the run can draw them.
-        Some(stored) if diagram_count(&stored) > subject.spacetimes.len() => {
+        // They need the simulator that made the run, or messages that an archive does not keep.
+        Some(stored) if diagram_count(&stored) > diagram_count(&page) => {
             super::print_aside(&format!(
                 "quorate: {} is kept, since this version cannot draw its space-time diagrams again; -o FILE writes a \
              new page without them",
                 path.display()
             ));
         }
-        Some(_) => save_page(&RunDir::open(source)?, &subject)?,
-        None => write_file(path, &page(&subject))?,
+        Some(_) => replace(beside, |out| out.write_all(page.as_bytes()))?,
+        None => write_file(path, &page)?,
     }
     let Subject { title, result, .. } = &subject;
     args.ci.write(&junit(title, result), &markdown(title, result))?;
@@ -173,8 +212,18 @@ fn is_same_file(one: &Path, other: &Path) -> bool {
     one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
 
-fn save_page(dir: &RunDir, subject: &Subject) -> Result<()> {
-    dir.replace("report.html", |out| out.write_all(page(subject).as_bytes()))
+/// `base` is the path from the page to the directory of the run.
+fn contexts(dir: &Path, base: &Path, subject: &Subject) -> Contexts {
+    Contexts::read(dir, base, &subject.result, &subject.certificate, &subject.trace)
+}
+
+/// Writes `report.html` into the directory of a run.
+pub(super) fn save_page(dir: &Path, subject: &Subject) -> Result<Contexts> {
+    let contexts = contexts(dir, Path::new(""), subject);
+    replace(&dir.join("report.html"), |out| {
+        out.write_all(page_with(subject, &contexts).as_bytes())
+    })?;
+    Ok(contexts)
 }
 
 /// Writes `report.html` and the plots into the directory of a run that has been checked.
@@ -183,12 +232,12 @@ pub(super) fn write_into(
     result: VerdictFile,
     certificate: Certificate,
     trace: Trace,
-) -> Result<()> {
+) -> Result<Contexts> {
     let subject = subject(dir, result, certificate, trace)?;
-    save_page(dir, &subject)?;
+    let contexts = save_page(dir.path(), &subject)?;
     // Drawing would take most of the time of the tests that judge hundreds of runs.
     if cfg!(test) {
-        return Ok(());
+        return Ok(contexts);
     }
     fs::create_dir_all(dir.file("plots"))
         .with_context(|| format!("cannot create plots in {}", dir.path().display()))?;
@@ -206,7 +255,7 @@ pub(super) fn write_into(
         "plots are only saved as SVG: {}",
         crate::support::feature::MissingFeature("png")
     );
-    Ok(())
+    Ok(contexts)
 }
 
 /// The report of a run, from the files in its directory alone.
@@ -240,7 +289,7 @@ fn subject(
     let commit = dir.build()?.commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
     let [history, proof] =
         ["history.jsonl", "certificate.json"].map(|name| shell_path(dir.file(name)));
-    let origin = vec![
+    let mut origin = vec![
         ("run", path.to_string()),
         ("reproduce", super::run::again(dir, &info)),
         ("world", info.world.name().to_owned()),
@@ -249,6 +298,7 @@ fn subject(
         ("proof", format!("quorate verify {history} {proof}")),
         ("version", format!("quorate {}{commit}", info.quorate)),
     ];
+    origin.extend(trace.origin.clone().map(|time| (TIME_ZERO, time)));
     let (title, traffic_timeline) = (result.workload.clone(), dir.traffic_timeline()?);
     Ok(Subject { title, origin, result, certificate, trace, traffic_timeline, spacetimes })
 }
@@ -272,12 +322,14 @@ fn spacetimes(
 }
 
 /// The report of a history, which is checked for all conditions.
-fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
+pub(super) fn of_history(
+    path: &Path,
+    reading: &HistoryOptions,
+    format: &ReadOptions,
+    budget: Budget,
+) -> Result<Subject> {
     ensure_readable_twice(path)?;
-    let reading = args.reading.for_history(path);
-    args.budget.limit_reading();
-    let loaded = load(path, &args.reading.format(), &reading, false)?;
-    let budget = args.budget.within(quorate_checker::Cancel::NEVER);
+    let loaded = load(path, format, reading, false)?;
     let recorded = &loaded.recorded;
     let mut progress = Progress::begin("checking", recorded.key_count as u64, false);
     let mut done = 0;
@@ -292,7 +344,7 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
     let levels = recorded.isolation(budget);
     let conditions =
         if levels.is_empty() { conditions(&hierarchy) } else { isolation_levels(&levels) };
-    let trace = trace(path, &args.reading.format())?;
+    let trace = trace(path, format)?;
     let asked = CheckedProperty::of(recorded.object);
     let assessment = loaded.assess(Assessment::of_results(&results), asked.property());
     let (headline, verdict) =
@@ -307,6 +359,7 @@ fn of_history(args: &ReportArgs, path: &Path) -> Result<Subject> {
         ("reproduce", format!("quorate check {}", shell_path(path))),
         ("version", format!("quorate {}", crate::support::version::full())),
     ];
+    origin.extend(trace.origin.clone().map(|time| (TIME_ZERO, time)));
     if let Some(line) = loaded.truncated {
         origin.push(("truncated", format!("the file ends in the middle of line {line}")));
     }

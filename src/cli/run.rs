@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Error, Result};
 use clap::Args;
 use quorate_checker::{Budget, Cancel, Event, Gap, Verdict};
 use rand::TryRng as _;
@@ -16,12 +16,13 @@ use super::output::OutputArgs;
 use super::progress::Progress;
 use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
-use super::worlds::{check_hosts, reject_unsupported, world_of};
-use super::{Exit, print};
+use super::worlds::{check_hosts, enter_namespace_of_user, reject_unsupported, world_of};
+use super::{Exit, failure_page, print};
+use crate::campaigns::torture::live::{FAILURE, failure_of_node};
 use crate::model::nemesis::FaultKind;
 use crate::model::protocol::Object;
 use crate::output::report::{
-    TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
+    Contexts, TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
 };
 use crate::runs::judge::{
     Grounds, Headline, Judged, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
@@ -35,9 +36,9 @@ use crate::support::memory::{Limit, Memory};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration, show_duration};
 use crate::workloads::{Overrides, Target, Workload};
-use crate::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
+use crate::worlds::live::{LiveError, RemoteSettings, RunPaths, enter_own_mounts};
 use crate::worlds::sim::Detail;
-use crate::worlds::{Traffic, WorldKind};
+use crate::worlds::{Traffic, WorldError, WorldKind};
 
 const EXAMPLES: &str = "Examples:
   quorate run
@@ -171,15 +172,55 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let dir = create_dir(args, &workload, &info)?;
 
     let mut trace = TraceBuilder::new();
-    let (run, cut) =
-        record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event))?;
+    let recorded =
+        record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event));
+    let (run, cut) = match recorded {
+        Ok(recorded) => recorded,
+        Err(error) => return failed(args, &workload, (&dir, info), error),
+    };
     if args.keep.record_only {
         return recorded_only(&dir, &workload, &run, cut, args.output.hides_progress());
     }
     let checked = CheckedRun::check(args, &workload, &info, run, cut, interrupt);
-    let verdict = checked.save(&dir, trace)?;
-    args.output.print(|| &verdict, || checked.text(&dir, modelled))?;
+    let (verdict, contexts) = checked.save(&dir, trace)?;
+    args.output.print(|| &verdict, || checked.text(&dir, modelled, &contexts))?;
     Ok(Exit::of_headline(&checked.result.headline))
+}
+
+/// Reports a run that ended with an error. A node that failed while clients were at work gets a page. For a server of the
+/// user, that is a violation; for other nodes, scripts rely on the exit code of the error.
+fn failed(
+    args: &RunArgs,
+    workload: &Workload,
+    (dir, mut info): (&RunDir, RunInfo),
+    error: Error,
+) -> Result<Exit> {
+    let has_begun = dir.file("history.jsonl").metadata().is_ok_and(|history| history.len() > 0);
+    let failure = match error.downcast_ref() {
+        Some(RunError::World(WorldError::Live(node @ LiveError::Node { .. })))
+            if has_begun && !workload.target().is_existing() && !args.keep.record_only =>
+        {
+            failure_of_node(node)
+        }
+        _ => return Err(error),
+    };
+    dir.replace(FAILURE, |out| out.write_all(failure.as_bytes()))?;
+    let result = failure_page::try_to_write(dir.path());
+    let Some(result) = result.filter(|_| workload.own_server().is_some()) else {
+        return Err(error);
+    };
+    info.status = Status::Interrupted;
+    dir.save_info(&info)?;
+    let text = || {
+        let (path, again) = (dir.path().display(), again(dir, &info));
+        let log = failure.split_once("\n\n").map_or("", |(_, log)| log);
+        let headline = wrap(&result.headline.to_string(), 0, 2);
+        format!(
+            "{headline}\n{log}\nrun          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
+        )
+    };
+    args.output.print(|| &result, text)?;
+    Ok(Exit::of_headline(&result.headline))
 }
 
 /// A seed of 32 bits, which are easier to type than 64.
@@ -194,6 +235,7 @@ fn prepare_machine(
     seed: Seed,
     world: WorldKind,
 ) -> Result<()> {
+    enter_namespace_of_user(workload)?;
     if let Target::Installed(choice) = workload.target() {
         choice.find()?;
     }
@@ -284,7 +326,7 @@ impl<'a> CheckedRun<'a> {
     }
 
     /// Writes the verdict, the certificate and the report into the directory of the run.
-    fn save(&self, dir: &RunDir, trace: TraceBuilder) -> Result<VerdictFile> {
+    fn save(&self, dir: &RunDir, trace: TraceBuilder) -> Result<(VerdictFile, Contexts)> {
         let Self { result, grounds, .. } = self;
         let verdict = VerdictFile::of_run(
             self.workload,
@@ -299,21 +341,22 @@ impl<'a> CheckedRun<'a> {
         save_gaps(dir, &with_cut(&grounds.gaps_of_history, self.cut))?;
         verdict.save(dir)?;
         dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
-        super::report::write_into(
+        let contexts = super::report::write_into(
             dir,
             verdict.clone(),
             result.certificate.clone(),
             trace.finish(),
         )?;
-        Ok(verdict)
+        Ok((verdict, contexts))
     }
 
     /// The result for the terminal, with the command that repeats the run.
-    fn text(&self, dir: &RunDir, modelled: Option<Modelled>) -> String {
+    fn text(&self, dir: &RunDir, modelled: Option<Modelled>, contexts: &Contexts) -> String {
         let Self { workload, info, timing, .. } = self;
         let measured = (self.duration, self.traffic, timing);
         let mut text =
             judged_with_timing(workload, info.seed, measured, &self.result, Some(&self.grounds));
+        text += &contexts.text();
         if let Some(assumed) =
             modelled.map(|one| one.assumed(workload.hazards())).filter(|text| !text.is_empty())
         {
@@ -334,7 +377,11 @@ impl<'a> CheckedRun<'a> {
         if workload.target().is_existing() {
             again = again.replace(" --world processes", "");
         }
-        text + &format!("\nrun          {path}\nreproduce    {again}\n")
+        text += &format!("\nrun          {path}\n");
+        if contexts.has_counterexample_or_gap() {
+            text += &format!("report       {path}/report.html\n");
+        }
+        text + &format!("reproduce    {again}\n")
     }
 }
 

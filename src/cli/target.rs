@@ -48,6 +48,10 @@ pub(super) struct TargetArgs {
     commands: Option<String>,
     #[command(flatten)]
     tls: TlsArgs,
+    /// With --connect or --system: a program that replaces Quorate's client, such as one with your own driver. With
+    /// --connect tcp://HOST:PORT,HOST:PORT, the store can be any. See docs/own-store.md.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "maelstrom"])]
+    client: Option<String>,
     /// Test a program that speaks Maelstrom's protocol over standard input and output. The command starts one node.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "system", "connect"])]
     maelstrom: Option<String>,
@@ -55,8 +59,8 @@ pub(super) struct TargetArgs {
     /// unique-ids, txn-list-append, txn-rw-register, lin-mutex or echo (default: lin-kv).
     #[arg(long, value_name = "NAME", requires = "maelstrom")]
     maelstrom_workload: Option<String>,
-    /// Consistency model or isolation level that the Maelstrom program must satisfy, such as serializable (default: the
-    /// one that Maelstrom checks).
+    /// Consistency model or isolation level that your own program or store must satisfy, such as serializable (default:
+    /// linearizable, or the one that Maelstrom checks).
     #[arg(long)]
     condition: Option<String>,
     /// Model a cluster of a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
@@ -228,7 +232,7 @@ impl TargetArgs {
             write: of_system(&self.database.write),
             maelstrom: self.maelstrom.clone(),
             maelstrom_workload: self.maelstrom_workload.clone(),
-            condition: self.condition.clone(),
+            condition: self.condition.clone().filter(|_| !has_system),
             clients: self.clients,
             keys: self.keys,
             rate: self.rate,
@@ -241,6 +245,8 @@ impl TargetArgs {
             "--program",
             self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
         );
+        file.set_of_system("client", "--client", self.client.clone());
+        file.set_of_system("promise", "--condition", self.condition.clone().filter(|_| has_system));
         self.tls.set_up(&mut file);
         if let Some(version) = &self.upgrade_to {
             if !has_system {
@@ -305,7 +311,22 @@ pub(super) fn plan(workload: &Workload) -> Result<Exit> {
     let members = if existing.tests_all_members() { ", and test all members" } else { "" };
     entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
     let home = existing.system.test_data().map_or("", |test_data| test_data.home());
-    entry(&mut text, "create", &format!("{home}; remove this at the end, and touch no other data"));
+    if let Some(command) = workload.client_program() {
+        entry(
+            &mut text,
+            "client",
+            &format!(
+                "`{command}`, with new keys that start with `quorate-`; these stay in the cluster"
+            ),
+        );
+    }
+    if !workload.has_declared_guarantee() {
+        entry(
+            &mut text,
+            "create",
+            &format!("{home}; remove this at the end, and touch no other data"),
+        );
+    }
     if let Some(choice) = &workload.system {
         let Modes { read, write, isolation } = choice.modes;
         let isolation = isolation.map(|isolation| format!(", isolation = {}", isolation.name));

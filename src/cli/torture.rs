@@ -104,17 +104,20 @@ pub(super) struct TortureArgs {
 
 impl TortureArgs {
     /// A workload with the options applied. Without a file, a database is only expected to keep its guarantee, and
-    /// whatever no option has set varies.
+    /// whatever no option has set varies. So does whatever the file of a server of the user leaves open.
     fn resolve(&self, path: Option<&Path>) -> Result<Workload> {
         let expect = (self.target.is_model() && path.is_none()).then(|| "promise".to_owned());
         let more = Overrides { expect, ..Overrides::default() };
         let Resolved { mut workload, mut open, .. } = self.target.resolve(path, more, None)?;
+        open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
         if path.is_none() && matches!(workload.target(), Target::Installed(_)) {
-            open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
-            workload.vary(open);
+            workload.vary(open.clone());
             if self.target.expect.is_none() {
                 workload.expect = Expectation::Promise;
             }
+        }
+        if workload.own_server().is_some() && workload.varied().is_empty() {
+            workload.vary(open);
         }
         if !self.target.is_model() {
             return Ok(workload);

@@ -1,12 +1,12 @@
 //! Selects the world of a workload, and rejects workloads that the world does not support.
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 
 use crate::model::nemesis::Part;
 use crate::support::feature::MissingFeature;
 use crate::workloads::{Target, Workload};
 use crate::worlds::WorldKind;
-use crate::worlds::live::LiveSettings;
+use crate::worlds::live::{LiveSettings, enter_user_namespace, is_rootless};
 use crate::worlds::machine::missing_for_namespaces;
 use crate::worlds::program::Interface;
 
@@ -28,6 +28,22 @@ pub(super) fn world_of(asked: Option<WorldKind>, workload: &Workload) -> Result<
             bail!("--world {} cannot run {program}; expected --world processes", world.name())
         }
     }
+}
+
+/// Lets a server of the user run without root, by executing this program again in a user namespace. Built-in systems change
+/// their user, which is not possible there.
+pub(super) fn enter_namespace_of_user(workload: &Workload) -> Result<()> {
+    if workload.own_server().is_none() {
+        return Ok(());
+    }
+    if is_rootless() && workload.hazards_to_prepare().lost_unsynced {
+        bail!(
+            "power failures and full disks need root, since they mount file systems; all other faults work without it"
+        );
+    }
+    enter_user_namespace().context(
+        "each node needs a network namespace; expected root, or user namespaces (`quorate doctor` checks them)",
+    )
 }
 
 /// Fails if a workload needs something that only the simulator, or another world, supports.
@@ -75,6 +91,9 @@ pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Resul
     }
     if world == WorldKind::Netns {
         let missing = missing_for_namespaces();
+        if !missing.is_empty() && workload.own_server().is_some() {
+            bail!("the table `server` requires {}", missing.join(", "));
+        }
         if !missing.is_empty() {
             bail!(
                 "--world netns requires {}; --world processes requires nothing",

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, ETAG, HOST, HeaderValue};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, ETAG, HOST, HeaderValue, LOCATION};
 use hyper::http::request::Builder;
 use hyper::{Method, Request};
 use hyper_util::rt::TokioIo;
@@ -88,7 +88,16 @@ impl Http {
         request: Builder,
         body: String,
     ) -> Result<Answer, NoAnswer> {
-        let to = to.into();
+        self.exchange(to.into(), request, body).await.map(|(answer, _)| answer)
+    }
+
+    /// Like [`Self::send`], and also returns the header `Location`.
+    pub(crate) async fn exchange(
+        &mut self,
+        to: Endpoint,
+        request: Builder,
+        body: String,
+    ) -> Result<(Answer, Option<String>), NoAnswer> {
         let mut request = request.header(HOST, to.address.to_string());
         if let Some(authorization) = &self.authorization {
             request = request.header(AUTHORIZATION, authorization.clone());
@@ -99,9 +108,12 @@ impl Http {
         let collected = match answered {
             Ok(response) => {
                 let (head, body) = response.into_parts();
-                let tag = head.headers.get(ETAG).and_then(|tag| tag.to_str().ok());
-                let (status, tag) = (head.status.as_u16(), tag.map(str::to_owned));
-                body.collect().await.map(|body| Answer { status, tag, body: body.to_bytes() })
+                let header = |name| Some(head.headers.get(name)?.to_str().ok()?.to_owned());
+                let (status, tag, location) =
+                    (head.status.as_u16(), header(ETAG), header(LOCATION));
+                body.collect()
+                    .await
+                    .map(|body| (Answer { status, tag, body: body.to_bytes() }, location))
             }
             Err(error) => Err(error),
         };

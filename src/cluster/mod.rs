@@ -4,6 +4,7 @@ mod description;
 pub mod endpoint;
 pub mod http;
 mod knowledge;
+pub(crate) mod own_server;
 mod replication;
 pub mod setup;
 

@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
+use super::own_server::{ErrorRule, OwnServer};
 use super::{Impairment, Knowledge};
+use crate::model::client::KnownError;
+use crate::model::promise::Condition;
 use crate::model::topology::{Node, Placement};
 
 /// The setup of a real system.
@@ -38,6 +41,16 @@ pub struct Setup {
     pub(crate) changes_members: bool,
     /// What each run of a campaign draws anew.
     pub(crate) varied: BTreeSet<Aspect>,
+    /// The description of a server of the user; `None` for a built-in system.
+    pub(crate) server: Option<Arc<OwnServer>>,
+    /// The shell command of a program that replaces Quorate's client.
+    pub(crate) client_program: Option<String>,
+    /// The guarantee that the user declares for a system that Quorate does not know.
+    pub(crate) promised: Option<Condition>,
+    /// The SQL statements for a server of the user, by the names of their fields.
+    pub(crate) statements: BTreeMap<&'static str, String>,
+    /// The errors that the user has classified; the first match counts.
+    pub(crate) error_rules: Vec<ErrorRule>,
     /// Whether no test data will be created, so that discovery must not even try the right to do so.
     pub is_read_only: bool,
     /// What a cluster that already runs has reported.
@@ -196,6 +209,9 @@ impl PartialEq for Setup {
             && (self.extra_keys, &self.server_settings)
                 == (other.extra_keys, &other.server_settings)
             && (&self.upgrade_to, &self.varied) == (&other.upgrade_to, &other.varied)
+            && (&self.server, &self.client_program, self.promised)
+                == (&other.server, &other.client_program, other.promised)
+            && self.statements == other.statements
     }
 }
 
@@ -209,6 +225,19 @@ impl Setup {
     /// The value of a setting of the user.
     pub fn setting(&self, name: &str) -> Option<&str> {
         self.settings.get(name).map(String::as_str)
+    }
+
+    /// What the user says that an error with this text means, if anything.
+    pub(crate) fn classified(&self, text: &str) -> Option<&'static KnownError> {
+        self.error_rules.iter().find(|(pattern, _)| pattern.matches(text)).map(|(_, error)| *error)
+    }
+
+    /// What an error with this text means: what the user says, or else what the table of the system says. An unknown error
+    /// keeps its text.
+    pub(crate) fn meaning(&self, in_table: &'static KnownError, text: &str) -> &'static KnownError {
+        self.classified(text).unwrap_or_else(|| {
+            if *in_table == KnownError::UNKNOWN { in_table.with_text(text) } else { in_table }
+        })
     }
 
     /// What the cluster has reported; `None` if Quorate starts it, or has not asked yet.

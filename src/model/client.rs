@@ -1,5 +1,6 @@
 //! Client operations, responses, and the only code that decides whether a response means ok, fail or info.
 
+mod error_text;
 mod lock;
 mod procedure;
 mod transaction;
@@ -179,6 +180,12 @@ impl KnownError {
 
     /// The name of the error of a node that failed while it handled a request.
     pub const INTERNAL: &str = "internal-server-error";
+
+    /// The name of the error of a read whose response has something other than a value.
+    pub(crate) const MALFORMED: &str = "no-decimal-integer";
+
+    /// The name of the error of a compare-and-set that was rejected without the value that the register held.
+    pub(crate) const UNEXPLAINED: &str = "precondition-failed";
 
     /// The name of the error of a node whose log ends before the offset that was asked for.
     pub(crate) const BEYOND_THE_END: &str = "offset-out-of-range";

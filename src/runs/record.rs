@@ -37,6 +37,10 @@ pub struct Recorder<'f> {
     index: u64,
     /// The time of the last event.
     latest: Nanos,
+    /// The wall-clock time at which the history begins, until the first event has it.
+    origin: Option<String>,
+    /// The node of the next event of a client; `None` in a simulated run, whose history stays the same in all releases.
+    node: Option<Datum>,
 }
 
 /// A clone continues in memory only: a file can have one history.
@@ -49,6 +53,8 @@ impl Clone for Recorder<'_> {
             file: None,
             observer: None,
             line: Vec::new(),
+            origin: None,
+            node: None,
             ..*self
         }
     }
@@ -79,6 +85,8 @@ impl<'f> Recorder<'f> {
             line: Vec::new(),
             index: 0,
             latest: 0,
+            origin: None,
+            node: None,
         }
     }
 
@@ -98,6 +106,17 @@ impl<'f> Recorder<'f> {
     #[must_use]
     pub(crate) fn observed_by(self, observer: &'f mut dyn FnMut(&Event)) -> Self {
         Self { observer: Some(observer), ..self }
+    }
+
+    /// Gives the first event the wall-clock time at which the history begins, if it has one.
+    #[must_use]
+    pub(crate) fn beginning_at(self, origin: Option<&str>) -> Self {
+        Self { origin: origin.map(str::to_owned), ..self }
+    }
+
+    /// Names the node of the next invocation or completion.
+    pub(crate) fn at_node(&mut self, name: &str) {
+        self.node = Some(Datum::text(name));
     }
 
     /// Keeps no history in memory; events go only to the file. Of objects with requirements for a test, such as locks,
@@ -266,6 +285,7 @@ impl<'f> Recorder<'f> {
         let has_key = !matches!(operation.action, Action::Transact(_));
         event.key = has_key.then(|| Datum::Int(operation.key.into()));
         event.value = value;
+        event.extra.extend(self.node.clone().map(|node| ("node".into(), node)));
         event
     }
 
@@ -321,6 +341,12 @@ impl<'f> Recorder<'f> {
             stream.push(event)?;
         }
         if let Some(file) = self.file.as_deref_mut() {
+            let first = self.origin.take().map(|origin| {
+                let mut first = event.clone();
+                first.extra.push(("origin".into(), Datum::text(&origin)));
+                first
+            });
+            let event = first.as_ref().unwrap_or(event);
             self.line.clear();
             write_jsonl(&mut self.line, event)?;
             file.write_all(&self.line)?;

@@ -50,6 +50,17 @@ pub(crate) fn warn_once(warning: &str) {
     }
 }
 
+/// A text with `#` for each word that has a digit, so that messages which differ only in numbers and addresses are equal.
+pub(crate) fn without_numbers(text: &str) -> String {
+    let mut masked = String::with_capacity(text.len());
+    for part in text.split_inclusive(|c: char| !c.is_alphanumeric()) {
+        let word = part.trim_end_matches(|c: char| !c.is_alphanumeric());
+        masked += if word.contains(|c: char| c.is_ascii_digit()) { "#" } else { word };
+        masked += &part[word.len()..];
+    }
+    masked
+}
+
 /// The first two names that differ, but only in letter case.
 fn near_duplicates<'a>(names: impl IntoIterator<Item = &'a str>) -> Option<(&'a str, &'a str)> {
     let mut known = BTreeMap::new();

@@ -68,7 +68,7 @@ impl Workload {
         if includes_it && !self.may_read_old_versions(condition) {
             return DurabilityPromise::Guaranteed;
         }
-        if self.program.is_some() {
+        if self.has_declared_guarantee() {
             return DurabilityPromise::Unstated;
         }
         let hazards = self.hazards();

@@ -84,6 +84,7 @@ impl File {
         let seed = seed.transpose()?;
         let tables = [
             ("system", raw.system),
+            ("server", raw.server),
             ("sql", raw.sql),
             ("maelstrom", raw.maelstrom),
             ("http", raw.http),
@@ -220,7 +221,7 @@ impl File {
 
     /// Whether the workload runs an installed system.
     pub fn has_system(&self) -> bool {
-        self.first(["system.name", "system.url"]).is_some()
+        self.first(["system.name", "system.url", "server.start"]).is_some()
     }
 
     /// Replaces the cluster of the URL by what was discovered from it.
@@ -322,10 +323,12 @@ fn fields_of(table: &str) -> Vec<&'static str> {
             own.into_iter()
                 .chain(super::setup::FIELDS)
                 .chain(super::servers::FIELDS)
+                .chain(super::client_program::FIELDS)
                 .chain(commands)
                 .chain([VERIFY])
                 .collect()
         }
+        "server" => super::own_server::fields(),
         "sql" => STATEMENTS.map(|(name, _)| name).into(),
         "maelstrom" => vec!["start", "workload", "stop", "kill", "promise"],
         "http" => vec!["start", "stop", "kill", "leader", "promise"],
@@ -527,6 +530,8 @@ struct RawWorkload {
     _finding: Option<toml::Table>,
     #[serde(default)]
     system: Table,
+    #[serde(default)]
+    server: Table,
     #[serde(default)]
     sql: Table,
     #[serde(default)]

@@ -4,6 +4,7 @@
 //! ([`Overrides`]). Errors are reported before the run starts, with the line or option at fault.
 
 mod builtin;
+mod client_program;
 mod data_centres;
 mod directions;
 mod durability;
@@ -15,6 +16,7 @@ mod like;
 mod modes;
 mod name;
 mod objects;
+mod own_server;
 mod program;
 mod quorums;
 mod remedies;

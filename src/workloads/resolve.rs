@@ -115,7 +115,7 @@ impl NodeTraits {
             single_writer: false,
             only_object: None,
             kind: Kind::Installed,
-            has_leader: true,
+            has_leader: Internals::of(system).has_leader,
             clock_skew_unsupported: system.clock_skew_unsupported(),
             internals: Internals::of(system),
             ops: 1_000_000,
@@ -241,6 +241,7 @@ impl File {
             workload.set_like(terms);
         }
         super::durability::check(self, &workload)?;
+        super::client_program::check(self, &workload)?;
         super::servers::check(self, &workload)?;
         Ok(workload)
     }

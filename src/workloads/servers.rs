@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::file::{Field, File, Place, RawFault};
 use super::resolve::{Resolved, many_of, within};
-use super::{Target, Workload, setup};
+use super::{Target, Workload, own_server, setup};
 use crate::cluster::setup::{Aspect, Setup};
 use crate::databases::Access;
 use crate::databases::internals::Internals;
@@ -179,9 +179,21 @@ pub(super) fn check(file: &File, workload: &Workload) -> Resolved<()> {
             && kind.directions.files.is_none()
             && internals.checksummed_files.is_empty()
         {
-            "needs files with checksums, and Quorate knows none of this system; expected a pattern such as files = \"*.log\""
+            match setup.server {
+                Some(_) => {
+                    "needs files with checksums; expected patterns in [server], such as files = [\"*.log\"]"
+                }
+                None => {
+                    "needs files with checksums, and Quorate knows none of this system; expected a pattern such as files = \"*.log\""
+                }
+            }
         } else if *kind == FaultKind::UPGRADE && setup.upgrade_to.is_none() {
-            "needs a version; expected --upgrade-to, or `upgrade_to` in [system]"
+            match setup.server {
+                Some(_) => {
+                    "needs the command that starts the new version; expected `upgrade` in [server]"
+                }
+                None => "needs a version; expected --upgrade-to, or `upgrade_to` in [system]",
+            }
         } else if replaces_node && setup.upgrade_to.is_some() {
             "may bring back a node with a version that the upgraded cluster refuses; expected no upgrade in the same run"
         } else {
@@ -238,7 +250,24 @@ impl File {
             Aspect::Rate => has(&["clients.rate"]),
             Aspect::Values | Aspect::Settings | Aspect::Faults | Aspect::Time => false,
         };
-        Aspect::ALL.into_iter().filter(is_open).collect()
+        let mut open: BTreeSet<Aspect> = Aspect::ALL.into_iter().filter(is_open).collect();
+        let setup = system.setup();
+        if setup.server.is_some() || setup.client_program.is_some() {
+            // The number of nodes and the settings of a built-in system are still Quorate's to choose.
+            let is_ours = |aspect: &Aspect| {
+                setup.server.is_none() && [Aspect::Nodes, Aspect::Settings].contains(aspect)
+            };
+            let is_set = |aspect: &Aspect| match aspect {
+                Aspect::Values => has(&["clients.mix", "clients.object"]),
+                Aspect::Faults => setup.server.is_some() && !self.nemesis.is_empty(),
+                Aspect::Time => has(&["clients.time_limit"]),
+                _ => false,
+            };
+            open.retain(|aspect| {
+                (own_server::VARIABLE.contains(aspect) || is_ours(aspect)) && !is_set(aspect)
+            });
+        }
+        open
     }
 }
 

@@ -4,14 +4,14 @@ use std::path::PathBuf;
 
 use super::file::{Field, File, Source};
 use super::modes::Selection;
-use super::{WorkloadError, setup};
+use super::{WorkloadError, client_program, own_server, setup};
 use crate::cluster::endpoint::TlsFiles;
 use crate::cluster::setup::Setup;
 use crate::databases::live::{
     COMMAND_SETS, COMMANDS, Existing, HOSTNAME, IsolationMode, Modes, STATEMENTS, Statements,
     System, SystemWithModes, VERIFY, configured,
 };
-use crate::databases::{Access, SERVER_SYSTEMS, Server};
+use crate::databases::{Access, SERVER_SYSTEMS, Server, own};
 use crate::model::protocol::Object;
 use crate::support::wording::list;
 
@@ -20,6 +20,12 @@ pub(super) fn choice(
     file: &File,
     existing: Option<&Existing>,
 ) -> Result<Option<(SystemWithModes, Setup)>, WorkloadError> {
+    if let Some((choice, mut setup)) = own_server::choice(file)? {
+        let protocol = setup.server.as_deref().and_then(own::protocol_of);
+        setup.statements =
+            statements(file, protocol.map_or(choice.system, |(row, _)| row.system))?.0;
+        return Ok(Some((choice, setup)));
+    }
     let source = &file.source;
     let (system, release) = match (file.get("system.name")?, existing) {
         (None, Some(existing)) => (existing.system, None),
@@ -43,6 +49,7 @@ pub(super) fn choice(
         besides_nodes(file, facts.name)?;
         setup.release.clone_from(&release);
         setup::read(file, system, existing, &mut setup)?;
+        client_program::read_for_system(file, existing, &mut setup)?;
         let [read, write] = Access::BOTH
             .map(|access| Selection { file, system, existing, setup: &setup, access }.mode());
         let (read, write) = (read?, write?);
@@ -114,7 +121,8 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
             "system.tls_key",
             "system.tls_skip_hostname",
         ];
-        let given = file.first(commands.chain(others).chain(sql.iter().map(String::as_str)));
+        let sql = sql.iter().map(String::as_str).filter(|_| file.place("server.start").is_none());
+        let given = file.first(commands.chain(others).chain(sql));
         return given.map_or(Ok(None), |(name, place)| {
             let problem = "applies to a cluster that already runs; expected a field `url` as well";
             Err(source.error(place, name, problem))
@@ -163,8 +171,11 @@ fn statements(file: &File, system: &dyn System) -> Result<Statements, WorkloadEr
         let field = format!("sql.{name}");
         let Some(Field { value, place }) = file.get(&field)? else { continue };
         if !Server::of(system).is_some_and(|server| server.has_sql) {
-            let problem =
-                "needs a database with SQL; expected a URL with postgresql:// or mysql://";
+            let problem = if file.place("server.start").is_some() {
+                "needs a database with SQL; expected protocol = \"postgresql\" or \"mysql\""
+            } else {
+                "needs a database with SQL; expected a URL with postgresql:// or mysql://"
+            };
             return Err(file.source.error(&place, &field, problem));
         }
         statements.0.insert(name, value);
@@ -196,7 +207,7 @@ fn tls(file: &File) -> Result<Option<TlsFiles>, WorkloadError> {
 
 /// Rejects workloads with an installed system, where only the simulator is supported.
 pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
-    file.first(["system.name", "system.url"]).map_or(Ok(()), |(name, place)| {
+    file.first(["system.name", "system.url", "server.start"]).map_or(Ok(()), |(name, place)| {
         let problem = "a real system cannot be simulated; expected `quorate run`";
         Err(file.source.error(place, name, problem))
     })

@@ -1,6 +1,7 @@
 //! What a workload runs against.
 
 use super::Workload;
+use crate::cluster::own_server::OwnServer;
 use crate::databases::live::{Existing, SystemWithModes};
 use crate::worlds::program::Program;
 
@@ -36,6 +37,22 @@ impl Target<'_> {
 }
 
 impl Workload {
+    /// The server of the user that the table `server` describes, if any.
+    pub(crate) fn own_server(&self) -> Option<&'static OwnServer> {
+        self.system?.system.setup().server.as_deref()
+    }
+
+    /// The command of the user's client, if it replaces Quorate's.
+    pub(crate) fn client_program(&self) -> Option<&'static str> {
+        self.system?.system.setup().client_program.as_deref()
+    }
+
+    /// Whether the user declares the guarantee, since Quorate does not know the system.
+    pub(crate) fn has_declared_guarantee(&self) -> bool {
+        self.program.is_some()
+            || self.system.is_some_and(|real| real.system.setup().promised.is_some())
+    }
+
     /// What the workload runs against.
     pub(crate) fn target(&self) -> Target<'_> {
         match (self.system, &self.existing, &self.program) {

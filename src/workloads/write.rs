@@ -7,8 +7,10 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use super::program::word;
-use super::{Workload, data_centres, objects, setup, slug};
+use super::{Workload, client_program, data_centres, objects, own_server, setup, slug};
 use crate::cluster::endpoint::TlsFiles;
 use crate::databases::live::SystemWithModes;
 use crate::model::generator::{Pace, Values};
@@ -72,6 +74,10 @@ impl Workload {
     }
 
     fn write_system(&self, SystemWithModes { system, modes }: &SystemWithModes, out: &mut String) {
+        if let Some(server) = &system.setup().server {
+            own_server::write(server, SystemWithModes { system: *system, modes: *modes }, out);
+            return write_statements(&system.setup().statements, out);
+        }
         let existing = self.existing.as_ref();
         out.table("system");
         match existing {
@@ -89,14 +95,12 @@ impl Workload {
         for (name, command) in existing.iter().flat_map(|one| &one.commands) {
             out.field(name, command);
         }
+        client_program::write(system.setup(), out);
         out.field("read", modes.read);
         out.field("write", modes.write);
         out.optional_field("isolation", modes.isolation.map(|isolation| isolation.name));
-        if let Some(existing) = existing.filter(|one| !one.statements.0.is_empty()) {
-            out.table("sql");
-            for (name, statement) in &existing.statements.0 {
-                out.field(name, statement);
-            }
+        if let Some(existing) = existing {
+            write_statements(&existing.statements.0, out);
         }
     }
 
@@ -227,6 +231,15 @@ impl Workload {
 
     fn name_of_node(&self, node: NodeId) -> &str {
         &self.node_names[usize::from(node)]
+    }
+}
+
+fn write_statements(statements: &BTreeMap<&str, String>, out: &mut String) {
+    if !statements.is_empty() {
+        out.table("sql");
+    }
+    for (name, statement) in statements {
+        out.field(name, statement);
     }
 }
 

@@ -62,6 +62,14 @@ pub(crate) trait World {
         None
     }
 
+    /// The wall-clock time at which the run began, as in RFC 3339; `None` in virtual time.
+    fn origin(&self) -> Option<&str> {
+        None
+    }
+
+    /// Adds a fault, or its end, to the merged log of a world that has an [origin](Self::origin).
+    fn note_fault(&mut self, _text: String) {}
+
     /// The kinds of messages that nodes have received so far; empty if this world does not know them.
     fn message_kinds(&self) -> &[&'static str] {
         &[]

@@ -22,6 +22,7 @@ use crate::support::escape;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
+use crate::worlds::live::MESSAGE_LOG;
 
 const FILE: &str = "archive.json";
 const FORMAT: Format = Format { name: "an archive of campaigns", version: 1, earlier: &[] };
@@ -274,7 +275,11 @@ impl Archive {
             }
             saved.save(&findings)?;
             if let Some(run) = one.run.as_ref().filter(|run| run.is_dir()) {
-                self.copy_in(run, &findings.join(id), |_| Ok(()))?;
+                // Findings are never pruned, and their report has the messages that matter.
+                self.copy_in(run, &findings.join(id), |copy| {
+                    let _ = fs::remove_file(copy.join(MESSAGE_LOG));
+                    Ok(())
+                })?;
             }
         }
         if store.starts_with(self.dir.join(CAMPAIGNS)) {

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Campaign;
 use super::saved::{Failure, Saved, without_bug};
-use super::signature::{Signature, state_faults};
+use super::signature::Signature;
 use crate::campaigns::shrink::{Unshrinkable, shrink};
 use crate::campaigns::torture::live::saved_as;
 use crate::campaigns::torture::{
@@ -240,7 +240,7 @@ pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (Ass
     (AssessedRow::of(&summary, &grounds, seed, ops), evidence(&summary, &explanations))
 }
 
-/// A failure of real nodes, from its files. The whole variant is saved, since only its rate is known.
+/// A failure of real nodes, from its files. Its workload is saved as far as it was shrunk.
 fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -> Result<Observed> {
     let dir = &campaign.dir;
     // A run is shrunk for its first finding.
@@ -254,13 +254,9 @@ fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -
     let evidence = fs::read_to_string(whole.with_extension("txt"));
     let evidence =
         evidence.or_else(|_| fs::read_to_string(run.join("error.txt"))).unwrap_or_default();
-    let failure = Failure { workload: read_workload(&whole)?, seed, evidence };
-    let mut observed =
-        Observed { run: Some(run), ..Observed::new(base, (seed, 0), (row, anomaly), failure) };
-    if is_first && campaign.has_whole(&shrunk) {
-        observed.signature.needs = state_faults(&read_workload(&shrunk)?);
-    }
-    Ok(observed)
+    let smallest = if is_first && campaign.has_whole(&shrunk) { shrunk } else { whole };
+    let failure = Failure { workload: read_workload(&smallest)?, seed, evidence };
+    Ok(Observed { run: Some(run), ..Observed::new(base, (seed, 0), (row, anomaly), failure) })
 }
 
 fn read_workload(path: &Path) -> Result<Workload> {

@@ -366,6 +366,13 @@ impl Concluded {
         self.observed.iter().filter_map(|one| one.saved.clone()).collect()
     }
 
+    /// The directory of the real run that shows each finding, by identifier.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (String, &Path)> {
+        self.observed.iter().filter_map(|one| {
+            Some((one.signature.id(), one.run.as_deref().filter(|run| run.is_dir())?))
+        })
+    }
+
     /// Saves the findings in the store of the campaign.
     pub(crate) fn save_findings(&self, store: &Path) -> Result<()> {
         self.saved().iter().try_for_each(|saved| saved.save(&store.join(FINDINGS)))

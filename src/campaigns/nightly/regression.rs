@@ -17,7 +17,7 @@ use super::examine::{Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
 use super::{remove, write_json};
 use crate::campaigns::listed;
-use crate::campaigns::torture::live::LiveCampaign;
+use crate::campaigns::torture::live::{LiveCampaign, draw_turn};
 use crate::campaigns::torture::{AssessedRow, Row, Search, reproduction, run_trial};
 use crate::runs::judge::Headline;
 use crate::support::format::Format;
@@ -28,6 +28,8 @@ use crate::workloads::{Expectation, Workload};
 
 /// The fewest runs of real nodes.
 const REAL_RUNS_MIN: u64 = 3;
+/// The runs of real nodes with other faults: enough for each aim of a workload, or for the common scenarios.
+const VARIED_RUNS: u64 = 8;
 /// The fewest and the most runs of a simulated search, which only follows a deterministic reproduction.
 const SIMULATED_RUNS: (u64, u64) = (20, 1000);
 /// The most runs that are started for each conclusive one. Some variants of every workload test nothing.
@@ -53,6 +55,8 @@ pub(crate) struct RegressionTest {
     exact: Option<(Workload, Seed)>,
     /// The workload of all further runs.
     pub(crate) workload: Workload,
+    /// The workload from which further runs of real nodes draw other faults; `None` if there are no such runs.
+    pub(crate) varied: Option<Workload>,
     /// The anomaly that a file without the table `finding` expects.
     shows: Option<Expectation>,
     /// Whether the run that failed is left out, because it does not fit the cluster any more.
@@ -171,14 +175,20 @@ impl RegressionTest {
             .map(|saved| cautious_rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
     }
 
-    /// The number of runs that a pass needs: as many as would show the bug with 99 % confidence.
+    /// The number of runs that a pass needs: as many as would show the unchanged bug with 99 % confidence, and those with
+    /// other faults.
     pub(crate) fn runs_needed(&self) -> u64 {
         let runs = trials_for_99_percent(self.rate().unwrap_or(0.5)).expect("the rate is above 0");
         if self.workload.is_real() {
-            runs.max(REAL_RUNS_MIN)
+            runs.max(REAL_RUNS_MIN) + self.varied_runs()
         } else {
             runs.clamp(SIMULATED_RUNS.0, SIMULATED_RUNS.1)
         }
+    }
+
+    /// A fix may only stop the saved faults from showing the bug, so the last runs have others.
+    fn varied_runs(&self) -> u64 {
+        self.varied.as_ref().map_or(0, |_| VARIED_RUNS)
     }
 
     fn fails(&self, row: &Row) -> bool {
@@ -255,49 +265,76 @@ impl RegressionTest {
         watch: &mut dyn FnMut(u64),
     ) -> Result<Runs> {
         let seed = self.exact.as_ref().map_or(self.trial().0, |(_, seed)| *seed);
-        let (mut done, mut begun) = (Runs::default(), 0);
+        let (saved_runs, mut done) = (runs.saturating_sub(self.varied_runs()), Runs::default());
+        self.run_until(
+            &mut done,
+            saved_runs,
+            (live, dir, ""),
+            &|_| (self.workload.clone(), seed),
+            watch,
+        )?;
+        if let Some(base) =
+            self.varied.as_ref().filter(|_| done.passed >= saved_runs && done.failure.is_none())
+        {
+            let election =
+                live.measure_election(base, &dir.join(format!("{}-election", self.id)))?;
+            let draw = |turn: u64| {
+                let seed = Seed(seed.0.wrapping_add(turn + 1));
+                (draw_turn(base, turn, seed, election), seed)
+            };
+            self.run_until(&mut done, runs, (live, dir, "varied-"), &draw, watch)?;
+        }
+        Ok(done)
+    }
+
+    /// Adds runs until one fails, or `runs` have passed in all. `draw` gives the workload and the seed of each, by its number.
+    fn run_until(
+        &self,
+        done: &mut Runs,
+        runs: u64,
+        (live, dir, kind): (&LiveCampaign, &Path, &str),
+        draw: &dyn Fn(u64) -> (Workload, Seed),
+        watch: &mut dyn FnMut(u64),
+    ) -> Result<()> {
+        let (mut begun, attempts) = (0, (runs - done.passed + 1).saturating_mul(REAL_ATTEMPTS));
         while done.passed < runs
-            && begun < (runs + 1).saturating_mul(REAL_ATTEMPTS)
+            && done.failure.is_none()
+            && begun < attempts
             && !live.cancel.is_requested()
         {
             let jobs = (live.jobs as u64).min(runs - done.passed);
-            let dirs: Vec<PathBuf> =
-                (begun..begun + jobs).map(|nth| dir.join(format!("{}-{nth}", self.id))).collect();
+            let plan = |nth| (draw(nth), dir.join(format!("{}-{kind}{nth}", self.id)));
+            let planned: Vec<_> = (begun..begun + jobs).map(plan).collect();
             begun += jobs;
-            dirs.iter().try_for_each(|dir| remove(dir))?;
+            planned.iter().try_for_each(|(_, dir)| remove(dir))?;
             let results: Vec<_> = thread::scope(|scope| {
-                let threads: Vec<_> = dirs
+                let threads: Vec<_> = planned
                     .iter()
-                    .map(|dir| scope.spawn(|| live.run(&self.workload, seed, dir)))
+                    .map(|((workload, seed), dir)| scope.spawn(|| live.run(workload, *seed, dir)))
                     .collect();
                 threads
                     .into_iter()
                     .map(|it| it.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
                     .collect()
             });
-            let mut failure = None;
-            for (result, dir) in results.into_iter().zip(dirs) {
+            for (result, ((workload, seed), dir)) in results.into_iter().zip(planned) {
                 match result? {
-                    Some(run) if self.fails(&run.row) && failure.is_none() => {
-                        let (workload, evidence) = (self.workload.clone(), run.evidence);
-                        let observed =
-                            self.observed(&run.row, Failure { workload, seed, evidence });
-                        failure = Some(Observed { run: Some(dir), ..observed });
+                    Some(run) if self.fails(&run.row) && done.failure.is_none() => {
+                        let observed = self
+                            .observed(&run.row, Failure { workload, seed, evidence: run.evidence });
+                        done.failure = Some(Observed { run: Some(dir), ..observed });
                     }
                     run => {
                         if let Some(run) = run.filter(|run| !self.fails(&run.row)) {
-                            done.add(&run.row, &self.workload);
+                            done.add(&run.row, &workload);
                         }
                         remove(&dir)?;
                     }
                 }
             }
-            if let Some(failure) = failure {
-                return Ok(done.failing(failure));
-            }
             watch(done.passed);
         }
-        Ok(done)
+        Ok(())
     }
 }
 
@@ -379,7 +416,14 @@ impl Regressions {
             }
             None => match assessment.conclusion() {
                 Conclusion::Pass(pass) => {
-                    Headline::passed(pass, format!("passed {}", counted(done, "run")))
+                    let varied = test
+                        .varied
+                        .as_ref()
+                        .map(|_| format!(", {VARIED_RUNS} of them with other faults"));
+                    Headline::passed(
+                        pass,
+                        format!("passed {}{}", counted(done, "run"), varied.unwrap_or_default()),
+                    )
                 }
                 Conclusion::Violation => Headline::violated("a run was not as expected", false),
                 Conclusion::Undecided(why) => Headline::inconclusive(why),

@@ -23,7 +23,7 @@ const BEGIN: &str = "# begin of a quorate finding";
 const END: &str = "# end of the finding";
 
 /// The tables of a workload file that say what is tested. The others say how.
-pub(super) const CLUSTER: [&str; 5] = ["cluster", "system", "sql", "maelstrom", "http"];
+pub(super) const CLUSTER: [&str; 6] = ["cluster", "system", "server", "sql", "maelstrom", "http"];
 
 /// A saved finding.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ pub(crate) struct Record {
     /// Operations per simulated run.
     pub(super) ops: u64,
     pub(crate) counterexample: String,
-    /// The clients, network and faults of the simulated campaign, with which the bug is searched for again.
+    /// The clients, network and faults of the campaign, with which the bug is searched for again.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub(super) search: Table,
 }
@@ -82,8 +82,11 @@ impl Saved {
     ) -> Self {
         let Failure { mut workload, seed, evidence } = failure;
         workload.script = workload.script.map(|script| script.lenient());
-        let mut search =
-            if base.is_real() || base.script.is_some() { Table::new() } else { table(base) };
+        let mut search = if base.existing.is_some() || base.script.is_some() {
+            Table::new()
+        } else {
+            table(base)
+        };
         search.retain(|name, value| !value.is_str() && !CLUSTER.contains(&name));
         let finding = Record {
             version: VERSION,

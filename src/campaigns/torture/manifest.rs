@@ -132,6 +132,14 @@ impl CampaignManifest {
 
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
 fn software(workload: &Workload) -> Option<String> {
+    if let Some(server) = workload.own_server() {
+        let commands =
+            server.commands.values().map(String::as_str).chain(workload.client_program());
+        // A `>` in one command must not hide the files of the next.
+        let commands: Vec<&str> =
+            commands.filter_map(|command| command.split('>').next()).collect();
+        return Some(digest_of_files(&commands.join(" "), Path::new("")));
+    }
     if let Some(choice) = &workload.system {
         if workload.target().is_existing() {
             return Some(choice.system.setup().discovered.as_ref()?.merged.version.clone());

@@ -11,13 +11,14 @@ mod strategy;
 use super::live::release::{Registry, ServerFile, product};
 use super::live::{SystemWithModes, UnderLoad};
 use super::settings::DatabaseConfig;
-use super::{Database, Server, given};
+use super::{Compatible, Database, Server, given};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CASSANDRA, &settings::SCYLLA],
     files: Some(&files::FORMAT),
     servers: &[Server {
         internals: &live::INTERNALS,
+        compatible: Some(Compatible { modes: None, needs_table: true }),
         under_load: UnderLoad {
             probes: &[("LOCAL_ONE", "LOCAL_ONE"), ("LOCAL_QUORUM", "LOCAL_QUORUM")],
             ..UnderLoad::USUAL

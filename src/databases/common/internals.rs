@@ -21,6 +21,12 @@ pub(crate) struct Internals {
     pub(crate) maintenance: &'static [(Maintenance, MemberRequest)],
     /// How an operator changes its members.
     pub(crate) membership: Option<Membership>,
+    /// Asks the cluster to take in a node that runs with an empty disk; `None` if nodes join by themselves.
+    pub(crate) join: Option<MemberRequest>,
+    /// Whether Quorate can find out which node leads.
+    pub(crate) has_leader: bool,
+    /// Why it lacks a kind of fault, as a clause.
+    pub(crate) why_lacking: &'static str,
     /// The signal that shuts it down.
     pub(crate) stop_signal: Signal,
     /// The patterns of the files in which it keeps checksums, so that it can notice their damage.
@@ -126,6 +132,9 @@ impl Internals {
     pub(crate) const UNKNOWN: Self = Self {
         maintenance: &[],
         membership: None,
+        join: None,
+        has_leader: true,
+        why_lacking: "Quorate has no such operation for it",
         stop_signal: Signal::TERM,
         checksummed_files: &[],
         moments: &[],
@@ -141,7 +150,10 @@ impl Internals {
     };
 
     pub(crate) fn of(system: &dyn System) -> &'static Self {
-        Server::of(system).map_or(&Self::UNKNOWN, |server| server.internals)
+        match &system.setup().server {
+            Some(server) => super::own::internals(server),
+            None => Server::of(system).map_or(&Self::UNKNOWN, |server| server.internals),
+        }
     }
 
     pub(crate) fn request(&self, wanted: Maintenance) -> Option<MemberRequest> {
@@ -153,7 +165,7 @@ impl Internals {
         let is_missing = kind.maintenance.is_some_and(|what| self.request(what).is_none())
             || *kind == FaultKind::REMOVE_MEMBER && self.membership.is_none()
             || *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && self.snapshot_transfer.is_none();
-        is_missing.then_some("Quorate has no such operation for it")
+        is_missing.then_some(self.why_lacking)
     }
 
     /// The setting of the servers that has this name.

@@ -4,10 +4,11 @@ pub(crate) mod files;
 pub(crate) mod internals;
 pub(crate) mod live;
 mod modes;
+pub(crate) mod own;
 mod row;
 pub(crate) mod settings;
 mod started;
 
 pub(crate) use modes::{Access, ModeNames, given, settings_of};
-pub(crate) use row::{Database, Server};
+pub(crate) use row::{Compatible, Database, Server};
 pub(crate) use started::config_in_modes;

@@ -52,6 +52,8 @@ pub(crate) struct Server {
     pub(crate) internals: &'static Internals,
     /// What a benchmark needs to know.
     pub(crate) under_load: UnderLoad,
+    /// How its client talks to another server with its protocol; `None` if it cannot.
+    pub(crate) compatible: Option<Compatible>,
     /// Whether its clients send SQL, which a user may replace.
     pub(crate) has_sql: bool,
     /// The names that packages give its unit of systemd, the most specific first, separated by spaces. The argument is
@@ -73,6 +75,15 @@ pub(crate) struct Server {
     pub(crate) relies_on: &'static [(&'static str, Assumption)],
 }
 
+/// What the client of a system needs on another server with its protocol.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Compatible {
+    /// The modes of reads and writes that send nothing but the operation; `None` if the user chooses them.
+    pub(crate) modes: Option<(&'static str, &'static str)>,
+    /// Whether the test data must be created before the first write.
+    pub(crate) needs_table: bool,
+}
+
 impl Server {
     /// A server of which nothing else is known.
     pub(crate) const fn new(system: &'static dyn System) -> Self {
@@ -82,6 +93,7 @@ impl Server {
             dismiss: None,
             internals: &Internals::UNKNOWN,
             under_load: UnderLoad::UNKNOWN,
+            compatible: None,
             has_sql: false,
             units: |_| None,
             has_levels: false,

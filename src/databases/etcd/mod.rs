@@ -7,7 +7,7 @@ mod settings;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Database, Server};
+use super::{Compatible, Database, Server};
 use health::alarm;
 
 pub(super) const DATABASE: Database = Database {
@@ -16,6 +16,7 @@ pub(super) const DATABASE: Database = Database {
     servers: &[Server {
         dismiss: Some(live::dismiss),
         internals: &live::INTERNALS,
+        compatible: Some(Compatible { modes: None, needs_table: false }),
         under_load: UnderLoad::USUAL,
         ..Server::new(&live::Etcd)
     }],

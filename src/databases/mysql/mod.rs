@@ -4,12 +4,13 @@ pub(super) mod live;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Database, Server};
+use super::{Compatible, Database, Server};
 use crate::cluster::setup::View;
 
 pub(super) const DATABASE: Database = Database {
     servers: &[Server {
         can_start: false,
+        compatible: Some(Compatible { modes: Some((live::LOCAL, "commit")), needs_table: true }),
         under_load: UnderLoad { pads_values: false, ..UnderLoad::USUAL },
         has_sql: true,
         units,

@@ -11,7 +11,7 @@ use super::live::release::{Registry, ServerFile, product};
 use super::live::{Modes, SystemWithModes, UnderLoad};
 use super::settings::behaviour::Given;
 use super::settings::{Assumption, DatabaseConfig};
-use super::{Database, Server, config_in_modes, given};
+use super::{Compatible, Database, Server, config_in_modes, given};
 use crate::cluster::setup::{Setup, View};
 
 pub(super) const DATABASE: Database = Database {
@@ -19,6 +19,7 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     servers: &[Server {
         internals: &live::INTERNALS,
+        compatible: Some(Compatible { modes: Some(("any", "on")), needs_table: true }),
         under_load: UnderLoad::USUAL,
         has_sql: true,
         units,

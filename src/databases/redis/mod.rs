@@ -9,7 +9,7 @@ use super::live::release::{Registry, ServerFile, product};
 use super::live::{Modes, Shards, UnderLoad};
 use super::settings::behaviour::Given;
 use super::settings::majority;
-use super::{Database, Server, given};
+use super::{Compatible, Database, Server, given};
 use crate::cluster::setup::{Setup, View};
 
 pub(super) const DATABASE: Database = Database {
@@ -18,6 +18,7 @@ pub(super) const DATABASE: Database = Database {
     servers: &[
         Server {
             internals: &live::INTERNALS,
+            compatible: Some(Compatible { modes: Some(("any", "async")), needs_table: false }),
             under_load: UnderLoad::USUAL,
             units,
             started_with,

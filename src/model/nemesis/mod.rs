@@ -7,6 +7,7 @@ mod draw;
 mod earlier;
 mod faults;
 mod schedule;
+mod words;
 
 pub(crate) use change::{Change, Damage, DamageKind, Maintenance};
 pub use change::{Link, MessageAction, Staleness};
@@ -17,3 +18,4 @@ pub(crate) use faults::NodeKind;
 pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
 pub use schedule::FaultSchedule;
 pub(crate) use schedule::{Fault, Nemesis};
+pub(crate) use words::targets_in_words;

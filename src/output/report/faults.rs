@@ -2,8 +2,8 @@
 
 use quorate_checker::{Datum, Event, EventKind};
 
-use super::trace::{fit, shown};
-use crate::model::nemesis::FaultKind;
+use super::trace::{fit, fit_line, shown};
+use crate::model::nemesis::{FaultKind, targets_in_words};
 
 /// A fault, from its injection to its end.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,6 +25,8 @@ struct On {
     /// The affected nodes or links, as the healing event names them.
     hit: String,
     what: String,
+    /// The same in words.
+    targets: String,
     position: u32,
     time: i64,
 }
@@ -53,7 +55,8 @@ impl Faults {
                     self.on.iter().any(|on| on.kind == kind && event.f.starts_with("start"));
                 if event.kind == EventKind::Info && !again {
                     let (hit, what) = (hit(&event.value), shown(&event.value));
-                    self.on.push(On { kind, hit, what, position, time });
+                    let targets = fit_line(&targets_in_words(&event.value));
+                    self.on.push(On { kind, hit, what, targets, position, time });
                 }
             }
             Effect::Heal(kind) => {
@@ -74,21 +77,26 @@ impl Faults {
         self.on.iter().map(|on| (on.kind.as_str(), on.what.as_str()))
     }
 
-    /// All faults in the order of their injection. Faults that were never healed last until `end`.
-    pub(super) fn finish(mut self, has_times: bool, end: i64) -> Vec<FaultSpan> {
+    /// All faults in the order of their injection, each with its targets in words. Faults that were never healed last until `end`.
+    pub(super) fn finish(mut self, has_times: bool, end: i64) -> Vec<(FaultSpan, String)> {
         let pick = |position: u32, time: i64| if has_times { time } else { position.into() };
         let rest = self.on.drain(..).map(|on| (on, None));
         let over = self.over.drain(..).map(|(on, position, time)| (on, Some((position, time))));
-        let mut spans: Vec<FaultSpan> = over
+        let mut spans: Vec<_> = over
             .chain(rest)
-            .map(|(on, healed)| FaultSpan {
-                from: pick(on.position, on.time),
-                to: healed.map_or(end, |(position, time)| pick(position, time)),
-                kind: on.kind,
-                what: on.what,
+            .map(|(on, healed)| {
+                (
+                    FaultSpan {
+                        from: pick(on.position, on.time),
+                        to: healed.map_or(end, |(position, time)| pick(position, time)),
+                        kind: on.kind,
+                        what: on.what,
+                    },
+                    on.targets,
+                )
             })
             .collect();
-        spans.sort_by_key(|span| span.from);
+        spans.sort_by_key(|(span, _)| span.from);
         spans
     }
 }
@@ -149,7 +157,7 @@ mod tests {
             faults.push(&event, position, event.time.unwrap());
         }
         let spans = faults.finish(true, 100).into_iter();
-        spans.map(|span| (span.kind, span.from, span.to)).collect()
+        spans.map(|(span, _)| (span.kind, span.from, span.to)).collect()
     }
 
     fn line(time: i64, f: &str, value: &str) -> String {

@@ -6,6 +6,7 @@ mod chart;
 mod ci;
 mod clocks;
 mod compare;
+mod context;
 mod data_centres;
 mod deployment;
 mod document;
@@ -38,12 +39,13 @@ pub use compare::{
     comparison_csv, comparison_headline, comparison_json, comparison_page, comparison_picture,
     comparison_table,
 };
+pub(crate) use context::Contexts;
 pub use data_centres::explained_by_data_centre;
 pub(crate) use deployment::{Explained, assumed, required};
 pub(crate) use document::Head;
 pub use faults::{FaultSpan, Faults};
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
-pub(crate) use html::{diagram_count, policy_of};
+pub(crate) use html::{diagram_count, page_with, policy_of};
 pub(crate) use nights::{
     NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
     trend_policy,
@@ -55,7 +57,7 @@ pub use quorum_svg::drawing;
 pub use recommend::Recommendation;
 pub(crate) use recommend::{Background, measured_requirements, unmet_in_simulation};
 pub(crate) use run_gaps::{gaps_of_run, save_gaps};
-pub(crate) use runs::{ListedRun, runs_junit, runs_page};
+pub(crate) use runs::{ListedRun, href, runs_junit, runs_page};
 pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
 pub(crate) use text::{command_entry, judged_with_timing};

@@ -1,6 +1,6 @@
 //! Several runs as one page and one JUnit file.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use maud::html;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -11,6 +11,11 @@ use super::{VerdictFile, fit, one_line};
 
 /// What is escaped in the path of a link.
 const IN_PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+
+/// The link to a file.
+pub(crate) fn href(path: &Path) -> String {
+    utf8_percent_encode(&path.to_string_lossy(), IN_PATH).to_string()
+}
 
 /// One of several runs.
 pub(crate) struct ListedRun {
@@ -43,7 +48,7 @@ pub(crate) fn runs_page(runs: &[ListedRun]) -> String {
             thead { tr { th { "run" } th { "cluster" } th { "result" } } }
             tbody { @for ListedRun { name, result, report } in sorted() { tr {
                 td { @match report {
-                    Some(path) => a href=(utf8_percent_encode(&path.to_string_lossy(), IN_PATH).to_string()) { (fit(name)) }
+                    Some(path) => a href=(href(path)) { (fit(name)) }
                     None => (fit(name)),
                 } }
                 td { (fit(&result.cluster())) }

@@ -9,6 +9,7 @@ use quorate_checker::{Anomaly, Decision, Explanation, Gap, Isolation, Verdict};
 use super::data_centres::held;
 use super::staleness::{seen_in_short, stale_reads};
 use super::tested::Tested;
+use super::trace::fit;
 use crate::model::client::Action;
 use crate::model::promise::Condition;
 use crate::model::protocol::{Configuration, Durability, Levels, Object, Setting};
@@ -24,6 +25,7 @@ pub use crate::support::wording::counted;
 use crate::support::wording::plural;
 use crate::workloads::{DurabilityPromise, Expectation, Target, Workload};
 use crate::worlds::Traffic;
+use crate::worlds::program::Interface;
 
 /// The text width unless [`set_columns`] is called.
 const USUAL_COLUMNS: usize = 80;
@@ -142,6 +144,7 @@ pub(crate) fn judged_with_timing(
         }
     }
     untested(&mut out, workload, timing, result);
+    unknown_errors(&mut out, workload, timing);
     counterexamples(&mut out, result);
     out
 }
@@ -222,6 +225,40 @@ fn untested(out: &mut String, workload: &Workload, timing: &Timing, result: &Jud
         );
         entry(out, "not tested", &untested);
     }
+}
+
+/// The errors that no table explains, and how to classify them.
+fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
+    const SHOWN_MAX: usize = 5;
+    let errors = timing.service.frequent_errors();
+    for (place, (text, count)) in errors.iter().take(SHOWN_MAX).enumerate() {
+        entry(out, if place == 0 { "errors" } else { "" }, &format!("{count} × {}", fit(text)));
+    }
+    if errors.len() > SHOWN_MAX {
+        entry(
+            out,
+            "",
+            &format!("and {}", counted((errors.len() - SHOWN_MAX) as u64, "other error")),
+        );
+    }
+    let advice = match workload.program.as_ref().map(|program| program.interface) {
+        _ if errors.is_empty() => return,
+        _ if workload.client_program().is_some() => {
+            "the client program should answer with the type fail"
+        }
+        _ if workload.own_server().is_some() => {
+            "add its status or a part of its text to [server], as in fail = [\"not leader\"]. Other expected errors belong in info = [...]"
+        }
+        Some(Interface::Http) => "the node should respond with 409 or 421",
+        Some(Interface::Maelstrom(_)) => "the node should respond with a definite code, such as 11",
+        None => {
+            return entry(out, "", "A write with such an error counts as one of unknown outcome.");
+        }
+    };
+    let text = format!(
+        "A write with such an error counts as one of unknown outcome. If an error means that the write never takes effect, {advice}."
+    );
+    entry(out, "", &text);
 }
 
 fn counterexamples(out: &mut String, result: &Judged) {

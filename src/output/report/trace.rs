@@ -7,12 +7,14 @@ use rustc_hash::FxHashMap;
 
 use super::clocks::Clocks;
 use super::faults::{FaultSpan, Faults};
+use crate::model::protocol::NODE_COUNT_MAX;
 use crate::support::escape::{is_hidden, spelled_out};
 
 /// Stands for a missing text or value.
 pub(super) const NONE: u32 = u32::MAX;
 /// Longer texts are truncated.
 const TEXT_CHARS_MAX: usize = 160;
+const LINE_CHARS_MAX: usize = 600;
 /// Longer multi-line texts are truncated.
 const LINES_CHARS_MAX: usize = 4000;
 
@@ -48,6 +50,14 @@ pub struct Trace {
     pub operations: Vec<Operation>,
     /// All faults, in the order of their beginnings.
     pub faults: Vec<FaultSpan>,
+    /// The targets of each fault, in words.
+    pub(super) fault_targets: Vec<String>,
+    /// The nodes that operations name.
+    nodes: Vec<String>,
+    /// The node of each operation, as an index into `nodes`, or [`NONE`]. Empty until an operation names one.
+    pub(super) operation_nodes: Vec<u32>,
+    /// The wall-clock time at which the history begins, if its first event says so.
+    pub(crate) origin: Option<String>,
     /// Clock offsets of the nodes.
     pub(super) clocks: Clocks,
     /// Whether times are in nanoseconds. If some event has no time, they are positions of events.
@@ -76,6 +86,15 @@ impl Trace {
     pub fn find(&self, call: u32) -> Option<usize> {
         self.operations.binary_search_by_key(&call, |operation| operation.call).ok()
     }
+
+    pub(super) fn node_names(&self) -> &[String] {
+        &self.nodes
+    }
+
+    /// The node of the operation with this index, if it names one.
+    pub(super) fn node_of(&self, operation: usize) -> Option<&str> {
+        self.nodes.get(*self.operation_nodes.get(operation)? as usize).map(String::as_str)
+    }
 }
 
 /// The position and the time of an event: which of them counts is known once all events are read.
@@ -96,7 +115,8 @@ pub(crate) struct Builder {
     process_numbers: FxHashMap<u32, u32>,
     lane_count: u32,
     /// Lanes of retired processes, in the order in which they became free.
-    free_lanes: VecDeque<u32>,
+    /// Each has the node of its last operation.
+    free_lanes: VecDeque<(u32, u32)>,
     text_numbers: FxHashMap<String, u32>,
     faults: Faults,
 }
@@ -108,6 +128,9 @@ impl Builder {
 
     pub(crate) fn push(&mut self, event: &Event) {
         self.position += 1;
+        if self.position == 1 {
+            self.trace.origin = event.extra("origin").and_then(Datum::as_name).map(fit);
+        }
         self.trace.has_times &= event.time.is_some();
         let time = event.time.unwrap_or(0);
         self.trace.end = self.trace.end.max(time);
@@ -142,9 +165,10 @@ impl Builder {
         };
         self.open.insert(process, self.trace.operations.len());
         self.ends.push(None);
+        let node = self.node(event);
         let operation = Operation {
             call: now.position,
-            process: self.process(process),
+            process: self.process(process, node),
             function: self.function(&event.f),
             outcome: Outcome::Info,
             key,
@@ -169,7 +193,8 @@ impl Builder {
         self.ends[number] = Some(now.position);
         if outcome == Outcome::Info {
             let lane = self.trace.processes[self.process_numbers[&process] as usize].1;
-            self.free_lanes.push_back(lane);
+            self.free_lanes
+                .push_back((lane, self.trace.operation_nodes.get(number).copied().unwrap_or(NONE)));
         }
     }
 
@@ -190,14 +215,35 @@ impl Builder {
         }
     }
 
-    fn process(&mut self, process: u32) -> u32 {
+    /// Notes the node of the operation that is being invoked.
+    fn node(&mut self, event: &Event) -> u32 {
+        let Trace { nodes, operation_nodes, operations, .. } = &mut self.trace;
+        let Some(name) = event.extra("node").and_then(Datum::as_name).map(fit) else { return NONE };
+        let known = nodes.iter().position(|known| *known == name);
+        // The field of another harness may mean something else.
+        if known.is_none() && nodes.len() >= NODE_COUNT_MAX {
+            return NONE;
+        }
+        let node = known.unwrap_or(nodes.len()) as u32;
+        nodes.extend(known.is_none().then_some(name));
+        operation_nodes.resize(operations.len(), NONE);
+        operation_nodes.push(node);
+        node
+    }
+
+    fn process(&mut self, process: u32, node: u32) -> u32 {
         let next = self.trace.processes.len() as u32;
         let number = *self.process_numbers.entry(process).or_insert(next);
         if number == next {
-            let lane = self.free_lanes.pop_front().unwrap_or_else(|| {
-                self.lane_count += 1;
-                self.lane_count - 1
-            });
+            // A lane stays with its node, so that it can have its name.
+            let free = self.free_lanes.iter().position(|(_, last)| *last == node);
+            let lane = free
+                .and_then(|place| self.free_lanes.remove(place))
+                .map(|(lane, _)| lane)
+                .unwrap_or_else(|| {
+                    self.lane_count += 1;
+                    self.lane_count - 1
+                });
             self.trace.processes.push((process, lane));
         }
         number
@@ -232,7 +278,8 @@ impl Builder {
                 operation.to = end.map(i64::from);
             }
         }
-        trace.faults = self.faults.finish(trace.has_times, trace.end);
+        (trace.faults, trace.fault_targets) =
+            self.faults.finish(trace.has_times, trace.end).into_iter().unzip();
         trace
     }
 }
@@ -251,6 +298,11 @@ pub(super) fn shown_value(value: &Value) -> String {
 /// truncated, followed by its length.
 pub fn fit(text: &str) -> String {
     fit_to(text, TEXT_CHARS_MAX, is_hidden)
+}
+
+/// Like [`fit`], for a line of a log.
+pub(super) fn fit_line(text: &str) -> String {
+    fit_to(&text.replace('\t', "    "), LINE_CHARS_MAX, is_hidden)
 }
 
 /// Like [`fit`], for long texts with several lines.

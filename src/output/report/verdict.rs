@@ -315,6 +315,17 @@ impl VerdictFile {
         format!("{protocol}, N = {n}{}{seed}", sizes.collect::<String>())
     }
 
+    /// Adds the evidence of a violation that the check of the history does not show, such as a crash. Its first line is
+    /// its title.
+    pub(crate) fn add_evidence(&mut self, evidence: &str) {
+        let (title, rest) = evidence.trim().split_once('\n').unwrap_or((evidence.trim(), ""));
+        self.breach = Some(Counterexample {
+            title: title.to_owned(),
+            story: Vec::new(),
+            timeline: rest.to_owned(),
+        });
+    }
+
     /// All counterexamples, that to the guarantee first.
     pub(super) fn counterexamples(&self) -> impl Iterator<Item = &Counterexample> {
         let violations = self.violations.iter().map(|violation| &violation.counterexample);

@@ -34,8 +34,8 @@ use hyper_util::server::graceful::GracefulShutdown;
 use percent_encoding::percent_decode_str;
 use tokio::net::TcpListener;
 
-use crate::campaigns::nightly::{Trend, has_nights};
-use crate::output::report::{trend_page, trend_policy};
+use crate::campaigns::nightly::{FINDINGS, Trend, has_nights};
+use crate::output::report::{href, trend_page, trend_policy};
 use answer::{Hosts, Response, empty_answer, html_answer, json_answer, page_answer, refusal};
 use follow::Followers;
 use index::RunIndex;
@@ -154,13 +154,26 @@ async fn list(site: Arc<Site>, parameters: Parameters) -> Answered {
 /// The page of the campaign or archive with this name in the store, or of the store itself.
 async fn nights(site: Arc<Site>, name: Option<String>) -> Answered {
     let page = blocking(move || {
-        let dir = match name {
+        let dir = match &name {
             None => site.index.root().to_owned(),
-            Some(name) if site.index.campaigns().contains(&name) => site.index.root().join(name),
+            Some(name) if site.index.campaigns().contains(name) => site.index.root().join(name),
             Some(_) => return Err(missing("there is no such campaign")),
         };
         let trend = Trend::read(&[&dir]);
-        Ok(trend_page(&trend.map_err(|error| (StatusCode::CONFLICT, format!("{error:#}")))?))
+        // The route of a run's files serves any folder of the store.
+        let report = |id: &str| {
+            let (folder, path) = match &name {
+                None => (FINDINGS, format!("{id}/report.html")),
+                Some(name) => (name.as_str(), format!("{FINDINGS}/{id}/report.html")),
+            };
+            site.index
+                .open_file(folder, &path)
+                .map(|_| href(format!("/runs/{folder}/files/{path}").as_ref()))
+        };
+        Ok(trend_page(
+            &trend.map_err(|error| (StatusCode::CONFLICT, format!("{error:#}")))?,
+            &report,
+        ))
     });
     Ok(html_answer(page.await?, &format!("{}; frame-ancestors 'none'", trend_policy())))
 }

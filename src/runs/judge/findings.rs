@@ -109,8 +109,8 @@ impl Findings<'_> {
     /// to lose the latest writes explains that, and it does not take all the data of a real store.
     fn has_emptied_registers(&self, workload: &Workload, condition: Condition) -> bool {
         let (ending, test) = (&self.end.ending, workload.durability());
-        let is_unexplained =
-            test.promise == DurabilityPromise::Unstated && !workload.target().is_database();
+        let is_unexplained = test.promise == DurabilityPromise::Unstated
+            && (!workload.target().is_database() || workload.has_declared_guarantee());
         self.expect.is_of_guarantee()
             && !test.is_required()
             && (condition.implies(Condition::Eventual)

@@ -65,7 +65,8 @@ impl Witnesses<'_> {
     fn without_success(&self) -> Option<Gap> {
         let Self { workload, run, evidence, .. } = *self;
         if let count @ 1.. = run.seen.malformed {
-            let why = format!("status 200 without a decimal integer in {count} responses to reads");
+            let status = if workload.client_program().is_some() { "a value" } else { "status 200" };
+            let why = format!("{status} without a decimal integer in {count} responses to reads");
             return Some(Gap::Untested(why));
         }
         let (read, write) = self.functions();
@@ -150,8 +151,15 @@ impl Witnesses<'_> {
             return Some(Gap::Untested(why.to_owned()));
         }
         (evidence.faults.contains_key(FaultKind::PARTITION.name) && run.traffic.cut == 0).then(|| {
-            let why = "the partitions blocked no message between nodes; if these never send any, choose another \
-                       --nemesis";
+            let why = match interface {
+                Interface::Http => {
+                    "the partitions blocked no message between nodes, so these probably do not use the proxies in \
+                     $QUORATE_PEERS; with a table [server], partitions block any port"
+                }
+                Interface::Maelstrom(_) => {
+                    "the partitions blocked no message between nodes; if these never send any, choose another --nemesis"
+                }
+            };
             Gap::Untested(why.to_owned())
         })
     }
@@ -224,6 +232,13 @@ impl Witnesses<'_> {
             }
             (Part::Links, Some(_)) => {
                 "check the command `cut`, or add a command `verify` that succeeds only while the link is cut"
+            }
+            (Part::Links, None) if self.workload.own_server().is_some() => {
+                "no packet between the nodes was dropped, so they probably do not talk to each other; check that `start` \
+                 or `join` gives each node the addresses of the others, as in $QUORATE_PEERS"
+            }
+            (Part::Clocks, None) => {
+                "libfaketime does not reach static programs, or those written in Go"
             }
             (Part::Links, None) => "no packet between the nodes was dropped",
             _ => "no node stopped answering; check the commands in the table `system`",

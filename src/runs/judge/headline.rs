@@ -59,7 +59,13 @@ impl Headline {
     /// Adds to an accusation that it may be the effect of settings of the servers which the guarantee does not consider.
     pub(crate) fn qualified_for(mut self, workloads: &[Workload]) -> Self {
         let systems = workloads.iter().filter_map(|workload| workload.system);
-        let names: BTreeSet<String> = systems.flat_map(|it| unknown_settings(it.system)).collect();
+        let mut names: BTreeSet<String> =
+            systems.flat_map(|it| unknown_settings(it.system)).collect();
+        // A driver that retries, or reads in another mode, breaks the guarantee of a correct system.
+        if workloads.iter().any(|it| it.client_program().is_some() && !it.has_declared_guarantee())
+        {
+            names.insert("the client program".to_owned());
+        }
         if let Some(rest) = self.text.strip_prefix("BUG:").filter(|_| !names.is_empty()) {
             self.text =
                 format!("BUG, or the effect of {}:{rest}", Vec::from_iter(names).join(" or "));

@@ -16,6 +16,7 @@ mod headline;
 mod hierarchy;
 mod history;
 mod last_reads;
+mod nodes;
 mod objects;
 mod separate;
 mod staleness;
@@ -172,7 +173,8 @@ pub(crate) fn judge_with_grounds(
     on_key: impl FnMut(),
 ) -> (Judged, Grounds) {
     let object = workload.clients.registers.object;
-    let beyond_values = BeyondValues::of(workload, &run);
+    let (beyond_values, nodes) =
+        (BeyondValues::of(workload, &run), nodes::NodeNames::of(workload, &run));
     let Prechecked {
         mut evidence,
         gaps,
@@ -229,7 +231,7 @@ pub(crate) fn judge_with_grounds(
     checked.retain(|model| *model != Consistency::Convergence || judgement == Judgement::Broken);
     let loss = grounds.loss.clone();
     data_centres::tell_first(&mut violations, &in_data_centres);
-    let judged = Judged {
+    let mut judged = Judged {
         headline,
         object,
         verdict,
@@ -251,6 +253,8 @@ pub(crate) fn judge_with_grounds(
         engines,
         certificate,
     };
+    let explanations = judged.violations.iter_mut().map(|violation| &mut violation.explanation);
+    explanations.chain(&mut judged.breach).for_each(|explanation| nodes.add_to(explanation));
     (judged, grounds)
 }
 

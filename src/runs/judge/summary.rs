@@ -6,6 +6,7 @@ use super::beyond_values::BeyondValues;
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, checked, in_words, named};
+use super::nodes::NodeNames;
 use super::{
     End, Findings, Grounds, Headline, Hierarchy, Judgement, Prechecked, Violation, Witnesses,
     at_promised_level, is_stuck, most_telling, until,
@@ -54,7 +55,7 @@ pub(crate) fn summarize_with_grounds(
     let promise = workload.promise();
     let condition = promise.condition;
     let models = checked(workload, condition);
-    let beyond_values = BeyondValues::of(workload, &run);
+    let (beyond_values, nodes) = (BeyondValues::of(workload, &run), NodeNames::of(workload, &run));
     let Prechecked {
         mut evidence,
         gaps,
@@ -121,6 +122,9 @@ pub(crate) fn summarize_with_grounds(
         );
     }
     let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
+    for violation in &mut found {
+        nodes.add_to(&mut violation.explanation);
+    }
     let (keys, explanations): (Vec<_>, _) =
         found.into_iter().map(|found| (found.key, found.explanation)).unzip();
     let summary = Summary {

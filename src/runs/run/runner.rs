@@ -42,7 +42,7 @@ use super::faults::{Applied, Faults};
 use super::{NodeAssignment, Progress, ResponseCounts, Run, RunError, Stage};
 use crate::model::client::{Action, LockAction, Operation, Response, Version, classify};
 use crate::model::generator::{Context, Generator, Next, Registers};
-use crate::model::nemesis::{Fault, FaultKind, Nemesis};
+use crate::model::nemesis::{Fault, FaultKind, Nemesis, targets_in_words};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::{Timing, VersionedOp};
@@ -156,6 +156,8 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         };
         let mut timing = Timing::default();
         timing.service.split(0);
+        timing.service.has_real_nodes = world.origin().is_some();
+        let recorder = recorder.beginning_at(world.origin());
         Self {
             workload,
             world,
@@ -501,11 +503,20 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         if let Action::Transact(transaction) = operation.action {
             self.keys.extend(transaction.other_keys());
         }
+        self.name_node(node);
         self.recorder.invoke(begun, process, &operation)?;
         let request = self.locks.as_ref().map_or(operation, |locks| locks.request(operation));
         self.world.invoke(process, node, request);
         self.ops += 1;
         Ok(())
+    }
+
+    /// Lets the next event of a real cluster name its node.
+    #[inline]
+    fn name_node(&mut self, node: NodeId) {
+        if self.timing.service.has_real_nodes {
+            self.recorder.at_node(&self.workload.node_names[usize::from(node)]);
+        }
     }
 
     /// Gives a worker a new process number, which stays the same modulo the number of workers.
@@ -524,7 +535,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let worker = process % self.workers.len() as u32;
         let Worker { operation, due, node, call, .. } = self.workers[worker as usize];
         let classified = classify(&operation, response);
+        self.name_node(node);
         self.recorder.complete(now, process, &operation, &classified)?;
+        self.timing.service.note_error(response);
         if let Some(version) = classified.version
             && let Some((value, is_write)) =
                 VersionedOp::value_of(operation.action, classified.read)
@@ -620,6 +633,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         }
         let Applied { at: now, changed } = self.faults.inject(&mut *self.world, fault);
         self.recorder.nemesis(now, fault, &self.workload.node_names, changed)?;
+        if changed && self.timing.service.has_real_nodes {
+            let targets = targets_in_words(&fault.to_datum(&self.workload.node_names));
+            self.world.note_fault(format!("{}: {targets}", fault.name()));
+        }
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");
         self.isolation.iter_mut().for_each(|isolation| isolation.note_fault(fault));
         if fault.is_end {

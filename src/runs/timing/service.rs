@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::store::StoreEvidence;
+use crate::model::client::{KnownError, Response};
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::time::Nanos;
 
@@ -53,9 +54,32 @@ pub(crate) struct Service {
     pub(crate) unconfirmed: BTreeMap<&'static str, u64>,
     /// What the responses showed besides values.
     pub(crate) store: StoreEvidence,
+    /// Whether the nodes were processes, so that the history names the node of each operation.
+    pub(crate) has_real_nodes: bool,
+    /// How often each error occurred that no table explains, by its text.
+    pub(crate) unknown_errors: BTreeMap<&'static str, u64>,
 }
 
 impl Service {
+    /// Counts a response if it is an error that no table explains.
+    #[inline]
+    pub(crate) fn note_error(&mut self, response: &Response) {
+        if let Response::Error(error) = response
+            && (response.is_breakdown() || error.name == KnownError::MALFORMED)
+            && let Some(text) = error.text()
+        {
+            *self.unknown_errors.entry(text).or_default() += 1;
+        }
+    }
+
+    /// The unknown errors, the most frequent first.
+    pub(crate) fn frequent_errors(&self) -> Vec<(&'static str, u64)> {
+        let mut all: Vec<_> =
+            self.unknown_errors.iter().map(|(text, count)| (*text, *count)).collect();
+        all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        all
+    }
+
     /// Begins a period.
     pub(crate) fn split(&mut self, now: Nanos) {
         if self.periods.last().is_none_or(|(from, _)| *from < now) {

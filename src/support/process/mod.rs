@@ -211,7 +211,7 @@ fn last_bytes(log: &Path, start: u64, count: u64) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-fn last_lines(log: &Path) -> io::Result<String> {
+pub(crate) fn last_lines(log: &Path) -> io::Result<String> {
     // Reports would escape the tabs that indent a trace.
     let text = last_bytes(log, 0, LAST_BYTES)?.replace("\n\t", "\n    ");
     let mut lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();

@@ -27,8 +27,11 @@ use tokio::time::timeout;
 use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
 use self::reach::{connect, exists_at_any, from_any, remove_from_all, repeat};
 use super::background::Background;
+use super::client_program::ClientFactory;
+use super::first_requests::try_client;
 use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
+use super::leaders::{Leaders, says_it_leads};
 use super::{LiveError, LiveSettings, RunPaths};
 use crate::cluster::endpoint::TlsFiles;
 use crate::compat::names;
@@ -38,7 +41,7 @@ use crate::databases::live::{
 };
 use crate::model::client::{Action, Client as _, Operation, Request, Response};
 use crate::model::nemesis::Link;
-use crate::model::protocol::{NodeId, Object, Value};
+use crate::model::protocol::{NodeId, NodeSet, Object, Value};
 use crate::support::process::Process;
 use crate::support::time::Nanos;
 
@@ -48,6 +51,9 @@ const MAX_WAIT: Duration = Duration::from_secs(2);
 const CHANGE: Duration = Duration::from_secs(20);
 /// The time limit of a command.
 const COMMAND: Duration = Duration::from_secs(30);
+
+/// The shortest pause before a node is asked again whether it leads. Others may use the cluster.
+const LEADER_PAUSE: Duration = Duration::from_secs(1);
 
 /// Repeats a command for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
 /// hit another run.
@@ -101,6 +107,8 @@ pub(super) struct ExistingNodes {
     existing: Existing,
     cluster: Arc<Cluster>,
     requests: Background,
+    clients: ClientFactory,
+    leaders: Leaders,
     log: PathBuf,
     /// The active faults, each with the watchdog that ends it if the harness dies.
     faults: BTreeMap<(Effect, Target), Watchdog>,
@@ -230,6 +238,8 @@ impl ExistingNodes {
         let mut nodes = Self {
             choice,
             existing: existing.clone(),
+            clients: ClientFactory::new(choice.system, &cluster, &place.dir),
+            leaders: Leaders::new(cluster.nodes.len(), LEADER_PAUSE),
             cluster,
             requests,
             log,
@@ -250,6 +260,10 @@ impl ExistingNodes {
             }
             return Err(error);
         }
+        if choice.system.setup().client_program.is_some() {
+            let limits = (live.start_timeout(), place.cancel);
+            try_client(nodes.client(), &nodes.cluster, &nodes.requests, limits, || Ok(()))?;
+        }
         Ok(nodes)
     }
 
@@ -268,7 +282,7 @@ impl ExistingNodes {
     }
 
     pub(super) fn client(&self) -> AnyClient {
-        self.choice.system.client(&self.cluster)
+        self.clients.client()
     }
 
     pub(super) fn cluster(&self) -> &Arc<Cluster> {
@@ -506,6 +520,7 @@ impl Hosts for ExistingNodes {
         let probe = Probe {
             choice: self.choice,
             cluster: Arc::clone(&self.cluster),
+            clients: self.clients.clone(),
             verify: self.existing.commands.get(VERIFY).cloned(),
             log: self.log.clone(),
             effect,
@@ -575,6 +590,14 @@ impl Hosts for ExistingNodes {
 
     fn leader(&mut self) -> Option<NodeId> {
         leader(self.choice.system, &self.cluster, &self.requests)
+    }
+
+    fn leaders(&mut self) -> Option<NodeSet> {
+        for id in self.cluster.ids() {
+            self.leaders
+                .poll(id, &self.requests, || says_it_leads(self.choice.system, &self.cluster, id));
+        }
+        Some(self.leaders.all())
     }
 
     fn process(&self, _id: NodeId) -> Option<u32> {

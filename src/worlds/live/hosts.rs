@@ -9,12 +9,12 @@ use std::time::Instant;
 
 use super::LiveError;
 use crate::model::nemesis::{Change, Link};
-use crate::model::protocol::NodeId;
+use crate::model::protocol::{NodeId, NodeSet};
 use crate::worlds::servers::Servers;
 use crate::worlds::{Traffic, TrafficTimeline, each};
 
 /// The directory of the nodes' logs, relative to the run directory.
-pub(super) const LOGS: &str = "log";
+pub(crate) const LOGS: &str = "log";
 
 /// The nodes of a live world and their network. Dropping it stops them. Methods that inject or heal a fault return
 /// whether that changed anything; the defaults are for faults that the nodes do not support.
@@ -133,6 +133,11 @@ pub(super) trait Hosts: Debug {
 
     /// The current leader, if the system reports one.
     fn leader(&mut self) -> Option<NodeId> {
+        None
+    }
+
+    /// The nodes that consider themselves the leader, as far as that is known without waiting; `None` if it never is.
+    fn leaders(&mut self) -> Option<NodeSet> {
         None
     }
 

@@ -3,10 +3,12 @@
 mod confirmation;
 mod files;
 mod inspection;
+mod leadership;
 mod lifecycle;
 mod logs;
 mod maintenance;
 mod members;
+mod own_server;
 mod reconfiguration;
 mod slow_disks;
 mod trigger;
@@ -27,15 +29,20 @@ use self::lifecycle::Lifecycle;
 use self::logs::LogTail;
 use self::maintenance::Request;
 use self::members::Members;
+use self::own_server::Joining;
 use self::reconfiguration::Reconfiguration;
 use super::background::Background;
+use super::client_program::ClientFactory;
 use super::delay::Delays;
 use super::faketime::FakeTime;
+use super::first_requests::Waiting;
 use super::hosts::{Hosts, LOGS, file_name, make_dir, remove_dir};
+use super::leaders::Leaders;
 use super::netns::Netns;
 use super::power::Disk;
 use super::{DISKS, LiveError, LiveSettings, RunPaths};
 use crate::cluster::endpoint::Access;
+use crate::cluster::own_server::ServerInterface;
 use crate::cluster::setup::Setup;
 use crate::databases::internals::Internals;
 use crate::databases::live::{
@@ -44,7 +51,7 @@ use crate::databases::live::{
 };
 use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
-use crate::model::protocol::NodeId;
+use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::process::{Process, Signal, Supervisor, signal_descendants};
 use crate::worlds::each;
 use crate::worlds::servers::Servers;
@@ -52,6 +59,8 @@ use crate::worlds::sim::NetworkSettings;
 
 /// Timeout of a health check.
 const MAX_WAIT: Duration = Duration::from_millis(500);
+/// The same for a server of the user, whose check may be a script.
+const COMMAND_MAX: Duration = Duration::from_secs(5);
 /// Timeout of a membership change or of the cluster setup.
 const CHANGE: Duration = Duration::from_secs(20);
 /// Polling interval for nodes that are not ready yet.
@@ -75,7 +84,9 @@ pub(super) struct Installed {
     /// Ends the wait for them.
     cancel: Cancel,
     /// Runs requests to the nodes, in the namespace of the clients.
-    health_checks: Background,
+    health_checks: Arc<Background>,
+    clients: ClientFactory,
+    leaders: Leaders,
     delays: Delays,
     netns: Netns,
     /// Present if the run skews clocks.
@@ -108,9 +119,17 @@ struct Node {
     sync_delayer: Option<Process>,
     /// The logs of its programs.
     logs: Vec<PathBuf>,
+    /// The part of them that may still announce an election.
+    elections: Option<LogTail>,
+    joining: Option<Joining>,
 }
 
 impl Node {
+    /// Why it has not joined the cluster since it started with an empty disk; `None` if it has, or need not.
+    fn join_refusal(&self) -> Option<String> {
+        self.joining.as_ref()?.refusal()
+    }
+
     /// Kills its programs. False if it had none.
     fn stop(&mut self) -> bool {
         let has_run = !self.running.is_empty();
@@ -134,7 +153,7 @@ impl Installed {
         live: LiveSettings,
         hazards: Hazards,
     ) -> Result<Self, LiveError> {
-        let SystemWithModes { system, modes } = choice;
+        let system = choice.system;
         let found = choice.find().map_err(|error| match error {
             BuildError::NotFound(error) => LiveError::NotFound(error),
             error => LiveError::SetUp { what: "the programs", error: io::Error::other(error) },
@@ -150,22 +169,10 @@ impl Installed {
         let netns = Netns::start(names.len() as u16, network.loss);
         let netns = netns.map_err(set_up("network namespaces"))?;
         let delays = Delays::new(names.len() as u16, network, system.setup().delays_links);
-        let member = |id| {
-            let name = file_name(names, id);
-            let dir = dir.join(DISKS).join(&name);
-            Member {
-                name,
-                ip: netns.address(id),
-                dir,
-                port: None,
-                access: Arc::new(Access::of_setup(system.setup())),
-            }
-        };
-        let nodes = (0..names.len() as NodeId).map(member).collect();
-        let cluster = Arc::new(Cluster { modes, nodes, statements: Statements::default() });
+        let cluster = Arc::new(cluster_of(choice, names, &netns, &dir));
         write_hosts(&cluster, &dir).map_err(set_up("the hosts file"))?;
         let health_checks = Background::start("health checks", Some(&netns.clients()));
-        let health_checks = health_checks.map_err(set_up("the health checks"))?;
+        let health_checks = Arc::new(health_checks.map_err(set_up("the health checks"))?);
         let nodes = names.iter().map(|_| Node::default()).collect();
         let fake_time = hazards.clock_skew.then(FakeTime::find).transpose();
         let fake_time = fake_time.map_err(set_up("clock skew"))?;
@@ -177,6 +184,8 @@ impl Installed {
             system,
             internals: Internals::of(system),
             members: Members::none_of(&cluster),
+            clients: ClientFactory::new(system, &cluster, &dir),
+            leaders: Leaders::new(names.len(), leadership::PAUSE),
             cluster,
             nodes,
             dir,
@@ -199,7 +208,7 @@ impl Installed {
     }
 
     pub(super) fn client(&self) -> AnyClient {
-        self.system.client(&self.cluster)
+        self.clients.client()
     }
 
     pub(super) fn cluster(&self) -> &Arc<Cluster> {
@@ -237,7 +246,7 @@ impl Installed {
                 inside.env("PATH", build.search_path());
             }
             inside.envs(command.get_envs().filter_map(|(key, value)| Some((key, value?))));
-            inside.current_dir(&self.cluster.node(id).dir);
+            inside.current_dir(command.get_current_dir().unwrap_or(&self.cluster.node(id).dir));
             if let Some(fake_time) = &self.fake_time {
                 fake_time.load(&mut inside, &clock);
             }
@@ -270,6 +279,14 @@ impl Installed {
         let system = self.system.facts().name;
         let prepared = self.ask(self.system.prepare(&self.members.cluster()), CHANGE);
         prepared.map_err(|why| LiveError::Unprepared { system, why })?;
+        let setup = self.system.setup();
+        if setup.server.is_some() {
+            self.form_cluster()?;
+        }
+        if setup.server.is_some() || setup.client_program.is_some() {
+            self.try_client()?;
+            self.check_description()?;
+        }
         // A power failure only loses what is written during the run, not the installation.
         let synced = self.disks.iter().try_for_each(Disk::sync);
         synced.map_err(|error| LiveError::SetUp { what: "the disks", error })
@@ -278,7 +295,12 @@ impl Installed {
     /// Waits until a member is ready for clients.
     fn await_ready(&mut self, id: NodeId) -> Result<(), LiveError> {
         let (members, position) = (self.members.cluster(), self.members.position(id));
-        self.wait(id, |this| Ok(this.ask(this.system.ready(&members, position), MAX_WAIT)))
+        self.wait(id, |this| Ok(this.ask(this.system.ready(&members, position), this.answer_max())))
+    }
+
+    /// The time limit of a health check.
+    fn answer_max(&self) -> Duration {
+        if self.system.setup().server.is_some() { COMMAND_MAX } else { MAX_WAIT }
     }
 
     /// Repeats an attempt until it succeeds, or the time of a node to become ready is over. The inner error of an
@@ -288,7 +310,7 @@ impl Installed {
         id: NodeId,
         attempt: impl Fn(&mut Self) -> Result<Result<(), String>, LiveError>,
     ) -> Result<(), LiveError> {
-        let deadline = Instant::now() + self.max_wait;
+        let (deadline, mut waiting) = (Instant::now() + self.max_wait, Waiting::begin());
         loop {
             self.failure().map_or(Ok(()), Err)?;
             LiveError::if_interrupted(self.cancel)?;
@@ -299,8 +321,13 @@ impl Installed {
                     let first = self.nodes[usize::from(id)].running.first();
                     return Err(LiveError::not_ready(node, self.max_wait, &why, first));
                 }
-                Err(_) => sleep(ASK_EVERY),
+                // Some built-in systems always take long.
+                Err(why) if self.system.setup().server.is_some() => {
+                    waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why);
+                }
+                Err(_) => {}
             }
+            sleep(ASK_EVERY);
         }
     }
 
@@ -432,6 +459,7 @@ impl Hosts for Installed {
     }
 
     fn resume(&mut self, id: NodeId) -> bool {
+        self.leaders.reset(id, false);
         each(&mut self.nodes[usize::from(id)].running, Process::resume)
     }
 
@@ -469,6 +497,12 @@ impl Hosts for Installed {
 
     fn set_clock_offset(&mut self, id: NodeId, offset: i64) -> bool {
         let is_said = self.fake_time.is_some() && FakeTime::set(&self.clock(id), offset).is_ok();
+        if self.system.setup().server.is_some() && offset != 0 {
+            let is_seen = self.confirmations.expect_flag();
+            if self.follows_fake_time(id) {
+                is_seen.set();
+            }
+        }
         let node = &mut self.nodes[usize::from(id)];
         is_said && std::mem::replace(&mut node.clock_offset, offset) != offset
     }
@@ -487,13 +521,23 @@ impl Hosts for Installed {
             node.running.iter_mut().find_map(|process| {
                 // In this order, since a timed kill may fire in between.
                 let how = process.ended().filter(|_| !node.lifecycle.expects_exit())?.to_string();
-                Some(LiveError::ended(&member.name, &how, process))
+                let is_own = self.system.setup().server.is_some() && how == "exit status: 0";
+                let hint = if is_own { "; expected `start` to stay in the foreground" } else { "" };
+                Some(LiveError::ended(&member.name, &(how + hint), process))
             })
         })
     }
 
     fn leader(&mut self) -> Option<NodeId> {
+        if self.system.setup().server.is_some() {
+            // The run must not wait for a script.
+            return self.follow_leaders().and(self.leaders.latest());
+        }
         self.members.at(leader(self.system, &self.members.cluster(), &self.health_checks)?)
+    }
+
+    fn leaders(&mut self) -> Option<NodeSet> {
+        self.follow_leaders()
     }
 
     fn servers(&mut self) -> Option<&mut dyn Servers> {
@@ -525,9 +569,28 @@ pub(super) fn leader(
     asked.into_iter().find(|(_, told)| leads(told.recv())).map(|(id, _)| id)
 }
 
+/// The nodes of a run in `dir`, as clients address them.
+fn cluster_of(choice: SystemWithModes, names: &[String], netns: &Netns, dir: &Path) -> Cluster {
+    let setup = choice.system.setup();
+    let mut access = Access::of_setup(setup);
+    if let Some(ServerInterface::Protocol { login, database, .. }) =
+        setup.server.as_ref().map(|it| &it.interface)
+    {
+        (access.login, access.path) = (login.clone(), database.clone());
+    }
+    let (access, port) = (Arc::new(access), setup.server.as_ref().map(|server| server.port));
+    let member = |id| {
+        let name = file_name(names, id);
+        let dir = dir.join(DISKS).join(&name);
+        Member { name, ip: netns.address(id), dir, port, access: Arc::clone(&access) }
+    };
+    let nodes = (0..names.len() as NodeId).map(member).collect();
+    Cluster { modes: choice.modes, nodes, statements: Statements(setup.statements.clone()) }
+}
+
 /// The hosts file of the cluster.
 fn hosts(dir: &Path) -> PathBuf {
-    dir.join(DISKS).join("hosts")
+    dir.join(DISKS).join(Member::HOSTS)
 }
 
 fn write_hosts(cluster: &Cluster, dir: &Path) -> io::Result<()> {

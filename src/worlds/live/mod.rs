@@ -6,6 +6,7 @@
 mod alarm;
 mod background;
 mod certificates;
+mod client_program;
 mod clients;
 mod cluster_network;
 mod connection;
@@ -16,16 +17,20 @@ mod existing;
 mod external_store;
 mod faketime;
 mod filter;
+mod first_requests;
 mod hosts;
 mod http;
 mod installed;
+mod leaders;
 mod links;
 mod maelstrom;
+mod merged_log;
 pub mod netns;
 mod nodes;
 mod power;
 mod programs;
 mod remote;
+mod rootless;
 mod shared_ledger;
 mod stdout;
 mod testbed;
@@ -39,11 +44,15 @@ pub use clients::Clients;
 pub use error::LiveError;
 pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
 pub use external_store::ExternalStore;
+pub(crate) use hosts::LOGS;
 pub(crate) use installed::can_slow_disks;
 pub use links::{Cut, Links};
+pub(crate) use maelstrom::{Fate, LoggedMessage, MESSAGE_LOG};
+pub(crate) use merged_log::{LEADER, LogLine, MERGED_LOG, NEMESIS};
 pub use power::enter_own_mounts;
 pub(crate) use power::{has_own_mounts, missing_for_own_disks};
 pub use remote::RemoteSettings;
+pub(crate) use rootless::{enter_user_namespace, is_rootless};
 pub(crate) use testbed::Testbed;
 
 use connection::NodeClient;
@@ -52,6 +61,7 @@ use hosts::Hosts;
 use http::HttpNodes;
 use installed::Installed;
 use maelstrom::Maelstrom;
+use merged_log::MergedLog;
 use nodes::EmbeddedNodes;
 
 use quorate_checker::Cancel;
@@ -63,7 +73,7 @@ use crate::databases::live::{Existing, SystemWithModes};
 use crate::model::client::{Client, Operation, Request};
 use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
-use crate::model::protocol::NodeId;
+use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::leftovers::{self, TempDir};
 use crate::support::process::end_orphans;
 use crate::support::rng::Seed;
@@ -174,6 +184,29 @@ pub enum LiveNodes<'p> {
     Program(&'p Program),
 }
 
+/// What a run records besides its history.
+#[derive(Debug)]
+struct Story {
+    log: MergedLog,
+    /// The wall-clock time at which the history begins.
+    origin: String,
+    names: Vec<String>,
+    /// The nodes that led at the last look.
+    leaders: NodeSet,
+}
+
+impl Story {
+    fn note_leaders(&mut self, leaders: NodeSet) {
+        if std::mem::replace(&mut self.leaders, leaders) != leaders {
+            let names: Vec<&str> = leaders.iter().map(|id| &*self.names[usize::from(id)]).collect();
+            self.log.note(
+                LEADER,
+                if names.is_empty() { "none".to_owned() } else { names.join(" and ") },
+            );
+        }
+    }
+}
+
 /// A cluster of live processes under fault injection.
 #[derive(Debug)]
 pub struct Live {
@@ -182,6 +215,8 @@ pub struct Live {
     hosts: Box<dyn Hosts>,
     /// The nodes' data, removed after the nodes have stopped.
     _disks: TempDir,
+    /// It ends after the nodes, so that it has their last lines. Benchmarks have none.
+    story: Option<Story>,
     events: Receiver<Event>,
     /// The number of changes so far.
     applied: usize,
@@ -206,6 +241,25 @@ impl Live {
         seed: Seed,
     ) -> Result<Self, LiveError> {
         let disks = make_disks(&place.dir)?;
+        let log = MergedLog::start(&place.dir);
+        let log = log.map_err(|error| LiveError::Dir { dir: place.dir.clone(), error })?;
+        let mut world =
+            Self::start_nodes((place, disks), nodes, node_names, clients, settings, live, seed)?;
+        let origin = log.begin(world.began);
+        world.story =
+            Some(Story { log, origin, names: node_names.to_vec(), leaders: NodeSet::EMPTY });
+        Ok(world)
+    }
+
+    fn start_nodes(
+        (place, disks): (&RunPaths, TempDir),
+        nodes: LiveNodes<'_>,
+        node_names: &[String],
+        clients: u32,
+        settings: &SimSettings,
+        live: LiveSettings,
+        seed: Seed,
+    ) -> Result<Self, LiveError> {
         let (sender, events) = channel();
         let (network, max_wait) = (&settings.network, settings.timeout);
         match nodes {
@@ -272,6 +326,7 @@ impl Live {
             clients,
             hosts,
             _disks: disks,
+            story: None,
             events,
             applied: 0,
             looked_at: 0,
@@ -302,6 +357,11 @@ impl Live {
         if now >= self.looked_at + PULSE {
             self.looked_at = now;
             self.failure = self.check().err();
+            if let Some(story) = &mut self.story
+                && let Some(leaders) = self.hosts.leaders()
+            {
+                story.note_leaders(leaders);
+            }
         }
     }
 }
@@ -363,7 +423,22 @@ impl World for Live {
     }
 
     fn leader(&mut self) -> Option<NodeId> {
-        self.hosts.leader()
+        let leader = self.hosts.leader();
+        // Some nodes are only asked when a fault needs to know.
+        if let Some(story) = self.story.as_mut().filter(|_| self.hosts.leaders().is_none()) {
+            story.note_leaders(leader.into_iter().collect());
+        }
+        leader
+    }
+
+    fn origin(&self) -> Option<&str> {
+        self.story.as_ref().map(|story| story.origin.as_str())
+    }
+
+    fn note_fault(&mut self, text: String) {
+        if let Some(story) = &self.story {
+            story.log.note(NEMESIS, text);
+        }
     }
 
     fn message_kinds(&self) -> &[&'static str] {

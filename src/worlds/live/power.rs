@@ -50,7 +50,7 @@ pub(crate) fn missing_for_own_disks() -> Option<&'static str> {
     let tool =
         tools.into_iter().find(|(program, _)| path(program).is_none()).map(|(_, package)| package);
     let has_loop_devices = File::options().write(true).open("/dev/loop-control").is_ok();
-    if has_loop_devices { tool } else { Some("root, and loop devices") }
+    if has_loop_devices && !super::is_rootless() { tool } else { Some("root, and loop devices") }
 }
 
 /// The file system of a node.

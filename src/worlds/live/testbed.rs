@@ -39,6 +39,12 @@ impl Testbed {
         network: &NetworkSettings,
         live: LiveSettings,
     ) -> Result<Self, LiveError> {
+        if choice.system.setup().client_program.is_some() {
+            let error = std::io::Error::other(
+                "a benchmark would time the client program, so it needs a built-in client",
+            );
+            return Err(LiveError::SetUp { what: "the clients", error });
+        }
         let disks = make_disks(&place.dir)?;
         let (cluster, namespace, hosts): (_, _, Box<dyn Hosts>) = match existing {
             Some(existing) => {

@@ -11,9 +11,9 @@ use crate::model::client::{Action, Client, KnownError, Operation, Request, Respo
 use crate::model::protocol::{NodeId, Value};
 
 /// The error of a compare-and-set that was rejected because the register held another value.
-pub const PRECONDITION_FAILED: &str = "precondition-failed";
+pub const PRECONDITION_FAILED: &str = KnownError::UNEXPLAINED;
 /// The error of a read whose response has another body than a value.
-pub const NO_DECIMAL_INTEGER: &str = "no-decimal-integer";
+pub const NO_DECIMAL_INTEGER: &str = KnownError::MALFORMED;
 
 /// An HTTP status, and what it means for an operation that changes a register.
 #[derive(Debug)]
@@ -157,7 +157,9 @@ fn parse_response(action: Action, answer: &Answer, is_tagged: bool) -> Response 
         }
         (_, status) => {
             let known = STATUSES.iter().find(|row| row.code == status);
-            Response::Error(known.map_or(&KnownError::UNKNOWN, |row| &row.error))
+            let error = known.map_or(&KnownError::UNKNOWN, |row| &row.error);
+            let is_unexplained = Response::Error(error).is_breakdown();
+            Response::Error(if is_unexplained { error.with_text(&answer.text()) } else { error })
         }
     }
 }

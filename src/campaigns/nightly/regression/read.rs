@@ -12,6 +12,7 @@ use crate::campaigns::nightly::saved::{CLUSTER, Record, Saved, table, without_bu
 use crate::campaigns::nightly::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
 use crate::campaigns::torture::UNAVAILABLE;
 use crate::campaigns::torture::live::NODE_FAILURE;
+use crate::cluster::setup::Aspect;
 use crate::runs::judge::Headline;
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
@@ -133,8 +134,12 @@ impl RegressionTest {
         let current = record.and_then(|record| current_workload(record, &tables, workloads));
         let (saved_run, search) = saved_run_and_search(tables, record);
         let mut lacks_saved_run = false;
+        let campaign = current.clone().map_or_else(|| resolve(path, &search), Ok)?;
         let (exact, workload) = match &current {
-            None => (Some(resolve(path, &saved_run)?), resolve(path, &search)?),
+            None => {
+                let exact = resolve(path, &saved_run)?;
+                (Some(exact.clone()), if exact.is_real() { exact } else { campaign.clone() })
+            }
             // What a cluster that already runs may be subjected to is the user's decision of today.
             Some(current) if current.existing.is_some() => (None, current.clone()),
             Some(current) => {
@@ -150,6 +155,7 @@ impl RegressionTest {
             let seed = seed.or(exact.script.as_ref().map(|_| Seed(0)))?;
             Some((expecting(exact), seed))
         });
+        let saved_is_finding = saved.is_some();
         Ok(Self {
             id: saved.as_ref().map_or_else(|| stem(path), Saved::id),
             path: path.to_owned(),
@@ -158,9 +164,23 @@ impl RegressionTest {
             saved,
             exact,
             lacks_saved_run,
+            varied: saved_is_finding.then(|| with_other_faults(expecting(campaign))).flatten(),
             workload: expecting(workload),
         })
     }
+}
+
+/// The workload from which runs with other faults are drawn; `None` unless Quorate starts real nodes, and has faults for them.
+fn with_other_faults(mut campaign: Workload) -> Option<Workload> {
+    if !campaign.is_real() || campaign.existing.is_some() {
+        return None;
+    }
+    if campaign.nemesis.is_empty() && campaign.varied().is_empty() {
+        campaign.vary(
+            [Aspect::Faults, Aspect::Time, Aspect::Clients, Aspect::Keys, Aspect::Rate].into(),
+        );
+    }
+    Some(campaign).filter(|it| !it.nemesis.is_empty() || !it.varied().is_empty())
 }
 
 /// The file of a regression test.
@@ -204,7 +224,7 @@ fn current_workload(record: &Record, tables: &Table, workloads: &[Workload]) -> 
     let current = asking_for(named, &record.expect);
     let own = table(&current);
     let agrees = |kind| own.contains_key(kind) == tables.contains_key(kind);
-    ["system", "maelstrom", "http"].into_iter().all(agrees).then_some(current)
+    ["system", "server", "maelstrom", "http"].into_iter().all(agrees).then_some(current)
 }
 
 /// Divides the tables of a test into those of the run that failed, and those of the search that follows it.

@@ -3,6 +3,7 @@
 //! A seed does not determine such a run, so the store keeps more than its row: `runs/SEED/` has the variant of the
 //! workload and its near misses and, unless all was well, the history and the logs of the nodes.
 
+mod election;
 mod near;
 mod scenarios;
 mod scope;
@@ -21,6 +22,7 @@ use quorate_checker::{Assessment, Budget, Cancel, Verdict};
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
+pub(in crate::campaigns) use election::Election;
 pub use near::NearMisses;
 pub(crate) use scope::Scope;
 
@@ -34,7 +36,9 @@ use crate::runs::run::{RunError, run_in, start_world};
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
 use crate::workloads::{File, Target, Workload};
-use crate::worlds::live::{LiveError, RunPaths, can_slow_disks, has_own_mounts};
+use crate::worlds::live::{
+    LOGS, LiveError, MERGED_LOG, MESSAGE_LOG, RunPaths, can_slow_disks, has_own_mounts,
+};
 use crate::worlds::{WorldError, WorldKind};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
@@ -44,6 +48,8 @@ const STEER_EVERY: u64 = 5;
 
 const WORKLOAD: &str = "workload.toml";
 const HISTORY: &str = "history.jsonl";
+/// The headline of a run that failed, and after an empty line its evidence.
+pub(crate) const FAILURE: &str = "failure.txt";
 const NEAR_MISSES: &str = "near-misses.json";
 
 /// How to carry out real runs.
@@ -124,6 +130,7 @@ impl LiveCampaign {
         let done = tally.numbers().clone();
         let mut left = plan.trials().filter(|trial| !done.contains(trial));
         let (sender, results) = channel();
+        let mut elections: Vec<Option<Election>> = vec![None; plan.workloads.len()];
         thread::scope(|scope| {
             let mut running = 0;
             loop {
@@ -133,7 +140,21 @@ impl LiveCampaign {
                     && let Some(trial) = left.next()
                 {
                     let (workload, seed) = plan.trial(trial);
-                    let drawn = self.draw(plan, trial, store, rows)?;
+                    let election = match &mut elections[workload] {
+                        Some(election) => *election,
+                        // Independent runs are those of a calibration, which times them.
+                        _ if !self.is_steered => Election::default(),
+                        unknown => {
+                            let dir = store.file("runs/election");
+                            let measured = self.measure_election(&plan.workloads[workload], &dir);
+                            *unknown.insert(
+                                measured.with_context(|| {
+                                    format!("the run in {} failed", dir.display())
+                                })?,
+                            )
+                        }
+                    };
+                    let drawn = self.draw(plan, (trial, election), store, rows)?;
                     let (sender, dir) = (sender.clone(), run_dir(store, seed));
                     let has_started = rows.iter().any(|row| row.workload == workload);
                     scope.spawn(move || {
@@ -180,7 +201,7 @@ impl LiveCampaign {
                 let mut fixed = base.clone();
                 fixed
                     .vary(base.varied().iter().copied().filter(|it| *it != Aspect::Read).collect());
-                variant = draw_varied(plan, &fixed, trial);
+                variant = draw_varied(plan, &fixed, (trial, Election::default()));
                 let _ = fs::remove_dir_all(dir);
                 run = self.run(&variant, seed, dir);
             }
@@ -195,7 +216,7 @@ impl LiveCampaign {
     fn draw(
         &self,
         plan: &Plan,
-        trial: u64,
+        (trial, election): (u64, Election),
         store: &CampaignStore,
         rows: &[Row],
     ) -> Result<Workload> {
@@ -205,7 +226,7 @@ impl LiveCampaign {
             return Ok(plan.workloads[place].clone());
         }
         if !plan.workloads[place].varied().is_empty() {
-            return Ok(draw_varied(plan, &plan.workloads[place], trial));
+            return Ok(draw_varied(plan, &plan.workloads[place], (trial, election)));
         }
         let turn = trial / plan.workloads.len() as u64;
         let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
@@ -215,10 +236,10 @@ impl LiveCampaign {
             let own = rows.iter().filter(|row| row.workload == place).filter(is_drawn);
             let misses: Vec<_> = near_misses(store, own).collect();
             if let Some(parent) = nearest_runs(&misses).choose(&mut seed.fork("steering")) {
-                return Ok(variant::mutate(read_variant(store, *parent)?, seed));
+                return Ok(election.pace(variant::mutate(read_variant(store, *parent)?, seed)));
             }
         }
-        Ok(variant::draw(&plan.workloads[place], turn, seed))
+        Ok(election.pace(variant::draw(&plan.workloads[place], turn, seed)))
     }
 
     /// Runs a workload in `dir`, and judges it; `None` if it was cancelled.
@@ -254,6 +275,7 @@ impl LiveCampaign {
                 if !workload.target().is_existing() =>
             {
                 fs::write(dir.join("error.txt"), format!("{error}\n")).with_context(in_dir)?;
+                fs::write(dir.join(FAILURE), failure_of_node(&error)).with_context(in_dir)?;
                 return Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }));
             }
             run => run.with_context(in_dir)?,
@@ -261,6 +283,7 @@ impl LiveCampaign {
         let (covered, ops) = (overlaps(&run), run.op_count() as u64);
         // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
         let was_stopped = run.stopped_at.is_some();
+        let unknown_error = run.timing.service.frequent_errors().first().map(|(text, _)| *text);
         let (summary, grounds, explanations) =
             summarize_with_grounds(workload, run, Budget::GENEROUS);
         save_gaps_beside(&dir.join(HISTORY), &grounds.gaps_of_history).with_context(in_dir)?;
@@ -268,6 +291,16 @@ impl LiveCampaign {
         note_expected(&mut row.row, workload, &summary);
         let of_servers = grounds.corruption.iter().map(|found| found.explanation.clone());
         let evidence = evidence(&summary, &of_servers.chain(explanations).collect::<Vec<_>>());
+        if row.is_failure() {
+            fs::write(dir.join(FAILURE), format!("{}\n\n{evidence}\n", summary.headline.text))
+                .with_context(in_dir)?;
+        } else if let Some(text) = unknown_error.filter(|_| {
+            row.inconclusive.is_some() && !was_stopped && workload.has_declared_guarantee()
+        }) {
+            warn_once(&format!(
+                "an inconclusive run had the unknown error `{text}`; `quorate run` says how to classify it"
+            ));
+        }
         let is_violated = (summary.verdict == Verdict::Invalid || !grounds.corruption.is_empty())
             && row.is_failure();
         Ok((is_violated || !was_stopped && !cancel.is_requested()).then_some(Finished {
@@ -323,13 +356,34 @@ impl LiveCampaign {
 }
 
 /// The variant for a trial of a workload that leaves some aspects open.
-fn draw_varied(plan: &Plan, base: &Workload, trial: u64) -> Workload {
+fn draw_varied(plan: &Plan, base: &Workload, (trial, election): (u64, Election)) -> Workload {
     // Counting from the first seed lets short campaigns with other seeds have other scenarios.
     let turn = plan.first.0.wrapping_add(trial / plan.workloads.len() as u64);
-    let (_, seed) = plan.trial(trial);
+    draw_turn(base, turn, plan.trial(trial).1, election)
+}
+
+/// The variant for a turn: one with a scenario if the workload leaves aspects open, and else one with its own faults.
+pub(in crate::campaigns) fn draw_turn(
+    base: &Workload,
+    turn: u64,
+    seed: Seed,
+    election: Election,
+) -> Workload {
     let machine =
         scenarios::Machine { has_own_disks: has_own_mounts(), can_slow_disks: can_slow_disks() };
-    swarm::draw(base, turn, seed, machine).unwrap_or_else(|| variant::draw(base, turn, seed))
+    let drawn =
+        (!base.varied().is_empty()).then(|| swarm::draw(base, turn, seed, machine, election));
+    drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(base, turn, seed)))
+}
+
+/// The contents of [`FAILURE`] for a node that has failed.
+pub(crate) fn failure_of_node(error: &LiveError) -> String {
+    match error {
+        LiveError::Node { node, problem, log } => {
+            format!("BUG: node {node} {problem}\n\nThe failure of {node}\n{log}\n")
+        }
+        other => format!("BUG: {other}\n"),
+    }
 }
 
 fn node_failure(seed: Seed) -> Finished {
@@ -369,7 +423,8 @@ fn keep(
     } else if row.inconclusive.is_none() {
         // A night of these would fill the disk.
         let dir = run_dir(store, row.seed);
-        let _ = (fs::remove_file(dir.join(HISTORY)), fs::remove_dir_all(dir.join("log")));
+        let _ = [HISTORY, MERGED_LOG, MESSAGE_LOG].map(|name| fs::remove_file(dir.join(name)));
+        let _ = fs::remove_dir_all(dir.join(LOGS));
     }
     store.append(row)
 }
@@ -451,7 +506,8 @@ mod tests {
         let is_varied = |trial, is_steered| {
             let (program, cancel) = (PathBuf::new(), Cancel::NEVER);
             let campaign = LiveCampaign { program, jobs: 1, is_steered, cancel };
-            campaign.draw(&plan, trial, &store, &rows).unwrap().about == "700"
+            campaign.draw(&plan, (trial, Election::default()), &store, &rows).unwrap().about
+                == "700"
         };
         assert!(is_varied(4, true) && !is_varied(3, true) && !is_varied(4, false));
     }

@@ -188,6 +188,14 @@ impl World for Measured {
         self.world.leader()
     }
 
+    fn origin(&self) -> Option<&str> {
+        self.world.origin()
+    }
+
+    fn note_fault(&mut self, text: String) {
+        self.world.note_fault(text);
+    }
+
     fn message_kinds(&self) -> &[&'static str] {
         self.world.message_kinds()
     }

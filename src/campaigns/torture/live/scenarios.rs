@@ -147,7 +147,11 @@ impl Stage<'_> {
     ) -> Option<FaultSchedule> {
         let [interval, duration] =
             [interval, duration].map(|time| time * self.slowness * MILLISECOND);
-        let targets = targets.to_vec();
+        let mut targets = targets.to_vec();
+        if !self.internals.has_leader && targets.contains(&Leader) {
+            targets.retain(|it| ![Leader, One].contains(it));
+            targets.push(One);
+        }
         self.has(kind).then_some(FaultSchedule {
             kind,
             targets,

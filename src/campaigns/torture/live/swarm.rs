@@ -10,7 +10,7 @@ use rand::seq::IndexedRandom as _;
 use toml::{Table, Value};
 
 use super::scenarios::{Machine, Scenario, Stage, TURNS, of_turn};
-use super::variant;
+use super::{Election, variant};
 use crate::cluster::setup::Aspect;
 use crate::databases::internals::{CampaignScale, Internals};
 use crate::databases::live::{Modes, SystemWithModes};
@@ -21,22 +21,37 @@ use crate::support::rng::{Rng, Seed};
 use crate::support::time::{Nanos, SECOND};
 use crate::workloads::{File, Workload};
 
+/// What a server of the user gets instead of a scenario that its description does not allow. The next turn would mostly be
+/// one without faults, and a new store has its bugs in elections more often than a mature one.
+const SUBSTITUTES: [Scenario; 3] = [Scenario::Mixed, Scenario::Mixed, Scenario::PausedLeaders];
 /// The draws of a cluster of one size, before the next size is tried.
 const ATTEMPTS: usize = 12;
 /// The time of a run, for a system that restarts within a second.
 const RUN_TIME: Nanos = 10 * SECOND;
 /// The time that the upgrade of one node may take.
 const UPGRADE_TIME: Nanos = 5 * SECOND;
+/// The most clients that are a process each. Starting more would take much of a run.
+const PROGRAMS_MAX: u32 = 10;
 /// The most bytes that clients write per second, so that no log outgrows what a system keeps for its replicas.
 const BYTES_PER_SECOND_MAX: u32 = 4_000_000;
 
 /// The variant for a run. `turn` counts up from run to run. `None` if the system guarantees nothing with what the user has fixed.
-pub(super) fn draw(base: &Workload, turn: u64, seed: Seed, machine: Machine) -> Option<Workload> {
+pub(super) fn draw(
+    base: &Workload,
+    turn: u64,
+    seed: Seed,
+    machine: Machine,
+    election: Election,
+) -> Option<Workload> {
     let (choice, rng) = (base.system?, &mut seed.fork("swarm"));
     let internals = Internals::of(choice.system);
-    let swarm = Swarm { base, choice, internals, scale: internals.campaign?, machine };
+    let scale = internals.campaign?;
+    let scale = CampaignScale { slowness: scale.slowness.max(election.slowness()), ..scale };
+    let swarm = Swarm { base, choice, internals, scale, machine };
     // A campaign has few runs, so scenarios take turns rather than being drawn.
-    let mut turns = (0..TURNS.len() as u64).map(|skipped| of_turn(turn.wrapping_add(skipped)));
+    let later = (1..TURNS.len() as u64).map(|skipped| of_turn(turn.wrapping_add(skipped)));
+    let substitute = base.own_server().map(|_| (SUBSTITUTES[(turn % 3) as usize], turn));
+    let mut turns = [of_turn(turn)].into_iter().chain(substitute).chain(later);
     turns.find_map(|(scenario, round)| {
         // The size of the round may be one that the system or the scenario cannot have.
         let mut sizes = scenario.shape().nodes.to_vec();
@@ -66,6 +81,7 @@ impl Draft {
     }
 
     fn table(&mut self, name: &str) -> &mut Table {
+        let name = if name == "system" && self.0.contains_key("server") { "server" } else { name };
         self.0
             .get_mut(name)
             .and_then(Value::as_table_mut)
@@ -113,7 +129,9 @@ impl Swarm<'_> {
         // Without faults, only contention can break a guarantee. Transactions have the most of both.
         let is_contended = scenario == Scenario::Saturation;
         let object = self.draw_object(&mut draft, is_contended, rng);
-        self.draw_modes(&mut draft, object, is_contended || rng.random_ratio(1, 2), rng)?;
+        if base.own_server().is_none() {
+            self.draw_modes(&mut draft, object, is_contended || rng.random_ratio(1, 2), rng)?;
+        }
         self.draw_load(&mut draft, object, scenario, rng);
         self.draw_settings(&mut draft, scenario.shape().has_all_settings, rng);
         let mut variant = draft.resolve(&base.name)?;
@@ -208,6 +226,9 @@ impl Swarm<'_> {
         let (mut clients, shape) = (self.base.clients.count, scenario.shape());
         if self.varies(Aspect::Clients) {
             clients = one_of(shape.clients, rng);
+            if self.base.client_program().is_some() {
+                clients = clients.min(PROGRAMS_MAX);
+            }
             draft.set("clients", "count", clients);
         }
         let mut ops_per_key = None;
@@ -228,6 +249,9 @@ impl Swarm<'_> {
             // A key that is soon replaced may never get a value that a compare-and-set expects.
             let has_cas = object == Object::Register
                 && self.choice.system.facts().has_cas
+                // The client of the user may lack it.
+                && self.base.own_server().is_none()
+                && self.base.client_program().is_none()
                 && ops_per_key.is_none_or(|ops| ops >= 8)
                 && !self.needs_batches(scenario)
                 && rng.random_ratio(1, 3);
@@ -272,7 +296,7 @@ impl Swarm<'_> {
         draft.set("clients", "mix", mix.collect::<Table>());
         draft.remove("system", &["value_size", "batch_size"]);
         // A follower falls behind by the number of writes, so small ones get it there soonest.
-        if has_cas || scenario == Scenario::CatchUp {
+        if has_cas || scenario == Scenario::CatchUp || self.base.client_program().is_some() {
             return 0;
         }
         let batch_sizes: &[u32] = match (self.needs_batches(scenario), is_busy) {
@@ -318,7 +342,9 @@ impl Swarm<'_> {
             clients.time_limit = (own + upgrade) * slowness;
         }
         // Such systems take seconds for their first requests, and may take minutes to return on a busy machine.
-        if slowness > 2 {
+        if self.base.own_server().is_some() {
+            clients.restart_timeout = clients.restart_timeout.max(15 * slowness * SECOND);
+        } else if slowness > 2 {
             variant.sim.timeout = variant.sim.timeout.max(2 * SECOND);
             clients.settle = clients.settle.max(5 * SECOND);
             clients.restart_timeout = clients.restart_timeout.max(180 * SECOND);
@@ -339,8 +365,14 @@ mod tests {
         base.vary(Aspect::ALL.into_iter().filter(|aspect| !fixed.contains(aspect)).collect());
         (0..count)
             .map(|turn| {
-                draw(&base, turn, Seed(turn), Machine { has_own_disks, can_slow_disks: true })
-                    .expect("something is guaranteed")
+                draw(
+                    &base,
+                    turn,
+                    Seed(turn),
+                    Machine { has_own_disks, can_slow_disks: true },
+                    Election::default(),
+                )
+                .expect("something is guaranteed")
             })
             .collect()
     }
@@ -377,6 +409,39 @@ mod tests {
         assert!(all.iter().any(|it| it.hazards().lost_unsynced));
         assert!(all.iter().any(|it| it.clients.registers.ops_per_key == Some(2)));
         assert!(all.iter().any(|it| it.clients.pace.is_none()));
+    }
+
+    #[test]
+    fn a_server_of_the_user_gets_the_faults_that_its_description_allows() {
+        let kinds = |fields: &str| {
+            let text = format!("[server]\nstart = \"x\"\nport = 1\nclient = \"c\"\n{fields}");
+            let fixed = [
+                Aspect::Nodes,
+                Aspect::Object,
+                Aspect::Read,
+                Aspect::Write,
+                Aspect::Isolation,
+                Aspect::Settings,
+            ];
+            let all = variants(&text, &fixed, 88, true);
+            assert!(all.iter().all(|it| it.config.n == 3
+                && it.clients.registers.mix.cas == 0
+                && parsed(&it.to_toml()) == *it));
+            assert_eq!(all.iter().any(|it| it.hazards().lost_unsynced), !fields.contains("syncs"));
+            let faults = all.iter().flat_map(|it| &it.nemesis);
+            let name = |fault: &crate::model::nemesis::FaultSchedule| {
+                fault.kind.directions.trigger.map_or(fault.kind.name, |_| "timed-kill")
+            };
+            Vec::from_iter(faults.map(name).collect::<BTreeSet<_>>()).join(" ")
+        };
+        assert_eq!(kinds("syncs = false"), "crash full-disks partition pause rolling-restart");
+        let all = "leader = \"l\"\njoin = \"j\"\nleave = \"l\"\ncompact = \"c\"\nfiles = [\"*\"]\n\
+                   moments = [{ when_log = \"x\", during = \"compact\" }]\nsnapshot_transfer = { writes = 9, log = \"x\" }";
+        assert_eq!(
+            kinds(all),
+            "compact crash flip-bits full-disks isolate-until-snapshot partition pause remove-member rolling-restart \
+             slow-disks timed-kill truncate"
+        );
     }
 
     #[test]

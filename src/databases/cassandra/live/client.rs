@@ -87,7 +87,8 @@ impl client::Session for Client {
             Err(error) => {
                 // This operation is not sent again. The next one prepares its statement anew.
                 slot.take_if(|_| error.code == UNPREPARED);
-                Response::Error(error.meaning(parameters.serial.is_some()))
+                let in_table = error.meaning(parameters.serial.is_some());
+                Response::Error(cluster.setup().meaning(in_table, &error.to_string()))
             }
         })
     }

@@ -75,7 +75,9 @@ pub(super) fn is_scylla(setup: &Setup) -> bool {
 
 /// Whether tables lack the option that prevents a snapshot when they are dropped.
 pub(super) fn keeps_snapshots(setup: &Setup) -> bool {
-    is_scylla(setup) || setup.view().is_some_and(|view| release(&view.version) < (5, 0))
+    is_scylla(setup)
+        || setup.server.is_some()
+        || setup.view().is_some_and(|view| release(&view.version) < (5, 0))
 }
 
 /// The major and the minor number of a version.

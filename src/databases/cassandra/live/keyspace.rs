@@ -46,8 +46,9 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
     let (setup, deadline) = (cluster.setup(), Instant::now() + AGREEMENT);
     let replicas = Replicas::of(setup, cluster.nodes.len());
     replicas.check_levels(cluster.modes).map_err(io::Error::other)?;
-    let statement =
-        if has_simple_strategy(setup) { simple_keyspace_statement } else { keyspace_statement };
+    // The data centres of a server of the user are unknown.
+    let is_simple = has_simple_strategy(setup) || setup.server.is_some();
+    let statement = if is_simple { simple_keyspace_statement } else { keyspace_statement };
     let (mut session, keyspace) = (open(cluster, node).await?, statement(&replicas));
     // Many versions of ScyllaDB have no lightweight transactions with tablets. Older ones lack the option, and a
     // cluster may enforce tablets.

@@ -198,7 +198,8 @@ pub enum Role {
 pub struct Service {
     /// The name of its log file, the same for all nodes.
     pub name: &'static str,
-    /// The command that starts it. The world sets its working directory, standard streams and namespaces.
+    /// The command that starts it. The world sets its standard streams and namespaces, and by default its working
+    /// directory.
     pub command: Command,
 }
 
@@ -340,6 +341,9 @@ impl Cluster {
 }
 
 impl Member {
+    /// The name of the hosts file of a cluster that Quorate starts. It is beside the directories of the nodes.
+    pub(crate) const HOSTS: &str = "hosts";
+
     /// The IP address of the host, in either version.
     pub fn address(&self) -> IpAddr {
         self.access.ipv6.map_or(self.ip.into(), IpAddr::from)

@@ -353,6 +353,10 @@ impl SystemWithModes {
     /// Checks that the programs of its setup are there, and returns their version.
     pub fn find(&self) -> Result<Found, BuildError> {
         let facts = self.system.facts();
+        if self.system.setup().server.is_some() {
+            // Only the shell knows which programs the commands of the user need.
+            return Ok(Found { version: String::new() });
+        }
         if let Some(next) = &self.system.setup().upgrade_to {
             Release::parse(next).map_err(BuildError::Unknown)?.find()?;
         }

@@ -128,7 +128,8 @@ fn decoded(text: &str) -> String {
 
 /// The systems that have URLs.
 fn dialects() -> impl Iterator<Item = (&'static dyn System, &'static Dialect)> {
-    SERVER_SYSTEMS.iter().filter_map(|system| Some((*system, system.test_data()?.dialect())))
+    let systems = SERVER_SYSTEMS.iter().copied().chain([crate::databases::own::TCP]);
+    systems.filter_map(|system| Some((system, system.test_data()?.dialect())))
 }
 
 fn schemes(system: &dyn System, dialect: &Dialect) -> impl Iterator<Item = &'static str> + use<> {

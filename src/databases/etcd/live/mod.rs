@@ -16,7 +16,7 @@ use serde_json::{Value as Json, json};
 pub(super) use self::internals::INTERNALS;
 use crate::cluster::endpoint::{Endpoint, Login};
 use crate::cluster::http::{Answer, Http, NoAnswer};
-use crate::cluster::setup::View;
+use crate::cluster::setup::{Setup, View};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::padding::padded;
@@ -355,7 +355,7 @@ impl EtcdClient {
         };
         match http.post(server, path, document).await {
             Ok(answer) => {
-                let response = successful(&answer);
+                let response = successful(&answer, self.cluster.setup());
                 if response == Err(Response::Error(&NO_LOGIN)) {
                     self.http = None;
                 }
@@ -412,13 +412,14 @@ fn compare_and_set(key: Key, expected: Option<Value>, new: Value) -> Json {
 }
 
 /// The document of a response, or its error.
-fn successful(answer: &Answer) -> Result<Json, Response> {
+fn successful(answer: &Answer, setup: &Setup) -> Result<Json, Response> {
     let json = answer.json().unwrap_or_default();
     if answer.status != 200 || !json["header"].is_object() {
         // Several errors share a code of gRPC, so etcd's own client tells them apart by their whole messages, too.
         let said = json["message"].as_str().or(json["error"].as_str()).unwrap_or_default();
         let said = said.trim_start_matches("etcdserver: ");
-        return Err(Response::Error(KnownError::with_message(FACTS.errors, said)));
+        let in_table = KnownError::with_message(FACTS.errors, said);
+        return Err(Response::Error(setup.meaning(in_table, &answer.text())));
     }
     Ok(json)
 }
@@ -468,7 +469,7 @@ mod tests {
 
     /// Interprets a response of etcd 3.4.23.
     fn parse_response(action: Action, status: u16, body: &'static str) -> Response {
-        successful(&Answer::of(status, body))
+        successful(&Answer::of(status, body), Setup::usual())
             .map_or_else(|error| error, |json| super::parse_response(action, &json))
     }
 

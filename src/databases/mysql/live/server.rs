@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use super::connection::{Connection, Record};
-use crate::cluster::setup::View;
+use crate::cluster::setup::{Setup, View};
 
 /// Products that have MySQL's protocol, but replicate in their own way. Each has its name in its version, or in the
 /// comment on that.
@@ -42,6 +42,11 @@ pub(super) enum Upstream {
 }
 
 impl Kind {
+    /// A server of the user replicates by its own means.
+    pub(super) fn in_setup(setup: &Setup) -> Self {
+        if setup.server.is_some() { Self::Distributed } else { Self::of(setup.view()) }
+    }
+
     /// That of a discovered cluster. Quorate itself only starts Galera.
     pub(super) fn of(view: Option<&View>) -> Self {
         match view.filter(|view| view.variant.is_some()) {

@@ -60,7 +60,7 @@ pub(super) async fn objection(
     cluster: &Cluster,
     node: NodeId,
 ) -> io::Result<Option<&'static str>> {
-    match Kind::of(cluster.setup().view()) {
+    match Kind::in_setup(cluster.setup()) {
         Kind::Galera | Kind::Distributed => return Ok(None),
         Kind::Source if !is_source(cluster, node) => return Ok(Some("it is not the source")),
         Kind::Source | Kind::Group => {}
@@ -86,7 +86,7 @@ impl client::Session for Session {
         // With other defaults of the server, writes would never commit, or reads would see what is not committed.
         connection.run("SET SESSION autocommit = 1").await?;
         connection.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ").await?;
-        if Kind::of(cluster.setup().view()) == Kind::Galera {
+        if Kind::in_setup(cluster.setup()) == Kind::Galera {
             connection.run(galera::live::session_statement(cluster.modes)).await?;
         }
         if !may_write {
@@ -113,7 +113,7 @@ impl client::Session for Session {
         };
         // Only a new session notices that the source is writable again, or that a member has been elected.
         let may_change =
-            is_source(cluster, request.node) || Kind::of(cluster.setup().view()) == Kind::Group;
+            is_source(cluster, request.node) || Kind::in_setup(cluster.setup()) == Kind::Group;
         if may_change && response == Response::Error(&NOT_PRIMARY) {
             return Err(Broken(response));
         }
@@ -140,7 +140,14 @@ impl Transactional for Session {
             (None, Some((usual, values))) => self.connection.execute(&usual, &values).await?,
             (None, None) => return Ok(Response::Unavailable),
         };
-        Ok(response(operation.action, &answer))
+        Ok(match &answer {
+            Answer::Error(error) => {
+                let in_table = KnownError::with_code(ERRORS, &error.code.to_string());
+                let text = format!("{} {}", error.code, error.message);
+                Response::Error(cluster.setup().meaning(in_table, &text))
+            }
+            answer => response(operation.action, answer),
+        })
     }
 
     async fn sum(&mut self, cluster: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {

@@ -10,6 +10,7 @@ use tokio_postgres::{Error, Statement};
 
 use super::session::{Session, text};
 use super::{AT_STANDBY, FACTS, IS_STANDBY, NOT_AS_EXPECTED, PORT, PRIMARY, own};
+use crate::cluster::setup::Setup;
 use crate::databases::live::Cluster;
 use crate::databases::live::client::{self, Broken};
 use crate::databases::live::padding::payload;
@@ -55,6 +56,7 @@ const CAS: Query = (
 /// The session of a client.
 pub(super) struct Registers {
     session: Session,
+    setup: &'static Setup,
     /// Each is prepared at its first use: those that the user has replaced may not fit the table.
     prepared: BTreeMap<&'static str, Statement>,
 }
@@ -81,7 +83,7 @@ impl client::Session for Registers {
         {
             return Err(io::Error::other(AT_STANDBY));
         }
-        Ok(Self { session, prepared: BTreeMap::new() })
+        Ok(Self { session, setup: cluster.setup(), prepared: BTreeMap::new() })
     }
 
     async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
@@ -109,7 +111,7 @@ impl Transactional for Registers {
                 Ok(messages) if operation.action == Action::Read => Ok(own::value(&messages)),
                 Ok(messages) => Ok(changed(own::rows_changed(&statement, &messages))),
                 // The session may be in a transaction that has failed.
-                Err(error) => Err(Broken(response_to(&error)?)),
+                Err(error) => Err(Broken(response_to(self.setup, &error)?)),
             };
         }
         let key = operation.key.cast_signed();
@@ -126,17 +128,24 @@ impl Transactional for Registers {
             Action::Cas { expected: Some(old), new } => self.change(CAS, &[&key, &new, &old]).await,
             _ => Ok(Response::Unavailable),
         };
-        result.or_else(|error| response_to(&error))
+        result.or_else(|error| response_to(self.setup, &error))
     }
 
     async fn sum(&mut self, cluster: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {
         let (start, end) = (rows.start.cast_signed(), rows.end.cast_signed());
-        self.read(cluster, SUM, &[&start, &end]).await.or_else(|error| response_to(&error))
+        self.read(cluster, SUM, &[&start, &end])
+            .await
+            .or_else(|error| response_to(self.setup, &error))
     }
 
     /// After an error, `COMMIT` would succeed and roll back, but every error is followed by `ROLLBACK`.
     async fn control(&mut self, statement: &str) -> Result<Option<Response>, Broken> {
-        self.session.rows(statement).await.err().map(|error| response_to(&error)).transpose()
+        self.session
+            .rows(statement)
+            .await
+            .err()
+            .map(|error| response_to(self.setup, &error))
+            .transpose()
     }
 }
 
@@ -184,10 +193,12 @@ fn changed(rows: Option<u64>) -> Response {
     }
 }
 
-/// Only the SQLSTATE counts: the message may contain anything, such as the digits of another code.
-fn response_to(failure: &Error) -> Result<Response, Broken> {
+/// Only the SQLSTATE counts for the table: the message may contain anything, such as the digits of another code.
+fn response_to(setup: &Setup, failure: &Error) -> Result<Response, Broken> {
     let Some(said) = failure.as_db_error() else { return Err(Broken(Response::ConnectionLost)) };
-    let response = error(said.code().code());
+    let code = said.code().code();
+    let in_table = KnownError::with_code(FACTS.errors, code);
+    let response = Response::Error(setup.meaning(in_table, &format!("{code} {}", said.message())));
     match said.parsed_severity() {
         Some(Severity::Fatal | Severity::Panic) => Err(Broken(response)),
         _ => Ok(response),

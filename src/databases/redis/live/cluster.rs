@@ -199,6 +199,7 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
         replicas: usize::from(cluster.modes.write == WAIT_ONE),
         value_size: cluster.setup().value_size,
         errors: FACTS.errors,
+        setup: cluster.setup(),
     }
 }
 

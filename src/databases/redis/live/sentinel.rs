@@ -162,6 +162,7 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
         replicas: existing::awaited(cluster.modes, cluster.setup(), cluster.nodes.len()),
         value_size: cluster.setup().value_size,
         errors: FACTS.errors,
+        setup: cluster.setup(),
     }
 }
 

@@ -8,6 +8,7 @@ use super::keys::hash_of;
 use super::strings;
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::cluster::endpoint::Endpoint;
+use crate::cluster::setup::Setup;
 use crate::databases::live::padding::padded;
 use crate::databases::live::{Cluster, Member};
 use crate::model::client::{Action, KnownError, Operation, Response};
@@ -190,6 +191,7 @@ pub(super) struct CommandOptions {
     pub(super) value_size: usize,
     /// The meaning of error messages.
     pub(super) errors: &'static [KnownError],
+    pub(super) setup: &'static Setup,
 }
 
 /// A client's connection to one server at a time, opened on demand.
@@ -216,8 +218,9 @@ impl Line {
         let Some((_, connection)) = &mut self.open else { return Response::Refused };
         let answer = ask(connection, options, operation).await;
         answer.unwrap_or_else(|error| match error {
-            CommandError::Said(_) => {
-                Response::Error(KnownError::with_code(options.errors, error.code()))
+            CommandError::Said(ref text) => {
+                let in_table = KnownError::with_code(options.errors, error.code());
+                Response::Error(options.setup.meaning(in_table, text))
             }
             CommandError::Broken(_) => {
                 self.open = None;
@@ -339,6 +342,7 @@ mod tests {
         });
         let errors = super::super::RedisCluster.facts().errors;
         let options = CommandOptions {
+            setup: Setup::usual(),
             greeting: None,
             reads_like_writes: false,
             has_strings: false,

@@ -15,7 +15,10 @@ pub(super) const RIGHTS: &str = "~quorate:* +scan +del +get +set +eval +wait";
 
 /// Whether the registers of a cluster are strings. All its clients must agree on that.
 pub(super) fn are_used(setup: &Setup) -> bool {
-    before_0_2() || setup.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
+    // Other servers with this protocol often have nothing but strings.
+    before_0_2()
+        || setup.server.is_some()
+        || setup.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
 }
 
 /// Whether the user may read strings, but no hashes. Changes nothing.

@@ -18,11 +18,11 @@ use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Valu
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
-use super::Head;
 use super::faults::FaultSpan;
 use super::plots::{epoch, plots};
-use super::trace::{Operation, Trace, fit, fit_lines};
+use super::trace::{NONE, Operation, Trace, fit, fit_lines};
 use super::verdict::VerdictFile;
+use super::{Contexts, Head};
 use crate::worlds::TrafficTimeline;
 use column::column;
 use proofs::{Proofs, cited};
@@ -47,6 +47,7 @@ const SCRIPT: &str = concat!(
     include_str!("script/verdict.js"),
     include_str!("script/counterexample.js"),
     include_str!("script/spacetime.js"),
+    include_str!("script/context.js"),
     include_str!("script/lanes.js"),
     include_str!("script/timeline.js"),
     include_str!("script/search.js"),
@@ -86,6 +87,11 @@ pub struct SpaceTimePicture {
 
 /// A report as an HTML page.
 pub fn page(subject: &Subject) -> String {
+    page_with(subject, &Contexts::default())
+}
+
+/// The same, with what happened in a real cluster around its counterexamples.
+pub(crate) fn page_with(subject: &Subject, contexts: &Contexts) -> String {
     let document = inside_script(&document(subject, OPERATIONS_MAX).to_string());
     let body = html! {
         a.skip href="#timeline" { "Skip to the timeline" }
@@ -97,6 +103,7 @@ pub fn page(subject: &Subject) -> String {
         @for picture in &subject.spacetimes {
             template id={ "spacetime-" (picture.proof) } { (PreEscaped(&picture.svg)) } "\n"
         }
+        (contexts.templates())
         script type="application/json" id="document" { (PreEscaped(document)) } "\n"
         script { (PreEscaped(SCRIPT)) }
     };
@@ -138,6 +145,7 @@ fn policy_for([script, style]: [&str; 2]) -> String {
 /// The number of space-time diagrams in a report of any release.
 pub(crate) fn diagram_count(page: &str) -> usize {
     page.matches("<template id=\"spacetime-").count()
+        + page.matches("<figure class=\"behind\">").count()
 }
 
 /// The hash that identifies an inline script or style sheet in a content security policy.
@@ -154,7 +162,7 @@ fn document(subject: &Subject, limit: usize) -> Json {
     let mut proofs =
         Proofs { trace, sample: &sample, texts: &mut texts, initial: initial.as_ref() };
     let proofs: Vec<Json> = certificate.keys.iter().map(|key| proofs.json(key)).collect();
-    json!({
+    let mut document = json!({
         "version": VERSION,
         "title": fit(title),
         "origin": origin.iter().map(|(name, text)| json!([name, fit(text)])).collect::<Vec<_>>(),
@@ -172,9 +180,21 @@ fn document(subject: &Subject, limit: usize) -> Json {
             "columns": columns,
         },
         "proofs": proofs,
-        "faults": trace.faults.iter().map(|span| fault(span, epoch(trace))).collect::<Vec<_>>(),
+        "faults": trace.faults.iter().enumerate().map(|(place, span)| fault(span, trace.fault_targets.get(place), epoch(trace))).collect::<Vec<_>>(),
         "plots": plots(trace, traffic_timeline.as_ref()).iter().map(|plot| plot.json(epoch(trace))).collect::<Vec<_>>(),
-    })
+    });
+    if !trace.operation_nodes.is_empty() {
+        let node = |number: &u32| {
+            trace
+                .operation_nodes
+                .get(*number as usize)
+                .filter(|node| **node != NONE)
+                .map(|node| i64::from(*node))
+        };
+        document["operations"]["columns"]["node"] = column(sample.kept.iter().map(node)).into();
+        document["operations"]["nodes"] = trace.node_names().into();
+    }
+    document
 }
 
 /// The initial value of registers; `None` for other objects.
@@ -205,10 +225,11 @@ fn columns(trace: &Trace, sample: &Sample, texts: &mut Texts<'_>) -> Json {
     })
 }
 
-fn fault(span: &FaultSpan, epoch: i64) -> Json {
+fn fault(span: &FaultSpan, targets: Option<&String>, epoch: i64) -> Json {
     json!({
         "kind": span.kind,
         "what": span.what,
+        "targets": targets,
         "from": span.from.saturating_sub(epoch),
         "to": span.to.saturating_sub(epoch),
     })

@@ -54,7 +54,7 @@ fn runs(count: u64) -> String {
 fn sighting(finding: &Finding) -> String {
     match (finding.status, finding.chance) {
         (Status::NotSeen, Some(chance)) => {
-            format!("the chance to see it was {}", percent_at_least(chance))
+            format!("at its earlier rate, the chance to see it was {}", percent_at_least(chance))
         }
         (Status::NotSeen, None) => "no night on record has seen it".to_owned(),
         _ if finding.is_of_killed_night => "in the night before, which was stopped".to_owned(),

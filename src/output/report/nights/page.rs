@@ -9,7 +9,7 @@ use super::chart::chart;
 use super::{acceptance, known_entry, runs, sighting};
 use crate::campaigns::nightly::{Finding, Night, Saved, Sightings, Status, Trend, sightings};
 use crate::campaigns::torture::grouped;
-use crate::output::report::trace::{fit, fit_lines};
+use crate::output::report::trace::{fit, fit_line, fit_lines};
 use crate::output::report::{Head, fingerprint, script_picture};
 use crate::runs::judge::Headline;
 use crate::support::time::{SECOND, show_duration};
@@ -48,7 +48,8 @@ struct Row<'a> {
     seen: Option<Sightings<'a>>,
 }
 
-pub(crate) fn trend_page(trend: &Trend) -> String {
+/// `report` gives the link to the report of a finding, if it has one.
+pub(crate) fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> String {
     let Trend { nights, saved } = trend;
     let Some(last) = nights.last() else {
         return document("nights", &html! { header { h1 { "No nights yet" } } });
@@ -79,7 +80,7 @@ pub(crate) fn trend_page(trend: &Trend) -> String {
             }
             section { h2 { "Nights" } (table(nights)) }
         }
-        @for row in sighted() { (details(row.finding, saved.get(&row.finding.id))) }
+        @for row in sighted() { (details(row.finding, saved.get(&row.finding.id), report(&row.finding.id))) }
     };
     document(if nights.len() > 1 { "nights" } else { "campaign" }, &body)
 }
@@ -117,7 +118,7 @@ fn header(night: &Night) -> Markup {
     let Night { headline, about, workloads, regressions, missing, covered, .. } = night;
     html! {
         header class=(tone(headline)) {
-            h1 { (fit(&headline.to_string())) }
+            h1 { (fit_line(&headline.to_string())) }
             dl {
                 dt { "started" } dd { (time(&about.started)) " UTC"
                     @if about.seconds > 0.0 { ", and ran for " (show_duration((about.seconds * SECOND as f64) as u64)) } }
@@ -182,7 +183,7 @@ fn table(nights: &[Night]) -> Markup {
 }
 
 /// The counterexample of a finding, and how to reproduce it.
-fn details(finding: &Finding, saved: Option<&Saved>) -> Markup {
+fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> Markup {
     let picture = |saved: &Saved| {
         let workload =
             File::parse(Path::new(""), &saved.workload).and_then(|file| file.resolve()).ok()?;
@@ -191,6 +192,7 @@ fn details(finding: &Finding, saved: Option<&Saved>) -> Markup {
     html! {
         section id=(finding.id) {
             h2 { (fit(&finding.id)) }
+            @if let Some(href) = report { p { a href=(href) { "The report, with the faults, the leaders and the logs of those moments" } } }
             @if let Some(saved) = saved {
                 pre tabindex="0" { (fit_lines(&saved.finding.counterexample)) }
                 @if let Some(picture) = picture(saved) {

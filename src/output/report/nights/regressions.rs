@@ -1,20 +1,24 @@
 //! The results of regression tests as text, Markdown and JUnit XML.
 
-use super::percent_at_least;
 use crate::campaigns::nightly::Regression;
 use crate::output::report::ci::{TestCase, block, suite, test_case};
 use crate::output::report::text::wrap;
 use crate::output::report::trace::{fit, fit_lines};
 use crate::runs::judge::{Headline, Mark};
 use crate::support::escape;
+use crate::support::wording::percent;
+
+const CONFIDENCE: f64 = 0.95;
 
 fn line(test: &Regression) -> String {
-    let Regression { id, headline, chance, .. } = test;
+    let Regression { id, headline, runs, .. } = test;
     let text = &test.why_inconclusive().unwrap_or_else(|| headline.text.clone());
-    let chance = chance.filter(|_| headline.mark != Mark::Violated);
-    let chance = chance
-        .map(|chance| format!("; the chance to see the bug was {}", percent_at_least(chance)));
-    format!("{} {}: {}{}", headline.mark.sign(), fit(id), fit(text), chance.unwrap_or_default())
+    // The rate before a fix says nothing about a fix that only makes the bug rarer. This is what the runs rule out.
+    let limit = (headline.mark == Mark::Holds && *runs > 1).then(|| {
+        let rate = 1.0 - libm::pow(1.0 - CONFIDENCE, 1.0 / *runs as f64);
+        format!("; a bug in under {} of runs may remain", percent((100.0 * rate).ceil() / 100.0, 0))
+    });
+    format!("{} {}: {}{}", headline.mark.sign(), fit(id), fit(text), limit.unwrap_or_default())
 }
 
 pub(super) fn case(test: &Regression) -> TestCase {
@@ -30,7 +34,9 @@ pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> Str
             out += format!("  {line}").trim_end();
             out.push('\n');
         }
-        out.extend(test.run.as_ref().map(|run| format!("  history and logs: {}\n", run.display())));
+        out.extend(
+            test.run.as_ref().map(|run| format!("  history, logs and report: {}\n", run.display())),
+        );
     }
     out
 }

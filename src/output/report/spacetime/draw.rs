@@ -5,12 +5,12 @@ use maud::{Markup, html};
 use super::layout::{CHARACTER, FAULT_HEIGHT, LEFT, Layout, label_width};
 use super::line::Line;
 use super::scene::{Band, Outage, OutageKind, Scene};
-use super::{duration, letter, told};
+use super::{duration, letter};
 use crate::model::client::Action;
 use crate::model::protocol::{NodeId, Value};
 use crate::output::report::chart::Xy;
 use crate::output::report::chart::svg::{Picture, cross, line, moved, rect, text};
-use crate::output::report::trace::fit;
+use crate::output::report::trace::{fit, fit_line};
 use crate::support::time::Nanos;
 use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
@@ -51,8 +51,8 @@ pub(super) fn file(scene: &Scene<'_>, style: &str, title: &str, about: &str) -> 
 }
 
 fn picture(scene: &Scene<'_>, size: Xy, content: Markup) -> Picture {
-    let label: Vec<String> = (scene.operations.iter().enumerate())
-        .map(|(place, asked)| format!("{}: {}", letter(place), told(asked)))
+    let label: Vec<String> = (scene.labels.iter().enumerate())
+        .map(|(place, label)| format!("{}: {label}", letter(place)))
         .collect();
     let label = format!("Messages for {}", label.join(", "));
     Picture { class: "spacetime", label, size, content }
@@ -89,7 +89,9 @@ impl Parts<'_, '_> {
             @for band in &scene.bands { (self.band(band)) "\n" }
             @for (from, to, count) in &scene.skipped { (self.skipped(*from, *to, *count)) "\n" }
             @for outage in &scene.outages { (self.outage(outage)) "\n" }
-            @for (place, message) in &scene.messages { (self.message(*place, message)) "\n" }
+            @for (index, (place, message)) in scene.messages.iter().enumerate() {
+                (self.message(*place, message, scene.bodies.get(index).copied())) "\n"
+            }
             @for (place, asked) in scene.operations.iter().enumerate() {
                 (self.operation(place, asked)) "\n"
             }
@@ -181,7 +183,7 @@ impl Parts<'_, '_> {
         }
     }
 
-    fn message(&self, served: Option<usize>, message: &MessageSpan) -> Markup {
+    fn message(&self, served: Option<usize>, message: &MessageSpan, body: Option<&str>) -> Markup {
         let (from, to) = (self.layout.node(message.from), self.layout.node(message.to));
         let (start, end) = edges(from, to);
         let sent = self.x(message.sent);
@@ -206,6 +208,7 @@ impl Parts<'_, '_> {
                 title {
                     @if let Some(place) = served { (letter(place)) ": " }
                     (message.kind) " from " (self.name(message.from)) " to " (self.name(message.to)) ": " (fate)
+                    @if let Some(body) = body { "\n" (fit_line(body)) }
                 }
                 @if arrives { (line.arrow()) } @else { (line.up_to(LOST_AFTER)) }
                 @if is_lost {
@@ -234,9 +237,10 @@ impl Parts<'_, '_> {
         let from = self.x(asked.begun);
         let to = asked.ended.as_ref().map_or(self.layout.right(), |(at, _)| self.x(*at));
         let is_open = !asked.ended.as_ref().is_some_and(|(_, response)| response.is_of_node());
-        let (kind, label) = (function(asked), format!("{}: {}", letter(place), told(asked)));
+        let (kind, label) =
+            (function(asked), format!("{}: {}", letter(place), self.scene.labels[place]));
         let (start, end) = (lane + HALF_BAR, self.layout.node(asked.node) - HALF_BAND);
-        let width = if to > from { to - from } else { label_width(place, asked) };
+        let width = if to > from { to - from } else { label_width(self.scene, place) };
         html! {
             g.operation.(kind).unanswered[is_open] data-op=(place) tabindex="0" {
                 title { (label) " on process " (asked.process) ", sent to " (self.name(asked.node)) }

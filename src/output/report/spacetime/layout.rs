@@ -3,11 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use super::letter;
 use super::scene::Scene;
-use super::{letter, told};
 use crate::model::protocol::NodeId;
 use crate::support::time::Nanos;
-use crate::worlds::trace::OperationSpan;
 
 /// Space left of the first moment.
 pub(super) const LEFT: f64 = 104.0;
@@ -95,8 +94,8 @@ impl Layout {
 }
 
 /// The minimum width of an operation's bar, for its label.
-pub(super) fn label_width(place: usize, asked: &OperationSpan) -> f64 {
-    let characters = letter(place).len() + 2 + told(asked).chars().count();
+pub(super) fn label_width(scene: &Scene<'_>, place: usize) -> f64 {
+    let characters = letter(place).len() + 2 + scene.labels[place].chars().count();
     characters as f64 * CHARACTER + 16.0
 }
 
@@ -121,11 +120,11 @@ fn columns(scene: &Scene<'_>) -> (BTreeMap<Nanos, f64>, f64) {
         for (place, asked) in scene.operations.iter().enumerate() {
             match (columns.get(&asked.begun), &asked.ended) {
                 (Some(from), Some((ended, _))) if *ended == at => {
-                    x = x.max(from + label_width(place, asked));
+                    x = x.max(from + label_width(scene, place));
                 }
                 // An operation that took no time still needs room for its label.
                 (None, Some((ended, _))) if *ended == at => {
-                    end = end.max(x + label_width(place, asked));
+                    end = end.max(x + label_width(scene, place));
                 }
                 _ => {}
             }

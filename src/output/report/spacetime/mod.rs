@@ -5,9 +5,11 @@ mod behind;
 mod draw;
 mod layout;
 mod line;
+mod logged;
 mod scene;
 
 pub use behind::{behind, script_picture};
+pub(super) use logged::of_logged_messages;
 
 use crate::model::client::{Action, Response};
 use crate::model::protocol::Key;
@@ -81,7 +83,7 @@ fn duration(time: Nanos) -> String {
 }
 
 /// A to Z, then A1 to Z1, and so on.
-fn letter(place: usize) -> String {
+pub(super) fn letter(place: usize) -> String {
     let letter = char::from(b'A' + (place % 26) as u8);
     if place < 26 { letter.to_string() } else { format!("{letter}{}", place / 26) }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Diagram, duration};
+use super::{Diagram, duration, told};
 use crate::model::nemesis::{FaultAction, Link};
 use crate::model::protocol::{NodeId, Value};
 use crate::support::time::Nanos;
@@ -19,6 +19,10 @@ pub(super) struct Scene<'a> {
     pub(super) names: &'a [String],
     /// In the order of their letters.
     pub(super) operations: Vec<&'a OperationSpan>,
+    /// For each operation, what it did and its result.
+    pub(super) labels: Vec<String>,
+    /// The body of each message; empty in a simulated run.
+    pub(super) bodies: Vec<&'a str>,
     /// Each with the index of the operation that it serves, if any.
     pub(super) messages: Vec<(Option<usize>, &'a MessageSpan)>,
     pub(super) bands: Vec<Band>,
@@ -67,7 +71,8 @@ impl<'a> Scene<'a> {
         let drawn = story.drawn;
         let operations: Vec<&OperationSpan> =
             story.cited.iter().map(|place| &drawn.operations[*place]).collect();
-        let mut scene = Self { names: story.names, operations, ..Self::default() };
+        let labels = operations.iter().map(|asked| told(asked)).collect();
+        let mut scene = Self { names: story.names, operations, labels, ..Self::default() };
         let taken = scene.take_messages(story);
         let core = scene.core();
         let (Some(from), Some(to)) = (core.first().copied(), core.last().copied()) else {
@@ -100,7 +105,7 @@ impl<'a> Scene<'a> {
     }
 
     /// The moments of the operations and their messages.
-    fn core(&self) -> BTreeSet<Nanos> {
+    pub(super) fn core(&self) -> BTreeSet<Nanos> {
         let operations = self.operations.iter().flat_map(|asked| {
             let ended = asked.ended.as_ref().map(|(at, _)| *at);
             [Some(asked.begun), asked.arrived, asked.answered, ended].into_iter().flatten()

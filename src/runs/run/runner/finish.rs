@@ -154,6 +154,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             let mut waiting =
                 Waiting::new(look, keys, left, (n, self.served), timeout / ERRORS_SHARE);
             refusing.iter().for_each(|node| waiting.excuse(node));
+            if self.workload.has_declared_guarantee() {
+                waiting.warn_at(until - timeout / 2, &self.workload.node_names);
+            }
             // A node may give up on a damaged file while clients wait for it.
             let part = if can_refuse { self.world.now() + timeout / REFUSAL_SHARE } else { until };
             self.carry_out(&mut waiting, part.min(until), watch)?;

@@ -7,6 +7,7 @@ use quorate_checker::EventKind;
 use super::phase::Phase;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::protocol::{Key, NodeId, NodeSet};
+use crate::support::text::warn_once;
 use crate::support::time::Nanos;
 
 /// The best response of a node so far.
@@ -36,6 +37,10 @@ pub(super) struct Waiting {
     max_wait: Nanos,
     /// Since when every node has responded, and at least one has served a read.
     responds_from: Option<Nanos>,
+    /// The names of the nodes, and when to say which of them are awaited; `None` if that is not to be said.
+    notice: Option<(Vec<String>, Nanos)>,
+    /// The text of the last unknown error.
+    last_error: Option<&'static str>,
 }
 
 impl Waiting {
@@ -48,7 +53,38 @@ impl Waiting {
         max_wait: Nanos,
     ) -> Self {
         let nodes = vec![NodeStatus::Nothing; usize::from(node_count)];
-        Self { look, keys, attempts: 0, left, nodes, served, max_wait, responds_from: None }
+        Self {
+            look,
+            keys,
+            attempts: 0,
+            left,
+            nodes,
+            served,
+            max_wait,
+            responds_from: None,
+            notice: None,
+            last_error: None,
+        }
+    }
+
+    /// Says at that time which nodes have not responded yet.
+    pub(super) fn warn_at(&mut self, at: Nanos, names: &[String]) {
+        self.notice = Some((names.to_vec(), at));
+    }
+
+    fn warn(&mut self, now: Nanos) {
+        let Some((names, _)) = self.notice.take_if(|(_, at)| now >= *at) else { return };
+        let silent: Vec<&str> = self.silent().map(|node| &*names[usize::from(node)]).collect();
+        let what = if silent.is_empty() { "any node".to_owned() } else { silent.join(", ") };
+        let error = self.last_error.map(|text| {
+            format!("; the unknown error `{text}` counts as no response, unless the workload classifies it")
+        });
+        if !silent.is_empty() || !self.has_read() {
+            warn_once(&format!(
+                "still waiting for {what} to serve a read after the last fault{}",
+                error.unwrap_or_default()
+            ));
+        }
     }
 
     /// Stops waiting for a node that is right to be down.
@@ -90,6 +126,10 @@ impl Phase for Waiting {
         if status != NodeStatus::Reads {
             left.push_back(node);
         }
+        if let (NodeStatus::Nothing, Response::Error(error)) = (status, &response) {
+            self.last_error = error.text().or(self.last_error);
+        }
+        self.warn(now);
         let before = &mut self.nodes[usize::from(node)];
         *before = status.max(*before);
         if self.has_read() && !self.nodes.contains(&NodeStatus::Nothing) {

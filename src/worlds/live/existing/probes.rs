@@ -13,7 +13,10 @@ use tokio::time::{sleep, timeout};
 
 use super::{Target, shell, start, test_data, variables};
 use crate::databases::live::{Cluster, SystemWithModes};
+use crate::model::client::{self, Action, Client as _, Operation, Response};
 use crate::model::protocol::NodeId;
+use crate::worlds::live::client_program::ClientFactory;
+use crate::worlds::live::first_requests::KEY;
 
 /// How long a node may still answer after it was killed or paused.
 pub(super) const STILL_UP: Duration = Duration::from_secs(2);
@@ -79,6 +82,7 @@ pub(super) struct Observed {
 pub(super) struct Probe {
     pub(super) choice: SystemWithModes,
     pub(super) cluster: Arc<Cluster>,
+    pub(super) clients: ClientFactory,
     pub(super) verify: Option<String>,
     pub(super) log: PathBuf,
     pub(super) effect: Effect,
@@ -87,6 +91,18 @@ pub(super) struct Probe {
     pub(super) is_ending: Arc<AtomicBool>,
     /// Whether no fault with this effect was confirmed yet. Such a fault lasts longer if that may confirm it.
     pub(super) is_first: bool,
+}
+
+/// Reads through the client program, and only completes if that succeeds. Its errors may be its own timeouts, which are
+/// no answers of the node.
+async fn read(clients: &ClientFactory, node: NodeId) -> bool {
+    let request = client::Request {
+        process: 0,
+        node,
+        operation: Operation { key: KEY, action: Action::Read },
+    };
+    matches!(clients.client().invoke(request).await, Response::Value(_))
+        || std::future::pending().await
 }
 
 impl Probe {
@@ -191,6 +207,7 @@ impl Probe {
         let mut tasks = JoinSet::new();
         for ((node, request), max_wait) in requests {
             let (choice, cluster) = (self.choice, Arc::clone(&self.cluster));
+            let clients = self.clients.clone();
             let answer = async move {
                 let (begun, data) = (Instant::now(), test_data(choice));
                 let is_ok = match request {
@@ -198,6 +215,9 @@ impl Probe {
                         TcpStream::connect(cluster.node(node).at(data.port())).await.is_ok()
                     }
                     Request::Health => choice.system.health(&cluster, node).await.is_ok(),
+                    Request::Read if choice.system.setup().promised.is_some() => {
+                        read(&clients, node).await
+                    }
                     Request::Read => data.exists(&cluster, node).await.is_ok(),
                 };
                 (is_ok, begun.elapsed())

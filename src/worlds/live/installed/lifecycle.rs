@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::confirmation::{Flag, Proof};
 use super::trigger::TimedKill;
-use super::{Installed, MAX_WAIT, files};
+use super::{Installed, files};
 use crate::cluster::endpoint::Access;
 use crate::cluster::setup::Setup;
 use crate::databases::live::{Cluster, Role, configured};
@@ -222,6 +222,7 @@ impl Installed {
 
     /// Stops waiting for a node that is healthy, that has given up, or whose time is over.
     fn check_return(&mut self, id: NodeId) {
+        let answer_max = self.answer_max();
         let node = &mut self.nodes[usize::from(id)];
         let Some(returning) = &mut node.lifecycle.returning else { return };
         let is_down = node.running.is_empty() && !node.reconfiguration.is_pending();
@@ -231,9 +232,10 @@ impl Installed {
         } else if !matches!(answer, Some(Err(TryRecvError::Empty)))
             && node.lifecycle.shutdown.is_none()
             && !node.reconfiguration.is_pending()
+            && node.joining.as_ref().is_none_or(|joining| joining.refusal().is_none())
         {
             let health = self.system.health(&self.members.cluster(), self.members.position(id));
-            returning.health = Some(self.health_checks.answer(health, MAX_WAIT));
+            returning.health = Some(self.health_checks.answer(health, answer_max));
         }
     }
 }

@@ -70,8 +70,9 @@ impl Installed {
 
     /// Begins to remove a member as a fault. Members change one at a time, so this does nothing during another change.
     pub(super) fn decommission(&mut self, id: NodeId) -> bool {
-        let is_changing =
-            self.nodes.iter().any(|node| node.reconfiguration.is_pending() || node.is_wiped);
+        let is_changing = self.nodes.iter().any(|node| {
+            node.reconfiguration.is_pending() || node.is_wiped || node.join_refusal().is_some()
+        });
         if is_changing || self.internals.membership.is_none() {
             return false;
         }
@@ -105,10 +106,15 @@ impl Installed {
                 Step::Join(start) => {
                     self.nodes[usize::from(id)].is_wiped = false;
                     self.launch(id, start)?;
+                    if start == Start::Wiped && self.internals.join.is_some() {
+                        self.begin_to_join(id);
+                        self.lifecycle(id).await_return();
+                    }
                 }
                 Step::Recommission => {
                     self.nodes[usize::from(id)].is_wiped = false;
                     self.launch(id, Start::Wiped)?;
+                    self.begin_to_join(id);
                 }
                 Step::Leave | Step::Decommission => {
                     self.reconfiguration(id).confirmation.take().inspect(Flag::set);
@@ -161,11 +167,16 @@ impl Installed {
     fn request(&mut self, id: NodeId, step: Step) -> Option<Receiver<Result<(), String>>> {
         // The system must know the node that the request is about.
         self.members.insert(id);
+        self.nodes[usize::from(id)].joining = None;
         let (cluster, position) = (self.members.cluster(), self.members.position(id));
         let request = match step {
             Step::Join(start) => self.system.admit(&cluster, position, start),
-            Step::Leave => Server::of(self.system)?.dismiss?(&cluster, position),
-            Step::Decommission => (self.internals.membership?.remove)(&cluster, position),
+            Step::Leave if self.system.setup().server.is_none() => {
+                Server::of(self.system)?.dismiss?(&cluster, position)
+            }
+            Step::Leave | Step::Decommission => {
+                (self.internals.membership?.remove)(&cluster, position)
+            }
             Step::Recommission => (self.internals.membership?.add)(&cluster, position),
         };
         let paced = async {

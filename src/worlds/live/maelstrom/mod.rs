@@ -2,6 +2,7 @@
 
 mod client;
 mod mailbox;
+mod message_log;
 mod network;
 mod node;
 mod observer;
@@ -14,8 +15,10 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 pub(super) use client::MaelstromClient;
+pub(crate) use message_log::{Fate, LoggedMessage, MESSAGE_LOG};
 
 use mailbox::Mailboxes;
+use message_log::MessageLog;
 use network::Network;
 use node::NodeReport;
 use observer::Observer;
@@ -24,7 +27,7 @@ use super::hosts::Hosts;
 use super::programs::Programs;
 use super::{Event, LiveError, LiveSettings, RunPaths};
 use crate::model::nemesis::{Change, Link};
-use crate::model::protocol::NodeId;
+use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::rng::Seed;
 use crate::worlds::program::Program;
 use crate::worlds::program::maelstrom::MaelstromWorkload;
@@ -63,7 +66,8 @@ impl Maelstrom {
         let (mailboxes, queues) = Mailboxes::new(names, clients, reporter.clone());
         let mailboxes = Arc::new(mailboxes);
         let observer = Observer::new(names.len(), events);
-        let network = Network::start(Arc::clone(&mailboxes), observer, settings, seed)
+        let network = MessageLog::create(&place.dir)
+            .and_then(|log| Network::start(Arc::clone(&mailboxes), observer, log, settings, seed))
             .map_err(|error| LiveError::SetUp { what: "the network", error })?;
         let clients = (0..).zip(queues);
         let clients = clients.map(|(number, queues)| {
@@ -165,6 +169,10 @@ impl Hosts for Maelstrom {
 
     fn leader(&mut self) -> Option<NodeId> {
         self.network.observer().leader()
+    }
+
+    fn leaders(&mut self) -> Option<NodeSet> {
+        Some(self.leader().into_iter().filter(|id| self.programs.process(*id).is_some()).collect())
     }
 
     fn await_message(&mut self, kind: Option<&'static str>) {

@@ -7,11 +7,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use super::mailbox::{Mailboxes, Party};
+use super::message_log::{Fate, MessageLog};
 use super::observer::Observer;
 use super::stale::Stale;
 use crate::model::latency::Sampler;
@@ -63,6 +64,8 @@ pub(super) struct Network {
     traffic_timeline: Arc<SharedLedger>,
     observer: Arc<Mutex<Observer>>,
     stale: Arc<Mutex<Stale>>,
+    /// The origin of the history.
+    origin: Arc<OnceLock<Instant>>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -71,6 +74,7 @@ impl Network {
     pub(super) fn start(
         mailboxes: Arc<Mailboxes>,
         observer: Observer,
+        log: MessageLog,
         settings: &SimSettings,
         seed: Seed,
     ) -> io::Result<Self> {
@@ -81,7 +85,9 @@ impl Network {
         let stale = Stale::new(settings.timeout / SAMPLE_SHARE, seed.fork("stale"));
         let stale = Arc::new(Mutex::new(stale));
         let (outbox, orders) = channel();
+        let origin = Arc::clone(&log.began);
         let thread_state = NetworkThread {
+            log,
             began: Instant::now(),
             mailboxes,
             links: Arc::clone(&links),
@@ -105,6 +111,7 @@ impl Network {
             traffic_timeline,
             observer,
             stale,
+            origin,
             thread: Some(thread),
         })
     }
@@ -141,6 +148,7 @@ impl Network {
 
     /// Sets the start time of the run.
     pub(super) fn begin(&self, began: Instant) {
+        let _ = self.origin.set(began);
         self.traffic_timeline.begin(began);
     }
 
@@ -163,6 +171,7 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// The thread that delivers messages.
 struct NetworkThread {
+    log: MessageLog,
     began: Instant,
     mailboxes: Arc<Mailboxes>,
     links: Arc<Mutex<sim::Network>>,
@@ -178,7 +187,8 @@ struct NetworkThread {
     /// The arrival time and sequence number of each message in flight.
     in_flight: BinaryHeap<Reverse<(Nanos, u64)>>,
     sent: u64,
-    envelopes: BTreeMap<u64, Envelope>,
+    /// Each with the time at which it was sent.
+    envelopes: BTreeMap<u64, (Nanos, Envelope)>,
 }
 
 impl NetworkThread {
@@ -221,6 +231,12 @@ impl NetworkThread {
                 let arrivals = network.send(now, (from, to), bytes, rng);
                 let is_cut = |(from, to)| network.is_cut(from, to);
                 let is_held = lock(&self.stale).intercept(now, (from, to), &message, is_cut);
+                match arrivals {
+                    _ if is_held => self.log.add(&message, 0, Fate::Held),
+                    [None, None] if is_cut((from, to)) => self.log.add(&message, 0, Fate::Cut),
+                    [None, None] => self.log.add(&message, 0, Fate::Lost),
+                    _ => {}
+                }
                 if is_held { [None, None] } else { arrivals }
             }
             (Party::Node(_), Party::Node(_)) => [Some(now), None],
@@ -232,15 +248,17 @@ impl NetworkThread {
         for at in arrivals.into_iter().flatten() {
             self.sent += 1;
             self.in_flight.push(Reverse((at, self.sent)));
-            self.envelopes.insert(self.sent, Envelope { from, to, message: message.clone() });
+            self.envelopes
+                .insert(self.sent, (now, Envelope { from, to, message: message.clone() }));
         }
     }
 
     /// Delivers the old messages that are due, ahead of the answers that they can be mistaken for. The observer does not
     /// see them, since they say nothing about what their senders do now.
-    fn deliver_stale(&self) {
+    fn deliver_stale(&mut self) {
         let due = lock(&self.stale).take_due();
         for ((_, to), message) in due {
+            self.log.add(&message, 0, Fate::Late);
             self.mailboxes.deliver(Party::Node(to), message);
         }
     }
@@ -253,10 +271,16 @@ impl NetworkThread {
                 return;
             }
             self.in_flight.pop();
-            let envelope =
+            let (sent, envelope) =
                 self.envelopes.remove(&number).expect("every message in flight is stored");
+            let fate = match (envelope.from, envelope.to) {
+                (Party::Node(from), Party::Node(to)) if self.is_lost(from, to) => Fate::Cut,
+                (_, Party::Node(to)) if !self.mailboxes.is_open(to) => Fate::Down,
+                _ => Fate::Delivered,
+            };
+            self.log.add(&envelope.message, now.saturating_sub(sent), fate);
             match (envelope.from, envelope.to) {
-                (Party::Node(from), Party::Node(to)) if self.is_lost(from, to) => {}
+                _ if fate == Fate::Cut => {}
                 (Party::Node(from), Party::Node(to)) => {
                     lock(&self.observer).arrived((from, to), envelope.message.kind());
                     self.mailboxes.deliver(envelope.to, envelope.message);

@@ -5,7 +5,7 @@ use quorate_checker::{Datum, Isolation};
 use serde_json::{Value as Json, json};
 
 use super::{Body, ErrorCode, HARNESS, Message, fields};
-use crate::model::client::{Action, LockAction, Operation, Response};
+use crate::model::client::{Action, KnownError, LockAction, Operation, Response};
 use crate::model::promise::Condition;
 use crate::model::protocol::{Key, Object};
 
@@ -208,7 +208,13 @@ impl MaelstromWorkload {
                     Response::Differs(None)
                 }
                 (Action::Lock(_), Some(PRECONDITION_FAILED)) => Response::REJECTED,
-                (_, code) => Response::Error(ErrorCode::find(code)),
+                (_, code) => Response::Error(match ErrorCode::find(code) {
+                    error if *error == KnownError::UNKNOWN => {
+                        let text = field("text").as_str().unwrap_or_default();
+                        error.with_text(&format!("{} {text}", field("code")))
+                    }
+                    error => error,
+                }),
             }),
             (Self::LinKv, Action::Read, "read_ok") => match field("value") {
                 Json::Null => Some(Response::Value(None)),

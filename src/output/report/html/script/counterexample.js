@@ -9,7 +9,7 @@ function bars(ops, cited) {
   const all = cited.map((op, place) => ({
     op,
     place,
-    lane: ops.processOf(op),
+    lane: `process ${ops.processOf(op)}${ops.nodeOf(op) && ` on ${ops.nodeOf(op)}`}`,
     label: `${letter(place)}: ${describe(ops, op)}`,
     from: ops.from[op],
     // An operation that took no time still needs an end after its beginning.
@@ -22,7 +22,7 @@ function bars(ops, cited) {
 function columnsOf(all) {
   const moments = [...new Set(all.flatMap((bar) => [bar.from, bar.to]))].sort((a, b) => a - b);
   const columns = new Map();
-  let last = BAR.label - BAR.step;
+  let last = Math.max(BAR.label, ...all.map((bar) => bar.lane.length * BAR.character + 8)) - BAR.step;
   for (const moment of moments) {
     const ending = all.filter((bar) => bar.to === moment);
     const needed = ending.map((bar) => columns.get(bar.from) + shortLabel(bar).length * BAR.character + 22);
@@ -43,7 +43,7 @@ function drawCounterexample(report, ops, cited) {
   const height = BAR.top + lanes.length * (BAR.height + BAR.gap);
   const top = (bar) => BAR.top + lanes.indexOf(bar.lane) * (BAR.height + BAR.gap);
   const names = lanes.map((lane, i) =>
-    svg("text", { x: 0, y: BAR.top + i * (BAR.height + BAR.gap) + BAR.height / 2 + 5, class: "lane" }, `process ${lane}`),
+    svg("text", { x: 0, y: BAR.top + i * (BAR.height + BAR.gap) + BAR.height / 2 + 5, class: "lane" }, lane),
   );
   const shapes = all.map((bar) => {
     const [from, to] = [columns.get(bar.from), columns.get(bar.to)];
@@ -63,7 +63,7 @@ function drawCounterexample(report, ops, cited) {
 }
 
 /** A violation with its picture and argument. */
-function renderStory(report, ops, proofs, violation) {
+function renderStory(report, ops, proofs, violation, index) {
   const cited = proofs[violation.proof]?.steps ?? [];
   const picture = cited.length
     ? element("div", { class: "picture", tabindex: 0, role: "group", "aria-label": "The operations over time" }, drawCounterexample(report, ops, cited))
@@ -75,6 +75,7 @@ function renderStory(report, ops, proofs, violation) {
     element("p", { class: "meaning" }, violation.title),
     element("div", { class: "beside" }, picture, element("figcaption", {}, element("ol", { class: "story" }, ...story))),
     renderSpaceTime(violation.proof),
+    copyOf(`context-${index}`),
   );
 }
 
@@ -90,7 +91,8 @@ function renderCounterexample(report, ops, proofs, onShow) {
   const button = element("button", { type: "button", id: "show-in-timeline" }, "Show in the timeline");
   const show = () => {
     const violation = violations[select.value];
-    place.replaceChildren(renderStory(report, ops, proofs, violation));
+    place.replaceChildren(renderStory(report, ops, proofs, violation, select.value));
+    showFirstOperation(place);
     // A violation that the values alone do not show, such as one of versions, has no proof to step through.
     button.disabled = !proofs[violation.proof];
   };

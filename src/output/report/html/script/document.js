@@ -48,6 +48,7 @@ function readOperations(report) {
     laneCount: 0,
     laneOf: (op) => operations.processes[columns.process[op]][1],
     processOf: (op) => operations.processes[columns.process[op]][0],
+    nodeOf: (op) => operations.nodes?.[columns.node[op]] ?? "",
     functionOf: (op) => operations.functions[columns.function[op]],
     outcomeOf: (op) => OUTCOMES[columns.outcome[op]],
     endOf: (op) => (columns.duration[op] === MISSING ? end : columns.from[op] + columns.duration[op]),

@@ -28,12 +28,14 @@ function renderReport() {
     renderVerdict(report),
     renderBreach(report),
     renderCounterexample(report, ops, proofs, show),
+    renderRunContext(),
     ops.count ? renderTimeline(timeline, stepper) : null,
     renderPlots(report),
     renderTables(report),
     renderOrigin(report),
   ];
   document.getElementById("report").replaceChildren(...parts.filter(Boolean));
+  showFirstOperation(document);
 }
 
 renderReport();

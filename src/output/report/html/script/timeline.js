@@ -77,6 +77,7 @@ function draw(timeline) {
   const gap = place.lane > 8 ? 3 : 1;
   lanes.forEach((lane, i) => drawLane(context, scene, lane, place.top + i * place.lane + gap, place.lane - gap));
   drawAxis(context, timeline, place);
+  drawNodes(context, timeline, place);
   drawMarks(context, timeline, place);
   canvas.dataset.from = timeline.view.from;
   canvas.dataset.to = timeline.view.to;
@@ -104,6 +105,12 @@ function drawFaults(context, { report, kinds, colors }, { scale, bottom, top, wi
     context.fillRect(left, row + 2, Math.max(right - left, 2), FAULT_HEIGHT - 4);
   }
   context.globalAlpha = 1;
+  context.fillStyle = colors.surface;
+  for (const { from, to, kind, targets } of report.faults) {
+    const left = Math.max(scale(from), context.measureText(kind).width + 8) + 3;
+    const fits = targets && left + context.measureText(targets).width < Math.min(scale(to), width);
+    if (fits) context.fillText(targets, left, kinds.indexOf(kind) * FAULT_HEIGHT + FAULT_HEIGHT / 2 + 1);
+  }
   kinds.forEach((kind, row) => {
     context.fillStyle = colors.surface;
     context.globalAlpha = 0.85;
@@ -111,6 +118,19 @@ function drawFaults(context, { report, kinds, colors }, { scale, bottom, top, wi
     context.globalAlpha = 1;
     context.fillStyle = colors.text;
     context.fillText(kind, 4, row * FAULT_HEIGHT + FAULT_HEIGHT / 2 + 1);
+  });
+}
+
+/** Names the node of each lane, if there is room and its operations agree on it. */
+function drawNodes(context, timeline, { top, lane }) {
+  const { ops, lanes, colors } = timeline;
+  timeline.nodes ??= lanes.map((all) => (all.length && all.every((op) => ops.nodeOf(op) === ops.nodeOf(all[0])) ? ops.nodeOf(all[0]) : ""));
+  timeline.nodes.forEach((node, i) => {
+    if (!node || lane < 10) return;
+    context.fillStyle = colors.surface;
+    context.fillRect(0, top + i * lane + 1, context.measureText(node).width + 8, lane);
+    context.fillStyle = colors.text;
+    context.fillText(node, 4, top + (i + 0.5) * lane + 2);
   });
 }
 
@@ -224,7 +244,7 @@ function sentences(timeline, op) {
   const took = ops.duration[op] === MISSING ? "no response" : `took ${showSpan(report, ops.duration[op])}`;
   return [
     `${describe(ops, op)}${key}`,
-    `process ${ops.processOf(op)}, ${outcomes[ops.outcomeOf(op)]}`,
+    `process ${ops.processOf(op)}${ops.nodeOf(op) && ` on ${ops.nodeOf(op)}`}, ${outcomes[ops.outcomeOf(op)]}`,
     `from ${showTime(report, ops.from[op])}, ${took}`,
     possibleValues(timeline, op),
   ].filter(Boolean);

@@ -110,5 +110,5 @@ function stalenessTables({ staleness }) {
 
 function renderOrigin(report) {
   const rows = report.origin.flatMap(([name, text]) => [element("dt", {}, name), element("dd", {}, element("code", {}, text))]);
-  return element("footer", {}, element("dl", { class: "facts" }, ...rows));
+  return element("footer", {}, element("dl", { class: "facts" }, ...rows), copyOf("files"));
 }

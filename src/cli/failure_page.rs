@@ -1,0 +1,68 @@
+//! The report of a real run that has failed without a stored verdict: one of a campaign, or one that a node has ended.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use quorate_checker::{Budget, Format, HistoryOptions};
+
+use super::report::{of_history, save_page};
+use super::workloads::load;
+use crate::campaigns::nightly::FINDINGS;
+use crate::campaigns::torture::live::FAILURE;
+use crate::model::promise::Condition;
+use crate::output::report::{Subject, VerdictFile};
+use crate::runs::judge::{Headline, read_as};
+use crate::support::escape::shell_path;
+
+/// Where an archive has the report of a finding.
+pub(super) fn of_finding(archive: &Path, id: &str) -> PathBuf {
+    archive.join(FINDINGS).join(id).join("report.html")
+}
+
+pub(super) fn is_failure(dir: &Path) -> bool {
+    dir.join(FAILURE).is_file()
+}
+
+/// Checks the history again for the counterexamples. The headline stays that of the run, which knew more.
+pub(super) fn subject(dir: &Path) -> Result<Subject> {
+    let file = dir.join("workload.toml");
+    let (workload, failure) =
+        (load(&file)?.resolve_to_run()?, fs::read_to_string(dir.join(FAILURE))?);
+    let object = workload.clients.registers.object;
+    let reading = if object.has_invariant() { read_as(object) } else { HistoryOptions::default() };
+    let mut subject = of_history(
+        &dir.join("history.jsonl"),
+        &reading,
+        &Some(Format::Jsonl).into(),
+        Budget::GENEROUS,
+    )?;
+    let (headline, evidence) = failure.split_once("\n\n").unwrap_or((&failure, ""));
+    let result = &mut subject.result;
+    // A weaker guarantee may allow the counterexamples of this check.
+    let is_shown =
+        workload.promise().condition == Condition::Linearizable && !result.violations.is_empty();
+    if !is_shown || headline.starts_with("BUG: node") {
+        result.add_evidence(evidence);
+    }
+    result.headline = Headline::violated(headline.trim(), false);
+    result.workload.clone_from(&workload.name);
+    subject.title = workload.name;
+    subject.origin.retain(|(name, _)| *name != "reproduce");
+    subject.origin.insert(0, ("reproduce", format!("quorate run {}", shell_path(&file))));
+    Ok(subject)
+}
+
+/// Writes `report.html` into the directory of such a run, and returns its result. A finding must be reported even if its
+/// page cannot be written.
+pub(super) fn try_to_write(dir: &Path) -> Option<VerdictFile> {
+    let written = subject(dir).and_then(|subject| save_page(dir, &subject).map(|_| subject.result));
+    written.inspect_err(|error| tracing::warn!("{} has no report: {error:#}", dir.display())).ok()
+}
+
+/// The same, unless the run has a report, or is one of an earlier release.
+pub(super) fn write(dir: &Path) {
+    if is_failure(dir) && !dir.join("report.html").exists() {
+        try_to_write(dir);
+    }
+}

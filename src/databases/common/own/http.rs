@@ -1,0 +1,253 @@
+//! The client of a server whose HTTP requests the workload gives as templates.
+
+use std::sync::Arc;
+
+use hyper::header::CONTENT_TYPE;
+use hyper::{Request as HttpRequest, Uri};
+use serde_json::Value as Json;
+
+use crate::cluster::http::{Http, NoAnswer};
+use crate::cluster::own_server::{HttpApi, RequestTemplate, ResponsePattern, filled};
+use crate::cluster::setup::Setup;
+use crate::databases::live::{Cluster, Member};
+use crate::model::client::{Action, Client, KnownError, Operation, Request, Response};
+use crate::model::protocol::{NodeId, Value};
+
+/// Nodes that disagree about their leader may send a client in a circle.
+const REDIRECTS_MAX: usize = 3;
+
+/// A read has returned something that no client has written.
+pub(crate) static NO_INTEGER: KnownError =
+    KnownError::fail("", KnownError::MALFORMED, "the value is not an integer");
+static DIFFERS: KnownError =
+    KnownError::fail("", KnownError::UNEXPLAINED, "the register held another value");
+static REDIRECTED: KnownError =
+    KnownError::fail("", "redirected", "the node refers the client to another one");
+
+pub(super) struct Templated {
+    cluster: Arc<Cluster>,
+    api: &'static HttpApi,
+    /// By node.
+    connections: Vec<Http>,
+}
+
+impl Templated {
+    pub(super) fn new(cluster: &Arc<Cluster>, api: &'static HttpApi) -> Self {
+        let connections = cluster.ids().map(|_| Http::default()).collect();
+        Self { cluster: Arc::clone(cluster), api, connections }
+    }
+
+    async fn send(
+        &mut self,
+        mut node: NodeId,
+        operation: Operation,
+        template: &RequestTemplate,
+    ) -> Result<Response, NoAnswer> {
+        let variables = variables(operation);
+        let (mut path, body) =
+            (filled(&template.path, &variables), filled(&template.body, &variables));
+        for _ in 0..=REDIRECTS_MAX {
+            let mut request = HttpRequest::builder().method(template.method.clone()).uri(&path);
+            for (name, value) in &self.api.headers {
+                request = request.header(name, filled(value, &variables));
+            }
+            let has_type = request.headers_ref().is_some_and(|all| all.contains_key(CONTENT_TYPE));
+            if body.starts_with(['{', '[']) && !has_type {
+                request = request.header(CONTENT_TYPE, "application/json");
+            }
+            let server = self.cluster.node(node).endpoint(0);
+            let connection = &mut self.connections[usize::from(node)];
+            let (answer, location) = connection.exchange(server, request, body.clone()).await?;
+            let said = String::from_utf8_lossy(&answer.body);
+            // After 303, the request has been carried out.
+            let Some(location) =
+                location.filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
+            else {
+                return Ok(meaning(
+                    self.api,
+                    self.cluster.setup(),
+                    operation,
+                    answer.status,
+                    &said,
+                ));
+            };
+            match self.target(node, &location) {
+                _ if !self.api.follows_redirects => break,
+                Some(target) => (node, path) = target,
+                None => {
+                    let text = format!("{} to {location}, which is no node", answer.status);
+                    return Ok(Response::Error(
+                        self.cluster.setup().meaning(&KnownError::UNKNOWN, &text),
+                    ));
+                }
+            }
+        }
+        Ok(Response::Error(&REDIRECTED))
+    }
+
+    /// The node and the path of a redirect; `None` if it leads out of the cluster.
+    fn target(&self, from: NodeId, location: &str) -> Option<(NodeId, String)> {
+        let uri: Uri = location.parse().ok()?;
+        let is_at = |member: &Member, host| {
+            (member.name == host || member.ip.to_string() == host)
+                && member.port == Some(uri.port_u16().unwrap_or(80))
+        };
+        let node = match uri.host() {
+            None => from,
+            Some(host) => self.cluster.ids().find(|id| is_at(self.cluster.node(*id), host))?,
+        };
+        Some((node, uri.path_and_query()?.to_string()))
+    }
+}
+
+impl Client for Templated {
+    async fn invoke(&mut self, Request { node, operation, .. }: Request) -> Response {
+        let template = match operation.action {
+            Action::Read => Some(&self.api.read),
+            Action::Write(_) => Some(&self.api.write),
+            Action::Cas { expected: Some(_), .. } => self.api.cas.as_ref(),
+            Action::Cas { expected: None, .. } => self.api.create.as_ref(),
+            _ => None,
+        };
+        let Some(template) = template else { return Response::Unavailable };
+        match self.send(node, operation, template).await {
+            Ok(response) => response,
+            Err(NoAnswer::Refused) => Response::Refused,
+            Err(NoAnswer::Broken) => Response::ConnectionLost,
+        }
+    }
+
+    fn disconnect(&mut self) {
+        self.connections.iter_mut().for_each(Http::close);
+    }
+}
+
+fn variables(Operation { key, action }: Operation) -> Vec<(&'static str, String)> {
+    let (value, expected) = match action {
+        Action::Write(value) => (Some(value), None),
+        Action::Cas { expected, new } => (Some(new), expected),
+        _ => (None, None),
+    };
+    let all = [("KEY", Some(key.into())), ("VALUE", value), ("EXPECTED", expected)];
+    all.into_iter().filter_map(|(name, number)| Some((name, number?.to_string()))).collect()
+}
+
+/// Interprets a response. Whatever the workload does not explain has an unknown outcome.
+fn meaning(
+    api: &HttpApi,
+    setup: &Setup,
+    operation: Operation,
+    status: u16,
+    body: &str,
+) -> Response {
+    let text = format!("{status} {}", body.trim());
+    let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&text));
+    let unknown = |text: &str| Response::Error(KnownError::UNKNOWN.with_text(text));
+    match (operation.action, setup.classified(&text)) {
+        (Action::Cas { .. }, _) if is_among(&api.differs) => Response::Error(&DIFFERS),
+        (_, Some(error)) => Response::Error(error),
+        (Action::Read, _) if is_among(&api.missing) => Response::Value(None),
+        _ if !(200..300).contains(&status) => unknown(&text),
+        (Action::Read, _) => {
+            let found = match &api.value {
+                None => Some(serde_json::from_str(body).unwrap_or_else(|_| body.trim().into())),
+                Some(pointer) => serde_json::from_str::<Json>(body).ok().and_then(|json| {
+                    json.pointer(&filled(pointer, &variables(operation))).cloned()
+                }),
+            };
+            // A document without the value may be an error, so it does not show that the key is missing.
+            match found.as_ref().map(register_value) {
+                None => unknown(&format!("{text} (no value at the pointer in `value`)")),
+                Some(Some(value)) => Response::Value(value),
+                Some(None) => {
+                    Response::Error(NO_INTEGER.with_text(&format!("{text} (no integer)")))
+                }
+            }
+        }
+        _ if api.ok.is_empty() || is_among(&api.ok) => Response::Written,
+        _ => unknown(&text),
+    }
+}
+
+/// The value of a register: an integer, also as a string. Null and the empty string stand for a key that was never
+/// written. `None` for anything else.
+#[expect(clippy::option_option, reason = "a register without a value differs from a malformed one")]
+pub(crate) fn register_value(json: &Json) -> Option<Option<Value>> {
+    match json {
+        Json::Null => Some(None),
+        Json::String(text) if text.is_empty() => Some(None),
+        Json::String(text) => text.parse().ok().map(Some),
+        other => other.as_i64().map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_checker::EventKind;
+
+    use super::*;
+    use crate::cluster::own_server::ServerInterface;
+    use crate::model::client::classify;
+    use crate::workloads::File;
+
+    fn outcome(
+        fields: &str,
+        action: Action,
+        status: u16,
+        body: &str,
+    ) -> (EventKind, Option<Value>) {
+        let text = format!(
+            "[server]\nstart = \"x\"\nport = 1\nfail = [\"not leader\"]\ninfo = [\"lost\"]\n[server.http]\n\
+             read = \"GET /$KEY\"\nwrite = \"PUT /$KEY $VALUE\"\n{fields}"
+        );
+        let workload = File::parse("w.toml".as_ref(), &text).unwrap().resolve_to_run().unwrap();
+        let setup = workload.system.unwrap().system.setup();
+        let ServerInterface::Http(api) = &setup.server.as_ref().unwrap().interface else {
+            panic!()
+        };
+        let operation = Operation { key: 7, action };
+        let classified = classify(&operation, &meaning(api, setup, operation, status, body));
+        (classified.kind, classified.read)
+    }
+
+    #[test]
+    fn a_write_has_only_failed_if_the_workload_says_so() {
+        for status in 100..600 {
+            let of = |fields, body| outcome(fields, Action::Write(1), status, body).0;
+            let usual = if (200..300).contains(&status) { EventKind::Ok } else { EventKind::Info };
+            assert_eq!(of("", "done"), usual, "{status}");
+            assert_eq!(of("ok = [\"done\"]", "done"), usual, "{status}");
+            assert_eq!(of("ok = [\"done\"]", "other"), EventKind::Info, "{status}");
+            assert_eq!(of("", "n1 is not leader"), EventKind::Fail, "{status}");
+            assert_eq!(of("", "not leader, lost it"), EventKind::Info, "{status}");
+        }
+    }
+
+    #[test]
+    fn a_read_only_finds_a_key_missing_if_the_response_says_so() {
+        let pointer = "value = \"/data/$KEY\"";
+        for (fields, status, body, expected) in [
+            ("", 200, "12\n", Some(Some(12))),
+            ("", 200, "\"12\"", Some(Some(12))),
+            ("", 200, "", Some(None)),
+            ("", 404, "no such key", Some(None)),
+            ("", 404, "not leader", None),
+            ("", 500, "", None),
+            ("", 200, "<html>", None),
+            ("missing = [\"{}\"]", 404, "", None),
+            ("missing = [\"{}\"]", 200, "{}", Some(None)),
+            (pointer, 200, r#"{"data":{"7":"12"}}"#, Some(Some(12))),
+            (pointer, 200, r#"{"data":{"7":null}}"#, Some(None)),
+            (pointer, 200, r#"{"data":{"8":12}}"#, None),
+            (pointer, 200, r#"{"error":"busy"}"#, None),
+            (pointer, 200, "", None),
+        ] {
+            let (kind, read) = outcome(fields, Action::Read, status, body);
+            assert_eq!(
+                (kind == EventKind::Ok).then_some(read),
+                expected,
+                "{fields} {status} {body}"
+            );
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! The texts of errors that no table explains, so that a user can classify them.
+//!
+//! A response has no room for a text. So each text gets an error of its own, which equals the general one and differs
+//! only in its address.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::KnownError;
+
+/// Errors are kept until the program ends, so later texts are dropped.
+const TEXTS_MAX: usize = 2000;
+const CHARS_MAX: usize = 240;
+
+struct Texts {
+    /// By the name of the general error, and the text without its numbers.
+    errors: BTreeMap<(&'static str, String), &'static KnownError>,
+    /// The first text of each, by its address.
+    examples: BTreeMap<usize, &'static str>,
+}
+
+fn texts() -> MutexGuard<'static, Texts> {
+    static TEXTS: Mutex<Texts> =
+        Mutex::new(Texts { errors: BTreeMap::new(), examples: BTreeMap::new() });
+    TEXTS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl KnownError {
+    /// The same error with a text. Texts that differ only in numbers count as one, except for a code in the first word.
+    pub(crate) fn with_text(&'static self, text: &str) -> &'static Self {
+        let words: Vec<&str> = text.split_whitespace().collect();
+        let text: String = words.join(" ").chars().take(CHARS_MAX).collect();
+        let (code, rest) = text.split_once(' ').unwrap_or((&text, ""));
+        let key = (self.name, format!("{code} {}", crate::support::text::without_numbers(rest)));
+        let mut texts = texts();
+        if let Some(error) = texts.errors.get(&key) {
+            return error;
+        }
+        if texts.errors.len() >= TEXTS_MAX {
+            return self;
+        }
+        let error: &'static Self = Box::leak(Box::new(Self { ..*self }));
+        texts.errors.insert(key, error);
+        texts.examples.insert(std::ptr::from_ref(error).addr(), text.leak());
+        error
+    }
+
+    /// The text that [`Self::with_text`] gave it.
+    pub(crate) fn text(&self) -> Option<&'static str> {
+        texts().examples.get(&std::ptr::from_ref(self).addr()).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_changes_no_meaning_and_numbers_make_no_new_text() {
+        let first = KnownError::UNKNOWN.with_text("598 lost\n term 17");
+        assert_eq!(*first, KnownError::UNKNOWN);
+        assert_eq!(KnownError::UNKNOWN.text(), None);
+        for term in 0..3 * TEXTS_MAX {
+            let again = KnownError::UNKNOWN.with_text(&format!("598 lost term {term}"));
+            assert_eq!(again.text(), Some("598 lost term 17"));
+        }
+        let other = KnownError::UNKNOWN.with_text("597 lost term 17");
+        assert_eq!(other.text(), Some("597 lost term 17"));
+    }
+}

@@ -1,0 +1,323 @@
+//! The table `server` of a workload, which describes a server of the user.
+
+mod http;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+
+use super::file::{Field, File, Place};
+use super::resolve::{Resolved, many_of, one_of, within};
+use super::system::besides_nodes;
+use super::{WorkloadError, client_program, setup};
+use crate::cluster::endpoint::Login;
+use crate::cluster::own_server::{KillMoment, OwnServer, ServerInterface, variables_in};
+use crate::cluster::setup::{Aspect, Setup};
+use crate::databases::live::{Mode, Modes, SystemWithModes};
+use crate::databases::{Access, own};
+use crate::model::nemesis::{FaultKind, Trigger};
+use crate::support::toml_text::TomlText as _;
+use crate::support::wording::list;
+
+/// The fields that are shell commands, besides those of maintenance.
+const COMMANDS: [&str; 9] =
+    ["start", "bootstrap", "upgrade", "ready", "init", "join", "admit", "leave", "leader"];
+const OTHERS: [&str; 19] = [
+    "port",
+    "peer",
+    "http",
+    "protocol",
+    "client",
+    "user",
+    "password",
+    "database",
+    "read",
+    "write",
+    "fail",
+    "info",
+    "promise",
+    "syncs",
+    "leader_log",
+    "files",
+    "moments",
+    "snapshot_transfer",
+    "vary",
+];
+/// The variables that describe one node.
+const OF_NODE: [&str; 5] =
+    ["QUORATE_NODE", "QUORATE_ID", "QUORATE_IP", "QUORATE_PORT", "QUORATE_ADDRESS"];
+/// The guarantee may depend on the other aspects, such as the number of nodes.
+pub(super) const VARIABLE: [Aspect; 6] =
+    [Aspect::Clients, Aspect::Keys, Aspect::Rate, Aspect::Values, Aspect::Faults, Aspect::Time];
+
+fn commands() -> impl Iterator<Item = &'static str> {
+    COMMANDS.into_iter().chain(own::MAINTENANCE.map(|(name, ..)| name))
+}
+
+/// The names of all fields.
+pub(super) fn fields() -> Vec<&'static str> {
+    commands().chain(OTHERS).collect()
+}
+
+/// The server that the workload describes, if any, with its setup.
+pub(super) fn choice(file: &File) -> Resolved<Option<(SystemWithModes, Setup)>> {
+    let Some((any, place)) = file.given().find(|(name, _)| name.starts_with("server.")) else {
+        return Ok(None);
+    };
+    if file.place("server.start").is_none() {
+        return Err(file.source.error(
+            place,
+            any,
+            "has no effect without a command; expected a field `start` as well",
+        ));
+    }
+    let is_foreign = |name: &str| {
+        ["system.", "maelstrom.", "http."].iter().any(|table| name.starts_with(table))
+            && !["system.client", "system.promise", "system.read", "system.write"].contains(&name)
+    };
+    if let Some((name, place)) = file.given().find(|(name, _)| is_foreign(name)) {
+        return Err(file.source.error(
+            place,
+            name,
+            "conflicts with the table `server`; expected one of the two",
+        ));
+    }
+    besides_nodes(file, "a server")?;
+    let mut setup = Setup::default();
+    client_program::read(file, "server", &mut setup)?;
+    let mut server = description(file, setup.client_program.is_some())?;
+    let system = own::system(&server);
+    let [read, write] = Access::BOTH.map(|access| mode(file, access, access.modes(system.facts())));
+    let modes = Modes { read: read?, write: write?, isolation: None };
+    // These are written from the setup and the modes, since options may have changed them.
+    server.fields.retain(|name, _| !["client", "promise", "read", "write", "vary"].contains(&name));
+    if let Some(field) = file.get("server.vary")? {
+        setup.varied = many_of(&file.source, &field, "server.vary", &VARIABLE, Aspect::name)?
+            .into_iter()
+            .collect();
+    }
+    let upgrades = file.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
+    setup.upgrade_to =
+        server.command("upgrade").filter(|_| upgrades).map(|_| "another version".to_owned());
+    setup.server = Some(Arc::new(server));
+    Ok(Some((SystemWithModes { system, modes }, setup)))
+}
+
+fn mode(file: &File, access: Access, all: &'static [Mode]) -> Resolved<&'static str> {
+    let names = ["system", "server"].map(|table| format!("{table}.{}", access.option()));
+    let Some((name, place)) = file.first(names.iter().map(String::as_str)) else {
+        return Ok(all[0].name);
+    };
+    if all.len() == 1 {
+        let problem = "names a mode, and this client has only one; the template of a request belongs in [server.http]";
+        return Err(file.source.error(place, name, problem));
+    }
+    let value = setup::text(&file.get_or(name, toml::Value::from(""))?);
+    one_of(
+        &file.source,
+        &Field { value, place: place.clone() },
+        name,
+        all.iter().map(|it| it.name),
+        |it| it,
+    )
+}
+
+fn wrong(file: &File, field: &str, problem: impl std::fmt::Display) -> WorkloadError {
+    let name = format!("server.{field}");
+    let place = file.place(&name).or(file.place("server.start")).unwrap_or(&Place::Default);
+    file.source.error(place, &name, problem)
+}
+
+/// A field with a text that is not empty.
+fn text(file: &File, field: &str) -> Resolved<Option<String>> {
+    match file.get::<String>(&format!("server.{field}"))? {
+        Some(Field { value, .. }) if value.trim().is_empty() => Err(wrong(file, field, "is empty")),
+        found => Ok(found.map(|field| field.value)),
+    }
+}
+
+/// Rejects a variable of Quorate that this field does not have. A shell would replace it by nothing.
+fn check_variables(file: &File, field: &str, template: &str, known: &[&str]) -> Resolved<()> {
+    let is_unknown = |name: &&str| {
+        name.starts_with("QUORATE_") && !known.contains(name) && std::env::var_os(name).is_none()
+    };
+    variables_in(template).find(is_unknown).map_or(Ok(()), |name| {
+        Err(wrong(
+            file,
+            field,
+            format!("it has no variable ${name}; expected {}", known.join(", ")),
+        ))
+    })
+}
+
+fn command(file: &File, name: &str) -> Resolved<Option<String>> {
+    let Some(command) = text(file, name)? else { return Ok(None) };
+    let mut known = OF_NODE.to_vec();
+    known.extend(["QUORATE_MEMBERS", "QUORATE_PEERS", "QUORATE_DIR"]);
+    match name {
+        "start" | "bootstrap" | "upgrade" => known.push("QUORATE_START"),
+        "join" | "admit" | "leave" | "transfer_leadership" => known.push("QUORATE_VIA"),
+        _ => {}
+    }
+    check_variables(file, name, &command, &known)?;
+    Ok(Some(command))
+}
+
+fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
+    let (mut all, mut table) = (std::collections::BTreeMap::new(), toml::Table::new());
+    for name in commands() {
+        all.extend(command(file, name)?.map(|command| (name, command)));
+    }
+    for name in fields() {
+        table.extend(
+            file.get(&format!("server.{name}"))?.map(|field| (name.to_owned(), field.value)),
+        );
+    }
+    let Some(Field { value, place }) = file.get("server.port")? else {
+        return Err(wrong(
+            file,
+            "port",
+            "is missing; expected the port at which a node serves clients",
+        ));
+    };
+    let peer = text(file, "peer")?.unwrap_or_else(|| "$QUORATE_ADDRESS".to_owned());
+    check_variables(file, "peer", &peer, &OF_NODE)?;
+    if file.place("server.leader").and(file.place("server.leader_log")).is_some() {
+        return Err(wrong(file, "leader_log", "conflicts with `leader`; expected one of the two"));
+    }
+    if all.contains_key("leave") && !all.contains_key("join") && !all.contains_key("admit") {
+        return Err(wrong(
+            file,
+            "leave",
+            "a node that has left could not return; expected `join` or `admit` as well",
+        ));
+    }
+    let files: Vec<String> = file.get_or("server.files", Vec::new())?;
+    Ok(OwnServer {
+        fields: table,
+        commands: all,
+        port: within(&file.source, &place, "server.port", value, 1, 65_535)? as u16,
+        peer,
+        interface: interface(file, has_client_program)?,
+        leader_log: text(file, "leader_log")?.map(|line| &*line.leak()),
+        syncs: file.get_or("server.syncs", true)?,
+        files: Vec::leak(files.into_iter().map(|pattern| &*pattern.leak()).collect()),
+        moments: moments(file)?,
+        snapshot_transfer: snapshot_transfer(file)?,
+    })
+}
+
+fn interface(file: &File, has_client_program: bool) -> Resolved<ServerInterface> {
+    const WAYS: [&str; 3] = ["server.http", "server.protocol", "server.client"];
+    let given: Vec<&str> = WAYS.into_iter().filter(|name| file.place(name).is_some()).collect();
+    if given.len() > 1 || given.is_empty() && !has_client_program {
+        let field = given.get(1).map_or("client", |name| name.trim_start_matches("server."));
+        let problem = "clients need one way to talk to the server; expected exactly one of [server.http], `protocol` and `client`";
+        return Err(wrong(file, field, problem));
+    }
+    let protocol = file.get::<String>("server.protocol")?;
+    let of_login = file.first(["server.user", "server.password", "server.database"]);
+    if let (None, Some((name, place))) = (&protocol, of_login) {
+        return Err(file.source.error(place, name, "has no effect without `protocol`"));
+    }
+    if has_client_program {
+        return Ok(ServerInterface::Program);
+    }
+    let Some(field) = protocol else {
+        return Ok(ServerInterface::Http(Box::new(http::api(file)?)));
+    };
+    let names = own::protocols().map(|(row, _)| row.system.facts().name);
+    let name = one_of(&file.source, &field, "server.protocol", names, |name| name)?;
+    let (user, password) = (text(file, "user")?, text(file, "password")?);
+    let login = (user.is_some() || password.is_some())
+        .then(|| Login { user: user.unwrap_or_default(), password: password.unwrap_or_default() });
+    Ok(ServerInterface::Protocol {
+        name,
+        login,
+        database: text(file, "database")?.unwrap_or_default(),
+    })
+}
+
+fn moments(file: &File) -> Resolved<Vec<KillMoment>> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Raw {
+        when_log: Option<String>,
+        when_file: Option<String>,
+        during: Option<String>,
+        after: Option<String>,
+    }
+    let moment = |Raw { when_log, when_file, during, after }| {
+        let trigger = match (when_log, when_file) {
+            (Some(line), None) if !line.is_empty() => Trigger::Log(line.leak()),
+            (None, Some(pattern)) if !pattern.is_empty() => Trigger::File(pattern.leak()),
+            _ => return Err("expected either `when_log` or `when_file` in each moment".to_owned()),
+        };
+        let (name, is_after) = match (during, after) {
+            (Some(name), None) => (name, false),
+            (None, Some(name)) => (name, true),
+            _ => return Err("expected either `during` or `after` in each moment".to_owned()),
+        };
+        let ends = [
+            &FaultKind::CRASH,
+            &FaultKind::PAUSE,
+            &FaultKind::PARTITION,
+            &FaultKind::ISOLATE_UNTIL_SNAPSHOT,
+        ];
+        let is_cause = |kind: &&FaultKind| {
+            if is_after {
+                ends.contains(kind)
+            } else {
+                kind.maintenance.is_some() || **kind == FaultKind::ROLLING_RESTART
+            }
+        };
+        let causes: Vec<&'static FaultKind> =
+            FaultKind::KINDS.iter().copied().filter(is_cause).collect();
+        let cause = causes.iter().find(|kind| kind.name == name).ok_or_else(|| {
+            format!(
+                "found \"{name}\"; expected {}",
+                list(&causes.iter().map(|it| it.name).collect::<Vec<_>>())
+            )
+        })?;
+        Ok(KillMoment { trigger, cause, is_after })
+    };
+    let all: Vec<Raw> = file.get_or("server.moments", Vec::new())?;
+    all.into_iter()
+        .map(|raw| moment(raw).map_err(|problem| wrong(file, "moments", problem)))
+        .collect()
+}
+
+fn snapshot_transfer(file: &File) -> Resolved<Option<(u64, &'static str)>> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Raw {
+        writes: u64,
+        log: String,
+    }
+    match file.get("server.snapshot_transfer")?.map(|field| field.value) {
+        Some(Raw { writes, log }) if writes == 0 || log.is_empty() => Err(wrong(
+            file,
+            "snapshot_transfer",
+            "expected `writes` above 0, and a part of a line in `log`",
+        )),
+        raw => Ok(raw.map(|Raw { writes, log }| (writes, &*log.leak()))),
+    }
+}
+
+/// Writes the table.
+pub(super) fn write(server: &OwnServer, choice: SystemWithModes, out: &mut String) {
+    let setup = choice.system.setup();
+    out.table("server");
+    for (name, value) in &server.fields {
+        out.formatted_field(name, &value.to_string());
+    }
+    client_program::write(setup, out);
+    for access in Access::BOTH.into_iter().filter(|it| it.modes(choice.system.facts()).len() > 1) {
+        out.field(access.option(), access.of(choice.modes));
+    }
+    if !setup.varied.is_empty() {
+        out.field("vary", setup.varied.iter().map(|aspect| aspect.name()).collect::<Vec<_>>());
+    }
+}

@@ -1,0 +1,275 @@
+//! The user's own client: a program that takes requests and gives responses as lines of JSON. `docs/own-store.md` has the
+//! protocol.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use serde_json::{Value as Json, json};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::unix::pipe::{Receiver, Sender};
+use tokio::time::timeout;
+
+use super::hosts::LOGS;
+use crate::cluster::setup::Setup;
+use crate::databases::live::{AnyClient, Cluster, Member, System, TestData};
+use crate::databases::own::{NO_INTEGER, Shell, address_variables, register_value};
+use crate::model::client::{Action, Client, KnownError, Operation, Request, Response};
+use crate::model::protocol::NodeId;
+use crate::support::process::last_lines;
+
+/// A process that owes a response for this long after its timeout is replaced. Starting one may take much of a core.
+const LATE_MAX: Duration = Duration::from_secs(3);
+/// The same for its first response, before which it has to start.
+const START_MAX: Duration = Duration::from_secs(60);
+/// How long a request waits for a process that is still busy with an earlier one.
+const BUSY_MAX: Duration = Duration::from_millis(100);
+const LINE_BYTES_MAX: u64 = 1 << 20;
+/// The beginning of the text of each error that is the fault of the program.
+pub(super) const MISTAKE: &str = "the client program";
+
+static FAILED: KnownError = KnownError::fail("", "failed", "the client program says so");
+
+/// Makes the clients of a cluster: the user's program if the setup has one, and otherwise those of the system.
+#[derive(Debug, Clone)]
+pub(super) struct ClientFactory {
+    system: &'static dyn System,
+    cluster: Arc<Cluster>,
+    program: Option<Arc<Program>>,
+}
+
+#[derive(Debug)]
+struct Program {
+    command: String,
+    /// The cluster, with the port of each node.
+    cluster: Cluster,
+    log: PathBuf,
+    /// The beginning of all keys. Quorate cannot delete the keys of an earlier run, so each run has its own.
+    prefix: String,
+}
+
+impl ClientFactory {
+    pub(super) fn new(system: &'static dyn System, cluster: &Arc<Cluster>, run: &Path) -> Self {
+        let program = system.setup().client_program.clone().map(|command| {
+            let usual = system.test_data().map(TestData::port);
+            let with_port = |node: &Member| Member { port: node.port.or(usual), ..node.clone() };
+            let nodes = cluster.nodes.iter().map(with_port).collect();
+            let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+            Arc::new(Program {
+                command,
+                cluster: Cluster { nodes, ..Cluster::clone(cluster) },
+                log: run.join(LOGS).join("client.log"),
+                prefix: format!("quorate-{:x}-", now.as_micros()),
+            })
+        });
+        Self { system, cluster: Arc::clone(cluster), program }
+    }
+
+    pub(super) fn client(&self) -> AnyClient {
+        match &self.program {
+            None => self.system.client(&self.cluster),
+            Some(program) => AnyClient::new(ProgramClient {
+                program: Arc::clone(program),
+                processes: BTreeMap::new(),
+            }),
+        }
+    }
+}
+
+/// A client with a process for each node that it has used.
+struct ProgramClient {
+    program: Arc<Program>,
+    processes: BTreeMap<NodeId, Process>,
+}
+
+struct Process {
+    shell: Shell,
+    input: Sender,
+    output: BufReader<Receiver>,
+    /// The part of a line that has arrived. It outlasts a request that times out.
+    line: Vec<u8>,
+    /// The id of the last request.
+    id: u64,
+    /// When that was sent, unless it has been answered.
+    pending_since: Option<Instant>,
+}
+
+impl Program {
+    fn start(&self, node: NodeId) -> io::Result<Process> {
+        let mut command = Shell::command(&self.command, self.cluster.node(node));
+        command.envs(address_variables(&self.cluster, node));
+        let log = File::options().create(true).append(true).open(&self.log)?;
+        let mut shell =
+            Shell(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?);
+        let (input, output) =
+            shell.0.stdin.take().zip(shell.0.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
+        Ok(Process {
+            shell,
+            input: Sender::from_owned_fd(input.into())?,
+            output: BufReader::new(Receiver::from_owned_fd(output.into())?),
+            line: Vec::new(),
+            id: 0,
+            pending_since: None,
+        })
+    }
+
+    fn request(&self, id: u64, Operation { key, action }: Operation) -> Option<Json> {
+        let mut request =
+            json!({ "id": id, "op": action.name(), "key": format!("{}{key}", self.prefix) });
+        match action {
+            Action::Read => {}
+            Action::Write(value) => request["value"] = value.into(),
+            Action::Cas { expected, new } => {
+                (request["expected"], request["value"]) = (expected.into(), new.into());
+            }
+            _ => return None,
+        }
+        Some(request)
+    }
+}
+
+impl Process {
+    /// The response to the pending request. The error is a clause about the program.
+    async fn response(&mut self, log: &Path) -> Result<Json, String> {
+        let _ = (&mut self.output).take(LINE_BYTES_MAX).read_until(b'\n', &mut self.line).await;
+        if self.line.is_empty() {
+            // Its log and its status may follow the end of its output.
+            tokio::time::sleep(BUSY_MAX).await;
+            let status = self.shell.0.try_wait().ok().flatten();
+            let how = status
+                .map_or("closed its output".to_owned(), |status| format!("exited ({status})"));
+            let last = last_lines(log).unwrap_or_default();
+            return Err(format!(
+                "{how}; client.log ends with `{}`",
+                last.lines().last().unwrap_or_default().trim()
+            ));
+        }
+        let line = std::mem::take(&mut self.line);
+        self.pending_since = None;
+        let response = serde_json::from_slice::<Json>(&line).ok().filter(|it| it["id"] == self.id);
+        response.ok_or_else(|| {
+            let line: String = String::from_utf8_lossy(&line).trim().chars().take(80).collect();
+            format!("printed `{line}`; expected a JSON object with the id of the request, and logs on standard error")
+        })
+    }
+}
+
+impl ProgramClient {
+    async fn ask(&mut self, Request { node, operation, .. }: Request) -> Result<Response, String> {
+        let program = &self.program;
+        if let Some(process) = self.processes.get_mut(&node)
+            && let Some(since) = process.pending_since
+        {
+            let limit = if process.id > 1 { LATE_MAX } else { START_MAX };
+            match timeout(BUSY_MAX, process.response(&program.log)).await {
+                Ok(late) => drop(late?),
+                Err(_) if since.elapsed() < limit => return Ok(Response::Refused),
+                Err(_) => drop(self.processes.remove(&node)),
+            }
+        }
+        let process = match self.processes.entry(node) {
+            std::collections::btree_map::Entry::Occupied(known) => known.into_mut(),
+            std::collections::btree_map::Entry::Vacant(new) => {
+                new.insert(program.start(node).map_err(|error| format!("cannot start: {error}"))?)
+            }
+        };
+        let Some(request) = program.request(process.id + 1, operation) else {
+            return Ok(Response::Unavailable);
+        };
+        (process.id, process.pending_since) = (process.id + 1, Some(Instant::now()));
+        // If the process has exited, the end of its output says so.
+        let _ = process.input.write_all(format!("{request}\n").as_bytes()).await;
+        let response = process.response(&program.log).await?;
+        meaning(program.cluster.setup(), operation.action, &response)
+    }
+}
+
+impl Client for ProgramClient {
+    async fn invoke(&mut self, request: Request) -> Response {
+        self.ask(request).await.unwrap_or_else(|mistake| {
+            self.processes.remove(&request.node);
+            Response::Error(KnownError::UNKNOWN.with_text(&format!("{MISTAKE} {mistake}")))
+        })
+    }
+}
+
+/// Interprets a response. The error is a clause about the program.
+fn meaning(setup: &Setup, action: Action, response: &Json) -> Result<Response, String> {
+    let value = |field: &Json, wrap: fn(Option<i64>) -> Response| {
+        register_value(field).map_or_else(
+            || Response::Error(NO_INTEGER.with_text(&format!("{field} (no integer)"))),
+            wrap,
+        )
+    };
+    let error = response["error"].as_str().unwrap_or("no field `error`");
+    Ok(match (response["type"].as_str(), action) {
+        (Some("ok"), Action::Read) => {
+            let found = response.get("value").ok_or_else(|| {
+                format!("answered a read with {response}; expected a field `value`, with null for a missing key")
+            })?;
+            value(found, Response::Value)
+        }
+        (Some("ok"), _) => Response::Written,
+        (Some("fail"), Action::Cas { .. }) if response.get("found").is_some() => {
+            value(&response["found"], Response::Differs)
+        }
+        (Some("fail"), _) => Response::Error(FAILED.with_text(error)),
+        (Some("refused"), _) => Response::Refused,
+        (Some("info"), _) => Response::Error(setup.meaning(&KnownError::UNKNOWN, error)),
+        _ => {
+            return Err(format!(
+                "answered with {response}; expected the type ok, fail, refused or info"
+            ));
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_checker::EventKind;
+
+    use super::*;
+    use crate::model::client::classify;
+
+    #[test]
+    fn only_an_explicit_response_decides_an_outcome() {
+        let values = [
+            None,
+            Some(json!(null)),
+            Some(json!(3)),
+            Some(json!("3")),
+            Some(json!("x")),
+            Some(json!(3.5)),
+        ];
+        let actions = [Action::Read, Action::Write(3), Action::Cas { expected: None, new: 3 }];
+        for kind in ["ok", "fail", "refused", "info", "OK", ""] {
+            for (value, action) in
+                values.iter().flat_map(|value| actions.map(|action| (value, action)))
+            {
+                let mut response = json!({ "type": kind });
+                if let Some(value) = value {
+                    response["value"] = value.clone();
+                }
+                let response = meaning(Setup::usual(), action, &response)
+                    .unwrap_or(Response::Error(&KnownError::UNKNOWN));
+                let outcome = classify(&Operation { key: 0, action }, &response);
+                let is_value = values[1..4].contains(value);
+                let expected = match (kind, action) {
+                    ("ok", Action::Read) if !is_value => EventKind::Fail,
+                    ("ok", _) => EventKind::Ok,
+                    ("fail" | "refused", _) | (_, Action::Read) => EventKind::Fail,
+                    _ => EventKind::Info,
+                };
+                assert_eq!(outcome.kind, expected, "{kind} {value:?} {action:?}");
+                assert_eq!(
+                    outcome.read.is_some(),
+                    (kind, action) == ("ok", Action::Read) && values[2..4].contains(value)
+                );
+            }
+        }
+    }
+}

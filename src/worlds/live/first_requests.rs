@@ -1,0 +1,178 @@
+//! Tries a client that the user has described before the run begins: a key must be missing, take a value, and return it.
+//! With a wrong template or program, the run would accuse the server, or test nothing.
+
+use std::sync::mpsc::TryRecvError;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use quorate_checker::Cancel;
+use tokio::time::{sleep, timeout};
+
+use super::LiveError;
+use super::background::Background;
+use super::client_program::MISTAKE;
+use crate::databases::live::{AnyClient, Cluster};
+use crate::model::client::{Action, Client as _, KnownError, Operation, Request, Response};
+use crate::model::protocol::{Key, Value};
+use crate::support::text::warn_once;
+
+/// No run uses this key, and it fits a column of type `int`.
+pub(super) const KEY: Key = 2_000_000_000;
+const VALUE: Value = 1_234_567;
+const ANSWER_MAX: Duration = Duration::from_secs(3);
+const POLL: Duration = Duration::from_millis(50);
+/// A wait that is longer says what it is for. An election rarely takes this long.
+const SILENCE_MAX: Duration = Duration::from_secs(15);
+
+/// Repeats an attempt until it succeeds. Its inner error says why it is too early; the outer one ends the wait.
+pub(super) fn wait_for(
+    what: &str,
+    (max_wait, cancel): (Duration, Cancel),
+    mut attempt: impl FnMut() -> Result<Result<(), String>, LiveError>,
+) -> Result<(), LiveError> {
+    let mut waiting = Waiting::begin();
+    loop {
+        LiveError::if_interrupted(cancel)?;
+        let Err(why) = attempt()? else { return Ok(()) };
+        if waiting.begun.elapsed() > max_wait {
+            return Err(unprepared(format!(
+                "waited {max_wait:?} (--start-timeout) for {what}: {why}"
+            )));
+        }
+        waiting.tell(what, &why);
+        std::thread::sleep(POLL);
+    }
+}
+
+pub(super) fn unprepared(why: String) -> LiveError {
+    LiveError::Unprepared { system: "the cluster", why }
+}
+
+/// Says once what a long wait is for.
+pub(super) struct Waiting {
+    begun: Instant,
+    has_told: bool,
+}
+
+impl Waiting {
+    pub(super) fn begin() -> Self {
+        Self { begun: Instant::now(), has_told: false }
+    }
+
+    pub(super) fn tell(&mut self, what: &str, why: &str) {
+        if self.begun.elapsed() > SILENCE_MAX && !std::mem::replace(&mut self.has_told, true) {
+            warn_once(&format!("still waiting for {what}: {why}"));
+        }
+    }
+}
+
+/// Waits until the first requests have succeeded. `check` ends the wait if a node has failed.
+pub(super) fn try_client(
+    client: AnyClient,
+    cluster: &Cluster,
+    background: &Background,
+    limits: (Duration, Cancel),
+    mut check: impl FnMut() -> Result<(), LiveError>,
+) -> Result<(), LiveError> {
+    let names = cluster.nodes.iter().map(|node| node.name.clone()).collect();
+    let state = Arc::new(Mutex::new("no node has answered".to_owned()));
+    let requests = Requests { client, names, state: Arc::clone(&state) };
+    let result = background.answer(requests.all(), limits.0 + ANSWER_MAX);
+    wait_for("the first requests to succeed", limits, || {
+        check()?;
+        match result.try_recv() {
+            Ok(result) => result.map(Ok).map_err(unprepared),
+            Err(TryRecvError::Empty | TryRecvError::Disconnected) => {
+                Ok(Err(state.lock().unwrap_or_else(PoisonError::into_inner).clone()))
+            }
+        }
+    })
+}
+
+struct Requests {
+    client: AnyClient,
+    names: Vec<String>,
+    /// Why the current request is being repeated.
+    state: Arc<Mutex<String>>,
+}
+
+impl Requests {
+    async fn all(mut self) -> Result<(), String> {
+        let is_read =
+            |response: &Response| matches!(response, Response::Value(_) | Response::ValueAt(..));
+        if value_of(&self.repeat("a read of a missing key", Action::Read, is_read).await?).is_some()
+        {
+            return Err(format!(
+                "key {KEY} has a value before its first write; expected an empty store, with all its data in $QUORATE_DIR"
+            ));
+        }
+        let is_written =
+            |response: &Response| matches!(response, Response::Written | Response::WrittenAt(_));
+        self.repeat("a write", Action::Write(VALUE), is_written).await?;
+        let what = format!("a read after the write of {VALUE}");
+        self.repeat(&what, Action::Read, |response| value_of(response) == Some(VALUE))
+            .await
+            .map(drop)
+    }
+
+    /// Sends a request to each node in turn, until a response is right.
+    async fn repeat(
+        &mut self,
+        what: &str,
+        action: Action,
+        is_right: fn(&Response) -> bool,
+    ) -> Result<Response, String> {
+        loop {
+            let mut answers: Vec<(String, Vec<&str>)> = Vec::new();
+            for (node, name) in (0..).zip(&self.names) {
+                let request =
+                    Request { process: 0, node, operation: Operation { key: KEY, action } };
+                let response = timeout(ANSWER_MAX, self.client.invoke(request)).await;
+                let response = response.unwrap_or_else(|_| {
+                    self.client.disconnect();
+                    Response::TimedOut
+                });
+                if is_right(&response) {
+                    return Ok(response);
+                }
+                let text = described(&response);
+                if text.starts_with(MISTAKE) {
+                    return Err(text);
+                }
+                match answers.iter_mut().find(|(other, _)| *other == text) {
+                    Some((_, names)) => names.push(name),
+                    None => answers.push((text, vec![name])),
+                }
+            }
+            let answers: Vec<String> = answers
+                .iter()
+                .map(|(text, names)| format!("{text} from {}", names.join(", ")))
+                .collect();
+            *self.state.lock().unwrap_or_else(PoisonError::into_inner) =
+                format!("{what} gets {}", answers.join("; "));
+            sleep(POLL).await;
+        }
+    }
+}
+
+fn value_of(response: &Response) -> Option<Value> {
+    match response {
+        Response::Value(value) | Response::ValueAt(value, _) => *value,
+        _ => None,
+    }
+}
+
+fn described(response: &Response) -> String {
+    match response {
+        Response::Error(error @ KnownError { name, .. }) => match error.text() {
+            Some(text) if text.starts_with(MISTAKE) => text.to_owned(),
+            text => format!("`{}`", text.unwrap_or(name)),
+        },
+        Response::Refused => "no connection".to_owned(),
+        Response::ConnectionLost => "a broken connection".to_owned(),
+        Response::TimedOut => format!("no answer within {ANSWER_MAX:?}"),
+        other => {
+            value_of(other).map_or("no value".to_owned(), |value| format!("the value {value}"))
+        }
+    }
+}
