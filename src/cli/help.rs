@@ -22,7 +22,7 @@ const TASKS: [(&str, &[&str]); 5] = [
 const SUBJECTS: [(&str, &str); 18] = [
     (
         "Cluster",
-        "n r w protocol system program upgrade_to maelstrom maelstrom_workload f reads writes nodes quorums zone",
+        "n r w protocol system program upgrade_to maelstrom maelstrom_workload client f reads writes nodes quorums zone",
     ),
     (
         "Cluster that already runs",

@@ -62,6 +62,8 @@ const EXAMPLES: &str = "Examples:
       nodes on three hosts that are accessed by ssh and partitioned by nftables
   quorate run --connect etcd://10.0.0.1 --dry-run
       a cluster that already runs; without --dry-run, it is tested
+  quorate run my-store.toml --nemesis partition,kill
+      your own server, which the file describes; see docs/own-store.md
   quorate run --maelstrom 'python3 raft.py' --nodes 5 --nemesis partition,pause
       a program in any language that speaks Maelstrom's protocol
   quorate run --world processes --ops 10M --time-limit 1h --nemesis none \\

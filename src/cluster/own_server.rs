@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::endpoint::Login;
 use crate::model::client::KnownError;
 use crate::model::nemesis::{FaultKind, Trigger};
 
@@ -36,7 +35,8 @@ pub(crate) enum ServerInterface {
     /// The protocol of a built-in system.
     Protocol {
         name: &'static str,
-        login: Option<Login>,
+        user: Option<String>,
+        password: Option<String>,
         database: String,
     },
     /// The client program of the setup.

@@ -12,7 +12,6 @@ use super::file::{Field, File, Place};
 use super::resolve::{Resolved, many_of, one_of, within};
 use super::system::besides_nodes;
 use super::{WorkloadError, client_program, setup};
-use crate::cluster::endpoint::Login;
 use crate::cluster::own_server::{KillMoment, OwnServer, ServerInterface, variables_in};
 use crate::cluster::setup::{Aspect, Setup};
 use crate::databases::live::{Mode, Modes, SystemWithModes};
@@ -230,12 +229,10 @@ fn interface(file: &File, has_client_program: bool) -> Resolved<ServerInterface>
     };
     let names = own::protocols().map(|(row, _)| row.system.facts().name);
     let name = one_of(&file.source, &field, "server.protocol", names, |name| name)?;
-    let (user, password) = (text(file, "user")?, text(file, "password")?);
-    let login = (user.is_some() || password.is_some())
-        .then(|| Login { user: user.unwrap_or_default(), password: password.unwrap_or_default() });
     Ok(ServerInterface::Protocol {
         name,
-        login,
+        user: text(file, "user")?,
+        password: text(file, "password")?,
         database: text(file, "database")?.unwrap_or_default(),
     })
 }

@@ -18,7 +18,8 @@ const MAX_WAIT: Duration = Duration::from_secs(4);
 /// Time to exit after an interrupt. Shrinking a finding takes at most half a minute.
 const ENDS_WITHIN: Duration = Duration::from_secs(100);
 /// Examples with one of these need another host, a real system, an external program, root, or a free port.
-const NEEDS: [&str; 8] = [
+const NEEDS: [&str; 9] = [
+    "my-store.toml",
     "--hosts",
     "--system ",
     "--connect",
@@ -71,6 +72,7 @@ fn prepared() -> Shell {
     };
     copy("workloads/first-steps/lost-write-clock-skew.toml", "workload.toml");
     copy("workloads/first-steps/majority-abd.toml", "three.toml");
+    copy("examples/own-store/store.toml", "my-store.toml");
     copy("histories/register/linearizable/abd-majority.jsonl", "history.jsonl");
     copy("histories/register/linearizable/abd-majority.jsonl", "huge.jsonl");
     shell.write(

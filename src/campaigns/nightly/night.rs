@@ -18,6 +18,7 @@ use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::campaigns::torture::{
     CampaignManifest, Row, StoredRows, Tally, failures, grouped, read_manifest, read_workloads,
 };
+use crate::cluster::setup::Aspect;
 use crate::runs::judge::{Headline, Mark, NO_FAULTS};
 use crate::runs::store::{date, now};
 use crate::support::format::Format;
@@ -186,7 +187,10 @@ impl Campaign {
             scope += &format!(" of shard {}", self.manifest.shown_parts());
         }
         scope += &harmless_findings(findings);
-        if has_passed && self.workloads.iter().all(|it| it.is_real() && it.nemesis.is_empty()) {
+        let is_calm = |it: &Workload| {
+            it.is_real() && it.nemesis.is_empty() && !it.varied().contains(&Aspect::Faults)
+        };
+        if has_passed && self.workloads.iter().all(is_calm) {
             scope += NO_FAULTS;
         }
         followed_by(headline, &scope)

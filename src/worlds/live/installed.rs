@@ -41,7 +41,7 @@ use super::leaders::Leaders;
 use super::netns::Netns;
 use super::power::Disk;
 use super::{DISKS, LiveError, LiveSettings, RunPaths};
-use crate::cluster::endpoint::Access;
+use crate::cluster::endpoint::{Access, Login};
 use crate::cluster::own_server::ServerInterface;
 use crate::cluster::setup::Setup;
 use crate::databases::internals::Internals;
@@ -573,10 +573,14 @@ pub(super) fn leader(
 fn cluster_of(choice: SystemWithModes, names: &[String], netns: &Netns, dir: &Path) -> Cluster {
     let setup = choice.system.setup();
     let mut access = Access::of_setup(setup);
-    if let Some(ServerInterface::Protocol { login, database, .. }) =
+    if let Some(ServerInterface::Protocol { user, password, database, .. }) =
         setup.server.as_ref().map(|it| &it.interface)
     {
-        (access.login, access.path) = (login.clone(), database.clone());
+        access.login = user.as_ref().or(password.as_ref()).map(|_| Login {
+            user: user.clone().unwrap_or_default(),
+            password: password.clone().unwrap_or_default(),
+        });
+        access.path.clone_from(database);
     }
     let (access, port) = (Arc::new(access), setup.server.as_ref().map(|server| server.port));
     let member = |id| {

@@ -11,6 +11,7 @@ use std::io::{BufRead as _, BufReader};
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use maud::Markup;
 use quorate_checker::{Certificate, KeyProof, Outcome};
 
 use self::select::{Frequencies, Selection};
@@ -53,8 +54,7 @@ struct Context {
     lines: Vec<Line>,
     /// The number of lines and messages in the window.
     total: u64,
-    /// An SVG element.
-    diagram: Option<String>,
+    diagram: Option<Markup>,
 }
 
 /// An operation of a counterexample.

@@ -1,6 +1,6 @@
 //! Contexts as HTML templates, which the script of a report copies into place.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Markup, html};
 
 use super::{Context, Contexts, labelled, seconds};
 use crate::output::report::trace::{fit, fit_line};
@@ -63,7 +63,7 @@ impl Context {
     fn diagram(&self) -> Markup {
         html! { @if let Some(svg) = &self.diagram { figure.behind {
             h3 { "Messages between nodes" }
-            div.picture tabindex="0" role="group" aria-label="Messages between nodes" { (PreEscaped(svg)) }
+            div.picture tabindex="0" role="group" aria-label="Messages between nodes" { (svg) }
             p.note { "These are the messages nearest to each operation. Point at an arrow to see its body, which is also in the table below." }
         } } }
     }

@@ -30,10 +30,10 @@ const LOST_WIDTH: f64 = 40.0;
 const UNDER_WAY_WIDTH: f64 = 110.0;
 
 /// An SVG element without a style.
-pub(super) fn element(scene: &Scene<'_>) -> String {
+pub(super) fn element(scene: &Scene<'_>) -> Markup {
     let layout = Layout::new(scene);
     let parts = Parts { scene, layout: &layout, values: values(scene) }.draw();
-    picture(scene, (layout.width, layout.height), parts).xml_element().into_string() + "\n"
+    picture(scene, (layout.width, layout.height), parts).xml_element()
 }
 
 /// An SVG file with its style, below two lines of text.

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use maud::Markup;
+
 use super::draw;
 use super::scene::Scene;
 use crate::model::client::{Action, Operation, Response};
@@ -19,7 +21,7 @@ pub(in crate::output::report) fn of_logged_messages(
     messages: &[(usize, LoggedMessage)],
     faults: &[(String, Nanos, Nanos)],
     names: &[String],
-) -> Option<String> {
+) -> Option<Markup> {
     messages.first()?;
     let parties = messages.iter().flat_map(|(_, message)| [fit(&message.src), fit(&message.dest)]);
     let names: BTreeSet<String> = parties.chain(names.iter().cloned()).collect();

@@ -36,7 +36,7 @@ pub struct Diagram<'a> {
 impl Diagram<'_> {
     /// The diagram as an SVG element, for a page with the style sheet.
     pub fn element(&self) -> String {
-        draw::element(&Scene::new(self))
+        draw::element(&Scene::new(self)).into_string() + "\n"
     }
 
     /// The diagram as a self-contained SVG file, with a title and a line of description.

@@ -74,6 +74,7 @@ function renderStory(report, ops, proofs, violation, index) {
     {},
     element("p", { class: "meaning" }, violation.title),
     element("div", { class: "beside" }, picture, element("figcaption", {}, element("ol", { class: "story" }, ...story))),
+    element("p", { class: "note" }, "Invocations and completions are in their real order, but the time axis is not to scale."),
     renderSpaceTime(violation.proof),
     copyOf(`context-${index}`),
   );
@@ -101,6 +102,5 @@ function renderCounterexample(report, ops, proofs, onShow) {
   const rest = total > violations.length ? element("p", {}, `Only the first ${violations.length} of ${total} are listed.`) : null;
   const label = element("label", { for: "violation" }, "Violation");
   show();
-  const note = element("p", { class: "note" }, "Invocations and completions are in their real order, but the time axis is not to scale.");
-  return section("counterexample", "Counterexample", element("div", { class: "tools" }, label, select, button), rest, place, note);
+  return section("counterexample", "Counterexample", element("div", { class: "tools" }, label, select, button), rest, place);
 }
