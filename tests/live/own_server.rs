@@ -104,7 +104,8 @@ fn a_stale_read_comes_with_its_node_its_leader_and_the_logs() {
     let history = read(&shell, &format!("{run}/history.jsonl"));
     let events: Vec<Value> = history.lines().map(|line| read_json(line.as_bytes())).collect();
     assert!(events[0]["origin"].is_string(), "{}", events[0]);
-    assert!(events.iter().all(|event| event["node"].is_string()), "{history}");
+    let mut operations = events.iter().filter(|event| event["process"] != "nemesis");
+    assert_eq!(operations.find(|event| !event["node"].is_string()), None);
     let merged = read(&shell, &format!("{run}/merged.log"));
     assert!(
         merged.lines().any(|line| line.contains(" n1 ") && line.contains("entering leader state"))

@@ -37,6 +37,8 @@ pub struct Faults {
     on: Vec<On>,
     /// Healed faults, each with the position and the time of the healing event.
     over: Vec<(On, u32, i64)>,
+    /// The position and the time of the latest crash.
+    last_crash: Option<(u32, i64)>,
 }
 
 impl Faults {
@@ -44,9 +46,14 @@ impl Faults {
     pub fn push(&mut self, event: &Event, position: u32, time: i64) {
         let changed = event.extra.iter().find(|(name, _)| **name == *"changed");
         // Marks the end of all faults, and is none itself.
-        let is_quiet = event.f == "settled";
-        if is_quiet || changed.is_some_and(|(_, changed)| *changed == Datum::Bool(false)) {
+        if event.f == "settled" {
             return;
+        }
+        if changed.is_some_and(|(_, changed)| *changed == Datum::Bool(false)) {
+            return self.end_if_overtaken(event, (position, time));
+        }
+        if event.f == FaultKind::CRASH.events[0] {
+            self.last_crash = Some((position, time));
         }
         match effect(&event.f) {
             Effect::Break(kind) => {
@@ -70,6 +77,20 @@ impl Faults {
             }
             Effect::Other => {}
         }
+    }
+
+    /// A crash ends the pause of a node, so that its `resume` changes nothing.
+    fn end_if_overtaken(&mut self, event: &Event, now: (u32, i64)) {
+        let (Effect::Heal(kind), hit) = (effect(&event.f), hit(&event.value)) else { return };
+        let Some(place) = self.on.iter().position(|on| on.kind == kind && on.hit == hit) else {
+            return;
+        };
+        let on = self.on.remove(place);
+        let is_cause = |(position, _): &(u32, i64)| {
+            *position > on.position && kind == FaultKind::PAUSE.events[0]
+        };
+        let (position, time) = self.last_crash.filter(is_cause).unwrap_or(now);
+        self.over.push((on, position, time));
     }
 
     /// The active faults: the kind of each, and what it affects.
@@ -178,6 +199,16 @@ mod tests {
             + &line(8, "pause", r#""value":{"nodes":["n3"]}"#);
         let expected = [("crash", 1, 5), ("crash", 2, 3), ("skew-clocks", 6, 7), ("pause", 8, 100)];
         assert_eq!(spans(&lines), expected.map(|(kind, from, to)| (kind.to_owned(), from, to)));
+    }
+
+    #[test]
+    fn a_crash_ends_the_pause_of_its_node() {
+        let n1 = r#""value":{"nodes":["n1"]}"#;
+        let lines = line(1, "pause", n1)
+            + &line(2, "crash", n1)
+            + &line(3, "restart", n1)
+            + &line(4, "resume", &format!("{n1},\"changed\":false"));
+        assert_eq!(spans(&lines), [("pause".to_owned(), 1, 2), ("crash".to_owned(), 2, 3)]);
     }
 
     #[test]

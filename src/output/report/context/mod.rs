@@ -6,6 +6,7 @@ mod select;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::ops::RangeInclusive;
@@ -175,7 +176,7 @@ impl Context {
         let last = operations.iter().map(|op| op.to + AFTER).max().unwrap_or(Nanos::MAX);
         let faults = trace.faults.iter().zip(&trace.fault_targets);
         let faults = faults.map(|(span, targets)| {
-            (format!("{}: {targets}", span.kind), span.from as Nanos, span.to as Nanos)
+            (format!("{} ({targets})", span.kind), span.from as Nanos, span.to as Nanos)
         });
         let faults: Vec<_> =
             faults.filter(|(_, from, to)| *from <= last && to + AFTERMATH >= first).collect();
@@ -204,8 +205,10 @@ impl Context {
     /// `None` if no fault was active.
     fn faults_during(&self, op: &Cited) -> Option<String> {
         let active = self.faults.iter().filter(|(_, from, to)| *from <= op.to && op.from <= *to);
-        let texts: Vec<&str> = active.map(|(text, ..)| text.as_str()).collect();
-        (!texts.is_empty()).then(|| texts.join(" and "))
+        let mut seen = BTreeSet::new();
+        let texts: Vec<&str> =
+            active.map(|(text, ..)| text.as_str()).filter(|text| seen.insert(*text)).collect();
+        (!texts.is_empty()).then(|| texts.join(", "))
     }
 }
 

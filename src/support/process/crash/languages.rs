@@ -54,6 +54,19 @@ pub(super) fn go(lines: &[&str]) -> Option<Crash> {
     Some(Crash::new(message, frame.map_or("", |call| without_arguments(call))))
 }
 
+/// A signal in a Go program, most often from a library in C. That may have said why in the lines before.
+pub(super) fn go_signal(lines: &[&str]) -> Option<Crash> {
+    let is_start = |two: &[&str]| two[0].starts_with("SIG") && two[1].starts_with("PC=");
+    let start = lines.windows(2).position(is_start)?;
+    let mut calls = lines[start..]
+        .iter()
+        .filter(|line| !line.starts_with(char::is_whitespace) && line.ends_with(')'));
+    let frame = calls
+        .find(|call| !starts_with_any(call, &GO_RUNTIME))
+        .map_or("", |call| without_arguments(call));
+    c(&lines[start.saturating_sub(2)..start]).or_else(|| Some(Crash::new(lines[start], frame)))
+}
+
 pub(super) fn rust(lines: &[&str]) -> Option<Crash> {
     let panic_at = |start: usize| {
         let rest = lines[start].split_once(" panicked at ")?.1;

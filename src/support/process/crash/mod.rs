@@ -9,8 +9,10 @@ use std::fmt;
 /// A trace after which the program has logged more unindented lines did not end it.
 const LINES_AFTER_MAX: usize = 30;
 const MESSAGE_MAX: usize = 200;
-/// The signals of which a program without a handler dies at once, and in silence.
-const SILENT_SIGNALS: [&str; 4] = ["SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE"];
+/// The signals of which a program without a handler dies at once, and in silence. A shell that has started it then exits
+/// with this status.
+const SILENT_SIGNALS: [(&str, u8); 4] =
+    [("SIGSEGV", 139), ("SIGBUS", 135), ("SIGILL", 132), ("SIGFPE", 136)];
 
 /// Why a program has crashed. It is displayed as ``with `MESSAGE` in `FRAME` ``, from which [`Crash::in_error`] reads it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,12 +39,20 @@ impl Crash {
         let recent = &lines[unindented.nth(LINES_AFTER_MAX).map_or(0, |(index, _)| index)..];
         // A script that starts a compiled program may add a trace of its own, so those of scripts come last.
         languages::go(&lines)
+            .or_else(|| languages::go_signal(&lines))
             .or_else(|| languages::sanitizer(&lines))
             .or_else(|| languages::rust(recent))
             .or_else(|| languages::c(recent))
             .or_else(|| languages::python(recent))
             .or_else(|| languages::java_or_node(recent))
-            .or_else(|| Some(Self::new(SILENT_SIGNALS.iter().find(|it| status.contains(*it))?, "")))
+            .or_else(|| Self::of_status(status))
+    }
+
+    fn of_status(status: &str) -> Option<Self> {
+        let is_cause = |(name, code): &&(&str, u8)| {
+            status.contains(name) || status == format!("exit status: {code}")
+        };
+        SILENT_SIGNALS.iter().find(is_cause).map(|(name, _)| Self::new(name, ""))
     }
 
     /// The crash that the first line of an error names.

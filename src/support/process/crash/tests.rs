@@ -82,6 +82,7 @@ fn an_exception_that_the_program_has_outlived_is_not_its_crash() {
     let log = format!("Error: handled\n    at step (/a.js:1:2)\n{}", "serving\n".repeat(100));
     assert_eq!(Crash::of(&log, "exit status: 1"), None);
     assert_eq!(Crash::of(&log, "signal: 11 (SIGSEGV)"), Some(Crash::new("SIGSEGV", "")));
+    assert_eq!(Crash::of(&log, "exit status: 139"), Some(Crash::new("SIGSEGV", "")));
 }
 
 /// A file, its text, the commands that run it, and the start of the message and the frame of its crash.
@@ -106,6 +107,20 @@ const PROGRAMS: &[(&str, &str, &str, &str, &str)] = &[
         "GOTRACEBACK=all go run a.go",
         "runtime error: invalid memory address",
         "main.step",
+    ),
+    (
+        "a.go",
+        "package main\n// void step(void) { *(volatile int *)8 = 1; }\nimport \"C\"\nfunc main() { C.step() }",
+        "go run a.go",
+        "SIGSEGV: segmentation violation",
+        "main._Cfunc_step",
+    ),
+    (
+        "a.go",
+        "package main\n// #include <assert.h>\n// void step(int n) { assert(n > 0); }\nimport \"C\"\nfunc main() { C.step(0) }",
+        "go run a.go",
+        "Assertion 'n > 0",
+        "step",
     ),
     ("a.rs", RUST, "rustc a.rs && RUST_BACKTRACE=0 ./a", "bad log", "a.rs"),
     ("a.rs", RUST, "rustc a.rs && RUST_BACKTRACE=1 ./a", "bad log", "a::step"),
