@@ -39,6 +39,8 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
     )?;
     let (headline, evidence) = failure.split_once("\n\n").unwrap_or((&failure, ""));
     let result = &mut subject.result;
+    // The page begins with the counterexample that the output has shown.
+    result.begin_with(evidence.lines().next().unwrap_or_default());
     // A weaker guarantee may allow the counterexamples of this check.
     let is_shown =
         workload.promise().condition == Condition::Linearizable && !result.violations.is_empty();
@@ -55,14 +57,15 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
 
 /// Writes `report.html` into the directory of such a run, and returns its result. A finding must be reported even if its
 /// page cannot be written.
-pub(super) fn try_to_write(dir: &Path) -> Option<VerdictFile> {
-    let written = subject(dir).and_then(|subject| save_page(dir, &subject).map(|_| subject.result));
+pub(super) fn try_to_write(dir: &Path, title: &str) -> Option<VerdictFile> {
+    let titled = subject(dir).map(|subject| Subject { title: title.to_owned(), ..subject });
+    let written = titled.and_then(|subject| save_page(dir, &subject).map(|_| subject.result));
     written.inspect_err(|error| tracing::warn!("{} has no report: {error:#}", dir.display())).ok()
 }
 
 /// The same, unless the run has a report, or is one of an earlier release.
-pub(super) fn write(dir: &Path) {
+pub(super) fn write(dir: &Path, title: &str) {
     if is_failure(dir) && !dir.join("report.html").exists() {
-        try_to_write(dir);
+        try_to_write(dir, title);
     }
 }

@@ -106,7 +106,7 @@ impl Outcome {
             concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
         }
         drop(progress);
-        concluded.runs().for_each(|(_, run)| failure_page::write(run));
+        concluded.runs().for_each(|(id, run)| failure_page::write(run, &id));
         let (mut misses, mut scope) = (live::NearMisses::default(), None);
         if self.campaign.workloads.iter().any(Workload::is_real) {
             let rows = torture::plain(StoredRows::read(&dir)?.rows);

@@ -265,7 +265,9 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let results = suite.run(&args.store, limit.cancel(), args.output.hides_progress(), &|_| Ok(()));
     limit.end();
     let (results, headline) = results.map(|results| (results.tests.clone(), results.headline()))?;
-    results.iter().filter_map(|test| test.run.as_deref()).for_each(super::failure_page::write);
+    for (run, id) in results.iter().filter_map(|test| Some((test.run.as_deref()?, &test.id))) {
+        super::failure_page::write(run, id);
+    }
     args.ci.write(&regressions_junit(&results), &regressions_markdown(&headline, &results))?;
     let json = || json!({ "version": 1, "headline": headline, "regressions": results });
     let text = || {

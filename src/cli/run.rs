@@ -207,7 +207,7 @@ fn failed(
         _ => return Err(error),
     };
     dir.replace(FAILURE, |out| out.write_all(failure.as_bytes()))?;
-    let result = failure_page::try_to_write(dir.path());
+    let result = failure_page::try_to_write(dir.path(), &workload.name);
     let Some(result) = result.filter(|_| workload.own_server().is_some()) else {
         return Err(error);
     };
@@ -374,6 +374,13 @@ impl<'a> CheckedRun<'a> {
         if info.world != WorldKind::Sim && !timing.text().is_empty() {
             text.push('\n');
             entry(&mut text, "took", &format!("{}.", timing.text()));
+            if timing.quantiles().any(|(_, it)| it.p99 > 2 * workload.sim.timeout) {
+                entry(
+                    &mut text,
+                    "",
+                    "These times include the wait for a free client, when the cluster fell behind the rate.",
+                );
+            }
         }
         let (path, mut again) = (dir.path().display(), again(dir, info));
         if workload.target().is_existing() {

@@ -48,7 +48,7 @@ pub(super) struct TargetArgs {
     commands: Option<String>,
     #[command(flatten)]
     tls: TlsArgs,
-    /// With --connect or --system: a program that replaces Quorate's client, such as one with your own driver. With
+    /// A program that replaces Quorate's client of a real cluster, such as one with your own driver. With
     /// --connect tcp://HOST:PORT,HOST:PORT, the store can be any. See docs/own-store.md.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["like", "protocol", "r", "w", "maelstrom"])]
     client: Option<String>,
@@ -77,7 +77,7 @@ pub(super) struct TargetArgs {
     /// Number of operations started per second (default: each client starts one as soon as its last one completes).
     #[arg(long, value_name = "PER_SECOND", value_parser = rate, allow_negative_numbers = true)]
     rate: Option<f64>,
-    /// Faults to inject, instead of the workload's: partition, crash, wipe, pause, slow-links,
+    /// Faults to inject, instead of the workload's: partition, crash (or kill), power-failure, wipe, pause, slow-links,
     /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, or none.
     /// `quorate systems NAME` lists further ones for --system. Without a workload file, the default is partition,crash
     /// for `run --system` and partition for --maelstrom.

@@ -37,6 +37,12 @@ pub(super) fn fault(
     // `kill` is an alias for `crash`.
     let kind = match name.as_str() {
         "kill" => &FaultKind::CRASH,
+        _ if name.starts_with("power") => {
+            let problem = format!(
+                "found \"{name}\"; expected --nemesis power-failure, or in a file fault = \"crash\" with lose_unsynced = true"
+            );
+            return Err(source.error(&raw.fault.place, "nemesis.fault", problem));
+        }
         _ => one_of(source, &raw.fault, "nemesis.fault", offered, |kind| kind.name)?,
     };
     refuse_foreign(source, raw, kind, nodes)?;

@@ -13,6 +13,7 @@ use crate::compat;
 use crate::databases::live::{COMMANDS, Existing, STATEMENTS, VERIFY};
 use crate::databases::settings::{DatabaseConfig, Model};
 use crate::model::latency::Latency;
+use crate::model::nemesis::FaultKind;
 use crate::model::protocol::{Durability, Protocol, in_plain_words, typed};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, exact_duration, parse_duration};
@@ -287,11 +288,7 @@ impl File {
         set("maelstrom.promise", "--condition", overrides.condition.map(Into::into));
         set("expect", "--expect", overrides.expect.map(Into::into));
         if let Some(faults) = overrides.nemesis {
-            let raw = |fault| RawFault {
-                fault: Field { value: fault, place: Place::Option("--nemesis") },
-                fields: BTreeMap::new(),
-            };
-            self.nemesis = faults.into_iter().map(raw).collect();
+            self.nemesis = faults.into_iter().map(RawFault::of_option).collect();
         }
     }
 }
@@ -602,6 +599,20 @@ pub(super) struct RawFault {
     pub(super) fault: Field<String>,
     /// The other fields, which depend on the fault.
     pub(super) fields: BTreeMap<String, Field<toml::Value>>,
+}
+
+impl RawFault {
+    /// A fault of `--nemesis`. Options have no fields, so a crash with `lose_unsynced` has a name of its own.
+    fn of_option(name: String) -> Self {
+        let place = || Place::Option("--nemesis");
+        let (value, fields) = if name == "power-failure" {
+            let flag = Field { value: true.into(), place: place() };
+            (FaultKind::CRASH.name.to_owned(), [("lose_unsynced".to_owned(), flag)].into())
+        } else {
+            (name, BTreeMap::new())
+        };
+        Self { fault: Field { value, place: place() }, fields }
+    }
 }
 
 impl<'de> Deserialize<'de> for RawFault {

@@ -25,6 +25,8 @@ use crate::support::text::warn_once;
 use crate::worlds::live::MESSAGE_LOG;
 
 const FILE: &str = "archive.json";
+/// Findings are never pruned, and their report has the messages that matter.
+const MESSAGE_BYTES_MAX: u64 = 32 << 20;
 const FORMAT: Format = Format { name: "an archive of campaigns", version: 1, earlier: &[] };
 const CAMPAIGNS: &str = "campaigns";
 const LOCK: &str = "lock";
@@ -275,9 +277,11 @@ impl Archive {
             }
             saved.save(&findings)?;
             if let Some(run) = one.run.as_ref().filter(|run| run.is_dir()) {
-                // Findings are never pruned, and their report has the messages that matter.
                 self.copy_in(run, &findings.join(id), |copy| {
-                    let _ = fs::remove_file(copy.join(MESSAGE_LOG));
+                    let messages = copy.join(MESSAGE_LOG);
+                    if fs::metadata(&messages).is_ok_and(|it| it.len() > MESSAGE_BYTES_MAX) {
+                        let _ = fs::remove_file(messages);
+                    }
                     Ok(())
                 })?;
             }

@@ -26,6 +26,9 @@ fn texts() -> MutexGuard<'static, Texts> {
 }
 
 impl KnownError {
+    /// The name of a definite failure that a client program has reported.
+    pub(crate) const OF_CLIENT_PROGRAM: &str = "failed";
+
     /// The same error with a text. Texts that differ only in numbers count as one, except for a code in the first word.
     pub(crate) fn with_text(&'static self, text: &str) -> &'static Self {
         let words: Vec<&str> = text.split_whitespace().collect();

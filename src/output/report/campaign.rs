@@ -121,7 +121,7 @@ fn reproduction(workloads: &[Workload], group: &Group) -> String {
 /// The system of a campaign and what its runs have tested, as entries of its text.
 pub(crate) fn scope_text(workload: &Workload, version: Option<&str>, scope: &Scope) -> String {
     let mut out = String::new();
-    if let Some(choice) = workload.system {
+    if let Some(choice) = workload.system.filter(|_| workload.own_server().is_none()) {
         Tested::of(choice.system).with_version(version.unwrap_or_default()).write(&mut out);
     }
     let in_runs = |name: &str, runs: &u64| format!("{name} in {}", counted(*runs, "run"));

@@ -11,6 +11,7 @@ use super::staleness::{seen_in_short, stale_reads};
 use super::tested::Tested;
 use super::trace::fit;
 use crate::model::client::Action;
+use crate::model::nemesis::FaultKind;
 use crate::model::promise::Condition;
 use crate::model::protocol::{Configuration, Durability, Levels, Object, Setting};
 use crate::model::quorum::Zone;
@@ -135,7 +136,7 @@ pub(crate) fn judged_with_timing(
     if !symptoms.is_empty() {
         entry(&mut out, "clients saw", &symptoms.join(", "));
     }
-    evidence(&mut out, result, duration, traffic);
+    evidence(&mut out, workload, result, duration, traffic);
     if let Some(choice) = &workload.system {
         Tested::of(choice.system).write(&mut out);
         let names = choice.vendor_names(workload.config.n);
@@ -144,6 +145,15 @@ pub(crate) fn judged_with_timing(
         }
     }
     untested(&mut out, workload, timing, result);
+    for (place, (text, count)) in
+        timing.service.frequent_failures().iter().take(ERRORS_MAX).enumerate()
+    {
+        entry(
+            &mut out,
+            if place == 0 { "failures" } else { "" },
+            &format!("{count} × {}", fit(text)),
+        );
+    }
     unknown_errors(&mut out, workload, timing);
     counterexamples(&mut out, result);
     out
@@ -227,18 +237,20 @@ fn untested(out: &mut String, workload: &Workload, timing: &Timing, result: &Jud
     }
 }
 
+/// The number of error texts that are listed.
+const ERRORS_MAX: usize = 5;
+
 /// The errors that no table explains, and how to classify them.
 fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
-    const SHOWN_MAX: usize = 5;
     let errors = timing.service.frequent_errors();
-    for (place, (text, count)) in errors.iter().take(SHOWN_MAX).enumerate() {
+    for (place, (text, count)) in errors.iter().take(ERRORS_MAX).enumerate() {
         entry(out, if place == 0 { "errors" } else { "" }, &format!("{count} × {}", fit(text)));
     }
-    if errors.len() > SHOWN_MAX {
+    if errors.len() > ERRORS_MAX {
         entry(
             out,
             "",
-            &format!("and {}", counted((errors.len() - SHOWN_MAX) as u64, "other error")),
+            &format!("and {}", counted((errors.len() - ERRORS_MAX) as u64, "other error")),
         );
     }
     let advice = match workload.program.as_ref().map(|program| program.interface) {
@@ -471,7 +483,13 @@ fn verdict(result: &Judged) -> String {
     }
 }
 
-fn evidence(out: &mut String, result: &Judged, duration: Nanos, traffic: Traffic) {
+fn evidence(
+    out: &mut String,
+    workload: &Workload,
+    result: &Judged,
+    duration: Nanos,
+    traffic: Traffic,
+) {
     let Judged { evidence, object, .. } = result;
     let total = |count: fn(&Outcomes) -> u64| evidence.outcomes.values().map(count).sum::<u64>();
     let (ok, fail, info) = (total(|o| o.ok), total(|o| o.fail), total(|o| o.info));
@@ -499,7 +517,12 @@ fn evidence(out: &mut String, result: &Judged, duration: Nanos, traffic: Traffic
             0 => "which overlapped no operation".to_owned(),
             _ => format!("{which}which overlapped {ops}"),
         };
-        entry(out, "", &format!("{kind}: {faults}, {overlap}"));
+        let mut of_kind = workload.nemesis.iter().filter(|it| it.kind.name == *kind);
+        let cuts_power = workload.system.is_some()
+            && *kind == FaultKind::CRASH.name
+            && of_kind.all(|it| it.value != 0);
+        let how = if cuts_power { " with a power failure" } else { "" };
+        entry(out, "", &format!("{kind}{how}: {faults}, {overlap}"));
     }
     if let Some(reads) = result.final_reads.as_ref().filter(|_| !evidence.faults.is_empty()) {
         let FinalReads { keys, read, .. } = *reads;

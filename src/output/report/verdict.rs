@@ -326,6 +326,11 @@ impl VerdictFile {
         });
     }
 
+    /// Moves the violation with this title to the front, if there is one.
+    pub(crate) fn begin_with(&mut self, title: &str) {
+        self.violations.sort_by_key(|violation| violation.counterexample.title != title);
+    }
+
     /// All counterexamples, that to the guarantee first.
     pub(super) fn counterexamples(&self) -> impl Iterator<Item = &Counterexample> {
         let violations = self.violations.iter().map(|violation| &violation.counterexample);

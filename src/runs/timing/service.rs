@@ -57,27 +57,41 @@ pub(crate) struct Service {
     /// Whether the nodes were processes, so that the history names the node of each operation.
     pub(crate) has_real_nodes: bool,
     /// How often each error occurred that no table explains, by its text.
-    pub(crate) unknown_errors: BTreeMap<&'static str, u64>,
+    unknown_errors: BTreeMap<&'static str, u64>,
+    /// The same for the definite failures that a client program has explained.
+    failures: BTreeMap<&'static str, u64>,
+}
+
+fn by_frequency(counts: &BTreeMap<&'static str, u64>) -> Vec<(&'static str, u64)> {
+    let mut all: Vec<_> = counts.iter().map(|(text, count)| (*text, *count)).collect();
+    all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    all
 }
 
 impl Service {
-    /// Counts a response if it is an error that no table explains.
+    /// Counts a response if it is an error with a text.
     #[inline]
     pub(crate) fn note_error(&mut self, response: &Response) {
-        if let Response::Error(error) = response
-            && (response.is_breakdown() || error.name == KnownError::MALFORMED)
-            && let Some(text) = error.text()
-        {
-            *self.unknown_errors.entry(text).or_default() += 1;
+        let Response::Error(error) = response else { return };
+        let counts = match error.name {
+            name if response.is_breakdown() || name == KnownError::MALFORMED => {
+                &mut self.unknown_errors
+            }
+            KnownError::OF_CLIENT_PROGRAM => &mut self.failures,
+            _ => return,
+        };
+        if let Some(text) = error.text() {
+            *counts.entry(text).or_default() += 1;
         }
     }
 
     /// The unknown errors, the most frequent first.
     pub(crate) fn frequent_errors(&self) -> Vec<(&'static str, u64)> {
-        let mut all: Vec<_> =
-            self.unknown_errors.iter().map(|(text, count)| (*text, *count)).collect();
-        all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        all
+        by_frequency(&self.unknown_errors)
+    }
+
+    pub(crate) fn frequent_failures(&self) -> Vec<(&'static str, u64)> {
+        by_frequency(&self.failures)
     }
 
     /// Begins a period.

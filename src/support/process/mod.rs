@@ -134,6 +134,10 @@ impl Process {
         }
     }
 
+    pub(crate) fn is_paused(&self) -> bool {
+        self.is_paused
+    }
+
     /// Pauses the process. False if it is already paused.
     pub fn pause(&mut self) -> bool {
         // The id of an exited process may have been reused.

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::hosts::LOGS;
 use crate::cluster::setup::Setup;
 use crate::databases::live::{AnyClient, Cluster, Member, System, TestData};
-use crate::databases::own::{NO_INTEGER, Shell, address_variables, register_value};
+use crate::databases::own::{DIFFERS, NO_INTEGER, Shell, address_variables, register_value};
 use crate::model::client::{Action, Client, KnownError, Operation, Request, Response};
 use crate::model::protocol::NodeId;
 use crate::support::process::last_lines;
@@ -32,7 +32,10 @@ const LINE_BYTES_MAX: u64 = 1 << 20;
 /// The beginning of the text of each error that is the fault of the program.
 pub(super) const MISTAKE: &str = "the client program";
 
-static FAILED: KnownError = KnownError::fail("", "failed", "the client program says so");
+static FAILED: KnownError =
+    KnownError::fail("", KnownError::OF_CLIENT_PROGRAM, "the client program says so");
+static BUSY: KnownError =
+    KnownError::fail("", "client-busy", "the client program has not answered an earlier request");
 
 /// Makes the clients of a cluster: the user's program if the setup has one, and otherwise those of the system.
 #[derive(Debug, Clone)]
@@ -167,7 +170,7 @@ impl ProgramClient {
             let limit = if process.id > 1 { LATE_MAX } else { START_MAX };
             match timeout(BUSY_MAX, process.response(&program.log)).await {
                 Ok(late) => drop(late?),
-                Err(_) if since.elapsed() < limit => return Ok(Response::Refused),
+                Err(_) if since.elapsed() < limit => return Ok(Response::Error(&BUSY)),
                 Err(_) => drop(self.processes.remove(&node)),
             }
         }
@@ -216,6 +219,9 @@ fn meaning(setup: &Setup, action: Action, response: &Json) -> Result<Response, S
         (Some("ok"), _) => Response::Written,
         (Some("fail"), Action::Cas { .. }) if response.get("found").is_some() => {
             value(&response["found"], Response::Differs)
+        }
+        (Some("fail"), Action::Cas { .. }) if response.get("error").is_none() => {
+            Response::Error(&DIFFERS)
         }
         (Some("fail"), _) => Response::Error(FAILED.with_text(error)),
         (Some("refused"), _) => Response::Refused,

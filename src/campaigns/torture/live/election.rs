@@ -22,6 +22,8 @@ const USUAL: Nanos = 1500 * MILLISECOND;
 /// Writes that stall for this long show that the paused node was the leader.
 const STALL: Nanos = 500 * MILLISECOND;
 const ELECTION_MAX: Nanos = 30 * SECOND;
+/// A cluster may serve before its other nodes have become voters.
+const WARM_UP: Nanos = 3 * SECOND;
 const WRITE_EVERY: Nanos = 100 * MILLISECOND;
 /// Enough to keep that pace while writes time out after a second.
 const CLIENTS: u32 = 12;
@@ -93,9 +95,18 @@ impl LiveCampaign {
             free: (0..CLIENTS).collect(),
             count: 0,
         };
-        let election = Election(writer.longest_stall(base.config.n).unwrap_or(0));
+        let stall = writer.longest_stall(base.config.n);
+        let has_failed = world.failure().is_some() || self.cancel.is_requested();
         drop(world);
         let _ = std::fs::remove_dir_all(dir);
+        if stall.is_none() && !has_failed {
+            warn_once(&format!(
+                "{} served no write for {} while Quorate measured its election, so its faults have the usual pace",
+                base.name,
+                show_duration(limit)
+            ));
+        }
+        let election = Election(stall.unwrap_or(0));
         if election.slowness() > 1 {
             let time = show_duration(election.0.next_multiple_of(WRITE_EVERY));
             warn_once(&format!(
@@ -119,8 +130,13 @@ struct Writer<'a> {
 impl Writer<'_> {
     /// Pauses one node after the other, until writes stall. `None` if they never go on.
     fn longest_stall(&mut self, n: u16) -> Option<Nanos> {
-        self.world.origin()?;
+        if self.world.origin().is_none() {
+            return Some(0);
+        }
         let all: Vec<NodeId> = (0..n).collect();
+        while self.world.now() < WARM_UP {
+            self.until_written(&all)?;
+        }
         for paused in 0..n {
             self.until_written(&all)?;
             self.world.apply(&Change::Pause(vec![paused]));
@@ -132,7 +148,7 @@ impl Writer<'_> {
                 return stall;
             }
         }
-        None
+        Some(0)
     }
 
     /// Writes through these nodes in turn. Returns the time until a write that began from now on has succeeded.

@@ -19,7 +19,8 @@ const REDIRECTS_MAX: usize = 3;
 /// A read has returned something that no client has written.
 pub(crate) static NO_INTEGER: KnownError =
     KnownError::fail("", KnownError::MALFORMED, "the value is not an integer");
-static DIFFERS: KnownError =
+/// A compare-and-set was rejected without the value that it found.
+pub(crate) static DIFFERS: KnownError =
     KnownError::fail("", KnownError::UNEXPLAINED, "the register held another value");
 static REDIRECTED: KnownError =
     KnownError::fail("", "redirected", "the node refers the client to another one");

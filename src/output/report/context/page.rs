@@ -46,16 +46,16 @@ impl Context {
                 } }
             }
             div.tables {
-                @if !self.faults.is_empty() { table {
+                @if !self.faults.is_empty() { div tabindex="0" role="group" aria-label="Faults" { table {
                     caption { "Faults" }
                     thead { tr { @for name in ["from", "to", "fault"] { th scope="col" { (name) } } } }
                     tbody { @for (text, from, to) in &self.faults { "\n" tr { td.time { (seconds(*from)) } td.time { (seconds(*to)) } td { (text) } } } }
-                } }
-                @if !self.leaders.is_empty() { table {
+                } } }
+                @if !self.leaders.is_empty() { div tabindex="0" role="group" aria-label="Leaders" { table {
                     caption { "Leaders, as far as Quorate saw them" }
                     thead { tr { @for name in ["from", "leader"] { th scope="col" { (name) } } } }
                     tbody { @for (at, names) in &self.leaders { "\n" tr { td.time { (seconds(*at)) } td { (names) } } } }
-                } }
+                } } }
             }
         }
     }

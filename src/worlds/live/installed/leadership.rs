@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use tokio::time::timeout;
+
 use super::Installed;
 use super::logs::LogTail;
 use crate::databases::own::leads;
@@ -10,6 +12,8 @@ use crate::worlds::live::leaders::says_it_leads;
 
 /// The shortest pause before a node is asked again.
 pub(super) const PAUSE: Duration = Duration::from_millis(250);
+/// A command that waits for a leader to exist does not show that its node leads.
+const COMMAND_MAX: Duration = Duration::from_millis(1500);
 
 impl Installed {
     /// The nodes that lead, as far as that is known without waiting; `None` if Quorate cannot find it out.
@@ -27,12 +31,14 @@ impl Installed {
             }
             if node.running.is_empty() || !self.members.ids().contains(id) {
                 self.leaders.reset(id, true);
-            } else if announcement.is_none() {
+            } else if announcement.is_none() && !node.running.iter().any(|it| it.is_paused()) {
                 let (system, members) = (self.system, &self.members);
                 self.leaders.poll(id, &self.health_checks, || {
                     let (cluster, position) = (members.cluster(), members.position(id));
                     match server {
-                        Some(_) => Box::pin(async move { leads(&cluster, position).await }),
+                        Some(_) => Box::pin(async move {
+                            timeout(COMMAND_MAX, leads(&cluster, position)).await.unwrap_or(false)
+                        }),
                         None => says_it_leads(system, &cluster, position),
                     }
                 });
