@@ -61,6 +61,16 @@ pub(crate) fn without_numbers(text: &str) -> String {
     masked
 }
 
+/// A text of at most so many characters, with `…` in place of its middle if it was longer.
+pub(crate) fn without_middle(text: &str, chars_max: usize) -> String {
+    let count = text.chars().count();
+    if count <= chars_max {
+        return text.to_owned();
+    }
+    let half = chars_max.saturating_sub(1) / 2;
+    text.chars().take(half).chain(['…']).chain(text.chars().skip(count - half)).collect()
+}
+
 /// The first two names that differ, but only in letter case.
 fn near_duplicates<'a>(names: impl IntoIterator<Item = &'a str>) -> Option<(&'a str, &'a str)> {
     let mut known = BTreeMap::new();
@@ -146,6 +156,12 @@ fn add_keys(table: &DeTable<'_>, is_top: bool, places: &mut Vec<Range<usize>>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_text_keeps_both_ends() {
+        assert_eq!(without_middle("äbcdefg", 7), "äbcdefg");
+        assert_eq!(without_middle("äbcdefgh", 7), "äbc…fgh");
+    }
 
     #[test]
     fn a_file_just_beyond_the_limit_is_refused() {

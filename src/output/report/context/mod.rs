@@ -22,6 +22,7 @@ use super::text::{entry, wrap};
 use super::trace::{NONE, Trace, fit};
 use super::verdict::VerdictFile;
 use crate::runs::judge::Mark;
+use crate::support::text::without_middle;
 use crate::support::time::{Nanos, SECOND};
 use crate::worlds::live::{Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG};
 
@@ -33,6 +34,7 @@ const AFTER: Nanos = SECOND;
 /// The lines of a fault count from its beginning, if it ended at most this long before the first operation.
 const AFTERMATH: Nanos = 10 * SECOND;
 const LEADERS_MAX: usize = 10_000;
+const BODY_CHARS_MAX: usize = 500;
 
 /// The contexts of a run; empty unless it has a merged log.
 #[derive(Debug, Default)]
@@ -276,8 +278,10 @@ fn each_line(dir: &Path, mut see: impl FnMut(&Line)) {
             Fate::Lost => "(lost) ",
             Fate::Down => "(receiver down) ",
         };
-        let (source, text) =
-            (format!("{}→{}", message.src, message.dest), format!("{fate}{}", message.body));
+        let (source, text) = (
+            format!("{}→{}", message.src, message.dest),
+            format!("{fate}{} {}", message.kind, without_middle(&message.body, BODY_CHARS_MAX)),
+        );
         see(&Line { at: message.sent, number, source, text, message: Some(message) });
     }
 }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::{Context, Contexts, labelled, seconds};
+use crate::model::nemesis::FaultKind;
 use crate::output::report::trace::{fit, fit_line};
 use crate::support::time::Nanos;
 use crate::support::wording::counted;
@@ -44,6 +45,9 @@ impl Context {
                         td { (self.faults_during(op).as_deref().unwrap_or("none")) }
                     } } }
                 } }
+            }
+            @if self.faults.iter().any(|(text, ..)| text.starts_with(FaultKind::CRASH.name)) {
+                p.note { "A crash kills the processes of a node. Files keep what was written to them, unless it is a power failure." }
             }
             div.tables {
                 @if !self.faults.is_empty() { div tabindex="0" role="group" aria-label="Faults" { table {

@@ -12,7 +12,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap};
 use super::{Cited, Line};
 use crate::support::text::without_numbers;
 use crate::support::time::Nanos;
-use crate::worlds::live::{LEADER, LoggedMessage, NEMESIS};
+use crate::worlds::live::{Fate, LEADER, LoggedMessage, NEMESIS};
 
 /// Lines of further kinds count as frequent.
 const KINDS_MAX: usize = 100_000;
@@ -23,7 +23,7 @@ const NEAREST_LINES: usize = 60;
 const NEAREST_MESSAGES: usize = 60;
 const WITH_VALUES: usize = 50;
 const RARE: usize = 200;
-const OWN: usize = 200;
+const OWN: usize = 80;
 /// A smaller value only counts beside its key, since it may be anything else.
 const DISTINCT_DIGITS: usize = 4;
 
@@ -34,10 +34,12 @@ pub(super) struct Frequencies(FxHashMap<u64, u64>);
 impl Frequencies {
     fn kind(line: &Line) -> u64 {
         match &line.message {
-            // A rejection is rare among the acknowledgements of its type.
-            Some(message) => {
-                FxBuildHasher.hash_one((&message.kind, message.body.contains(":false")))
-            }
+            // A rejection is rare among the acknowledgements of its type, and replays must not make their originals frequent.
+            Some(message) => FxBuildHasher.hash_one((
+                &message.kind,
+                message.body.contains(":false"),
+                message.fate == Fate::Late,
+            )),
             None => FxBuildHasher
                 .hash_one(without_numbers(&line.text.chars().take(KIND_CHARS).collect::<String>())),
         }

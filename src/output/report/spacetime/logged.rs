@@ -15,6 +15,9 @@ use crate::support::time::Nanos;
 use crate::worlds::live::{Fate, LoggedMessage};
 use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
+/// Each fault takes a row above the lanes. The table beside the diagram has all.
+const FAULTS_MAX: usize = 6;
+
 /// An SVG element; `None` without messages. `names` are the nodes that clients have used.
 pub(in crate::output::report) fn of_logged_messages(
     cited: &[Cited],
@@ -58,7 +61,10 @@ pub(in crate::output::report) fn of_logged_messages(
     };
     let mut moments = scene.core();
     let (first, last) = (*moments.first()?, *moments.last()?);
-    let active = faults.iter().filter(|(_, from, to)| *from < last && first < *to);
+    let meets_an_operation = |(_, from, to): &&(String, Nanos, Nanos)| {
+        cited.iter().any(|op| *from < op.to && op.from < *to)
+    };
+    let active = faults.iter().filter(meets_an_operation).take(FAULTS_MAX);
     scene.faults =
         active.map(|(text, from, to)| (text.clone(), first.max(*from), last.min(*to))).collect();
     moments.extend(scene.faults.iter().flat_map(|(_, from, to)| [*from, *to]));

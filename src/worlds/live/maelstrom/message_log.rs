@@ -9,13 +9,13 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
-use crate::support::text::warn_once;
+use crate::support::text::{warn_once, without_middle};
 use crate::support::time::Nanos;
 use crate::worlds::program::maelstrom::Message;
 
 pub(crate) const MESSAGE_LOG: &str = "messages.jsonl";
 const BYTES_MAX: usize = 1 << 30;
-/// A message may carry a whole log, so longer bodies are cut short.
+/// A message may carry a whole log, so longer bodies lose their middle.
 const BODY_CHARS_MAX: usize = 2000;
 
 /// A line of the file. Its times are those of the history.
@@ -71,10 +71,10 @@ impl MessageLog {
                 "{MESSAGE_LOG} has reached 1 GiB, so later counterexamples have no messages"
             ));
         }
-        let mut body = serde_json::to_string(&message.body).unwrap_or_default();
-        if let Some((end, _)) = body.char_indices().nth(BODY_CHARS_MAX) {
-            body.replace_range(end.., "…");
-        }
+        let body = without_middle(
+            &serde_json::to_string(&message.body).unwrap_or_default(),
+            BODY_CHARS_MAX,
+        );
         let ended = began.elapsed().as_nanos() as Nanos;
         let (src, dest, kind) =
             (message.src.clone(), message.dest.clone(), message.kind().to_owned());
