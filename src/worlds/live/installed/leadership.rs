@@ -8,6 +8,7 @@ use super::Installed;
 use super::logs::LogTail;
 use crate::databases::own::leads;
 use crate::model::protocol::NodeSet;
+use crate::support::process::Process;
 use crate::worlds::live::leaders::says_it_leads;
 
 /// The shortest pause before a node is asked again.
@@ -31,7 +32,7 @@ impl Installed {
             }
             if node.running.is_empty() || !self.members.ids().contains(id) {
                 self.leaders.reset(id, true);
-            } else if announcement.is_none() && !node.running.iter().any(|it| it.is_paused()) {
+            } else if announcement.is_none() && !node.running.iter().any(Process::is_paused) {
                 let (system, members) = (self.system, &self.members);
                 self.leaders.poll(id, &self.health_checks, || {
                     let (cluster, position) = (members.cluster(), members.position(id));
