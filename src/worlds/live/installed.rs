@@ -393,6 +393,7 @@ impl Hosts for Installed {
     }
 
     fn kill(&mut self, id: NodeId, lose_unsynced: bool) -> bool {
+        self.leaders.reset(id, true);
         let node = &mut self.nodes[usize::from(id)];
         if let Some(disk) = self.disks.get_mut(usize::from(id))
             && lose_unsynced

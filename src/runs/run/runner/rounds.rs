@@ -90,8 +90,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 Some(_) => 2 * through_all,
             };
             let mut reading = Reading::new(Action::read_of(object), keys, counts, silent, ops);
-            let until = self.world.now().saturating_add(limit);
-            self.carry_out(&mut reading, until, watch)?;
+            self.read_while_new(&mut reading, limit, watch)?;
             reads.read = reads.read.max(reading.count());
             disputed.extend(reading.disputed());
             let must_agree = is_last && self.must_converge();
@@ -111,6 +110,25 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 self.timing.service.store.of_other_shards.push(reading.of_other_shards());
                 self.note_lag(&self.missing(&reading));
                 self.note_remains(&reading);
+                return Ok(());
+            }
+        }
+    }
+
+    /// Carries out a round of reads for at most `limit`. A real cluster that is only slow gets that time again, as long as it
+    /// reaches objects that no client has read.
+    fn read_while_new(
+        &mut self,
+        reading: &mut Reading,
+        limit: Nanos,
+        watch: Watch<'_>,
+    ) -> Result<(), RunError> {
+        loop {
+            let (before, until) = (reading.count(), self.world.now().saturating_add(limit));
+            self.carry_out(reading, until, watch)?;
+            let is_cut_short =
+                self.workload.is_real() && self.world.now() >= until && self.stopped_at.is_none();
+            if !(is_cut_short && (before + 1..self.keys.len() as u64).contains(&reading.count())) {
                 return Ok(());
             }
         }
