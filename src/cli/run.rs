@@ -20,9 +20,11 @@ use super::worlds::{check_hosts, enter_namespace_of_user, reject_unsupported, wo
 use super::{Exit, failure_page, print};
 use crate::campaigns::torture::live::{FAILURE, failure_of_node};
 use crate::model::nemesis::FaultKind;
+use crate::model::promise::Condition;
 use crate::model::protocol::Object;
 use crate::output::report::{
-    Contexts, TraceBuilder, VerdictFile, counted, entry, judged_with_timing, save_gaps, wrap,
+    Contexts, TraceBuilder, VerdictFile, counted, entry, judged_with_timing, last_faults,
+    save_gaps, wrap,
 };
 use crate::runs::judge::{
     Grounds, Headline, Judged, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
@@ -217,8 +219,19 @@ fn failed(
         let (path, again) = (dir.path().display(), again(dir, &info));
         let log = failure.split_once("\n\n").map_or("", |(_, log)| log);
         let headline = wrap(&result.headline.to_string(), 0, 2);
+        let mut more = last_faults(dir.path());
+        if let Some(title) = result
+            .first_violation()
+            .filter(|_| workload.promise().condition == Condition::Linearizable)
+        {
+            entry(
+                &mut more,
+                "also",
+                &format!("the history until then is not linearizable: {title}"),
+            );
+        }
         format!(
-            "{headline}\n{log}\nrun          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
+            "{headline}\n{log}\n{more}run          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
         )
     };
     args.output.print(|| &result, text)?;

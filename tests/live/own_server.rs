@@ -177,13 +177,16 @@ fn a_broken_client_program_is_explained() {
     }
     for (script, explanation) in [
         ("echo no such module >&2; exit 3", "client.log ends with `no such module`"),
+        ("cat > /dev/null", "does it flush its output?"),
         ("echo connecting; cat", "printed `connecting`"),
         ("read line; echo '{\"id\": 1, \"type\": \"ok\"}'; cat", "expected a field `value`"),
     ] {
         let shell = example("", "", "");
         shell.write("client", format!("#!/bin/sh\n{script}\n"));
         fs::set_permissions(shell.path("client"), fs::Permissions::from_mode(0o755)).unwrap();
-        let called = shell.quorate("run store.toml --client ./client --nodes 1").ends(254);
+        let called = shell
+            .quorate("run store.toml --client ./client --nodes 1 --start-timeout 8s")
+            .ends(254);
         assert!(words(&called.err).contains(explanation), "{}", called.err);
     }
 }

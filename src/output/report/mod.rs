@@ -39,7 +39,7 @@ pub use compare::{
     comparison_csv, comparison_headline, comparison_json, comparison_page, comparison_picture,
     comparison_table,
 };
-pub(crate) use context::Contexts;
+pub(crate) use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
 pub(crate) use deployment::{Explained, assumed, required};
 pub(crate) use document::Head;

@@ -326,6 +326,11 @@ impl VerdictFile {
         });
     }
 
+    /// The title of the first violation of linearizability.
+    pub(crate) fn first_violation(&self) -> Option<&str> {
+        Some(&self.violations.first()?.counterexample.title)
+    }
+
     /// Moves the violation with this title to the front, if there is one.
     pub(crate) fn begin_with(&mut self, title: &str) {
         self.violations.sort_by_key(|violation| violation.counterexample.title != title);

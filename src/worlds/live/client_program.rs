@@ -34,7 +34,7 @@ pub(super) const MISTAKE: &str = "the client program";
 
 static FAILED: KnownError =
     KnownError::fail("", KnownError::OF_CLIENT_PROGRAM, "the client program says so");
-static BUSY: KnownError =
+pub(super) static BUSY: KnownError =
     KnownError::fail("", "client-busy", "the client program has not answered an earlier request");
 
 /// Makes the clients of a cluster: the user's program if the setup has one, and otherwise those of the system.

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::LiveError;
 use super::background::Background;
-use super::client_program::MISTAKE;
+use super::client_program::{BUSY, MISTAKE};
 use crate::databases::live::{AnyClient, Cluster};
 use crate::model::client::{Action, Client as _, KnownError, Operation, Request, Response};
 use crate::model::protocol::{Key, Value};
@@ -148,8 +148,10 @@ impl Requests {
                 .iter()
                 .map(|(text, names)| format!("{text} from {}", names.join(", ")))
                 .collect();
-            *self.state.lock().unwrap_or_else(PoisonError::into_inner) =
-                format!("{what} gets {}", answers.join("; "));
+            *self.state.lock().unwrap_or_else(PoisonError::into_inner) = format!(
+                "{what} gets {}; the logs are in the run's folder `log`",
+                answers.join("; ")
+            );
             sleep(POLL).await;
         }
     }
@@ -164,6 +166,9 @@ fn value_of(response: &Response) -> Option<Value> {
 
 fn described(response: &Response) -> String {
     match response {
+        Response::Error(error) if **error == BUSY => {
+            "no line from the client program (does it flush its output?)".to_owned()
+        }
         Response::Error(error @ KnownError { name, .. }) => match error.text() {
             Some(text) if text.starts_with(MISTAKE) => text.to_owned(),
             text => format!("`{}`", text.unwrap_or(name)),

@@ -6,7 +6,7 @@ mod select;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::ops::RangeInclusive;
@@ -24,7 +24,9 @@ use super::verdict::VerdictFile;
 use crate::runs::judge::Mark;
 use crate::support::text::without_middle;
 use crate::support::time::{Nanos, SECOND};
-use crate::worlds::live::{Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG};
+use crate::worlds::live::{
+    Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG, NEMESIS,
+};
 
 /// Only so many counterexamples have a context, since each has hundreds of lines.
 const CONTEXTS_MAX: usize = 5;
@@ -113,7 +115,7 @@ impl Contexts {
             })
             .collect();
         let has_first = all.first().is_some_and(|first| first.violation == Some(0));
-        if !has_first && result.headline.mark != Mark::Holds {
+        if (!has_first || result.breach.is_some()) && result.headline.mark != Mark::Holds {
             all.push(Context::around(None, Vec::new(), trace));
         }
         if !all.is_empty() {
@@ -212,6 +214,23 @@ impl Context {
             active.map(|(text, ..)| text.as_str()).filter(|text| seen.insert(*text)).collect();
         (!texts.is_empty()).then(|| texts.join(", "))
     }
+}
+
+/// The last events of the nemesis in the run in this directory, for the terminal. They often explain a crash.
+pub(crate) fn last_faults(dir: &Path) -> String {
+    const SHOWN: usize = 4;
+    let mut last = VecDeque::new();
+    each_line(dir, |line| {
+        if line.source == NEMESIS {
+            last.push_back(format!("{}  {}", seconds(line.at), fit(&line.text)));
+            last.drain(..last.len().saturating_sub(SHOWN));
+        }
+    });
+    let mut out = String::new();
+    for (place, text) in last.iter().enumerate() {
+        entry(&mut out, if place == 0 { "last faults" } else { "" }, text);
+    }
+    out
 }
 
 /// Adds the leaders, the lines and the diagrams. The files are read twice, and never kept in memory.
