@@ -25,26 +25,7 @@ pub(super) fn fault(
     has_previous: bool,
 ) -> Resolved<FaultSchedule> {
     let nodes = node_kind(traits);
-    let name = raw.fault.value.to_ascii_lowercase();
-    // Errors only suggest a fault that the simulator lacks where it is possible.
-    let is_offered = |kind: &&FaultKind| {
-        let is_supported = |nodes| kind.unsupported_by(nodes).is_none();
-        is_supported(NodeKind::Embedded)
-            || is_supported(nodes) && traits.internals.lacks(kind).is_none()
-            || kind.name == name
-    };
-    let offered: Vec<_> = FaultKind::KINDS.iter().copied().filter(is_offered).collect();
-    // `kill` is an alias for `crash`.
-    let kind = match name.as_str() {
-        "kill" => &FaultKind::CRASH,
-        _ if name.starts_with("power") => {
-            let problem = format!(
-                "found \"{name}\"; expected --nemesis power-failure, or in a file fault = \"crash\" with lose_unsynced = true"
-            );
-            return Err(source.error(&raw.fault.place, "nemesis.fault", problem));
-        }
-        _ => one_of(source, &raw.fault, "nemesis.fault", offered, |kind| kind.name)?,
-    };
+    let kind = kind(source, raw, traits)?;
     refuse_foreign(source, raw, kind, nodes)?;
     refuse_impossible(source, raw, kind, traits)?;
     let targets = match raw.get(source, kind.field)? {
@@ -105,6 +86,30 @@ pub(super) fn fault(
         interval,
         duration,
         at_message,
+    })
+}
+
+fn kind(source: &Source, raw: &RawFault, traits: &NodeTraits) -> Resolved<&'static FaultKind> {
+    let nodes = node_kind(traits);
+    let name = raw.fault.value.to_ascii_lowercase();
+    // Errors only suggest a fault that the simulator lacks where it is possible.
+    let is_offered = |kind: &&FaultKind| {
+        let is_supported = |nodes| kind.unsupported_by(nodes).is_none();
+        is_supported(NodeKind::Embedded)
+            || is_supported(nodes) && traits.internals.lacks(kind).is_none()
+            || kind.name == name
+    };
+    let offered: Vec<_> = FaultKind::KINDS.iter().copied().filter(is_offered).collect();
+    // `kill` is an alias for `crash`.
+    Ok(match name.as_str() {
+        "kill" => &FaultKind::CRASH,
+        _ if name.starts_with("power") => {
+            let problem = format!(
+                "found \"{name}\"; expected --nemesis power-failure, or in a file fault = \"crash\" with lose_unsynced = true"
+            );
+            return Err(source.error(&raw.fault.place, "nemesis.fault", problem));
+        }
+        _ => one_of(source, &raw.fault, "nemesis.fault", offered, |kind| kind.name)?,
     })
 }
 

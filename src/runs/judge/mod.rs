@@ -173,8 +173,8 @@ pub(crate) fn judge_with_grounds(
     on_key: impl FnMut(),
 ) -> (Judged, Grounds) {
     let object = workload.clients.registers.object;
-    let (beyond_values, nodes) =
-        (BeyondValues::of(workload, &run), nodes::NodeNames::of(workload, &run));
+    let beyond_values = BeyondValues::of(workload, &run);
+    let nodes = nodes::NodeNames::of(workload, &run);
     let Prechecked {
         mut evidence,
         gaps,
@@ -253,8 +253,7 @@ pub(crate) fn judge_with_grounds(
         engines,
         certificate,
     };
-    let explanations = judged.violations.iter_mut().map(|violation| &mut violation.explanation);
-    explanations.chain(&mut judged.breach).for_each(|explanation| nodes.add_to(explanation));
+    nodes.add_to_all(&mut judged);
     (judged, grounds)
 }
 

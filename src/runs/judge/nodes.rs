@@ -29,6 +29,11 @@ impl<'w> NodeNames<'w> {
         Some((process, self.names.get(usize::from(self.asked.as_ref()?.node_of(process)?))?))
     }
 
+    pub(super) fn add_to_all(&self, judged: &mut super::Judged) {
+        let explanations = judged.violations.iter_mut().map(|violation| &mut violation.explanation);
+        explanations.chain(&mut judged.breach).for_each(|explanation| self.add_to(explanation));
+    }
+
     /// Adds the nodes to the lanes of the timeline, and a sentence about them to the story.
     pub(super) fn add_to(&self, explanation: &mut Explanation) {
         let lane = |line: &str| self.process_at(line.strip_prefix(LANE)?);

@@ -110,17 +110,7 @@ pub(crate) fn summarize_with_grounds(
         *first = breach;
     }
     found.dedup_by_key(|found| found.anomaly);
-    let is_loss =
-        |found: &Violation| matches!(found.anomaly, Anomaly::LostWrite | Anomaly::LostElement);
-    // Each object has one anomaly, which may be another one than its loss.
-    if let Some(explanation) = grounds.loss.clone().filter(|_| !found.iter().any(is_loss)) {
-        // The anomaly of transactions may be one that their isolation level allows.
-        let place = if object.has_transactions() { 0 } else { found.len() };
-        found.insert(
-            place,
-            Violation { key: String::new(), anomaly: Anomaly::LostWrite, explanation },
-        );
-    }
+    add_loss(&mut found, &grounds, object);
     let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
     for violation in &mut found {
         nodes.add_to(&mut violation.explanation);
@@ -139,6 +129,21 @@ pub(crate) fn summarize_with_grounds(
         evidence,
     };
     (summary, grounds, explanations)
+}
+
+/// Adds the loss of a write, unless a violation is one already.
+fn add_loss(found: &mut Vec<Violation>, grounds: &Grounds, object: Object) {
+    let is_loss =
+        |found: &Violation| matches!(found.anomaly, Anomaly::LostWrite | Anomaly::LostElement);
+    // Each object has one anomaly, which may be another one than its loss.
+    if let Some(explanation) = grounds.loss.clone().filter(|_| !found.iter().any(is_loss)) {
+        // The anomaly of transactions may be one that their isolation level allows.
+        let place = if object.has_transactions() { 0 } else { found.len() };
+        found.insert(
+            place,
+            Violation { key: String::new(), anomaly: Anomaly::LostWrite, explanation },
+        );
+    }
 }
 
 /// The gaps in the evidence of a run whose history is not in memory.
