@@ -6,6 +6,8 @@ consistency:
     - sudo "$(command -v quorate)" run workloads/existing/redis.toml --seed "$CI_PIPELINE_ID" --store runs
   after_script:
     - sudo "$(command -v quorate)" report runs/* --junit consistency.xml
+    # The next job could not remove files of root from the checkout.
+    - sudo chown --recursive "$(id -u):$(id -g)" runs consistency.xml
     - docker compose -f workloads/existing/compose.yaml down
   artifacts:
     when: always
