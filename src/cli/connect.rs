@@ -9,7 +9,7 @@ use super::reach::announce_members;
 use crate::cluster::endpoint::TlsFiles;
 use crate::databases::live::{Existing, HOSTNAME};
 use crate::workloads::{File, Overrides};
-use crate::worlds::live::{Members, discover};
+use crate::worlds::live::{Members, check_nodes_exist, discover};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct TlsArgs {
@@ -36,8 +36,11 @@ pub(super) struct TlsArgs {
 impl TlsArgs {
     /// The cluster with this URL.
     pub(super) fn cluster(&self, url: &str) -> Result<Existing> {
-        let mut existing =
-            Existing::parse(url).map_err(|problem| anyhow!("--connect: {problem}"))?;
+        self.secure(Existing::parse(url).map_err(|problem| anyhow!("--connect: {problem}"))?)
+    }
+
+    /// Gives these options to a cluster.
+    pub(super) fn secure(&self, mut existing: Existing) -> Result<Existing> {
         let identity = self.cert.clone().zip(self.key.clone());
         existing.tls = self.ca.clone().map(|ca| TlsFiles { ca, identity }).or(existing.tls);
         if self.skips_hostname {
@@ -79,6 +82,7 @@ pub(super) fn discover_for_test(listed: &Existing, has_faults: bool) -> Result<E
         tracing::warn!("the member {name} is not tested: {why}");
     }
     if has_faults {
+        check_nodes_exist(&existing).map_err(anyhow::Error::msg)?;
         announce_members(listed, &existing);
     }
     Ok(existing)

@@ -9,6 +9,7 @@ use clap::{Args, ValueEnum};
 use serde_json::Value;
 
 use super::Exit;
+use super::compose;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
@@ -81,6 +82,9 @@ pub(super) struct ExplainArgs {
     /// Ask a cluster that runs for its members, their state and its settings, such as etcd://HOST. Changes nothing there.
     #[arg(long, value_name = "URL", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
     connect: Option<String>,
+    /// Ask the database in a Compose file in the same way. If the project is not up, Quorate starts it, and stops it at the end.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
+    compose: Option<PathBuf>,
     #[command(flatten)]
     tls: TlsArgs,
     #[command(flatten)]
@@ -465,9 +469,16 @@ impl ExplainArgs {
                  quorum system"
             );
         }
-        if let Some(url) = &self.connect {
+        if self.connect.is_some() || self.compose.is_some() {
             self.system.refuse_quorums("the cluster")?;
-            let existing = discover(&self.tls.cluster(url)?, Members::Answering)?;
+        }
+        let listed = self.connect.as_ref().map(|url| self.tls.cluster(url)).transpose()?;
+        let in_containers = self
+            .compose
+            .as_ref()
+            .map(|file| self.tls.secure(compose::cluster(file, listed.as_ref())?));
+        if let Some(listed) = in_containers.transpose()?.or(listed) {
+            let existing = discover(&listed, Members::Answering)?;
             return Ok(Configured::Database(self.database.discovered(&existing)?.into()));
         }
         self.tls.refuse()?;
@@ -517,6 +528,11 @@ impl ExplainArgs {
         let Target::Installed(real) = workload.target() else {
             bail!("{name} is about a cluster that already runs; expected --connect with its URL");
         };
+        if workload.own_server().is_some() {
+            bail!(
+                "{name}: Quorate does not know how your server works, so only `quorate run` can test its guarantee"
+            );
+        }
         // The rules of a database are about its plain reads and writes, not about transactions or locks.
         let object = workload.clients.registers.object;
         if Some(&object) != real.system.facts().objects.first() {

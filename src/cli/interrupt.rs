@@ -28,6 +28,11 @@ pub(super) fn is_over() -> bool {
     OVER.load(SeqCst)
 }
 
+/// The same, for work that begins before an [`Interrupt`] is at hand.
+pub(super) fn any_stop() -> Cancel {
+    Cancel::when(&OVER)
+}
+
 fn reading() -> MutexGuard<'static, Option<GiveUp>> {
     READING.lock().unwrap_or_else(PoisonError::into_inner)
 }

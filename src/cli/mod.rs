@@ -9,6 +9,7 @@ mod certificates;
 mod check;
 mod client_logs;
 mod compare;
+mod compose;
 mod condition;
 mod connect;
 mod convert;
@@ -209,7 +210,9 @@ pub fn main() -> ExitCode {
     }
     // Nothing uses the captured values after a panic.
     let run = AssertUnwindSafe(|| run_command(cli.command, &matches));
-    match catch_unwind(run) {
+    let result = catch_unwind(run);
+    compose::stop_projects();
+    match result {
         Ok(Ok(exit)) => ExitCode::from(exit.code()),
         Ok(Err(error)) if is_broken_pipe(&error) => ExitCode::SUCCESS,
         // A node that was being started may have been interrupted, too.

@@ -13,6 +13,11 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
     let named =
         |node: &Address| format!("{node}{}", if is_listed(node) { "" } else { " (discovered)" });
     let mut text = reach(&discovered.nodes.iter().map(named).collect::<Vec<_>>());
+    let helpers: Vec<&str> =
+        discovered.system.setup().helpers.iter().map(|helper| &*helper.name).collect();
+    if !helpers.is_empty() {
+        text += &format!(". A node that is isolated is also cut off from {}", helpers.join(", "));
+    }
     if !discovered.nodes.iter().all(is_listed) {
         text += ". With ?members=listed, they only reach the nodes of the URL";
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use clap::Args;
 
+use super::compose::ComposeArgs;
 use super::connect::{TlsArgs, discover_for_test};
 use super::database::{DatabaseArgs, Modelled};
 use super::latencies::{apply, measured};
@@ -39,6 +40,8 @@ pub(super) struct TargetArgs {
     /// valkey or zookeeper. The other members are discovered. Quorate only touches data of its own, which it removes, and injects no faults unless asked.
     #[arg(long, value_name = "URL", conflicts_with_all = ["like", "protocol", "r", "w", "system"])]
     connect: Option<String>,
+    #[command(flatten)]
+    compose: ComposeArgs,
     /// With --connect: print what would be done, and do nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -193,6 +196,18 @@ impl TargetArgs {
         self.database.is_named(self.like.as_deref())
     }
 
+    /// The workload file, or else what the options begin with.
+    fn file(&self, path: Option<&Path>) -> Result<File> {
+        let has_compose = self.compose.file.is_some();
+        if has_compose && (self.system.is_some() || self.maelstrom.is_some() || self.like.is_some())
+        {
+            bail!("--compose names the cluster; expected no --system, --like or --maelstrom");
+        }
+        let is_real = has_compose
+            || [&self.system, &self.maelstrom, &self.connect].iter().any(|one| one.is_some());
+        path.map_or_else(|| Ok(if is_real { File::default() } else { File::standard() }), load)
+    }
+
     /// The workload of a file, or the default one, with these options and `more`. A cluster that already runs is
     /// discovered, unless this is a dry run.
     pub(super) fn resolve(
@@ -201,17 +216,11 @@ impl TargetArgs {
         more: Overrides,
         world: Option<WorldKind>,
     ) -> Result<Resolved> {
-        let mut file = match path {
-            None if [&self.system, &self.maelstrom, &self.connect]
-                .iter()
-                .any(|one| one.is_some()) =>
-            {
-                File::default()
-            }
-            None => File::standard(),
-            Some(path) => load(path)?,
-        };
-        let has_system = self.system.is_some() || self.connect.is_some() || file.has_system();
+        let mut file = self.file(path)?;
+        let has_system = self.compose.file.is_some()
+            || self.system.is_some()
+            || self.connect.is_some()
+            || file.has_system();
         // With files, the options change the cluster that these describe, and only that goes into the workload.
         let starts_deployment = has_system && self.like.is_none() && !self.database.from.is_empty();
         let modelled = match self.like.as_deref() {
@@ -248,6 +257,7 @@ impl TargetArgs {
         file.set_of_system("client", "--client", self.client.clone());
         file.set_of_system("promise", "--condition", self.condition.clone().filter(|_| has_system));
         self.tls.set_up(&mut file);
+        self.compose.set_up(&mut file, self.start_timeout, self.dry_run)?;
         if let Some(version) = &self.upgrade_to {
             if !has_system {
                 bail!("--upgrade-to needs a real system; expected --system as well");

@@ -6,9 +6,9 @@ mod tls;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
-use std::net::{Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -39,6 +39,8 @@ pub struct Access {
     pub(crate) options: BTreeMap<&'static str, String>,
     /// The address of a server that has none in IPv4.
     pub(crate) ipv6: Option<Ipv6Addr>,
+    /// The address of a server that has moved since it was first reached.
+    moved_to: Arc<RwLock<Option<IpAddr>>>,
     /// The setup of its cluster. It is here because programs construct clusters and members field by field.
     pub(crate) setup: Option<&'static Setup>,
 }
@@ -93,6 +95,15 @@ impl fmt::Debug for Login {
 }
 
 impl Access {
+    /// Sends all later connections to another address.
+    pub(crate) fn move_to(&self, address: IpAddr) {
+        *self.moved_to.write().unwrap_or_else(PoisonError::into_inner) = Some(address);
+    }
+
+    pub(crate) fn moved_to(&self) -> Option<IpAddr> {
+        *self.moved_to.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Whether the caller only looks at the cluster, as `explain` does, and so needs to know how healthy it is.
     pub(crate) fn is_inspection(&self) -> bool {
         self.setup.is_some_and(|setup| setup.is_read_only)

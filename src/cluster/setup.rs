@@ -1,6 +1,7 @@
 //! What a real cluster consists of besides the modes of its clients: what the user has chosen, and what its nodes report.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -9,6 +10,7 @@ use super::{Impairment, Knowledge};
 use crate::model::client::KnownError;
 use crate::model::promise::Condition;
 use crate::model::topology::{Node, Placement};
+use crate::support::time::Nanos;
 
 /// The setup of a real system.
 #[derive(Debug, Clone, Default)]
@@ -51,6 +53,9 @@ pub struct Setup {
     pub(crate) statements: BTreeMap<&'static str, String>,
     /// The errors that the user has classified; the first match counts.
     pub(crate) error_rules: Vec<ErrorRule>,
+    /// The Compose file of a cluster that already runs.
+    pub(crate) compose: Option<PathBuf>,
+    pub(crate) helpers: Vec<Helper>,
     /// Whether no test data will be created, so that discovery must not even try the right to do so.
     pub is_read_only: bool,
     /// What a cluster that already runs has reported.
@@ -59,6 +64,26 @@ pub struct Setup {
     pub version: OnceLock<String>,
     /// How the test data is replicated, as the cluster reports once that exists.
     pub replication: OnceLock<String>,
+}
+
+/// A process that elects the leader of a cluster that already runs, and serves no clients, such as a Sentinel. A node that a
+/// partition isolates is also cut off from these.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Helper {
+    /// Its name in the fault commands.
+    pub(crate) name: String,
+    pub(crate) host: String,
+    /// The port at which it answers in the protocol of the database, if it does.
+    pub(crate) port: Option<u16>,
+}
+
+/// Formats it like a node in a URL.
+impl fmt::Display for Helper {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { name, host, port } = self;
+        if host.contains(':') { write!(f, "{name}=[{host}]") } else { write!(f, "{name}={host}") }?;
+        port.map_or(Ok(()), |port| write!(f, ":{port}"))
+    }
 }
 
 /// A part of a workload that a campaign can vary.
@@ -150,6 +175,8 @@ pub struct View {
     /// Data that all clients need, whichever datasets they use.
     pub(crate) dependencies: Vec<Stored>,
     pub(crate) knowledge: Knowledge,
+    /// How long it waits for a silent leader before it replaces that, if it tells.
+    pub(crate) failover: Option<Nanos>,
 }
 
 /// A member of a cluster, as a node knows it.

@@ -33,8 +33,8 @@ mod redis;
 mod zookeeper;
 
 pub(crate) use common::{
-    Access, Compatible, Database, ModeNames, Server, config_in_modes, files, given, internals,
-    live, own, settings, settings_of,
+    Access, Compatible, Database, HelperKind, ModeNames, Server, config_in_modes, files, given,
+    internals, live, own, settings, settings_of,
 };
 pub use lists::{MODELLED_SYSTEMS, SERVER_SYSTEMS};
 

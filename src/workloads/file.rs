@@ -10,7 +10,7 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _};
 use toml::Spanned;
 
 use crate::compat;
-use crate::databases::live::{COMMANDS, Existing, STATEMENTS, VERIFY};
+use crate::databases::live::{COMMANDS, Existing, QUERIES, STATEMENTS};
 use crate::databases::settings::{DatabaseConfig, Model};
 use crate::model::latency::Latency;
 use crate::model::nemesis::FaultKind;
@@ -23,11 +23,13 @@ use crate::support::time::{Nanos, exact_duration, parse_duration};
 pub struct File {
     pub(super) source: Source,
     /// All fields by name, such as `clients.count`, except those of `nemesis`.
-    fields: BTreeMap<String, Field<toml::Value>>,
+    pub(super) fields: BTreeMap<String, Field<toml::Value>>,
     pub(super) nemesis: Vec<RawFault>,
     links: Vec<RawLink>,
     /// The configuration of a real system that the cluster models, if any.
     pub(super) terms: Option<DatabaseConfig>,
+    /// The cluster of its Compose file, with the password that the field `url` lacks.
+    pub(super) located: Option<Existing>,
     /// The cluster of the URL, once it has been discovered.
     pub(super) discovered: Option<Existing>,
     seed: Option<Seed>,
@@ -126,7 +128,16 @@ impl File {
                 );
             }
         }
-        Ok(Self { source, fields, nemesis, links, terms: None, discovered: None, seed })
+        Ok(Self {
+            source,
+            fields,
+            nemesis,
+            links,
+            terms: None,
+            located: None,
+            discovered: None,
+            seed,
+        })
     }
 
     /// The seed of runs for which no other one is given.
@@ -222,7 +233,7 @@ impl File {
 
     /// Whether the workload runs an installed system.
     pub fn has_system(&self) -> bool {
-        self.first(["system.name", "system.url", "server.start"]).is_some()
+        self.first(["system.name", "system.url", "system.compose", "server.start"]).is_some()
     }
 
     /// Replaces the cluster of the URL by what was discovered from it.
@@ -322,7 +333,8 @@ fn fields_of(table: &str) -> Vec<&'static str> {
                 .chain(super::servers::FIELDS)
                 .chain(super::client_program::FIELDS)
                 .chain(commands)
-                .chain([VERIFY])
+                .chain(super::existing::FIELDS)
+                .chain(QUERIES)
                 .collect()
         }
         "server" => super::own_server::fields(),

@@ -9,6 +9,7 @@ mod data_centres;
 mod directions;
 mod durability;
 pub(crate) mod earlier;
+mod existing;
 mod faults;
 mod file;
 mod levels;

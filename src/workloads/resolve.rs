@@ -14,7 +14,7 @@ use crate::databases::live::{Existing, System};
 use crate::model::client::Action;
 use crate::model::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
 use crate::model::latency::Latency;
-use crate::model::nemesis::{FaultSchedule, Targets};
+use crate::model::nemesis::FaultSchedule;
 use crate::model::promise::{self, Impossible};
 use crate::model::protocol::{self, Configuration, NODE_COUNT_MAX, NodeId, Object, Protocol};
 use crate::model::quorum::Rule;
@@ -66,7 +66,7 @@ pub(super) struct NodeTraits {
     /// What Quorate knows of the servers of a real system.
     pub(super) internals: &'static Internals,
     ops: i64,
-    time_limit: Nanos,
+    pub(super) time_limit: Nanos,
     timeout: Nanos,
     pub(super) interval: Nanos,
     pub(super) duration: Nanos,
@@ -173,11 +173,14 @@ impl File {
             existing = existing.map(|existing| Existing { system: choice.system, ..existing });
         }
         let program = program::program(self)?;
-        let traits = match (&system, &program) {
+        let mut traits = match (&system, &program) {
             (Some(choice), _) => NodeTraits::installed(choice.system),
             (None, Some(program)) => NodeTraits::program(program),
             (None, None) => NodeTraits::own(config.protocol),
         };
+        if let Some(existing) = &existing {
+            super::existing::allow_for_failover(self, existing, &mut traits);
+        }
         let object = objects::object(self, &traits)?;
         let expect = match self.get("expect")? {
             None if object == Object::Register || object.has_invariant() => {
@@ -232,8 +235,7 @@ impl File {
                 let checked = existing.check(fault);
                 checked.map_err(|why| source.error(&raw.fault.place, "nemesis.fault", why))?;
                 if !raw.has_targets(fault.kind) {
-                    // Others may use the cluster.
-                    fault.targets = vec![Targets::One];
+                    fault.targets = super::existing::usual_targets(raw, existing, &traits);
                 }
             }
         }

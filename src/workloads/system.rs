@@ -8,8 +8,8 @@ use super::{WorkloadError, client_program, own_server, setup};
 use crate::cluster::endpoint::TlsFiles;
 use crate::cluster::setup::Setup;
 use crate::databases::live::{
-    COMMAND_SETS, COMMANDS, Existing, HOSTNAME, IsolationMode, Modes, STATEMENTS, Statements,
-    System, SystemWithModes, VERIFY, configured,
+    COMMAND_SETS, COMMANDS, EXISTS, Existing, HOSTNAME, IsolationMode, Modes, QUERIES, STATEMENTS,
+    Statements, System, SystemWithModes, configured,
 };
 use crate::databases::{Access, SERVER_SYSTEMS, Server, own};
 use crate::model::protocol::Object;
@@ -49,6 +49,7 @@ pub(super) fn choice(
         besides_nodes(file, facts.name)?;
         setup.release.clone_from(&release);
         setup::read(file, system, existing, &mut setup)?;
+        super::existing::read(file, existing, &mut setup)?;
         client_program::read_for_system(file, existing, &mut setup)?;
         let [read, write] = Access::BOTH
             .map(|access| Selection { file, system, existing, setup: &setup, access }.mode());
@@ -109,7 +110,7 @@ fn isolation(
 /// The cluster that already runs, if the workload names one, with the commands for its faults.
 pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
     let source = &file.source;
-    let names = COMMANDS.into_iter().flat_map(|(_, begin, end)| [begin, end]).chain([VERIFY]);
+    let names = COMMANDS.into_iter().flat_map(|(_, begin, end)| [begin, end]).chain(QUERIES);
     let fields: Vec<_> = names.map(|name| (name, format!("system.{name}"))).collect();
     let Some(url) = file.get::<String>("system.url")? else {
         let commands = fields.iter().map(|(_, field)| field.as_str());
@@ -129,8 +130,13 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
         });
     };
     let wrong = |problem| source.error(&url.place, "system.url", problem);
-    let mut existing =
-        file.discovered.clone().map_or_else(|| Existing::parse(&url.value), Ok).map_err(wrong)?;
+    let mut existing = file
+        .discovered
+        .as_ref()
+        .or(file.located.as_ref())
+        .cloned()
+        .map_or_else(|| Existing::parse(&url.value), Ok)
+        .map_err(wrong)?;
     if let Some(place) = file.place("cluster.nodes") {
         let problem = "conflicts with the URL of the cluster, which names its nodes";
         return Err(source.error(place, "cluster.nodes", problem));
@@ -143,6 +149,10 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
             return Err(source.error(&place, "system.commands", problem));
         };
         existing.commands = set.commands();
+        // The user's own commands may know the nodes by other names.
+        if file.first(fields.iter().map(|(_, field)| field.as_str())).is_some() {
+            existing.commands.remove(EXISTS);
+        }
     }
     existing.tls = tls(file)?.or(existing.tls);
     if let Some(Field { value: true, place }) = file.get("system.tls_skip_hostname")? {

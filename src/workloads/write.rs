@@ -92,6 +92,7 @@ impl Workload {
             }
         }
         setup::write(*system, existing.is_none(), out);
+        super::existing::write(system.setup(), out);
         for (name, command) in existing.iter().flat_map(|one| &one.commands) {
             out.field(name, command);
         }

@@ -21,6 +21,15 @@ use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{NodeId, RequestId};
 use crate::support::time::Nanos;
 
+/// What became of the leader of a cluster that already runs.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Failovers {
+    /// The number of faults that killed, paused or isolated it.
+    pub(crate) hits: u64,
+    /// How often another node took over.
+    pub(crate) changes: u64,
+}
+
 /// A cluster and its clients, simulated or real.
 pub(crate) trait World {
     /// Nanoseconds since the run began.
@@ -59,6 +68,11 @@ pub(crate) trait World {
 
     /// The current leader, if the system reports one.
     fn leader(&mut self) -> Option<NodeId> {
+        None
+    }
+
+    /// What became of the leader so far; `None` unless that is counted.
+    fn failovers(&self) -> Option<Failovers> {
         None
     }
 

@@ -16,6 +16,7 @@ use clap::{Args, ValueEnum};
 
 use self::load::LoadArgs;
 use self::simulated::Sizes;
+use super::compose::ComposeArgs;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, Factors};
 use super::latencies::measured;
@@ -100,6 +101,8 @@ pub(super) struct CompareArgs {
     /// Measure a cluster that already runs, as `quorate run --connect` tests one: on data of its own, which it removes.
     #[arg(long, value_name = "URL", conflicts_with = "system")]
     connect: Option<String>,
+    #[command(flatten)]
+    compose: ComposeArgs,
     /// Print what would be measured, and do nothing.
     #[arg(long, conflicts_with = "json")]
     dry_run: bool,
@@ -200,7 +203,10 @@ impl CompareArgs {
         let model = self.node_model.as_deref().map(calibration::read).transpose()?;
         let nodes = model.as_ref().map(|(_, nodes)| *nodes);
         let processes = Backend::Processes { program: this_program(), scratch: scratch.to_owned() };
-        let is_real = self.system.is_some() || self.connect.is_some() || file.has_system();
+        let is_real = self.compose.file.is_some()
+            || self.system.is_some()
+            || self.connect.is_some()
+            || file.has_system();
         let mut plan = if is_real {
             let [rows, probes] = self.real_rows(file, measured.as_ref())?;
             Benchmark { probes, nodes, ..Benchmark::new(rows, processes) }

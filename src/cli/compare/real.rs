@@ -168,6 +168,7 @@ impl CompareArgs {
         let program = self.program.as_ref().map(|path| path.to_string_lossy().into_owned());
         file.set_of_system("program", "--program", program);
         self.tls.set_up(&mut file);
+        self.compose.set_up(&mut file, start_timeout, self.dry_run)?;
         if measured.is_some() && !file.has("system.url") {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }

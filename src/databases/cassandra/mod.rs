@@ -27,6 +27,7 @@ pub(super) const DATABASE: Database = Database {
         has_levels: true,
         started_with: |_, _, _| Some(given(&[("commitlog_sync", "batch")])),
         reported_config,
+        programs: &["org.apache.cassandra.service.CassandraDaemon", "scylla"],
         ..Server::new(&live::Cassandra)
     }],
     releases: &[product(

@@ -11,6 +11,7 @@ use super::settings::{self, Assumption, DatabaseConfig};
 use crate::cluster::setup::{Setup, View};
 use crate::databases::DATABASES;
 use crate::model::protocol::NodeId;
+use crate::support::time::Nanos;
 
 /// A database, or a family of databases that share their settings. Each part may be missing.
 pub(crate) struct Database {
@@ -59,6 +60,12 @@ pub(crate) struct Server {
     /// The names that packages give its unit of systemd, the most specific first, separated by spaces. The argument is
     /// what the cluster has reported. `None` if the unit is named like the system.
     pub(crate) units: fn(Option<&View>) -> Option<String>,
+    /// The programs or main classes by which its containers are recognised.
+    pub(crate) programs: &'static [&'static str],
+    /// The other processes that may elect its leader.
+    pub(crate) helpers: &'static [HelperKind],
+    /// How long a cluster that has reported this takes to replace its leader; `None` if it does not, or if that is unknown.
+    pub(crate) failover: fn(&View) -> Option<Nanos>,
     /// Whether its users name the modes of reads and writes together, as in `QUORUM/ONE`.
     pub(crate) has_levels: bool,
     /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
@@ -73,6 +80,15 @@ pub(crate) struct Server {
     pub(crate) reported_config: fn(SystemWithModes, u16) -> Option<DatabaseConfig>,
     /// By write mode, what the system relies on if it promises more than its settings do.
     pub(crate) relies_on: &'static [(&'static str, Assumption)],
+}
+
+/// A kind of process that elects the leader of a database.
+#[derive(Debug)]
+pub(crate) struct HelperKind {
+    /// Words of which its command line has one.
+    pub(crate) words: &'static [&'static str],
+    /// Its usual port, if it speaks the protocol of the database.
+    pub(crate) port: Option<u16>,
 }
 
 /// What the client of a system needs on another server with its protocol.
@@ -96,6 +112,9 @@ impl Server {
             compatible: None,
             has_sql: false,
             units: |_| None,
+            programs: &[],
+            helpers: &[],
+            failover: |_| None,
             has_levels: false,
             started_with: |_, _, _| Some(Given::new()),
             replicas: |_, _, nodes| Some(nodes),
@@ -105,9 +124,19 @@ impl Server {
         }
     }
 
+    pub(crate) fn all() -> impl Iterator<Item = &'static Self> {
+        DATABASES.iter().flat_map(|database| database.servers)
+    }
+
     /// The row of a system; `None` for one that a user of the library has written.
     pub(crate) fn of(system: &dyn System) -> Option<&'static Self> {
         find(system).map(|(_, server)| server)
+    }
+
+    /// How long a cluster that was discovered takes to replace its leader, if it is known to do so.
+    pub(crate) fn failover_of(system: &dyn System) -> Option<Nanos> {
+        (Self::of(system)?.failover)(system.setup().view()?)
+            .filter(|_| system.setup().nodes.len() > 1)
     }
 
     /// The names that the unit of a system's server may have, separated by spaces.

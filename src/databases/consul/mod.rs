@@ -9,7 +9,11 @@ use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CONSUL],
-    servers: &[Server { under_load: UnderLoad::USUAL, ..Server::new(&live::Consul) }],
+    servers: &[Server {
+        under_load: UnderLoad::USUAL,
+        programs: &["consul"],
+        ..Server::new(&live::Consul)
+    }],
     releases: &[product(
         "consul",
         &["consul"],

@@ -8,6 +8,7 @@ mod settings;
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
 use super::{Compatible, Database, Server};
+use crate::support::time::SECOND;
 use health::alarm;
 
 pub(super) const DATABASE: Database = Database {
@@ -18,6 +19,9 @@ pub(super) const DATABASE: Database = Database {
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: None, needs_table: false }),
         under_load: UnderLoad::USUAL,
+        programs: &["etcd"],
+        // The default of --election-timeout, which a member does not report.
+        failover: |_| Some(SECOND),
         ..Server::new(&live::Etcd)
     }],
     releases: &[product(

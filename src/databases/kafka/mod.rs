@@ -7,6 +7,7 @@ mod properties;
 mod settings;
 mod topics;
 
+use super::HelperKind;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
 use super::live::{Modes, Shards, UnderLoad};
 use super::settings::behaviour::Given;
@@ -23,6 +24,11 @@ pub(super) const DATABASE: Database = Database {
         replicas: |modes, setup, n| {
             Some(live::Replication::new(modes, setup, n.into()).replicas as u16)
         },
+        programs: &["kafka.Kafka"],
+        helpers: &[HelperKind {
+            words: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
+            port: None,
+        }],
         ..Server::new(&live::Kafka)
     }],
     releases: &[product(

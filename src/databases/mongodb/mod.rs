@@ -21,6 +21,7 @@ pub(super) const DATABASE: Database = Database {
         under_load: UnderLoad::USUAL,
         units: |_| Some("mongod mongodb".to_owned()),
         started_with,
+        programs: &["mongod"],
         ..Server::new(&live::MongoDb)
     }],
     releases: &[Product {

@@ -14,6 +14,7 @@ pub(super) const DATABASE: Database = Database {
         under_load: UnderLoad { pads_values: false, ..UnderLoad::USUAL },
         has_sql: true,
         units,
+        programs: &["mysqld", "mariadbd"],
         ..Server::new(&live::MySql)
     }],
     releases: &[product(

@@ -15,6 +15,7 @@ pub(super) const DATABASE: Database = Database {
         replicas: |_, _, nodes| Some(nodes.min(live::REPLICAS_MAX)),
         units: |_| Some("nats nats-server".to_owned()),
 
+        programs: &["nats-server"],
         ..Server::new(&live::Nats)
     }],
     releases: &[product(

@@ -7,6 +7,7 @@ mod patroni;
 mod settings;
 mod standbys;
 
+use super::HelperKind;
 use super::live::release::{Registry, ServerFile, product};
 use super::live::{Modes, SystemWithModes, UnderLoad};
 use super::settings::behaviour::Given;
@@ -27,6 +28,8 @@ pub(super) const DATABASE: Database = Database {
         surroundings: &[("no-failover", "on")],
         reported_config,
         relies_on: &[("off", UNSENT)],
+        programs: &["postgres", "postmaster", "patroni"],
+        helpers: &[HelperKind { words: &["etcd"], port: None }],
         ..Server::new(&live::PostgreSql)
     }],
     releases: &[product(

@@ -5,6 +5,7 @@ mod files;
 mod live;
 mod settings;
 
+use super::HelperKind;
 use super::live::release::{Registry, ServerFile, product};
 use super::live::{Modes, Shards, UnderLoad};
 use super::settings::behaviour::Given;
@@ -22,6 +23,12 @@ pub(super) const DATABASE: Database = Database {
             under_load: UnderLoad::USUAL,
             units,
             started_with,
+            programs: &["redis-server", "valkey-server"],
+            helpers: &[HelperKind {
+                words: &["[sentinel]", "--sentinel", "redis-sentinel", "valkey-sentinel"],
+                port: Some(26379),
+            }],
+            failover: live::failover,
             ..Server::new(&live::Redis)
         },
         Server {

@@ -15,6 +15,7 @@ pub(super) const DATABASE: Database = Database {
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
+        programs: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
         ..Server::new(&live::ZooKeeper)
     }],
     releases: &[product(

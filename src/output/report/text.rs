@@ -25,8 +25,8 @@ use crate::support::time::{Nanos, show_duration};
 pub use crate::support::wording::counted;
 use crate::support::wording::plural;
 use crate::workloads::{DurabilityPromise, Expectation, Target, Workload};
-use crate::worlds::Traffic;
 use crate::worlds::program::Interface;
+use crate::worlds::{Failovers, Traffic};
 
 /// The text width unless [`set_columns`] is called.
 const USUAL_COLUMNS: usize = 80;
@@ -137,26 +137,32 @@ pub(crate) fn judged_with_timing(
         entry(&mut out, "clients saw", &symptoms.join(", "));
     }
     evidence(&mut out, workload, result, duration, traffic);
-    if let Some(choice) = &workload.system {
-        Tested::of(choice.system).write(&mut out);
-        let names = choice.vendor_names(workload.config.n);
-        if !names.is_empty() {
-            entry(&mut out, "modes", &names.join(", "));
-        }
-    }
+    real_system(&mut out, workload, timing);
     untested(&mut out, workload, timing, result);
-    for (place, (text, count)) in
-        timing.service.frequent_failures().iter().take(ERRORS_MAX).enumerate()
-    {
-        entry(
-            &mut out,
-            if place == 0 { "failures" } else { "" },
-            &format!("{count} × {}", fit(text)),
-        );
-    }
+    error_counts(&mut out, "failures", &timing.service.frequent_failures());
     unknown_errors(&mut out, workload, timing);
     counterexamples(&mut out, result);
     out
+}
+
+/// What was tested, and what became of its leader.
+fn real_system(out: &mut String, workload: &Workload, timing: &Timing) {
+    if let Some(Failovers { hits, changes }) =
+        timing.service.failovers.filter(|_| !workload.nemesis.is_empty())
+    {
+        entry(
+            out,
+            "leader",
+            &format!("changed {}; {} hit it", counted(changes, "time"), counted(hits, "fault")),
+        );
+    }
+    if let Some(choice) = &workload.system {
+        Tested::of(choice.system).write(out);
+        let names = choice.vendor_names(workload.config.n);
+        if !names.is_empty() {
+            entry(out, "modes", &names.join(", "));
+        }
+    }
 }
 
 /// How many acknowledged writes were lost; `None` if none was, and the verdict says that already.
@@ -240,11 +246,9 @@ fn untested(out: &mut String, workload: &Workload, timing: &Timing, result: &Jud
 /// The number of error texts that are listed.
 const ERRORS_MAX: usize = 5;
 
-/// The errors that no table explains, and how to classify them.
-fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
-    let errors = timing.service.frequent_errors();
+fn error_counts(out: &mut String, label: &str, errors: &[(&str, u64)]) {
     for (place, (text, count)) in errors.iter().take(ERRORS_MAX).enumerate() {
-        entry(out, if place == 0 { "errors" } else { "" }, &format!("{count} × {}", fit(text)));
+        entry(out, if place == 0 { label } else { "" }, &format!("{count} × {}", fit(text)));
     }
     if errors.len() > ERRORS_MAX {
         entry(
@@ -253,6 +257,12 @@ fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
             &format!("and {}", counted((errors.len() - ERRORS_MAX) as u64, "other error")),
         );
     }
+}
+
+/// The errors that no table explains, and how to classify them.
+fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
+    let errors = timing.service.frequent_errors();
+    error_counts(out, "errors", &errors);
     let advice = match workload.program.as_ref().map(|program| program.interface) {
         _ if errors.is_empty() => return,
         _ if workload.client_program().is_some() => {

@@ -3,11 +3,13 @@
 use quorate_checker::{Gap, Verdict};
 
 use super::Evidence;
+use crate::databases::Server;
 use crate::model::generator::Mix;
 use crate::model::nemesis::{FaultKind, FaultSchedule, Part};
 use crate::model::object::ObjectOp;
 use crate::runs::run::{FaultWindow, Run};
 use crate::support::time::{Nanos, show_duration};
+use crate::support::wording::counted;
 use crate::workloads::Workload;
 use crate::worlds::program::Interface;
 
@@ -48,6 +50,7 @@ impl Witnesses<'_> {
         gaps.extend(self.workload.clients.registers.object.kind().unmet(self.operations));
         gaps.extend(self.of_faults());
         gaps.extend(self.of_upgrade());
+        gaps.extend(self.of_failovers());
         if self.run.timing.service.is_known() {
             gaps.extend(self.of_progress());
             gaps.extend(self.too_few());
@@ -195,6 +198,25 @@ impl Witnesses<'_> {
         let missed =
             workload.nemesis.iter().find(is_missed).map(|fault| self.unconfirmed(fault.kind));
         planned().filter_map(gap).chain(missed).collect()
+    }
+
+    /// Whether a cluster that replaces its leader has done so, if faults have hit that.
+    fn of_failovers(&self) -> Option<Gap> {
+        let system = self.workload.system?.system;
+        Server::failover_of(system)?;
+        let hits =
+            self.run.timing.service.failovers.filter(|it| it.hits > 0 && it.changes == 0)?.hits;
+        let lacks_helpers = system.setup().helpers.is_empty()
+            && Server::of(system).is_some_and(|it| !it.helpers.is_empty());
+        let helpers = if lacks_helpers {
+            ", and name the nodes that elect it in `helpers`: partitions do not reach them"
+        } else {
+            ""
+        };
+        Some(Gap::Untested(format!(
+            "the leader never changed, although {} hit it; raise `duration`{helpers}",
+            counted(hits, "fault")
+        )))
     }
 
     /// Whether an upgrade has reached all nodes while clients were at work.

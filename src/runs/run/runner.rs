@@ -205,6 +205,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.world.await_message(None);
         let now = self.world.now();
         self.timing.service.ended_at = now;
+        self.timing.service.failovers = self.world.failovers();
         self.timing.service.split(now);
         for fault in self.nemesis.stop() {
             self.apply(&fault)?;

@@ -8,6 +8,7 @@ use super::store::StoreEvidence;
 use crate::model::client::{KnownError, Response};
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::time::Nanos;
+use crate::worlds::Failovers;
 
 /// Numbers of operations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -56,6 +57,8 @@ pub(crate) struct Service {
     pub(crate) store: StoreEvidence,
     /// Whether the nodes were processes, so that the history names the node of each operation.
     pub(crate) has_real_nodes: bool,
+    /// What became of the leader while clients drew operations.
+    pub(crate) failovers: Option<Failovers>,
     /// How often each error occurred that no table explains, by its text.
     unknown_errors: BTreeMap<&'static str, u64>,
     /// The same for the definite failures that a client program has explained.

@@ -1,20 +1,24 @@
 //! Nodes of a cluster that already runs. Commands of the user inject faults. If the harness dies, a watchdog for each
 //! fault ends it, and another one removes the registers.
 
+mod compose;
 mod discovery;
+mod failovers;
+mod identities;
 mod probes;
 mod reach;
+mod shell;
 
+pub(crate) use compose::{ComposeOptions, ComposeProject};
 pub use discovery::{Members, discover};
+pub(crate) use identities::check_nodes_exist;
 pub use reach::remove_registers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
-use std::fs::File;
-use std::io::{self, Write as _};
+use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError};
@@ -24,8 +28,11 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use self::failovers::FailoverCount;
+use self::identities::Identities;
 use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
 use self::reach::{connect, exists_at_any, from_any, remove_from_all, repeat};
+use self::shell::{Variables, Watchdog, shell, start, variables};
 use super::background::Background;
 use super::client_program::ClientFactory;
 use super::first_requests::try_client;
@@ -34,16 +41,16 @@ use super::installed::leader;
 use super::leaders::{Leaders, says_it_leads};
 use super::{LiveError, LiveSettings, RunPaths};
 use crate::cluster::endpoint::TlsFiles;
-use crate::compat::names;
-use crate::databases::Server;
 use crate::databases::live::{
-    AnyClient, Cluster, Existing, PASSWORD, PASSWORD_FILE, SystemWithModes, TestData, VERIFY,
+    AnyClient, Cluster, Existing, PASSWORD, SystemWithModes, TestData, VERIFY,
 };
 use crate::model::client::{Action, Client as _, Operation, Request, Response};
 use crate::model::nemesis::Link;
 use crate::model::protocol::{NodeId, NodeSet, Object, Value};
 use crate::support::process::Process;
+use crate::support::text::without_middle;
 use crate::support::time::Nanos;
+use crate::worlds::Failovers;
 
 /// The time limit for connecting to a node.
 const MAX_WAIT: Duration = Duration::from_secs(2);
@@ -51,6 +58,9 @@ const MAX_WAIT: Duration = Duration::from_secs(2);
 const CHANGE: Duration = Duration::from_secs(20);
 /// The time limit of a command.
 const COMMAND: Duration = Duration::from_secs(30);
+
+/// An error quotes this much of its command.
+const COMMAND_CHARS_MAX: usize = 160;
 
 /// The shortest pause before a node is asked again whether it leads. Others may use the cluster.
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
@@ -60,7 +70,7 @@ const LEADER_PAUSE: Duration = Duration::from_secs(1);
 const REPEAT: &str =
     "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
 
-/// A node, and for a link also the node whose messages it no longer receives.
+/// A node, and for a link also the node whose messages it no longer receives. Helpers count as further nodes there.
 type Target = (NodeId, Option<NodeId>);
 
 /// A command to execute.
@@ -68,6 +78,7 @@ type Target = (NodeId, Option<NodeId>);
 struct Order {
     name: &'static str,
     target: Target,
+    variables: Variables,
     /// The watchdog of the fault that this ends.
     watchdog: Option<Watchdog>,
     /// The number of the check of its fault.
@@ -77,9 +88,22 @@ struct Order {
 impl Order {
     /// Whether one of the two must have ended before the other begins.
     fn excludes(&self, other: &Self) -> bool {
+        // A peer only has an address once it has started.
+        let starts_peer =
+            other.name == Effect::Kill.commands()[1] && Some(other.target.0) == self.target.1;
         let ((node, peer), (other, other_peer)) = (self.target, other.target);
-        node == other && (peer == other_peer || peer.is_none() || other_peer.is_none())
+        starts_peer
+            || node == other && (peer == other_peer || peer.is_none() || other_peer.is_none())
     }
+}
+
+/// A fault that has not ended.
+#[derive(Debug)]
+struct Active {
+    /// Those of its first command. Its last one needs the same, though a node may have moved.
+    variables: Variables,
+    /// Ends the fault if the harness dies.
+    watchdog: Watchdog,
 }
 
 /// The check of a fault's effect.
@@ -110,8 +134,9 @@ pub(super) struct ExistingNodes {
     clients: ClientFactory,
     leaders: Leaders,
     log: PathBuf,
-    /// The active faults, each with the watchdog that ends it if the harness dies.
-    faults: BTreeMap<(Effect, Target), Watchdog>,
+    identities: Identities,
+    failovers: FailoverCount,
+    faults: BTreeMap<(Effect, Target), Active>,
     /// Those that the last change has begun.
     new: Vec<(Effect, Target)>,
     /// Commands that wait for others on the same node, in order.
@@ -123,6 +148,7 @@ pub(super) struct ExistingNodes {
     /// The effects that were seen.
     confirmed: BTreeSet<Effect>,
     failure: Option<LiveError>,
+    has_failed: bool,
     /// Removes the registers if the harness dies; `None` if they could not be created.
     cleaner: Option<Watchdog>,
 }
@@ -240,6 +266,8 @@ impl ExistingNodes {
             existing: existing.clone(),
             clients: ClientFactory::new(choice.system, &cluster, &place.dir),
             leaders: Leaders::new(cluster.nodes.len(), LEADER_PAUSE),
+            identities: Identities::follow(choice, existing, &cluster),
+            failovers: FailoverCount::default(),
             cluster,
             requests,
             log,
@@ -251,6 +279,7 @@ impl ExistingNodes {
             unconfirmed: Vec::new(),
             confirmed: BTreeSet::new(),
             failure: None,
+            has_failed: false,
             cleaner: Some(cleaner),
         };
         if let Err(error) = nodes.create(live) {
@@ -291,6 +320,9 @@ impl ExistingNodes {
 
     /// Begins a fault for each target that does not have it, once it is [watched](Hosts::watch). True if any changed.
     fn begin(&mut self, effect: Effect, targets: &[Target]) -> bool {
+        if self.identities.is_any_missing() {
+            return false;
+        }
         let new = targets.iter().filter(|target| !self.faults.contains_key(&(effect, **target)));
         let new: Vec<Target> = new.copied().collect();
         let undo = self.existing.commands.get(effect.commands()[1]).map_or("", String::as_str);
@@ -298,7 +330,9 @@ impl ExistingNodes {
             // It must be there before the fault.
             let variables = variables(self.choice, &self.cluster, *target);
             match Watchdog::start(&self.log, undo, &[], &variables) {
-                Ok(watchdog) => drop(self.faults.insert((effect, *target), watchdog)),
+                Ok(watchdog) => {
+                    self.faults.insert((effect, *target), Active { variables, watchdog });
+                }
                 Err(error) => {
                     self.failure.get_or_insert(error);
                     return false;
@@ -313,7 +347,7 @@ impl ExistingNodes {
     fn end(&mut self, effect: Effect, targets: &[Target]) -> bool {
         let mut has_changed = false;
         for target in targets {
-            if let Some(watchdog) = self.faults.remove(&(effect, *target)) {
+            if let Some(Active { variables, watchdog }) = self.faults.remove(&(effect, *target)) {
                 let is_its = |check: &&Check| {
                     check.probe.effect == effect && check.probe.targets.contains(target)
                 };
@@ -322,7 +356,13 @@ impl ExistingNodes {
                     probe.is_ending.store(true, Ordering::Relaxed);
                 }
                 let (name, check) = (effect.commands()[1], check.map(|check| check.number));
-                self.waiting.push(Order { name, target: *target, watchdog: Some(watchdog), check });
+                self.waiting.push(Order {
+                    name,
+                    target: *target,
+                    variables,
+                    watchdog: Some(watchdog),
+                    check,
+                });
                 has_changed = true;
             }
         }
@@ -349,18 +389,22 @@ impl ExistingNodes {
                 }
                 None => format!("took longer than {COMMAND:?}"),
                 Some(status) if status.success() => {
+                    if order.name == Effect::Kill.commands()[1] {
+                        self.identities.await_return(order.target.0, &self.requests);
+                    }
                     order.watchdog.into_iter().for_each(Watchdog::dismiss);
                     continue;
                 }
                 Some(status) => format!("failed ({status})"),
             };
             let (name, node) = (order.name, &self.cluster.node(order.target.0).name);
-            let command = &self.existing.commands[name];
+            let command = without_middle(&self.existing.commands[name], COMMAND_CHARS_MAX);
             let problem = format!("has a fault command `{name}` that {how}: {command}");
             let error = LiveError::node(node, problem, Some(&process));
             self.fail(error);
         }
         self.running = goes_on;
+        self.identities.poll();
         let mut blocked: Vec<Order> = Vec::new();
         for order in std::mem::take(&mut self.waiting) {
             let mut before = self.running.iter().map(|(other, ..)| other).chain(&blocked);
@@ -369,10 +413,7 @@ impl ExistingNodes {
                 continue;
             }
             let Some(command) = self.existing.commands.get(order.name) else { continue };
-            match start(
-                shell(command, &variables(self.choice, &self.cluster, order.target)),
-                &self.log,
-            ) {
+            match start(shell(command, &order.variables), &self.log) {
                 Ok(process) => self.running.push((order, process, Instant::now())),
                 Err(error) => {
                     let node = self.cluster.node(order.target.0).name.clone();
@@ -423,87 +464,41 @@ impl ExistingNodes {
         }
     }
 
+    /// The links that are cut, also those from helpers.
+    fn cuts(&self) -> Vec<Target> {
+        self.faults
+            .keys()
+            .filter(|(effect, _)| *effect == Effect::Cut)
+            .map(|(_, link)| *link)
+            .collect()
+    }
+
+    /// The nodes that these links leave without a majority.
+    fn isolated(&self, links: &[Target]) -> NodeSet {
+        let links: Vec<Link> =
+            links.iter().filter_map(|(to, from)| Some(((*from)?, *to))).collect();
+        self.failovers.isolated(&links, self.cluster.nodes.len() as NodeId)
+    }
+
+    /// The links from all helpers to these nodes.
+    fn links_of_helpers(&self, nodes: impl Iterator<Item = NodeId>) -> Vec<Target> {
+        let first = self.cluster.nodes.len();
+        let helpers =
+            (first..first + self.cluster.setup().helpers.len()).map(|id| Some(id as NodeId));
+        nodes.flat_map(|node| helpers.clone().map(move |helper| (node, helper))).collect()
+    }
+
     fn fail(&mut self, error: LiveError) {
-        tracing::error!(%error, "the cluster may need help");
+        // One broken command fails for every link.
+        if !std::mem::replace(&mut self.has_failed, true) {
+            tracing::error!(%error, "the cluster may need help");
+        }
         self.failure.get_or_insert(error);
     }
 }
 
-/// The variables of a command.
-fn variables(
-    choice: SystemWithModes,
-    cluster: &Cluster,
-    (node, peer): Target,
-) -> Vec<(&'static str, String)> {
-    let of = |id: NodeId, [name, ip]: [&'static str; 2]| {
-        let member = cluster.node(id);
-        [(name, member.name.clone()), (ip, member.address().to_string())]
-    };
-    let mut variables = of(node, ["NODE", "NODE_IP"]).to_vec();
-    variables.push(("SYSTEM", names::in_fault_commands(choice.system.facts().name).to_owned()));
-    variables.push(("UNITS", Server::units_of(choice.system)));
-    variables.extend(peer.into_iter().flat_map(|peer| of(peer, ["PEER", "PEER_IP"])));
-    if let Some(ip) = peer.and_then(|peer| cluster.node(peer).access.ipv6) {
-        variables.extend([
-            ("PEER_ID", ip.to_string().replace(':', "-")),
-            ("PEER_FAMILY", "ip6".to_owned()),
-        ]);
-    }
-    variables
-}
-
 fn test_data(choice: SystemWithModes) -> &'static dyn TestData {
     choice.system.test_data().expect("only such systems have URLs")
-}
-
-/// A process that executes a command if the harness dies.
-#[derive(Debug)]
-struct Watchdog(Process);
-
-impl Watchdog {
-    fn start(
-        log: &Path,
-        command: &str,
-        arguments: &[&OsStr],
-        variables: &[(&'static str, String)],
-    ) -> Result<Self, LiveError> {
-        // The end of its input means that the harness has died.
-        let mut shell = shell("read -r line || exec sh -c \"$0\" sh \"$@\"", variables);
-        shell.arg(command).args(arguments).stdin(Stdio::piped());
-        start(shell, log)
-            .map(Self)
-            .map_err(|error| LiveError::SetUp { what: "the watchdog of a fault", error })
-    }
-
-    /// Makes the process execute its command, and lets it outlive the harness.
-    fn release(mut self) {
-        drop(self.0.child().stdin.take());
-        std::mem::forget(self);
-    }
-
-    /// Ends the process without executing its command.
-    fn dismiss(mut self) {
-        if let Some(mut input) = self.0.child().stdin.take() {
-            // It cannot have exited before.
-            let _ = writeln!(input);
-            self.0.wait(MAX_WAIT);
-        }
-    }
-}
-
-fn shell(command: &str, variables: &[(&'static str, String)]) -> Command {
-    let mut shell = Command::new("sh");
-    // What a command prints is logged.
-    shell.env_remove(PASSWORD).env_remove(PASSWORD_FILE);
-    shell.args(["-c", command]).envs(variables.iter().map(|(name, value)| (name, value)));
-    shell.stdin(Stdio::null());
-    shell
-}
-
-/// Starts a command with its output in `log`. What it starts in the background survives.
-fn start(mut command: Command, log: &Path) -> io::Result<Process> {
-    command.stdout(File::options().append(true).create(true).open(log)?);
-    Process::start(command, log)
 }
 
 impl Hosts for ExistingNodes {
@@ -514,9 +509,16 @@ impl Hosts for ExistingNodes {
         self.waiting.extend(targets.iter().map(|target| Order {
             name,
             target: *target,
+            variables: self.faults[&(effect, *target)].variables.clone(),
             watchdog: None,
             check,
         }));
+        let hit = if effect == Effect::Cut {
+            self.isolated(&targets)
+        } else {
+            targets.iter().map(|(node, _)| *node).collect()
+        };
+        self.failovers.hit(hit);
         let probe = Probe {
             choice: self.choice,
             cluster: Arc::clone(&self.cluster),
@@ -535,6 +537,11 @@ impl Hosts for ExistingNodes {
 
     fn is_applying(&self) -> bool {
         !(self.checks.is_empty() && self.waiting.is_empty() && self.running.is_empty())
+            || self.identities.is_waiting()
+    }
+
+    fn failovers(&self) -> Option<Failovers> {
+        self.failovers.counts()
     }
 
     fn unconfirmed(&self) -> Vec<usize> {
@@ -545,16 +552,17 @@ impl Hosts for ExistingNodes {
         let is_new = self.end(Effect::Kill, &[(id, None)]);
         if is_new {
             // A container that was down has lost the rules that cut its links.
-            let cuts = self
-                .faults
-                .keys()
-                .filter(|(effect, target)| *effect == Effect::Cut && target.0 == id);
-            let cuts: Vec<Target> = cuts.map(|(_, target)| *target).collect();
+            // A command that looks up the address of its peer has to do that again.
+            let is_by_name =
+                self.existing.commands.get("cut").is_some_and(|cut| !cut.contains("PEER_IP"));
+            let mut cuts = self.cuts();
+            cuts.retain(|(node, peer)| *node == id || is_by_name && *peer == Some(id));
             for (name, target) in ["heal", "cut"]
                 .into_iter()
                 .flat_map(|name| cuts.iter().map(move |cut| (name, *cut)))
             {
-                self.waiting.push(Order { name, target, watchdog: None, check: None });
+                let variables = self.faults[&(Effect::Cut, target)].variables.clone();
+                self.waiting.push(Order { name, target, variables, watchdog: None, check: None });
             }
         }
         Ok(is_new)
@@ -562,6 +570,7 @@ impl Hosts for ExistingNodes {
 
     fn kill(&mut self, id: NodeId, _lose_unsynced: bool) -> bool {
         self.resume(id);
+        self.leaders.reset(id, true);
         self.begin(Effect::Kill, &[(id, None)])
     }
 
@@ -579,7 +588,15 @@ impl Hosts for ExistingNodes {
     }
 
     fn set_cuts(&mut self, links: &[Link], is_cut: bool) -> io::Result<bool> {
-        let links: Vec<Target> = links.iter().map(|(from, to)| (*to, Some(*from))).collect();
+        let mut links: Vec<Target> = links.iter().map(|(from, to)| (*to, Some(*from))).collect();
+        // Helpers stay with the majority.
+        let mut after = self.cuts();
+        after.retain(|link| !links.contains(link));
+        after.extend(links.iter().filter(|_| is_cut));
+        let isolated = self.isolated(&after);
+        links.extend(self.links_of_helpers(
+            self.cluster.ids().filter(|node| isolated.contains(*node) == is_cut),
+        ));
         Ok(if is_cut { self.begin(Effect::Cut, &links) } else { self.end(Effect::Cut, &links) })
     }
 
@@ -593,10 +610,13 @@ impl Hosts for ExistingNodes {
     }
 
     fn leaders(&mut self) -> Option<NodeSet> {
-        for id in self.cluster.ids() {
+        for id in
+            self.cluster.ids().filter(|id| !self.faults.contains_key(&(Effect::Kill, (*id, None))))
+        {
             self.leaders
                 .poll(id, &self.requests, || says_it_leads(self.choice.system, &self.cluster, id));
         }
+        self.failovers.see(self.leaders.all());
         Some(self.leaders.all())
     }
 

@@ -68,6 +68,11 @@ pub(super) trait Hosts: Debug {
         false
     }
 
+    /// What became of the leader so far; `None` unless that is counted.
+    fn failovers(&self) -> Option<crate::worlds::Failovers> {
+        None
+    }
+
     /// The numbers of the faults that were not seen to take effect.
     fn unconfirmed(&self) -> Vec<usize> {
         Vec::new()

@@ -42,6 +42,7 @@ use std::time::{Duration, Instant};
 
 pub use clients::Clients;
 pub use error::LiveError;
+pub(crate) use existing::{ComposeOptions, ComposeProject, check_nodes_exist};
 pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
 pub use external_store::ExternalStore;
 pub(crate) use hosts::LOGS;
@@ -395,6 +396,10 @@ impl World for Live {
 
     fn is_applying(&self) -> bool {
         self.hosts.is_applying()
+    }
+
+    fn failovers(&self) -> Option<super::Failovers> {
+        self.hosts.failovers()
     }
 
     fn unconfirmed(&self) -> Vec<usize> {

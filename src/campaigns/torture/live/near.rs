@@ -160,6 +160,10 @@ impl World for Measured {
         has_changed
     }
 
+    fn failovers(&self) -> Option<crate::worlds::Failovers> {
+        self.world.failovers()
+    }
+
     fn is_applying(&self) -> bool {
         self.world.is_applying()
     }

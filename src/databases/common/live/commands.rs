@@ -43,6 +43,7 @@ pub const COMMAND_SETS: &[CommandSet] = &[
 /// Those of Podman only differ in the name of the program. A container that is down has no network, and no rules when it
 /// starts again.
 const CONTAINERS: &[(&str, &str)] = &[
+    ("exists", r#"docker container inspect -f '{{.Name}}' "$NODE""#),
     ("kill", r#"docker kill "$NODE""#),
     ("start", r#"docker start "$NODE""#),
     ("pause", r#"docker pause "$NODE""#),
@@ -73,15 +74,21 @@ macro_rules! with_unit {
 }
 
 /// A unit that is killed may restart by itself, so it is also stopped. One without a process, such as Debian's
-/// `postgresql`, would shut the server down cleanly.
+/// `postgresql`, would shut the server down cleanly. A unit may only be ready once it has a quorum, so `start` does not wait.
 const SERVICES: &[(&str, &str)] = &[
+    (
+        "exists",
+        with_unit!(
+            r#"[ "$(systemctl show --value -p LoadState "$unit")" = loaded ] || { echo "it has no unit $unit; the variable UNIT names another"; exit 1; }"#
+        ),
+    ),
     (
         "kill",
         with_unit!(
             r#"[ "$(systemctl show --value -p MainPID "$unit")" != 0 ] || { echo "$unit has no process; expected the unit of the server in the variable UNIT"; exit 1; }; systemctl kill --signal=KILL "$unit" && systemctl stop "$unit""#
         ),
     ),
-    ("start", with_unit!(r#"systemctl start "$unit""#)),
+    ("start", with_unit!(r#"systemctl start --no-block "$unit""#)),
     ("pause", with_unit!(r#"systemctl kill --signal=STOP "$unit""#)),
     ("resume", with_unit!(r#"systemctl kill --signal=CONT "$unit""#)),
     (
@@ -121,6 +128,7 @@ macro_rules! inject {
 /// `container-kill` is the crash. `pod-failure` then keeps the pod down, with its address and volumes; alone, it would
 /// stop the containers gracefully.
 const PODS: &[(&str, &str)] = &[
+    ("exists", r#"kubectl --namespace "${NAMESPACE:-default}" get pod "$NODE""#),
     (
         "kill",
         concat!(

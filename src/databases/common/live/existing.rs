@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::url::{Dialect, MEMBERS, Url};
 use super::{Cluster, Modes, Pending, Statements, System};
 use crate::cluster::endpoint::{Login, TlsFiles};
-use crate::cluster::setup::{Discovered, Setup, Stored, View};
+use crate::cluster::setup::{Discovered, Helper, Setup, Stored, View};
 use crate::compat::release::before_0_2;
 use crate::model::nemesis::{FaultKind, FaultSchedule};
 use crate::model::protocol::NodeId;
@@ -134,6 +134,18 @@ pub const COMMANDS: [(&FaultKind, &str, &str); 3] = [
 
 /// The name of the optional command that succeeds while a link is cut.
 pub const VERIFY: &str = "verify";
+/// The name of the optional command that succeeds if the other commands know a node.
+pub(crate) const EXISTS: &str = "exists";
+/// The name of the optional command that prints the address of a node, for one that may return with another.
+pub(crate) const ADDRESS: &str = "address";
+/// The commands that change nothing.
+pub(crate) const QUERIES: [&str; 3] = [VERIFY, EXISTS, ADDRESS];
+
+impl Address {
+    pub(crate) fn of_helper(Helper { name, host, port }: &Helper) -> Self {
+        Self { name: name.clone(), host: host.clone(), port: *port }
+    }
+}
 
 impl Existing {
     /// Parses a URL such as `etcd://user:password@10.0.0.1,10.0.0.2,10.0.0.3:2379`. A node can have a name of its own, as
@@ -152,6 +164,14 @@ impl Existing {
             statements,
             commands,
         })
+    }
+
+    /// Adds the helpers that speak the protocol of the database to its nodes, so that discovery asks them.
+    pub(crate) fn with_helpers_as_nodes(mut self, helpers: &[Helper]) -> Self {
+        self.nodes
+            .extend(helpers.iter().filter(|helper| helper.port.is_some()).map(Address::of_helper));
+        self.url = self.parsed().to_string();
+        self
     }
 
     /// The parts of its URL.
@@ -230,8 +250,8 @@ impl Existing {
         self.nodes.iter().find(is_ambiguous).map_or(Ok(()), |Address { name, host, .. }| {
             Err(format!(
                 "`cut` blocks $PEER_IP, but {host} does not tell the traffic of {name} from that of other nodes; \
-                 expected the addresses that the nodes use among themselves, not published ports, or a `cut` that \
-                 uses $PEER"
+                 expected the addresses that the nodes use among themselves, not published ports, a `cut` that \
+                 uses $PEER, or --compose FILE"
             ))
         })
     }

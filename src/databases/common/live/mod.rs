@@ -24,6 +24,7 @@ pub(crate) mod url;
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
 pub use configured::configured;
+pub(crate) use existing::{ADDRESS, EXISTS, QUERIES};
 pub use existing::{Address, COMMANDS, Existing, PASSWORD, PASSWORD_FILE, TestData, VERIFY};
 pub use facts::{IsolationMode, Mode, Program, Setting, SystemInfo};
 pub use find::{Found, NotFound};
@@ -346,7 +347,7 @@ impl Member {
 
     /// The IP address of the host, in either version.
     pub fn address(&self) -> IpAddr {
-        self.access.ipv6.map_or(self.ip.into(), IpAddr::from)
+        self.access.moved_to().or(self.access.ipv6.map(IpAddr::from)).unwrap_or(self.ip.into())
     }
 
     /// The address of a port on this node. For a node that is not started here, only the port of clients is known.

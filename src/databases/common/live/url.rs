@@ -382,7 +382,7 @@ fn is_plain(c: char) -> bool {
 }
 
 impl Address {
-    fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let wrong = || format!("found node \"{text}\"; expected HOST, HOST:PORT or NAME=HOST:PORT");
         let (name, address) = match text.trim().split_once('=') {
             Some((name, address)) => (Some(name), address),

@@ -23,7 +23,6 @@ use super::live::{
 use super::row::{Compatible, Server};
 use crate::cluster::own_server::{OwnServer, ServerInterface};
 use crate::cluster::setup::Setup;
-use crate::databases::DATABASES;
 use crate::model::client::{Client, Request, Response};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{NodeId, Object};
@@ -52,8 +51,7 @@ struct Own {
 
 /// The built-in systems whose clients can talk to other servers with their protocol.
 pub(crate) fn protocols() -> impl Iterator<Item = (&'static Server, Compatible)> {
-    let servers = DATABASES.iter().flat_map(|database| database.servers);
-    servers.filter_map(|server| Some((server, server.compatible?)))
+    Server::all().filter_map(|server| Some((server, server.compatible?)))
 }
 
 /// The built-in system whose protocol a server speaks, if any.

@@ -18,3 +18,4 @@ pub(super) use cluster::RedisCluster;
 pub(super) use internals::INTERNALS;
 pub(super) use keys::HASHES;
 pub(super) use sentinel::Redis;
+pub(super) use watchers::failover;

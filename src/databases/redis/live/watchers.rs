@@ -2,10 +2,13 @@
 
 use std::io::{self, ErrorKind};
 
+use super::describe::SENTINELS;
+use super::merge::count;
 use super::shards::peer;
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::cluster::setup::{Peer, View};
 use crate::model::topology::Role;
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
 use crate::support::wording::list;
 
 /// The option of the URL with the name of the primary, for Sentinels that monitor several.
@@ -80,5 +83,20 @@ pub(super) async fn read(
     let others = records(sentinel, &["SENTINELS", name]).await?;
     view.members.extend(others.iter().map(|other| member(other, Role::Sentinel)));
     view.settings.insert(QUORUM.to_owned(), primary.get(QUORUM).to_owned());
+    view.failover = primary
+        .get("down-after-milliseconds")
+        .parse::<Nanos>()
+        .ok()
+        .map(|ms| ms.saturating_mul(MILLISECOND));
     Ok(())
+}
+
+/// How long Sentinels take to replace a primary; `None` if there are none.
+pub(in crate::databases::redis) fn failover(view: &View) -> Option<Nanos> {
+    /// The default of `down-after-milliseconds`.
+    const DOWN_AFTER: Nanos = 30 * SECOND;
+    /// Sentinels then elect one of them, which promotes a replica.
+    const PROMOTION: Nanos = 2 * SECOND;
+    let is_watched = count(view, SENTINELS).is_some_and(|sentinels| sentinels > 0);
+    Some(view.failover.or(is_watched.then_some(DOWN_AFTER))?.min(3600 * SECOND) + PROMOTION)
 }

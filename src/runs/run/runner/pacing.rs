@@ -68,17 +68,31 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             .all(has_lasted);
         let is_overdue = now >= pacing.healed_at.saturating_add(clients.restart_timeout);
         let is_ready = !is_applying && (is_served || is_overdue) && pacing.overtime_from.is_none();
-        // The effect of a cut is only certain while no other fault could explain it.
-        let cut_first =
-            self.workload.target().is_existing() && schedule.kind != &FaultKind::PARTITION;
-        if is_ready && !(cut_first && self.nemesis.has_pending(&FaultKind::PARTITION)) {
+        let first = self.goes_before(schedule.kind).filter(|_| is_ready);
+        if is_ready && first.is_none() {
             return false;
         }
         self.nemesis.postpone_next(now + RECONNECT);
-        if is_ready {
-            self.nemesis.start_pending_of(&FaultKind::PARTITION, now);
+        if let Some(kind) = first {
+            self.nemesis.start_pending_of(kind, now);
         }
         true
+    }
+
+    /// The kind of fault that has to begin before one of this kind, on a cluster that already runs. The effect of a cut is
+    /// only certain while no other fault could explain it. And such a run has few faults, so no kind repeats until all have
+    /// begun.
+    fn goes_before(&self, due: &FaultKind) -> Option<&'static FaultKind> {
+        let is_repeated = !self.nemesis.has_pending(due);
+        let others = self
+            .workload
+            .nemesis
+            .iter()
+            .filter(|it| is_repeated && it.kind.directions.after.is_none());
+        let mut kinds = [&FaultKind::PARTITION].into_iter().chain(others.map(|it| it.kind));
+        kinds
+            .find(|kind| *kind != due && self.nemesis.has_pending(kind))
+            .filter(|_| self.workload.target().is_existing())
     }
 
     /// Lets clients go on after the time limit, if the cluster has not served them since the last fault ended. Otherwise

@@ -16,6 +16,7 @@ use super::reach::{START_MAX, member, requests, usual_modes};
 use crate::cluster::setup::{Peer, Setup, View};
 use crate::databases::live::{Address, Cluster, Existing, TestData, configured};
 use crate::model::topology::Role;
+use crate::support::time::Nanos;
 
 /// The time limit for a node to describe its cluster, which may have thousands of topics.
 const ANSWER: Duration = Duration::from_secs(20);
@@ -69,7 +70,8 @@ pub fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveE
     search.check_distinct()?;
     search.follow()?;
     search.check_connected()?;
-    search.conclude(members)
+    let failover = search.failover()?;
+    search.conclude(members, failover)
 }
 
 fn refused(problem: String) -> LiveError {
@@ -188,6 +190,14 @@ impl Search<'_> {
             }
             thread::sleep(Duration::from_millis(200));
         }
+    }
+
+    /// The longest time that a node, or a helper with its protocol, waits before it replaces a leader.
+    fn failover(&self) -> Result<Option<Nanos>, LiveError> {
+        let helpers =
+            self.existing.system.setup().helpers.iter().filter(|helper| helper.port.is_some());
+        let helpers = self.ask(&helpers.map(Address::of_helper).collect::<Vec<_>>())?;
+        Ok(self.asked.iter().chain(&helpers).filter_map(|asked| asked.view()?.failover).max())
     }
 
     /// The address at which to ask a member that `by` has reported; `None` if there is none, or it cannot be meant for

@@ -11,7 +11,8 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::{Target, shell, start, test_data, variables};
+use super::shell::{shell, start, variables};
+use super::{Target, test_data};
 use crate::databases::live::{Cluster, SystemWithModes};
 use crate::model::client::{self, Action, Client as _, Operation, Response};
 use crate::model::protocol::NodeId;

@@ -12,6 +12,7 @@ use tokio::net::TcpStream;
 use super::super::LiveError;
 use super::super::background::Background;
 use super::discovery::{Members, discover};
+use super::identities::printed_address;
 use super::{CHANGE, MAX_WAIT, test_data};
 use crate::cluster::endpoint::Access;
 use crate::databases::live::{
@@ -48,11 +49,9 @@ pub(super) fn requests() -> Result<Background, LiveError> {
 /// Resolves the host of a node, and prepares the access to it.
 pub(super) fn member(existing: &Existing, address: &Address) -> Result<Member, LiveError> {
     let Address { name, host, port } = address;
-    let ip = resolve(host).map_err(|error| LiveError::Unreachable {
-        node: name.clone(),
-        at: host.clone(),
-        error,
-    })?;
+    let ip = printed_address(existing, name)
+        .map_or_else(|| resolve(host), Ok)
+        .map_err(|error| LiveError::Unreachable { node: name.clone(), at: host.clone(), error })?;
     let url = existing.parsed();
     let access = Access::with_tls(
         existing.login.clone(),
@@ -115,7 +114,7 @@ pub(super) fn connect(
 }
 
 /// The address of a host, by IPv4 if it has both.
-fn resolve(host: &str) -> io::Result<IpAddr> {
+pub(super) fn resolve(host: &str) -> io::Result<IpAddr> {
     let addresses = (host, 0).to_socket_addrs()?.map(|address| address.ip());
     addresses.min_by_key(IpAddr::is_ipv6).ok_or_else(|| io::Error::other("it has no address"))
 }

@@ -5,6 +5,7 @@ use crate::cluster::setup::{Discovered, Peer, Setup, View};
 use crate::databases::live::{Address, Existing, MEMBERS, System, configured};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::model::topology::{Node, Origin, Role};
+use crate::support::time::Nanos;
 use crate::worlds::live::LiveError;
 
 impl Search<'_> {
@@ -118,7 +119,11 @@ impl Search<'_> {
     }
 
     /// The cluster with the nodes to test.
-    pub(super) fn conclude(&self, members: Members) -> Result<Existing, LiveError> {
+    pub(super) fn conclude(
+        &self,
+        members: Members,
+        failover: Option<Nanos>,
+    ) -> Result<Existing, LiveError> {
         let (mut url, listed) = (self.existing.parsed(), self.listed().len());
         let is_extended = match (members, url.option(&[MEMBERS])) {
             (Members::Listed, _) | (_, Some("listed")) => false,
@@ -126,6 +131,7 @@ impl Search<'_> {
             (Members::Usual, _) => self.existing.tests_all_members(),
         };
         let (mut merged, places) = self.merge();
+        merged.failover = failover;
         self.name(&mut merged, &places, !is_extended);
         let node_at = |place: usize| {
             let member = places.iter().position(|other| *other == Some(place));

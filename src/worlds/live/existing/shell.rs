@@ -1,0 +1,120 @@
+//! The shell commands of faults: their variables, and the watchdogs that run one if the harness dies.
+
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::net::IpAddr;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use super::reach::resolve;
+use super::{MAX_WAIT, Target};
+use crate::compat::names;
+use crate::databases::Server;
+use crate::databases::live::{Cluster, PASSWORD, PASSWORD_FILE, SystemWithModes};
+use crate::support::process::Process;
+use crate::worlds::live::LiveError;
+
+pub(super) type Variables = Vec<(&'static str, String)>;
+
+/// The variables of a command. Peers beyond the nodes of the cluster are its helpers.
+pub(super) fn variables(
+    choice: SystemWithModes,
+    cluster: &Cluster,
+    (node, peer): Target,
+) -> Variables {
+    let member = cluster.node(node);
+    let mut variables = vec![
+        ("NODE", member.name.clone()),
+        ("NODE_IP", member.address().to_string()),
+        ("SYSTEM", names::in_fault_commands(choice.system.facts().name).to_owned()),
+        ("UNITS", Server::units_of(choice.system)),
+    ];
+    let Some(peer) = peer.map(usize::from) else { return variables };
+    let (name, ip) = cluster.nodes.get(peer).map_or_else(
+        || {
+            let helper = &cluster.setup().helpers[peer - cluster.nodes.len()];
+            (&helper.name, resolve(&helper.host).ok())
+        },
+        |peer| (&peer.name, Some(peer.address())),
+    );
+    variables.push(("PEER", name.clone()));
+    variables.extend(ip.map(|ip| ("PEER_IP", ip.to_string())));
+    if let Some(IpAddr::V6(ip)) = ip {
+        variables.extend([
+            ("PEER_ID", ip.to_string().replace(':', "-")),
+            ("PEER_FAMILY", "ip6".to_owned()),
+        ]);
+    }
+    variables
+}
+
+pub(super) fn shell(command: &str, variables: &[(&'static str, String)]) -> Command {
+    let mut shell = Command::new("sh");
+    // What a command prints is logged.
+    shell.env_remove(PASSWORD).env_remove(PASSWORD_FILE);
+    shell.args(["-c", command]).envs(variables.iter().map(|(name, value)| (name, value)));
+    shell.stdin(Stdio::null());
+    shell
+}
+
+/// Starts a command with its output in `log`. What it starts in the background survives.
+pub(super) fn start(mut command: Command, log: &Path) -> io::Result<Process> {
+    command.stdout(File::options().append(true).create(true).open(log)?);
+    Process::start(command, log)
+}
+
+/// What a command prints. The error is its last line on standard error, or else says how it has ended.
+pub(super) fn output(mut command: Command, max_wait: Duration) -> Result<String, String> {
+    let file = || tempfile::NamedTempFile::new().map_err(|error| error.to_string());
+    let (out, errors) = (file()?, file()?);
+    let program = command.get_program().to_string_lossy().into_owned();
+    command.stdin(Stdio::null()).stdout(out.reopen().map_err(|error| error.to_string())?);
+    let mut process =
+        Process::start(command, errors.path()).map_err(|error| format!("{program}: {error}"))?;
+    let how = match process.wait(max_wait) {
+        Some(status) if status.success() => {
+            return std::fs::read_to_string(out.path()).map_err(|error| error.to_string());
+        }
+        Some(status) => status.to_string(),
+        None => return Err(format!("it took longer than {max_wait:?}")),
+    };
+    let said = process.last_lines() + &std::fs::read_to_string(out.path()).unwrap_or_default();
+    Err(said.lines().map(str::trim).rfind(|line| !line.is_empty()).map_or(how, str::to_owned))
+}
+
+/// A process that executes a command if the harness dies.
+#[derive(Debug)]
+pub(super) struct Watchdog(Process);
+
+impl Watchdog {
+    pub(super) fn start(
+        log: &Path,
+        command: &str,
+        arguments: &[&OsStr],
+        variables: &[(&'static str, String)],
+    ) -> Result<Self, LiveError> {
+        // The end of its input means that the harness has died.
+        let mut shell = shell("read -r line || exec sh -c \"$0\" sh \"$@\"", variables);
+        shell.arg(command).args(arguments).stdin(Stdio::piped());
+        start(shell, log)
+            .map(Self)
+            .map_err(|error| LiveError::SetUp { what: "the watchdog of a fault", error })
+    }
+
+    /// Makes the process execute its command, and lets it outlive the harness.
+    pub(super) fn release(mut self) {
+        drop(self.0.child().stdin.take());
+        std::mem::forget(self);
+    }
+
+    /// Ends the process without executing its command.
+    pub(super) fn dismiss(mut self) {
+        if let Some(mut input) = self.0.child().stdin.take() {
+            // It cannot have exited before.
+            let _ = writeln!(input);
+            self.0.wait(MAX_WAIT);
+        }
+    }
+}
