@@ -3,8 +3,8 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -12,23 +12,11 @@ use std::time::{Duration, Instant};
 use quorate::systems::{COMMAND_SETS, Cluster, Member, Modes, Pending, Start, Statements, named};
 
 use super::attempts::until_shown;
+use super::containers::Docker;
 use super::is_there;
-use super::shell::{Called, Shell, project};
+use super::shell::{Shell, project};
 use crate::skip::skip;
 
-/// The programs of containers. Images are made from those of this machine, since none can be downloaded.
-const NEEDED: [&str; 5] = ["podman", "runc", "iptables", "nft", "nsenter"];
-
-/// Calls Podman, as machines without a daemon for containers need it.
-const DOCKER: &str = r#"#!/bin/sh
-export CONTAINERS_CONF=DIR/containers.conf
-if [ "$1" = compose ]; then
-    shift
-    exec podman-compose --podman-path "$0" "$@" 2>> DIR/containers.log
-fi
-exec podman --storage-driver=vfs --cgroup-manager=cgroupfs --runtime=/usr/sbin/runc \
-    --root=DIR/root --runroot=DIR/run --tmpdir=DIR/tmp "$@" 2>> DIR/containers.log
-"#;
 /// Each fault occurs several times, mostly by itself.
 const FAULTS: &str = r#"
 expect = "promise"
@@ -48,115 +36,6 @@ fault = "crash"
 interval = "9s"
 duration = "1s"
 "#;
-const LIMITS: &str =
-    "[containers]\ndefault_ulimits = [\"nofile=4096:4096\", \"nproc=4096:4096\"]\n";
-
-/// A directory with a program `docker`, whose containers are removed at the end.
-struct Docker(Shell);
-
-impl Docker {
-    /// `None` if this machine cannot run containers.
-    fn new() -> Option<Self> {
-        if !rustix::process::geteuid().is_root() {
-            skip("root");
-            return None;
-        }
-        if let Some(missing) = NEEDED.into_iter().find(|program| which(program).is_none()) {
-            skip(missing);
-            return None;
-        }
-        let shell = Shell::new();
-        let dir = shell.path("containers");
-        fs::create_dir(&dir).expect("it is writable");
-        shell.write("docker", DOCKER.replace("DIR", &dir.display().to_string()));
-        shell.write("containers/containers.conf", LIMITS);
-        let docker = Self(shell);
-        docker.run("chmod +x docker");
-        docker.make_root("probe");
-        let probe = "docker run --rm --network none -v /usr:/usr:ro --rootfs $PWD/probe true";
-        if let Err(why) = docker.try_run(probe) {
-            skip(format!("a machine that can run containers: {why}"));
-            return None;
-        }
-        Some(docker)
-    }
-
-    /// Makes the root directory of a container, which has the programs of this machine once /usr is mounted.
-    fn make_root(&self, name: &str) -> PathBuf {
-        let root = self.0.path(name);
-        fs::create_dir(&root).expect("it is writable");
-        for dir in ["bin", "sbin", "lib", "lib64"] {
-            symlink(format!("usr/{dir}"), root.join(dir)).expect("it is writable");
-        }
-        root
-    }
-
-    /// The search path, with this `docker` first.
-    fn search_path(&self) -> String {
-        format!("{}:{}", self.0.path("").display(), std::env::var("PATH").unwrap_or_default())
-    }
-
-    /// Runs a shell command, which must succeed. Returns its output.
-    #[track_caller]
-    fn run(&self, command: &str) -> String {
-        self.try_run(command).unwrap_or_else(|why| panic!("{why}"))
-    }
-
-    /// Runs a shell command. Returns its output, or why it failed.
-    fn try_run(&self, command: &str) -> Result<String, String> {
-        let called = self.call(command);
-        if called.code != Some(0) {
-            return Err(format!("{command}: {called:?}\n{}", self.log()));
-        }
-        Ok(called.out)
-    }
-
-    /// Runs a shell command, however it ends.
-    fn call(&self, command: &str) -> Called {
-        let mut shell = Command::new("sh");
-        shell.args(["-c", command]).current_dir(self.0.path("")).env("PATH", self.search_path());
-        let output = shell.output().expect("there is a shell");
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        Called { code: output.status.code(), out: text(&output.stdout), err: text(&output.stderr) }
-    }
-
-    /// What Podman has printed to its standard error.
-    fn log(&self) -> String {
-        fs::read_to_string(self.0.path("containers/containers.log")).unwrap_or_default()
-    }
-
-    fn quorate(&self, arguments: &str) -> Output {
-        let mut command = self.0.command(arguments);
-        command.env("PATH", self.search_path()).output().expect("it starts")
-    }
-
-    /// Containers that are paused or killed.
-    fn faulty(&self) -> String {
-        self.run("docker ps -a --filter status=paused --filter status=exited -q")
-    }
-}
-
-impl Drop for Docker {
-    fn drop(&mut self) {
-        // Other tests have networks, too.
-        let _ = self.try_run(
-            "networks=$(docker ps -a --format '{{.Networks}}' | sort -u); \
-             docker rm -f -t 0 -a; docker network rm $networks; docker rmi -f -a",
-        );
-    }
-}
-
-fn which(program: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH")?;
-    std::env::split_paths(&path).map(|dir| dir.join(program)).find(|file| file.is_file())
-}
-
-/// The shared libraries of a program.
-fn libraries(program: &Path) -> Vec<PathBuf> {
-    let output = Command::new("ldd").arg(program).output().expect("there is ldd");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    text.split_whitespace().filter(|word| word.starts_with('/')).map(PathBuf::from).collect()
-}
 
 /// The recipe for GitHub Actions, with an image of the Redis on this machine.
 #[test]
@@ -165,19 +44,7 @@ fn the_recipe_for_compose_files_finds_stale_reads() {
         return;
     }
     let Some(docker) = Docker::new() else { return };
-    if which("podman-compose").is_none() {
-        skip("podman-compose");
-        return;
-    }
-    let program = which("redis-server").expect("it is there");
-    for file in std::iter::once(program.clone()).chain(libraries(&program)) {
-        let copy = docker.0.path("image").join(file.strip_prefix("/").expect("it is absolute"));
-        fs::create_dir_all(copy.parent().expect("it has one")).expect("it is writable");
-        fs::copy(&file, copy).expect("it is readable");
-    }
-    let file = "FROM scratch\nENV PATH=/usr/bin\nADD image /\nWORKDIR /data\n";
-    docker.0.write("Containerfile", file);
-    docker.run("docker build -q -t redis:7 .");
+    let Some(()) = docker.build_image("redis:7", &["redis-server"]) else { return };
     for (name, to) in
         [("quorate", env!("CARGO_BIN_EXE_quorate")), ("workloads", &project("workloads"))]
     {
@@ -301,7 +168,7 @@ esac
     let path =
         format!("{}:{}", shell.path("").display(), std::env::var("PATH").unwrap_or_default());
     let mut script = "chmod +x ssh systemctl nft; set -e\n".to_owned();
-    for name in ["kill", "start", "pause", "resume", "cut", "heal"] {
+    for name in ["exists", "kill", "start", "pause", "resume", "cut", "heal"] {
         script += &format!("{}\n", set.commands()[name]);
     }
     let mut sh = Command::new("sh");
@@ -310,7 +177,7 @@ esac
     let output = sh.envs(variables).output().expect("there is a shell");
     assert!(output.status.success(), "{output:?}");
     let calls = fs::read_to_string(shell.path("calls")).expect("there are calls");
-    let expected = "kill --signal=KILL etcd\nstop etcd\nstart etcd\nkill --signal=STOP etcd\n\
+    let expected = "kill --signal=KILL etcd\nstop etcd\nstart --no-block etcd\nkill --signal=STOP etcd\n\
                     kill --signal=CONT etcd\n\
                     table inet quorate-10.0.0.2 { chain input { type filter hook input priority -10; \
                     ip saddr 10.0.0.2 counter drop; }; }\n\
