@@ -247,8 +247,10 @@ impl Live {
         let mut world =
             Self::start_nodes((place, disks), nodes, node_names, clients, settings, live, seed)?;
         let origin = log.begin(world.began);
-        world.story =
-            Some(Story { log, origin, names: node_names.to_vec(), leaders: NodeSet::EMPTY });
+        let mut story = Story { log, origin, names: node_names.to_vec(), leaders: NodeSet::EMPTY };
+        // The first operations may end before the first look.
+        story.note_leaders(world.hosts.leaders().unwrap_or(NodeSet::EMPTY));
+        world.story = Some(story);
         Ok(world)
     }
 
