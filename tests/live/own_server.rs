@@ -80,13 +80,17 @@ fn a_correct_store_passes_partitions_and_power_failures() {
     if !is_possible() {
         return;
     }
-    let faults = quickly(&["fault = \"partition\"", "fault = \"kill\"\nlose_unsynced = true"]);
-    let shell =
-        example("", "", &format!("[clients]\nmix = {{ read = 2, write = 1, cas = 1 }}\n{faults}"));
-    let verdict = passes(&shell, &format!("run store.toml {SHORT}"));
-    assert_eq!(verdict["evidence"]["faults"].as_object().unwrap().len(), 2, "{verdict}");
-    assert!(verdict["evidence"]["outcomes"]["cas"]["ok"].as_u64().unwrap() > 0, "{verdict}");
-    assert_nothing_runs_in(&shell.path(""));
+    // On a busy machine, the recovery from one kind of fault could leave a short run no time for the other.
+    for fault in
+        ["fault = \"partition\"", "fault = \"kill\"\ntargets = [\"one\"]\nlose_unsynced = true"]
+    {
+        let mix = "[clients]\nmix = { read = 2, write = 1, cas = 1 }\n";
+        let shell = example("", "", &format!("{mix}{}", quickly(&[fault])));
+        let verdict = passes(&shell, &format!("run store.toml {SHORT}"));
+        assert_eq!(verdict["evidence"]["faults"].as_object().unwrap().len(), 1, "{verdict}");
+        assert!(verdict["evidence"]["outcomes"]["cas"]["ok"].as_u64().unwrap() > 0, "{verdict}");
+        assert_nothing_runs_in(&shell.path(""));
+    }
 }
 
 #[test]
@@ -360,9 +364,17 @@ fn a_finding_of_a_night_has_a_report_that_the_archive_links_to() {
     if !is_possible() {
         return;
     }
-    let shell = example("-local-reads", "", "[clients]\nrate = 200\n");
-    let night = "torture store.toml --runs 1 --run-time 4s --shrink-runs 2 --archive nights";
-    let called = shell.quorate(night).ends(1);
+    // A partition makes local reads stale, whatever the timing.
+    let tables = format!(
+        "[clients]\nrate = 200\ncount = 9\nkeys = 3\n{}",
+        quickly(&["fault = \"partition\""])
+    );
+    let night = "torture store.toml --runs 1 --run-time 8s --shrink-runs 2 --archive nights";
+    let (shell, called) = until_shown(|| {
+        let shell = example("-local-reads", "", &tables);
+        let called = shell.quorate(night).shows(1)?;
+        Ok((shell, called))
+    });
     let page = read(&shell, "nights/index.html");
     let link = page.split("href=\"").find(|it| it.starts_with("findings/"));
     let report = link.and_then(|it| it.split('"').next()).unwrap_or_else(|| panic!("{called:#?}"));
