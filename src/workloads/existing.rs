@@ -109,3 +109,41 @@ pub(super) fn usual_targets(
         Some(_) => vec![Targets::One, Targets::Leader],
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::databases::live::EXISTS;
+
+    fn parsed(text: &str) -> crate::workloads::Workload {
+        File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap()
+    }
+
+    #[test]
+    fn nodes_only_have_to_exist_for_commands_that_need_them() {
+        for (fields, fault, is_checked) in [
+            ("commands = 'docker'", "partition", true),
+            ("commands = 'docker'\nkill = 'docker kill db-$NODE'", "kill", false),
+            ("commands = 'systemd'", "kill", true),
+            ("commands = 'systemd'", "partition", false),
+        ] {
+            let text =
+                format!("[system]\nurl = 'etcd://a,b,c'\n{fields}\n[[nemesis]]\nfault = '{fault}'");
+            assert_eq!(
+                parsed(&text).existing.unwrap().commands.contains_key(EXISTS),
+                is_checked,
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_stored_workload_keeps_its_helpers_and_its_compose_file() {
+        let text = "[system]\nurl = 'redis://a,b'\ncompose = '/p/c.yaml'\nhelpers = 's1=h:26379, h2,s3=[::1]:7'";
+        let stored = parsed(&parsed(text).to_toml());
+        let setup = stored.system.unwrap().system.setup();
+        let helpers: Vec<String> = setup.helpers.iter().map(ToString::to_string).collect();
+        assert_eq!(helpers, ["s1=h:26379", "h2=h2", "s3=[::1]:7"]);
+        assert_eq!(setup.compose.as_deref(), Some(Path::new("/p/c.yaml")));
+    }
+}

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::file::{Field, File, Source};
+use super::file::{Field, File, RawFault, Source};
 use super::modes::Selection;
 use super::{WorkloadError, client_program, own_server, setup};
 use crate::cluster::endpoint::TlsFiles;
@@ -12,6 +12,7 @@ use crate::databases::live::{
     Statements, System, SystemWithModes, configured,
 };
 use crate::databases::{Access, SERVER_SYSTEMS, Server, own};
+use crate::model::nemesis::FaultKind;
 use crate::model::protocol::Object;
 use crate::support::wording::list;
 
@@ -149,8 +150,11 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
             return Err(source.error(&place, "system.commands", problem));
         };
         existing.commands = set.commands();
-        // The user's own commands may know the nodes by other names.
-        if file.first(fields.iter().map(|(_, field)| field.as_str())).is_some() {
+        // The user's own commands may know the nodes by other names, and partitions of hosts need no unit.
+        let has_own = file.first(fields.iter().map(|(_, field)| field.as_str())).is_some();
+        let needs_it =
+            |fault: &RawFault| set.name != "systemd" || !fault.is_of(&FaultKind::PARTITION);
+        if has_own || !file.nemesis.iter().any(needs_it) {
             existing.commands.remove(EXISTS);
         }
     }
