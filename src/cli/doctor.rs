@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::connect::TlsArgs;
+use super::locate::LocationArgs;
 use super::output::OutputArgs;
 use crate::output::report::entry_at;
 use crate::worlds::live::{remove_left_behind, remove_registers};
@@ -34,6 +35,8 @@ pub(super) struct DoctorArgs {
     #[arg(long, value_name = "URL")]
     connect: Option<String>,
     #[command(flatten)]
+    location: LocationArgs,
+    #[command(flatten)]
     tls: TlsArgs,
     #[command(flatten)]
     output: OutputArgs,
@@ -45,8 +48,9 @@ pub(super) fn doctor(args: &DoctorArgs) -> Result<Exit> {
     let here = std::env::current_dir()?;
     let syncs = syncs_per_second(&here).ok();
     let mut removed = remove_left_behind(&args.store);
-    if let Some(url) = &args.connect {
-        let existing = args.tls.cluster(url)?;
+    let listed = args.connect.as_ref().map(|url| args.tls.cluster(url)).transpose()?;
+    let in_containers = args.location.cluster(listed.as_ref())?.map(|found| args.tls.secure(found));
+    if let Some(existing) = in_containers.transpose()?.or(listed) {
         let home = remove_registers(&existing)?;
         removed.extend(home.map(|home| format!("{home} in {}", existing.url)));
     }

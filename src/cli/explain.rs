@@ -9,10 +9,10 @@ use clap::{Args, ValueEnum};
 use serde_json::Value;
 
 use super::Exit;
-use super::compose;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
+use super::locate::LocationArgs;
 use super::output::{OutputArgs, write_file};
 use super::workloads::load;
 use crate::cluster::{Deployment, Replication};
@@ -82,9 +82,8 @@ pub(super) struct ExplainArgs {
     /// Ask a cluster that runs for its members, their state and its settings, such as etcd://HOST. Changes nothing there.
     #[arg(long, value_name = "URL", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
     connect: Option<String>,
-    /// Ask the database in a Compose file in the same way. If the project is not up, Quorate starts it, and stops it at the end.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
-    compose: Option<PathBuf>,
+    #[command(flatten)]
+    location: LocationArgs,
     #[command(flatten)]
     tls: TlsArgs,
     #[command(flatten)]
@@ -469,14 +468,22 @@ impl ExplainArgs {
                  quorum system"
             );
         }
-        if self.connect.is_some() || self.compose.is_some() {
+        if let Some(option) = self.location.option()
+            && (self.configuration.is_some()
+                || self.database.is_named(None)
+                || self.system.n.is_some()
+                || !self.search.search.is_empty())
+        {
+            bail!(
+                "{option} names the cluster; expected no other database, file or number of nodes"
+            );
+        }
+        if self.connect.is_some() || self.location.option().is_some() {
             self.system.refuse_quorums("the cluster")?;
         }
         let listed = self.connect.as_ref().map(|url| self.tls.cluster(url)).transpose()?;
-        let in_containers = self
-            .compose
-            .as_ref()
-            .map(|file| self.tls.secure(compose::cluster(file, listed.as_ref())?));
+        let in_containers =
+            self.location.cluster(listed.as_ref())?.map(|found| self.tls.secure(found));
         if let Some(listed) = in_containers.transpose()?.or(listed) {
             let existing = discover(&listed, Members::Answering)?;
             return Ok(Configured::Database(self.database.discovered(&existing)?.into()));

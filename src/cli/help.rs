@@ -26,7 +26,7 @@ const SUBJECTS: [(&str, &str); 18] = [
     ),
     (
         "Cluster that already runs",
-        "connect compose helper_image dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
+        "connect compose kubernetes context helper_image max_downtime dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
     ),
     (
         "Requirements",

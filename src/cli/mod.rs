@@ -9,7 +9,6 @@ mod certificates;
 mod check;
 mod client_logs;
 mod compare;
-mod compose;
 mod condition;
 mod connect;
 mod convert;
@@ -24,6 +23,7 @@ mod input;
 mod interrupt;
 mod latencies;
 mod live;
+mod locate;
 #[cfg(test)]
 mod matrix;
 mod measure;
@@ -34,6 +34,7 @@ mod node;
 mod number;
 mod outcome;
 mod output;
+mod pod_fault;
 mod progress;
 mod prove;
 mod reach;
@@ -152,6 +153,9 @@ enum Command {
     /// Run a program, and kill all processes that it leaves behind.
     #[command(hide = true)]
     Supervise(supervise::SuperviseArgs),
+    /// Begin or end a fault of a pod; called by the fault commands of `--kubernetes`.
+    #[command(hide = true)]
+    PodFault(pod_fault::PodFaultArgs),
     /// Print shell completions.
     #[command(after_help = COMPLETIONS_EXAMPLES)]
     Completions {
@@ -211,7 +215,7 @@ pub fn main() -> ExitCode {
     // Nothing uses the captured values after a panic.
     let run = AssertUnwindSafe(|| run_command(cli.command, &matches));
     let result = catch_unwind(run);
-    compose::stop_projects();
+    locate::release_clusters();
     match result {
         Ok(Ok(exit)) => ExitCode::from(exit.code()),
         Ok(Err(error)) if is_broken_pipe(&error) => ExitCode::SUCCESS,
@@ -251,6 +255,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Certificates(args) => certificates::certificates(&args),
         Command::Node(args) => node::node(&args),
         Command::Supervise(args) => supervise::supervise(&args),
+        Command::PodFault(args) => pod_fault::pod_fault(&args),
         Command::Completions { shell } => completions(shell),
     }
 }

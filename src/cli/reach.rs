@@ -1,5 +1,6 @@
 //! Names the nodes that faults can reach, before the first one. Others may depend on these nodes.
 
+use crate::databases::Server;
 use crate::databases::live::{Address, Existing};
 use crate::output::report::counted;
 use crate::support::text::warn_once;
@@ -13,10 +14,14 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
     let named =
         |node: &Address| format!("{node}{}", if is_listed(node) { "" } else { " (discovered)" });
     let mut text = reach(&discovered.nodes.iter().map(named).collect::<Vec<_>>());
-    let helpers: Vec<&str> =
-        discovered.system.setup().helpers.iter().map(|helper| &*helper.name).collect();
-    if !helpers.is_empty() {
-        text += &format!(". A node that is isolated is also cut off from {}", helpers.join(", "));
+    let helpers = &discovered.system.setup().helpers;
+    let mut names: Vec<&str> = helpers.iter().map(|helper| &*helper.name).collect();
+    names.retain(|name| discovered.nodes.iter().all(|node| node.name != *name));
+    if !names.is_empty() {
+        text += &format!(". A node that is isolated is also cut off from {}", names.join(", "));
+    } else if let Some(electors) = Server::unreached_electors(discovered.system) {
+        text +=
+            &format!(". Partitions do not reach {electors}; `helpers` in a workload names them");
     }
     if !discovered.nodes.iter().all(is_listed) {
         text += ". With ?members=listed, they only reach the nodes of the URL";

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::connect::discover_for_test;
 use super::interrupt::Interrupt;
+use super::locate::ContainerArgs;
 use super::nights::Nights;
 use super::number::number_in;
 use super::output::{CiArgs, OutputArgs};
@@ -202,6 +203,7 @@ impl Suite {
 
 /// The workload of a file, after the members of a cluster that already runs have been discovered.
 fn discovered(mut file: File) -> Result<Workload> {
+    ContainerArgs::default().set_up(&mut file, &[], (None, false))?;
     if let Workload { existing: Some(existing), nemesis, .. } = file.resolve_to_run()? {
         file.set_discovered(discover_for_test(&existing, !nemesis.is_empty())?);
     }

@@ -352,7 +352,7 @@ impl<'a> CheckedRun<'a> {
             self.was_stopped,
             result,
         );
-        let verdict = verdict.with_durability(grounds.durability);
+        let verdict = verdict.with_grounds(grounds);
         save_gaps(dir, &with_cut(&grounds.gaps_of_history, self.cut))?;
         verdict.save(dir)?;
         dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;

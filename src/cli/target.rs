@@ -6,20 +6,20 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use clap::Args;
 
-use super::compose::ComposeArgs;
 use super::connect::{TlsArgs, discover_for_test};
 use super::database::{DatabaseArgs, Modelled};
 use super::latencies::{apply, measured};
+use super::locate::ContainerArgs;
 use super::number::{number, rate};
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
 use crate::cluster::setup::Aspect;
-use crate::databases::live::{COMMANDS, Modes};
+use crate::databases::live::{Modes, commands_of};
 use crate::model::generator::Pace;
 use crate::output::report::entry;
 use crate::support::rng::Seed;
-use crate::support::time::{Nanos, SECOND, parse_duration, show_duration};
+use crate::support::time::{Nanos, SECOND, exact_duration, parse_duration, show_duration};
 use crate::workloads::{File, Overrides, Workload};
 use crate::worlds::WorldKind;
 
@@ -41,7 +41,10 @@ pub(super) struct TargetArgs {
     #[arg(long, value_name = "URL", conflicts_with_all = ["like", "protocol", "r", "w", "system"])]
     connect: Option<String>,
     #[command(flatten)]
-    compose: ComposeArgs,
+    containers: ContainerArgs,
+    /// Fail if clients of a cluster that already runs go longer than this without a successful read, or write.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    max_downtime: Option<Nanos>,
     /// With --connect: print what would be done, and do nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -81,7 +84,8 @@ pub(super) struct TargetArgs {
     #[arg(long, value_name = "PER_SECOND", value_parser = rate, allow_negative_numbers = true)]
     rate: Option<f64>,
     /// Faults to inject, instead of the workload's: partition, crash (or kill), power-failure, wipe, pause, slow-links,
-    /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, or none.
+    /// clock-skew, slow-disks, full-disks, for --maelstrom also hold-messages and replay-messages, for
+    /// --kubernetes also delete-pod, or none.
     /// `quorate systems NAME` lists further ones for --system. Without a workload file, the default is partition,crash
     /// for `run --system` and partition for --maelstrom.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
@@ -198,12 +202,13 @@ impl TargetArgs {
 
     /// The workload file, or else what the options begin with.
     fn file(&self, path: Option<&Path>) -> Result<File> {
-        let has_compose = self.compose.file.is_some();
-        if has_compose && (self.system.is_some() || self.maelstrom.is_some() || self.like.is_some())
+        let location = self.containers.location.option();
+        if let Some(option) = location
+            && (self.system.is_some() || self.maelstrom.is_some() || self.like.is_some())
         {
-            bail!("--compose names the cluster; expected no --system, --like or --maelstrom");
+            bail!("{option} names the cluster; expected no --system, --like or --maelstrom");
         }
-        let is_real = has_compose
+        let is_real = location.is_some()
             || [&self.system, &self.maelstrom, &self.connect].iter().any(|one| one.is_some());
         path.map_or_else(|| Ok(if is_real { File::default() } else { File::standard() }), load)
     }
@@ -217,7 +222,7 @@ impl TargetArgs {
         world: Option<WorldKind>,
     ) -> Result<Resolved> {
         let mut file = self.file(path)?;
-        let has_system = self.compose.file.is_some()
+        let has_system = self.containers.location.option().is_some()
             || self.system.is_some()
             || self.connect.is_some()
             || file.has_system();
@@ -257,7 +262,13 @@ impl TargetArgs {
         file.set_of_system("client", "--client", self.client.clone());
         file.set_of_system("promise", "--condition", self.condition.clone().filter(|_| has_system));
         self.tls.set_up(&mut file);
-        self.compose.set_up(&mut file, self.start_timeout, self.dry_run)?;
+        if self.max_downtime.is_some() && !has_system {
+            bail!(
+                "--max-downtime applies to a cluster that already runs; expected --connect, --compose or --kubernetes"
+            );
+        }
+        file.set_of_system("max_downtime", "--max-downtime", self.max_downtime.map(exact_duration));
+        self.containers.set_up(&mut file, &[], (self.start_timeout, self.dry_run))?;
         if let Some(version) = &self.upgrade_to {
             if !has_system {
                 bail!("--upgrade-to needs a real system; expected --system as well");
@@ -358,12 +369,11 @@ pub(super) fn plan(workload: &Workload) -> Result<Exit> {
         ),
     );
     for fault in &workload.nemesis {
-        let commands = COMMANDS.iter().find(|(kind, ..)| *kind == fault.kind);
-        let Some((_, begin, end)) = commands else { continue };
+        let Some([begin, end]) = commands_of(fault.kind) else { continue };
         let targets: Vec<&str> = fault.targets.iter().map(|targets| targets.name()).collect();
         let targets = targets.join(", ");
         let (every, lasting) = (show_duration(fault.interval), show_duration(fault.duration));
-        let [begin, end] = [begin, end].map(|name| &existing.commands[*name][..]);
+        let [begin, end] = [begin, end].map(|name| &existing.commands[name][..]);
         entry(
             &mut text,
             fault.kind.name,

@@ -10,6 +10,7 @@ use super::{Impairment, Knowledge};
 use crate::model::client::KnownError;
 use crate::model::promise::Condition;
 use crate::model::topology::{Node, Placement};
+use crate::support::escape::shell_word;
 use crate::support::time::Nanos;
 
 /// The setup of a real system.
@@ -53,9 +54,17 @@ pub struct Setup {
     pub(crate) statements: BTreeMap<&'static str, String>,
     /// The errors that the user has classified; the first match counts.
     pub(crate) error_rules: Vec<ErrorRule>,
-    /// The Compose file of a cluster that already runs.
-    pub(crate) compose: Option<PathBuf>,
+    /// Where a cluster that already runs has its containers.
+    pub(crate) location: Option<Location>,
+    /// The image from which faults are injected there.
+    pub(crate) helper_image: Option<String>,
+    /// What this process has found there.
+    pub(crate) located: Option<Located>,
     pub(crate) helpers: Vec<Helper>,
+    /// Whether faults of different kinds may be active at once on a cluster that already runs; `None` for the default.
+    pub(crate) overlap: Option<bool>,
+    /// The longest time without a successful read, or write, with which a run passes.
+    pub(crate) max_downtime: Option<Nanos>,
     /// Whether no test data will be created, so that discovery must not even try the right to do so.
     pub is_read_only: bool,
     /// What a cluster that already runs has reported.
@@ -64,6 +73,40 @@ pub struct Setup {
     pub version: OnceLock<String>,
     /// How the test data is replicated, as the cluster reports once that exists.
     pub replication: OnceLock<String>,
+}
+
+/// Where the containers of a cluster are.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Location {
+    Compose(PathBuf),
+    /// `NAMESPACE/NAME`, and the context of `kubectl`. A process in a pod needs none.
+    Kubernetes {
+        pods: String,
+        context: Option<String>,
+    },
+}
+
+/// Formats it as the options that name it.
+impl fmt::Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Compose(file) => write!(f, "--compose {}", shell_word(file)),
+            Self::Kubernetes { pods, context } => {
+                write!(f, "--kubernetes {}", shell_word(pods))?;
+                context.iter().try_for_each(|name| write!(f, " --context {}", shell_word(name)))
+            }
+        }
+    }
+}
+
+/// What was found at a location. Addresses and commands only hold for one process, so a stored workload has neither.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Located {
+    /// The port of each node inside its container.
+    pub(crate) ports: BTreeMap<String, u16>,
+    pub(crate) commands: BTreeMap<&'static str, String>,
+    /// Whether clients use ports that accept connections even while their node is down.
+    pub(crate) is_forwarded: bool,
 }
 
 /// A process that elects the leader of a cluster that already runs, and serves no clients, such as a Sentinel. A node that a
@@ -247,6 +290,11 @@ impl Setup {
     pub fn usual() -> &'static Self {
         static USUAL: OnceLock<Setup> = OnceLock::new();
         USUAL.get_or_init(Self::default)
+    }
+
+    /// Whether this machine only reaches the nodes through forwarded ports.
+    pub(crate) fn is_forwarded(&self) -> bool {
+        self.located.as_ref().is_some_and(|it| it.is_forwarded)
     }
 
     /// The value of a setting of the user.

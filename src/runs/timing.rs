@@ -4,6 +4,7 @@
 //! client measured. Ignoring that delay would make a store that stalls look fast ("coordinated omission").
 
 mod service;
+mod stalls;
 mod store;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use serde::ser::{SerializeMap as _, Serializer};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use service::Service;
+pub(crate) use stalls::Availability;
 pub(crate) use store::{
     Absence, BrokenRule, Contradiction, Disagreement, Divergence, Remains, ReplicaComparison,
     StoreEvidence, VersionedOp,

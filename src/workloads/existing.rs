@@ -1,20 +1,23 @@
-//! The fields and defaults that only a cluster which already runs has: its Compose file, its helpers, and faults that are long
+//! The fields and defaults that only a cluster which already runs has: its location, its helpers, and faults that are long
 //! enough for a failover.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use super::Workload;
 use super::file::{Field, File, Place, RawFault};
-use super::resolve::{NodeTraits, Resolved};
-use crate::cluster::setup::{Helper, Setup};
+use super::resolve::{NodeTraits, Resolved, time};
+use crate::cluster::setup::{Helper, Located, Location, Setup};
 use crate::compat::release::before_0_2;
 use crate::databases::Server;
-use crate::databases::live::{Address, Existing};
+use crate::databases::live::{Address, Existing, commands_of};
 use crate::model::nemesis::{FaultKind, Targets};
-use crate::support::time::{Nanos, SECOND};
+use crate::support::text::warn_once;
+use crate::support::time::{Nanos, SECOND, exact_duration, show_duration};
 use crate::support::toml_text::TomlText as _;
 
 /// Their names in the table `system`.
-pub(super) const FIELDS: [&str; 2] = ["compose", "helpers"];
+pub(super) const FIELDS: [&str; 7] =
+    ["compose", "kubernetes", "context", "helper_image", "helpers", "overlap", "max_downtime"];
 /// With a slower failover, a run has so few faults that each partition has to isolate the leader.
 const QUICK_FAILOVER: Nanos = 2 * SECOND;
 
@@ -24,37 +27,111 @@ impl File {
         Ok(self.get(&format!("system.{name}"))?.map(|field| field.value))
     }
 
-    pub(crate) fn has_partitions(&self) -> bool {
-        self.nemesis.iter().any(|fault| fault.is_of(&FaultKind::PARTITION))
+    /// Where the containers of its cluster are, if it says so.
+    pub(crate) fn location(&self) -> Resolved<Option<Location>> {
+        let compose = self.get::<PathBuf>("system.compose")?;
+        let Some(Field { value: pods, place }) = self.get("system.kubernetes")? else {
+            return Ok(compose.map(|file| Location::Compose(file.value)));
+        };
+        if compose.is_some() {
+            return Err(self.source.error(
+                &place,
+                "system.kubernetes",
+                "conflicts with `compose`; expected one of the two",
+            ));
+        }
+        Ok(Some(Location::Kubernetes { pods, context: self.text_of_system("context")? }))
     }
 
-    /// Uses the cluster that was found for a Compose file.
-    pub(crate) fn set_located(&mut self, compose: &Path, existing: Existing, helpers: &[Helper]) {
-        let helpers: Vec<String> = helpers.iter().map(ToString::to_string).collect();
-        self.fields.remove("system.commands");
-        for (name, value) in [
-            ("compose", Some(compose.display().to_string())),
-            ("url", Some(existing.url.clone())),
-            ("helpers", Some(helpers.join(",")).filter(|list| !list.is_empty())),
-        ] {
-            self.set(&format!("system.{name}"), Place::Option("--compose"), value);
-        }
-        self.located = Some(existing);
+    /// The kinds of its faults, and of `more`, for which it has no commands of its own.
+    pub(crate) fn faults_without_commands(
+        &self,
+        more: &[&'static FaultKind],
+    ) -> Vec<&'static FaultKind> {
+        let is_wanted = |kind: &FaultKind| {
+            let is_it = |raw: &RawFault| {
+                raw.is_of(kind)
+                    || *kind == FaultKind::CRASH && raw.fault.value.eq_ignore_ascii_case("kill")
+            };
+            more.contains(&kind) || self.nemesis.iter().any(is_it)
+        };
+        let lacks_commands = |kind: &FaultKind| {
+            commands_of(kind).is_some_and(|[begin, _]| !self.has(&format!("system.{begin}")))
+        };
+        FaultKind::KINDS
+            .iter()
+            .copied()
+            .filter(|kind| is_wanted(kind) && lacks_commands(kind))
+            .collect()
     }
+
+    /// Uses the cluster that was found at a location.
+    pub(crate) fn set_located(
+        &mut self,
+        location: &Location,
+        existing: &Existing,
+        helpers: &[Helper],
+        located: &Located,
+    ) {
+        for name in ["commands", "compose", "kubernetes", "context"] {
+            self.fields.remove(&format!("system.{name}"));
+        }
+        let option =
+            if matches!(location, Location::Compose(_)) { "--compose" } else { "--kubernetes" };
+        let found = [("url", Some(existing.url.clone())), ("helpers", listed(helpers))];
+        for (name, value) in fields_of(location).into_iter().chain(found) {
+            self.set(&format!("system.{name}"), Place::Option(option), value);
+        }
+        self.located = Some((existing.clone(), located.clone()));
+    }
+}
+
+impl Workload {
+    /// Whether a fault waits for the end of those of other kinds. Otherwise two may take a majority between them, and
+    /// neither has a downtime of its own.
+    pub(crate) fn has_one_fault_at_a_time(&self) -> bool {
+        self.existing.as_ref().is_some_and(|existing| {
+            let setup = existing.system.setup();
+            let is_slow = failover(existing).is_some_and(|time| time > QUICK_FAILOVER);
+            setup.overlap.map_or(
+                is_slow || setup.location.is_some() || setup.max_downtime.is_some(),
+                |overlap| !overlap,
+            )
+        })
+    }
+
+    pub(crate) fn max_downtime(&self) -> Option<Nanos> {
+        self.system?.system.setup().max_downtime
+    }
+}
+
+fn fields_of(location: &Location) -> Vec<(&'static str, Option<String>)> {
+    match location.clone() {
+        Location::Compose(file) => vec![("compose", Some(file.display().to_string()))],
+        Location::Kubernetes { pods, context } => {
+            vec![("kubernetes", Some(pods)), ("context", context)]
+        }
+    }
+}
+
+fn listed(helpers: &[Helper]) -> Option<String> {
+    (!helpers.is_empty())
+        .then(|| helpers.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))
 }
 
 /// Adds the fields to a setup.
 pub(super) fn read(file: &File, existing: Option<&Existing>, setup: &mut Setup) -> Resolved<()> {
-    if let (None, Some((name, place))) =
-        (existing, file.first(["system.compose", "system.helpers"]))
-    {
-        return Err(file.source.error(
-            place,
-            name,
-            "applies to a cluster that already runs; expected a field `url` as well",
-        ));
+    let fields = FIELDS.map(|name| format!("system.{name}"));
+    if let (None, Some((name, place))) = (existing, file.first(fields.iter().map(String::as_str))) {
+        return Err(file.source.error(place, name, "applies to a cluster that already runs; expected --connect, --compose or --kubernetes, or a field `url`"));
     }
-    setup.compose = file.get::<PathBuf>("system.compose")?.map(|field| field.value);
+    (setup.location, setup.helper_image) = (file.location()?, file.text_of_system("helper_image")?);
+    setup.located = file.located.as_ref().map(|(_, located)| located.clone());
+    setup.overlap = file.get("system.overlap")?.map(|field| field.value);
+    setup.max_downtime = file
+        .place("system.max_downtime")
+        .map(|_| time(file, "system.max_downtime", 0))
+        .transpose()?;
     if let Some(Field { value, place }) = file.get::<String>("system.helpers")? {
         let helper = |text: &str| {
             Address::parse(text.trim()).map(|Address { name, host, port }| Helper {
@@ -71,13 +148,13 @@ pub(super) fn read(file: &File, existing: Option<&Existing>, setup: &mut Setup) 
 }
 
 pub(super) fn write(setup: &Setup, out: &mut String) {
-    out.optional_field("compose", setup.compose.as_ref().map(|path| path.to_string_lossy()));
-    if !setup.helpers.is_empty() {
-        out.field(
-            "helpers",
-            setup.helpers.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
-        );
+    for (name, value) in setup.location.iter().flat_map(fields_of) {
+        out.optional_field(name, value);
     }
+    out.optional_field("helper_image", setup.helper_image.as_ref());
+    out.optional_field("helpers", listed(&setup.helpers).filter(|_| setup.location.is_none()));
+    out.optional_field("overlap", setup.overlap);
+    out.optional_field("max_downtime", setup.max_downtime.map(exact_duration));
 }
 
 fn failover(existing: &Existing) -> Option<Nanos> {
@@ -92,6 +169,21 @@ pub(super) fn allow_for_failover(file: &File, existing: &Existing, traits: &mut 
         traits.time_limit = traits
             .time_limit
             .max((file.nemesis.len() as u64 + 1) * (2 * traits.interval + traits.duration));
+        let has_durations = file
+            .nemesis
+            .iter()
+            .all(|raw| matches!(raw.get::<toml::Value>(&file.source, "duration"), Ok(Some(_))));
+        let given = super::resolve::time(file, "clients.time_limit", traits.time_limit);
+        if time > QUICK_FAILOVER
+            && !has_durations
+            && given.is_ok_and(|given| given < traits.time_limit / 2)
+        {
+            warn_once(&format!(
+                "a failover takes up to {} here, so the time limit may be too short for all faults; the default is {}",
+                show_duration(time),
+                show_duration(traits.time_limit)
+            ));
+        }
     }
 }
 
@@ -138,12 +230,36 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_workload_keeps_its_helpers_and_its_compose_file() {
-        let text = "[system]\nurl = 'redis://a,b'\ncompose = '/p/c.yaml'\nhelpers = 's1=h:26379, h2,s3=[::1]:7'";
+    fn a_stored_workload_keeps_its_helpers() {
+        let text = "[system]\nurl = 'redis://a,b'\nhelpers = 's1=h:26379, h2,s3=[::1]:7'";
         let stored = parsed(&parsed(text).to_toml());
         let setup = stored.system.unwrap().system.setup();
         let helpers: Vec<String> = setup.helpers.iter().map(ToString::to_string).collect();
         assert_eq!(helpers, ["s1=h:26379", "h2=h2", "s3=[::1]:7"]);
-        assert_eq!(setup.compose.as_deref(), Some(Path::new("/p/c.yaml")));
+    }
+
+    #[test]
+    fn a_stored_workload_has_the_location_of_its_cluster_but_no_addresses_or_commands_from_there() {
+        let text = "[system]\nkill = 'own'\nmax_downtime = '5s'\n[[nemesis]]\nfault = 'delete-pod'";
+        let mut file = File::parse("w.toml".as_ref(), text).unwrap();
+        let location =
+            Location::Kubernetes { pods: "shop/etcd".to_owned(), context: Some("test".to_owned()) };
+        let mut existing = Existing::parse("etcd://etcd-0=127.0.0.1:40000").unwrap();
+        existing.commands =
+            ["kill", "start", "delete"].map(|name| (name, "found".to_owned())).into();
+        let located = Located {
+            ports: [("etcd-0".to_owned(), 2379)].into(),
+            commands: existing.commands.clone(),
+            is_forwarded: true,
+        };
+        file.set_located(&location, &existing, &[], &located);
+        let stored = parsed(&file.resolve_to_run().unwrap().to_toml());
+        assert_eq!(
+            (stored.max_downtime(), stored.has_one_fault_at_a_time()),
+            (Some(5 * SECOND), true)
+        );
+        let Existing { system, url, commands, .. } = stored.existing.unwrap();
+        assert_eq!((&*url, commands), ("etcd://etcd-0:2379", [("kill", "own".to_owned())].into()));
+        assert_eq!(system.setup().location, Some(location));
     }
 }

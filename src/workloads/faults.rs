@@ -116,6 +116,7 @@ fn kind(source: &Source, raw: &RawFault, traits: &NodeTraits) -> Resolved<&'stat
 fn node_kind(traits: &NodeTraits) -> NodeKind {
     match traits.kind {
         Kind::ProtocolSettings => NodeKind::Embedded,
+        Kind::Installed if traits.is_in_pods => NodeKind::Pods,
         Kind::Installed => NodeKind::System,
         Kind::Program(Interface::Maelstrom(_)) => NodeKind::MaelstromProgram,
         Kind::Program(Interface::Http) => NodeKind::HttpProgram,

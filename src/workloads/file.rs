@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, Deserializer, Error as _};
 use toml::Spanned;
 
+use crate::cluster::setup::Located;
 use crate::compat;
 use crate::databases::live::{COMMANDS, Existing, QUERIES, STATEMENTS};
 use crate::databases::settings::{DatabaseConfig, Model};
@@ -28,8 +29,8 @@ pub struct File {
     links: Vec<RawLink>,
     /// The configuration of a real system that the cluster models, if any.
     pub(super) terms: Option<DatabaseConfig>,
-    /// The cluster of its Compose file, with the password that the field `url` lacks.
-    pub(super) located: Option<Existing>,
+    /// The cluster at its location, with the password that the field `url` lacks.
+    pub(super) located: Option<(Existing, Located)>,
     /// The cluster of the URL, once it has been discovered.
     pub(super) discovered: Option<Existing>,
     seed: Option<Seed>,
@@ -233,7 +234,14 @@ impl File {
 
     /// Whether the workload runs an installed system.
     pub fn has_system(&self) -> bool {
-        self.first(["system.name", "system.url", "system.compose", "server.start"]).is_some()
+        self.first([
+            "system.name",
+            "system.url",
+            "system.compose",
+            "system.kubernetes",
+            "server.start",
+        ])
+        .is_some()
     }
 
     /// Replaces the cluster of the URL by what was discovered from it.

@@ -9,6 +9,7 @@ use super::{
     Clients, Expectation, Workload, WorkloadError, data_centres, name, objects, program, quorums,
     schedule, setup, system, tls,
 };
+use crate::cluster::setup::Location;
 use crate::databases::internals::Internals;
 use crate::databases::live::{Existing, System};
 use crate::model::client::Action;
@@ -46,9 +47,12 @@ mod default {
     /// is compared with every add.
     pub(super) const RATE: f64 = 100.0;
     pub(super) const RESTART_TIMEOUT: super::Nanos = 60 * super::SECOND;
+    /// The kubelet delays the restart of a container for up to five minutes.
+    pub(super) const POD_RESTART_TIMEOUT: super::Nanos = 360 * super::SECOND;
 }
 
 /// The properties of the nodes that client and fault settings depend on.
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub(super) struct NodeTraits {
     /// The name used in errors.
     pub(super) name: String,
@@ -59,6 +63,7 @@ pub(super) struct NodeTraits {
     /// The workload of Maelstrom that the program implements, if it has a single object.
     only_object: Option<MaelstromWorkload>,
     pub(super) kind: Kind,
+    pub(super) is_in_pods: bool,
     /// Whether faults can target the leader.
     pub(super) has_leader: bool,
     /// Why clocks cannot be skewed, if so.
@@ -94,6 +99,7 @@ impl NodeTraits {
             single_writer: facts.single_writer,
             only_object: None,
             kind: Kind::ProtocolSettings,
+            is_in_pods: false,
             has_leader: false,
             clock_skew_unsupported: None,
             internals: &Internals::UNKNOWN,
@@ -115,6 +121,7 @@ impl NodeTraits {
             single_writer: false,
             only_object: None,
             kind: Kind::Installed,
+            is_in_pods: matches!(system.setup().location, Some(Location::Kubernetes { .. })),
             has_leader: Internals::of(system).has_leader,
             clock_skew_unsupported: system.clock_skew_unsupported(),
             internals: Internals::of(system),
@@ -138,6 +145,7 @@ impl NodeTraits {
                 _ => None,
             },
             kind: Kind::Program(program.interface),
+            is_in_pods: false,
             has_leader: program.has_leader(),
             clock_skew_unsupported: Some("how it reads the clock is unknown"),
             internals: &Internals::UNKNOWN,
@@ -471,7 +479,11 @@ fn clients(file: &File, traits: &NodeTraits, object: Object, timeout: Nanos) -> 
         time_limit: time(file, "clients.time_limit", time_limit)?,
         final_reads: file.get_or("clients.final_reads", true)?,
         fencing: objects::fencing(file, object)?,
-        restart_timeout: time(file, "clients.restart_timeout", default::RESTART_TIMEOUT)?,
+        restart_timeout: time(
+            file,
+            "clients.restart_timeout",
+            if traits.is_in_pods { default::POD_RESTART_TIMEOUT } else { default::RESTART_TIMEOUT },
+        )?,
         settle: settle(file, timeout)?,
         recovery: match file.place("clients.recovery") {
             None => None,
@@ -610,7 +622,7 @@ fn live(file: &File, tls: bool) -> Resolved<LiveSettings> {
 }
 
 /// The duration in a field.
-fn time(file: &File, name: &str, otherwise: Nanos) -> Resolved<Nanos> {
+pub(super) fn time(file: &File, name: &str, otherwise: Nanos) -> Resolved<Nanos> {
     duration(&file.source, file.get(name)?.as_ref(), name, otherwise)
 }
 

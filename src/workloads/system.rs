@@ -134,7 +134,7 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
     let mut existing = file
         .discovered
         .as_ref()
-        .or(file.located.as_ref())
+        .or(file.located.as_ref().map(|(existing, _)| existing))
         .cloned()
         .map_or_else(|| Existing::parse(&url.value), Ok)
         .map_err(wrong)?;

@@ -78,11 +78,15 @@ impl Workload {
             own_server::write(server, SystemWithModes { system: *system, modes: *modes }, out);
             return write_statements(&system.setup().statements, out);
         }
-        let existing = self.existing.as_ref();
+        let (existing, located) = (self.existing.as_ref(), system.setup().located.as_ref());
         out.table("system");
         match existing {
             None => out.field("name", setup::name(*system)),
-            Some(existing) => out.field("url", &existing.url),
+            Some(existing) => out.field(
+                "url",
+                located
+                    .map_or_else(|| existing.url.clone(), |it| existing.url_with_ports(&it.ports)),
+            ),
         }
         if let Some(TlsFiles { ca, identity }) = existing.and_then(|one| one.tls.as_ref()) {
             out.field("tls_ca", ca.to_string_lossy());
@@ -94,7 +98,9 @@ impl Workload {
         setup::write(*system, existing.is_none(), out);
         super::existing::write(system.setup(), out);
         for (name, command) in existing.iter().flat_map(|one| &one.commands) {
-            out.field(name, command);
+            if located.is_none_or(|it| it.commands.get(name) != Some(command)) {
+                out.field(name, command);
+            }
         }
         client_program::write(system.setup(), out);
         out.field("read", modes.read);

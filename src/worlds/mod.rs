@@ -22,7 +22,7 @@ use crate::model::protocol::{NodeId, RequestId};
 use crate::support::time::Nanos;
 
 /// What became of the leader of a cluster that already runs.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Failovers {
     /// The number of faults that killed, paused or isolated it.
     pub(crate) hits: u64,

@@ -57,7 +57,9 @@ impl AssessedRow {
         let mut found: Vec<String> =
             grounds.corruption.iter().map(|it| it.finding.to_owned()).collect();
         found.extend(summary.anomalies.iter().map(ToString::to_string));
-        found.extend(summary.is_stuck.then(|| UNAVAILABLE.to_owned()));
+        found.extend(
+            (summary.is_stuck || grounds.has_too_much_downtime).then(|| UNAVAILABLE.to_owned()),
+        );
         let is_kept = summary.verdict == Verdict::Valid && summary.judgement != Judgement::Broken;
         let row = Row {
             trial: 0,

@@ -16,10 +16,10 @@ use clap::{Args, ValueEnum};
 
 use self::load::LoadArgs;
 use self::simulated::Sizes;
-use super::compose::ComposeArgs;
 use super::connect::TlsArgs;
 use super::database::{DatabaseArgs, Factors};
 use super::latencies::measured;
+use super::locate::ContainerArgs;
 use super::number::{number, number_in};
 use super::output::OutputArgs;
 use super::requirements::share;
@@ -102,7 +102,7 @@ pub(super) struct CompareArgs {
     #[arg(long, value_name = "URL", conflicts_with = "system")]
     connect: Option<String>,
     #[command(flatten)]
-    compose: ComposeArgs,
+    containers: ContainerArgs,
     /// Print what would be measured, and do nothing.
     #[arg(long, conflicts_with = "json")]
     dry_run: bool,
@@ -203,7 +203,7 @@ impl CompareArgs {
         let model = self.node_model.as_deref().map(calibration::read).transpose()?;
         let nodes = model.as_ref().map(|(_, nodes)| *nodes);
         let processes = Backend::Processes { program: this_program(), scratch: scratch.to_owned() };
-        let is_real = self.compose.file.is_some()
+        let is_real = self.containers.location.option().is_some()
             || self.system.is_some()
             || self.connect.is_some()
             || file.has_system();

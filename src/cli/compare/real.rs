@@ -15,6 +15,7 @@ use crate::databases::Server;
 use crate::databases::live::{Existing, SystemWithModes, UnderLoad, configured};
 use crate::databases::settings::System;
 use crate::model::latency::LatencyMatrix;
+use crate::model::nemesis::FaultKind;
 use crate::model::protocol::Object;
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
 use crate::workloads::{File, Overrides, Workload};
@@ -168,7 +169,16 @@ impl CompareArgs {
         let program = self.program.as_ref().map(|path| path.to_string_lossy().into_owned());
         file.set_of_system("program", "--program", program);
         self.tls.set_up(&mut file);
-        self.compose.set_up(&mut file, start_timeout, self.dry_run)?;
+        let kinds = [
+            (Scenario::Partitioned, &FaultKind::PARTITION),
+            (Scenario::NodeDown, &FaultKind::CRASH),
+        ];
+        let faults: Vec<_> = kinds
+            .into_iter()
+            .filter(|(one, _)| self.conditions.contains(one))
+            .map(|(_, kind)| kind)
+            .collect();
+        self.containers.set_up(&mut file, &faults, (start_timeout, self.dry_run))?;
         if measured.is_some() && !file.has("system.url") {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }

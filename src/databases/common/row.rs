@@ -85,10 +85,14 @@ pub(crate) struct Server {
 /// A kind of process that elects the leader of a database.
 #[derive(Debug)]
 pub(crate) struct HelperKind {
+    /// Such processes, where they do not run beside a node.
+    pub(crate) what: &'static str,
     /// Words of which its command line has one.
     pub(crate) words: &'static [&'static str],
     /// Its usual port, if it speaks the protocol of the database.
     pub(crate) port: Option<u16>,
+    /// Whether it is the program of the nodes in another role. Otherwise a container may be both a node and a helper.
+    pub(crate) is_same_program: bool,
 }
 
 /// What the client of a system needs on another server with its protocol.
@@ -137,6 +141,15 @@ impl Server {
     pub(crate) fn failover_of(system: &dyn System) -> Option<Nanos> {
         (Self::of(system)?.failover)(system.setup().view()?)
             .filter(|_| system.setup().nodes.len() > 1)
+    }
+
+    /// What replaces the leader of a cluster, as a noun, if that may run apart from its nodes and was not named.
+    pub(crate) fn unreached_electors(system: &dyn System) -> Option<&'static str> {
+        let is_unreached = system.setup().helpers.is_empty() && system.setup().location.is_none();
+        Self::failover_of(system)
+            .and(Self::of(system)?.helpers.first())
+            .map(|kind| kind.what)
+            .filter(|_| is_unreached)
     }
 
     /// The names that the unit of a system's server may have, separated by spaces.

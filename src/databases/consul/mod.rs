@@ -6,12 +6,15 @@ mod settings;
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
 use super::{Database, Server};
+use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CONSUL],
     servers: &[Server {
         under_load: UnderLoad::USUAL,
         programs: &["consul"],
+        // The longest election timeout with the default `raft_multiplier`.
+        failover: |_| Some(10 * SECOND),
         ..Server::new(&live::Consul)
     }],
     releases: &[product(

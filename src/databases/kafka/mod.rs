@@ -13,6 +13,7 @@ use super::live::{Modes, Shards, UnderLoad};
 use super::settings::behaviour::Given;
 use super::{Database, Server, given};
 use crate::cluster::setup::Setup;
+use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::KAFKA],
@@ -25,10 +26,22 @@ pub(super) const DATABASE: Database = Database {
             Some(live::Replication::new(modes, setup, n.into()).replicas as u16)
         },
         programs: &["kafka.Kafka"],
-        helpers: &[HelperKind {
-            words: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
-            port: None,
-        }],
+        // The default `broker.session.timeout.ms`, which only controllers know, and an election among those.
+        failover: |_| Some(12 * SECOND),
+        helpers: &[
+            HelperKind {
+                what: "controllers on other hosts",
+                words: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
+                port: None,
+                is_same_program: false,
+            },
+            HelperKind {
+                what: "controllers on other hosts",
+                words: &["KAFKA_PROCESS_ROLES=controller", "KAFKA_CFG_PROCESS_ROLES=controller"],
+                port: None,
+                is_same_program: true,
+            },
+        ],
         ..Server::new(&live::Kafka)
     }],
     releases: &[product(

@@ -12,6 +12,7 @@ use super::live::{Modes, UnderLoad};
 use super::settings::behaviour::Given;
 use super::{Database, Server, given};
 use crate::cluster::setup::Setup;
+use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::MONGODB],
@@ -22,6 +23,8 @@ pub(super) const DATABASE: Database = Database {
         units: |_| Some("mongod mongodb".to_owned()),
         started_with,
         programs: &["mongod"],
+        // `electionTimeoutMillis`, and the election itself.
+        failover: |view| Some(view.failover.unwrap_or(10 * SECOND) + 2 * SECOND),
         ..Server::new(&live::MongoDb)
     }],
     releases: &[Product {

@@ -300,7 +300,10 @@ fn add_failover(
         0 => dataset.set_origin(patroni::SETTING, line.origin()),
         _ => dataset.set(patroni::SETTING, patroni::LENIENT, Origin::Assumed),
     }
-    patroni::add_unknowns(knowledge, list.count > 0);
+    patroni::add_unknown_store(knowledge);
+    if list.count > 0 {
+        patroni::add_unknown_mode(knowledge);
+    }
 }
 
 #[cfg(test)]

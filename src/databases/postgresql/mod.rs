@@ -29,7 +29,13 @@ pub(super) const DATABASE: Database = Database {
         reported_config,
         relies_on: &[("off", UNSENT)],
         programs: &["postgres", "postmaster", "patroni"],
-        helpers: &[HelperKind { words: &["etcd"], port: None }],
+        helpers: &[HelperKind {
+            what: "an etcd or Consul of Patroni on other hosts",
+            words: &["etcd"],
+            port: None,
+            is_same_program: false,
+        }],
+        failover: live::failover,
         ..Server::new(&live::PostgreSql)
     }],
     releases: &[product(

@@ -9,15 +9,15 @@ pub(super) const SETTING: &str = "patroni";
 /// The value that Patroni's defaults lead to, and with which a commit may be on one disk.
 pub(super) const LENIENT: &str = "synchronous_mode";
 
-/// Adds what is open about a cluster that Patroni runs.
-pub(super) fn add_unknowns(knowledge: &mut Knowledge, is_synchronous: bool) {
+pub(super) fn add_unknown_store(knowledge: &mut Knowledge) {
     knowledge.unknowns.push(Unknown::new(
         "the etcd or Consul of Patroni outlives the nodes",
         "use --controllers N, or --node NAME:role=voter+controller",
         Otherwise::Alone(Role::Controller),
     ));
-    if is_synchronous {
-        knowledge
-            .settled_by(&[SETTING], "look for synchronous_mode_strict in `patronictl show-config`");
-    }
+}
+
+pub(super) fn add_unknown_mode(knowledge: &mut Knowledge) {
+    knowledge
+        .settled_by(&[SETTING], "look for synchronous_mode_strict in `patronictl show-config`");
 }

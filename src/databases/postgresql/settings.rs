@@ -142,6 +142,10 @@ fn complete(
     settings: &mut Given,
     topology: &Topology,
 ) -> Result<(), String> {
+    let is_managed = given(settings, &[PATRONI.option]).is_some_and(|mode| mode != "unused");
+    if is_managed && given(settings, &[STANDBYS.option]).is_none() {
+        settings.push((STANDBYS.option.to_owned(), "FIRST 1".to_owned()));
+    }
     let standbys =
         given(settings, &[STANDBYS.option]).and_then(Synchronous::parse).unwrap_or_default();
     if replicas.is_none() && topology.nodes.is_empty() && !standbys.named().is_empty() {
@@ -240,20 +244,27 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
         primaries.iter().partition(|node| listed.contains(node));
     let led_by =
         |primaries, count| Formula::any::<usize>(primaries).and(Formula::at_least(count, &listed));
+    // Patroni must see a standby that has confirmed the last commit, whichever ones those were.
+    let confirming = beside(&holding, primary);
+    let promotes = Formula::at_least(
+        (confirming.len() + 1).saturating_sub(list.count),
+        beside(&listed, primary),
+    );
+    let is_led = Formula::any(&primaries).and(promotes.or(primary.into()));
     let (writes, holders) = match choice.word(&PATRONI) {
-        "synchronous_mode" => (Formula::any(&primaries), primary.into()),
-        "synchronous_mode_strict" => (
-            Formula::any(&primaries).and(Formula::at_least(count + 1, replicas.in_sync())),
-            commits(primary),
-        ),
+        "synchronous_mode" => (is_led.clone(), primary.into()),
+        "synchronous_mode_strict" => {
+            (is_led.clone().and(Formula::at_least(count + 1, replicas.in_sync())), commits(primary))
+        }
         _ => (led_by(inside, count + 1).or(led_by(outside, count)), commits(primary)),
     };
     Rules {
-        reads: Formula::any(match choice.word(&READ) {
-            "primary" => primaries,
-            "standby" => beside(&all, primary),
-            _ => all,
-        }),
+        reads: match choice.word(&READ) {
+            "primary" if is_managed => is_led.and(replicas.separate_quorum()),
+            "primary" => Formula::any(primaries).and(replicas.separate_quorum()),
+            "standby" => Formula::any(beside(&all, primary)),
+            _ => Formula::any(all),
+        },
         // A primary that cannot renew its lock in the store of the tool steps down.
         writes: writes.and(replicas.separate_quorum()),
         holders,

@@ -25,8 +25,10 @@ pub(super) const DATABASE: Database = Database {
             started_with,
             programs: &["redis-server", "valkey-server"],
             helpers: &[HelperKind {
+                what: "Sentinels on other hosts",
                 words: &["[sentinel]", "--sentinel", "redis-sentinel", "valkey-sentinel"],
                 port: Some(26379),
+                is_same_program: true,
             }],
             failover: live::failover,
             ..Server::new(&live::Redis)

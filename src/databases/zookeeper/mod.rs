@@ -8,6 +8,7 @@ mod settings;
 use super::live::UnderLoad;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
 use super::{Database, Server};
+use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ZOOKEEPER],
@@ -16,6 +17,8 @@ pub(super) const DATABASE: Database = Database {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         programs: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
+        // `syncLimit` times `tickTime` in its sample configuration.
+        failover: |_| Some(10 * SECOND),
         ..Server::new(&live::ZooKeeper)
     }],
     releases: &[product(

@@ -372,6 +372,10 @@ impl Nemesis {
         plans.peek().is_some() && plans.all(|plan| !plan.has_begun)
     }
 
+    pub(crate) fn has_active(&self) -> bool {
+        self.plans.iter().any(|plan| plan.undo.is_some())
+    }
+
     /// Moves the first fault of this kind forward to `now`.
     pub(crate) fn start_pending_of(&mut self, kind: &FaultKind, now: Nanos) {
         if let Some(plan) = self.plans.iter_mut().find(|plan| plan.schedule.kind == kind) {

@@ -10,6 +10,7 @@ mod context;
 mod data_centres;
 mod deployment;
 mod document;
+mod downtime;
 pub(crate) mod earlier;
 mod faults;
 mod html;

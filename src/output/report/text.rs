@@ -10,6 +10,7 @@ use super::data_centres::held;
 use super::staleness::{seen_in_short, stale_reads};
 use super::tested::Tested;
 use super::trace::fit;
+use crate::databases::Server;
 use crate::model::client::Action;
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::Condition;
@@ -141,6 +142,9 @@ pub(crate) fn judged_with_timing(
     untested(&mut out, workload, timing, result);
     error_counts(&mut out, "failures", &timing.service.frequent_failures());
     unknown_errors(&mut out, workload, timing);
+    if let Some(Grounds { costs, durability, .. }) = grounds {
+        out += &super::downtime::table(costs, durability.lost_writes);
+    }
     counterexamples(&mut out, result);
     out
 }
@@ -157,6 +161,16 @@ fn real_system(out: &mut String, workload: &Workload, timing: &Timing) {
         );
     }
     if let Some(choice) = &workload.system {
+        let has_partitions =
+            workload.nemesis.iter().any(|fault| *fault.kind == FaultKind::PARTITION);
+        if let Some(electors) = Server::unreached_electors(choice.system).filter(|_| has_partitions)
+        {
+            entry(
+                out,
+                "not tested",
+                &format!("partitions from {electors}, which were out of reach"),
+            );
+        }
         Tested::of(choice.system).write(out);
         let names = choice.vendor_names(workload.config.n);
         if !names.is_empty() {

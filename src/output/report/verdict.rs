@@ -14,7 +14,8 @@ use super::trace::Trace;
 use crate::model::protocol::{Object, Setting};
 use crate::output::report::earlier::json::in_verdict;
 use crate::runs::judge::{
-    DurabilityResult, Evidence, Headline, Hierarchy, Judged, Judgement, OverallStaleness, Row,
+    DurabilityResult, Evidence, FaultCost, Grounds, Headline, Hierarchy, Judged, Judgement,
+    OverallStaleness, Row,
 };
 use crate::runs::store::RunDir;
 use crate::runs::timing::{Quantiles, Timing};
@@ -23,7 +24,7 @@ use crate::support::rng::Seed;
 use crate::support::statistics::quantile;
 use crate::support::time::Nanos;
 use crate::workloads::{Target, Workload};
-use crate::worlds::Traffic;
+use crate::worlds::{Failovers, Traffic};
 
 /// The version of `verdict.json`.
 const VERSION: u32 = 2;
@@ -62,6 +63,10 @@ pub struct VerdictFile {
     recovery: Json,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) durability: Option<DurabilityResult>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) fault_costs: Vec<FaultCost>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leader: Option<Failovers>,
     pub(crate) breach: Option<Counterexample>,
     engines: BTreeMap<String, u64>,
     conditions: Option<Vec<ConditionResult>>,
@@ -246,6 +251,8 @@ impl VerdictFile {
             final_reads: json!(result.final_reads),
             recovery: json!(result.recovery),
             durability: None,
+            fault_costs: Vec::new(),
+            leader: timing.service.failovers,
             breach: result.breach.as_ref().map(Into::into),
             engines: counted(result.engines.iter().map(|(engine, count)| (*engine, *count))),
             conditions: (!result.hierarchy.rows.is_empty()).then(|| conditions(&result.hierarchy)),
@@ -260,9 +267,9 @@ impl VerdictFile {
         }
     }
 
-    /// The same, with what became of the acknowledged writes.
-    pub(crate) fn with_durability(self, durability: DurabilityResult) -> Self {
-        Self { durability: Some(durability), ..self }
+    /// The same, with what became of the acknowledged writes, and what each fault has cost.
+    pub(crate) fn with_grounds(self, grounds: &Grounds) -> Self {
+        Self { durability: Some(grounds.durability), fault_costs: grounds.costs.clone(), ..self }
     }
 
     /// The result of checking a history that no run made.

@@ -41,7 +41,7 @@ pub(super) struct Case<'a> {
     pub(super) has_local_guarantee: bool,
     /// Whether the workload injects no faults.
     pub(super) is_without_faults: bool,
-    /// Why the cluster has not recovered as required; empty if it has.
+    /// The headline if the cluster has not recovered as required, or was down for too long; otherwise empty.
     pub(super) unavailable: &'a str,
 }
 
@@ -52,7 +52,7 @@ impl Case<'_> {
         if self.unavailable.is_empty() || headline.exit_code() == 1 {
             return headline;
         }
-        Headline::violated(format!("Did not recover: {}", self.unavailable), false)
+        Headline::violated(self.unavailable.to_owned(), false)
     }
 
     /// The result for the guarantee and for durability, with the gaps.
@@ -501,10 +501,10 @@ mod tests {
 
     #[test]
     fn a_cluster_that_must_be_available_again_and_is_not_fails() {
-        let unavailable = "30s after the last fault some clients cannot read or write through n3";
+        let unavailable = "Did not recover: 30s after the last fault some clients cannot read or write through n3";
         for case in [strict(), Case { gaps: &[Gap::NoRead], ..strict() }] {
             let headline = Case { unavailable, ..case }.headline();
-            assert_eq!(headline.text, format!("Did not recover: {unavailable}"));
+            assert_eq!(headline.text, unavailable);
             assert_eq!(headline.exit_code(), 1);
         }
         assert!(Case { unavailable, ..bug(strict()) }.headline().text.starts_with("BUG"));

@@ -20,7 +20,7 @@ use super::separate::are_separate;
 use crate::model::protocol::{Key, NodeId, NodeSet, Object};
 use crate::runs::run::{ObjectOp, Run};
 use crate::runs::timing::Remains;
-use crate::support::time::show_duration;
+use crate::support::time::{Nanos, show_duration};
 use crate::workloads::{Expectation, Workload};
 use crate::worlds::scheduler::Scheduler;
 
@@ -30,8 +30,8 @@ const BEHIND: &str = "a replica had not caught up";
 /// The acknowledged writes to one register that are gone.
 #[derive(Debug, Clone)]
 pub(super) struct Loss {
-    /// The positions of their invocations; for transactions, their values.
-    writes: BTreeSet<u32>,
+    /// The positions of their invocations, each with the time of its acknowledgement. For transactions, only their values.
+    writes: BTreeMap<u32, Option<Nanos>>,
     /// Whether the register is as if it had never been written.
     pub(super) is_emptied: bool,
     /// The evidence, in sentences.
@@ -275,9 +275,10 @@ impl Ending {
                 "{when}. Reads through {nodes} then returned {found}, so the acknowledged write of {last} is lost."
             );
             let is_emptied = reads.values().all(|id| *history.values.get(*id) == Value::Nil);
-            Loss { writes: BTreeSet::new(), is_emptied, story }
+            Loss { writes: BTreeMap::new(), is_emptied, story }
         });
-        loss.writes.extend(missed.iter().map(|(write, _)| write.call));
+        loss.writes
+            .extend(missed.iter().map(|(write, _)| (write.call, write.ret_time.try_into().ok())));
     }
 
     /// Notes the nodes whose counters or sets have less than those of another node.
@@ -313,7 +314,7 @@ impl Ending {
                 "All faults were healed, and clients paused. No read of key {key} then returned {last}, so that \
                  acknowledged write is lost."
             );
-            let writes = missing.iter().map(|value| *value as u32).collect();
+            let writes = missing.iter().map(|value| (*value as u32, None)).collect();
             self.losses.insert(key.to_string(), Loss { writes, is_emptied: *is_empty, story });
         }
         self.tested += store.remains.len() as u64;
@@ -401,6 +402,11 @@ impl Ending {
     /// The number of acknowledged writes that are known to be lost on a register.
     pub(super) fn lost_on(&self, key: &str) -> u64 {
         self.losses.get(key).map_or(0, |loss| loss.writes.len() as u64)
+    }
+
+    /// When the lost writes were acknowledged, as far as that is known.
+    pub(super) fn times_of_losses(&self) -> impl Iterator<Item = Nanos> {
+        self.losses.values().flat_map(|loss| loss.writes.values().flatten().copied())
     }
 }
 

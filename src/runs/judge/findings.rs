@@ -6,8 +6,8 @@ use super::corruption::Corruption;
 use super::decision::{Case, as_expected};
 use super::guarantee::{Guarantee, needs_convergence};
 use super::{
-    DurabilityResult, End, Evidence, Headline, Hierarchy, InDataCentre, Judgement, Mark, Violation,
-    data_centres, durability, is_stuck,
+    DurabilityResult, End, Evidence, FaultCost, Headline, Hierarchy, InDataCentre, Judgement, Mark,
+    Violation, data_centres, downtime, durability, is_stuck,
 };
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
@@ -34,6 +34,9 @@ pub(crate) struct Grounds {
     pub(crate) are_nodes_separate: bool,
     /// What the servers themselves showed. It fails the run.
     pub(crate) corruption: Vec<Corruption>,
+    pub(crate) costs: Vec<FaultCost>,
+    /// Whether an outage was longer than the workload allows.
+    pub(crate) has_too_much_downtime: bool,
 }
 
 /// What checking a run found.
@@ -129,7 +132,13 @@ impl Findings<'_> {
             || object != Object::Register && !is_growing && condition > Condition::WrittenValues
             || workload.durability().needs_final_reads()
                 && (ending.has_unproven_loss || is_growing);
-        self.gaps.iter().chain(behind.iter().filter(|_| matters)).cloned().collect()
+        let open_outage = workload.max_downtime().and_then(|_| downtime::gap(&self.end.costs));
+        self.gaps
+            .iter()
+            .chain(behind.iter().filter(|_| matters))
+            .cloned()
+            .chain(open_outage)
+            .collect()
     }
 
     pub(super) fn headline(
@@ -142,9 +151,11 @@ impl Findings<'_> {
         let unavailable = stuck.map(|recovery| {
             let (within, nodes) = (show_duration(recovery.within), recovery.stuck.join(", "));
             format!(
-                "{within} after the last fault some clients cannot read or write through {nodes}"
+                "Did not recover: {within} after the last fault some clients cannot read or write through {nodes}"
             ) + &recovery.caveat()
         });
+        let excess =
+            workload.max_downtime().and_then(|limit| downtime::excess(&self.end.costs, limit));
         let (within, End { ending, unreturned, .. }) = (self.in_data_centres, self.end);
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
         // If clients saw a violation, that says more.
@@ -172,7 +183,7 @@ impl Findings<'_> {
             hiding_gap: gaps.iter().find(may_hide_violation).filter(|_| workload.is_real()),
             has_local_guarantee: !within.is_empty(),
             is_without_faults: is_without_faults(workload),
-            unavailable: unavailable.as_deref().unwrap_or_default(),
+            unavailable: unavailable.as_deref().or(excess.as_deref()).unwrap_or_default(),
         };
         let data_centres = workload.config.data_centres.len();
         let headline = match corruption {
@@ -205,6 +216,8 @@ impl Findings<'_> {
                 && self.end.behind.is_some()
                 && needs_convergence(workload, promise.condition),
             corruption: self.end.corruption.clone(),
+            costs: self.end.costs.clone(),
+            has_too_much_downtime: excess.is_some(),
         };
         let headline = headline.unwrap_or_else(|| case.headline());
         (headline.qualified_for(std::slice::from_ref(workload)), grounds)

@@ -206,9 +206,7 @@ impl Witnesses<'_> {
         Server::failover_of(system)?;
         let hits =
             self.run.timing.service.failovers.filter(|it| it.hits > 0 && it.changes == 0)?.hits;
-        let lacks_helpers = system.setup().helpers.is_empty()
-            && Server::of(system).is_some_and(|it| !it.helpers.is_empty());
-        let helpers = if lacks_helpers {
+        let helpers = if Server::unreached_electors(system).is_some() {
             ", and name the nodes that elect it in `helpers`: partitions do not reach them"
         } else {
             ""

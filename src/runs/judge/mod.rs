@@ -4,6 +4,7 @@ mod beyond_values;
 mod corruption;
 mod data_centres;
 mod decision;
+mod downtime;
 mod durability;
 mod ending;
 mod evidence;
@@ -50,6 +51,7 @@ use guarantee::Guarantee;
 use beyond_values::gaps_beyond_values;
 pub(crate) use corruption::CORRUPTION;
 pub use data_centres::InDataCentre;
+pub(crate) use downtime::{FaultCost, Outage};
 pub(crate) use durability::DurabilityResult;
 pub use evidence::{Evidence, FaultEvidence, NO_RESPONSE, Outcomes};
 pub use examine::{Examined, Until, WeakerModels, combined, examine};
@@ -300,6 +302,7 @@ struct End {
     /// Whether the table, stream or other container of the test data no longer exists.
     has_vanished: bool,
     corruption: Vec<Corruption>,
+    costs: Vec<FaultCost>,
 }
 
 impl Prechecked {
@@ -329,6 +332,7 @@ impl Prechecked {
             beyond_values: gaps_beyond_values(workload, &run).into_iter().next(),
             has_vanished: vanished::vanished(workload, &run).is_some(),
             corruption: corruption::found(workload, &run),
+            costs: downtime::costs(&run, ending.times_of_losses()),
             ending,
         };
         let final_values = if is_explained {

@@ -215,7 +215,11 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         verdict,
         promised: None,
         violations: &violations,
-        end: &End { corruption, ..End::default() },
+        end: &End {
+            corruption,
+            costs: super::downtime::costs(run, std::iter::empty()),
+            ..End::default()
+        },
         symptoms: &Symptoms::default(),
         hierarchy: &Hierarchy::default(),
         in_data_centres: &[],

@@ -45,7 +45,7 @@ use crate::model::generator::{Context, Generator, Next, Registers};
 use crate::model::nemesis::{Fault, FaultKind, Nemesis, targets_in_words};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::record::{RecordError, Recorder};
-use crate::runs::timing::{Timing, VersionedOp};
+use crate::runs::timing::{Availability, Timing, VersionedOp};
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
 use crate::workloads::Workload;
@@ -157,6 +157,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let mut timing = Timing::default();
         timing.service.split(0);
         timing.service.has_real_nodes = world.origin().is_some();
+        timing.service.availability = workload.existing.as_ref().map(|_| Availability::default());
         let recorder = recorder.beginning_at(world.origin());
         Self {
             workload,
@@ -207,6 +208,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.timing.service.ended_at = now;
         self.timing.service.failovers = self.world.failovers();
         self.timing.service.split(now);
+        self.timing.service.availability.iter_mut().for_each(|seen| seen.is_over = true);
         for fault in self.nemesis.stop() {
             self.apply(&fault)?;
         }
@@ -597,6 +599,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         if let Some(pacing) = self.pacing.as_mut().filter(|_| is_ok || is_rejected) {
             pacing.serve(begun, now, counts);
         }
+        if let Some(seen) = &mut self.timing.service.availability {
+            seen.add(begun..now, counts, is_ok || is_rejected);
+        }
         if let Some(outages) = &mut self.outages {
             outages.add(node, writes, now, is_ok || is_rejected);
         }
@@ -637,6 +642,9 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         if changed && self.timing.service.has_real_nodes {
             let targets = targets_in_words(&fault.to_datum(&self.workload.node_names));
             self.world.note_fault(format!("{}: {targets}", fault.name()));
+            if let Some(seen) = &mut self.timing.service.availability {
+                seen.add_fault(fault, &targets, now);
+            }
         }
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");
         self.isolation.iter_mut().for_each(|isolation| isolation.note_fault(fault));

@@ -59,6 +59,8 @@ pub(crate) struct Service {
     pub(crate) has_real_nodes: bool,
     /// What became of the leader while clients drew operations.
     pub(crate) failovers: Option<Failovers>,
+    /// `None` unless the cluster already ran.
+    pub(crate) availability: Option<super::Availability>,
     /// How often each error occurred that no table explains, by its text.
     unknown_errors: BTreeMap<&'static str, u64>,
     /// The same for the definite failures that a client program has explained.

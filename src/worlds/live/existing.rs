@@ -1,21 +1,22 @@
 //! Nodes of a cluster that already runs. Commands of the user inject faults. If the harness dies, a watchdog for each
 //! fault ends it, and another one removes the registers.
 
-mod compose;
 mod discovery;
 mod failovers;
 mod identities;
+mod located;
+mod measure;
 mod probes;
 mod reach;
 mod shell;
 
-pub(crate) use compose::{ComposeOptions, ComposeProject};
 pub use discovery::{Members, discover};
 pub(crate) use identities::check_nodes_exist;
+pub(crate) use located::{Found, PodFault, Search, current_context};
+pub use measure::{NodeLatencies, measure};
 pub use reach::remove_registers;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsStr;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -25,13 +26,13 @@ use std::sync::mpsc::{Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tokio::net::TcpStream;
-use tokio::time::timeout;
-
 use self::failovers::FailoverCount;
 use self::identities::Identities;
 use self::probes::{Baseline, Effect, Observed, Probe, STILL_UP};
-use self::reach::{connect, exists_at_any, from_any, remove_from_all, repeat};
+use self::reach::{
+    connect, doctor_command, exists_at_any, from_any, occupied, remove_from_all, repeat,
+    start_cleaner,
+};
 use self::shell::{Variables, Watchdog, shell, start, variables};
 use super::background::Background;
 use super::client_program::ClientFactory;
@@ -40,16 +41,11 @@ use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
 use super::leaders::{Leaders, says_it_leads};
 use super::{LiveError, LiveSettings, RunPaths};
-use crate::cluster::endpoint::TlsFiles;
-use crate::databases::live::{
-    AnyClient, Cluster, Existing, PASSWORD, SystemWithModes, TestData, VERIFY,
-};
-use crate::model::client::{Action, Client as _, Operation, Request, Response};
-use crate::model::nemesis::Link;
-use crate::model::protocol::{NodeId, NodeSet, Object, Value};
+use crate::databases::live::{AnyClient, Cluster, Existing, SystemWithModes, TestData, VERIFY};
+use crate::model::nemesis::{Change, Link};
+use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::process::Process;
 use crate::support::text::without_middle;
-use crate::support::time::Nanos;
 use crate::worlds::Failovers;
 
 /// The time limit for connecting to a node.
@@ -64,11 +60,6 @@ const COMMAND_CHARS_MAX: usize = 160;
 
 /// The shortest pause before a node is asked again whether it leads. Others may use the cluster.
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
-
-/// Repeats a command for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
-/// hit another run.
-const REPEAT: &str =
-    "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
 
 /// A node, and for a link also the node whose messages it no longer receives. Helpers count as further nodes there.
 type Target = (NodeId, Option<NodeId>);
@@ -153,82 +144,6 @@ pub(super) struct ExistingNodes {
     cleaner: Option<Watchdog>,
 }
 
-/// The latencies of a node, as a client on this machine sees them, in nanoseconds.
-#[derive(Debug, Clone, Default)]
-pub struct NodeLatencies {
-    /// The times to open a TCP connection, which takes one round trip.
-    pub connects: Vec<Nanos>,
-    /// Those of successful reads.
-    pub reads: Vec<Nanos>,
-    /// Those of successful writes.
-    pub writes: Vec<Nanos>,
-}
-
-/// Measures the latencies of all nodes, one after the other, with this many operations of each kind. Calls `watch` before
-/// each node with the number of previous ones.
-pub fn measure(
-    choice: SystemWithModes,
-    existing: &Existing,
-    place: &RunPaths,
-    samples: u32,
-    watch: &mut dyn FnMut(u64),
-) -> Result<Vec<NodeLatencies>, LiveError> {
-    let nodes = ExistingNodes::start(choice, existing, place, LiveSettings::USUAL)?;
-    let (port, object) = (test_data(choice).port(), choice.system.facts().objects[0]);
-    let mut all = Vec::new();
-    for node in nodes.cluster.ids().take_while(|_| !place.cancel.is_requested()) {
-        watch(node.into());
-        let address = nodes.cluster.node(node).at(port);
-        let sampling = sample(nodes.client(), object, node, address, samples);
-        // Each operation has a time limit.
-        let answer = nodes.requests.answer(sampling, Duration::MAX).recv();
-        all.push(answer.unwrap_or_default());
-    }
-    Ok(all)
-}
-
-async fn sample(
-    mut client: AnyClient,
-    object: Object,
-    node: NodeId,
-    address: SocketAddr,
-    samples: u32,
-) -> NodeLatencies {
-    let mut latencies = NodeLatencies::default();
-    let elapsed = |begin: Instant| begin.elapsed().as_nanos() as Nanos;
-    // The first operations open connections.
-    for place in 0..=samples {
-        let begin = Instant::now();
-        if let Ok(Ok(_)) = timeout(MAX_WAIT, TcpStream::connect(address)).await {
-            latencies.connects.push(elapsed(begin));
-        }
-        let value = Value::from(place) + 1;
-        let both = [
-            (Action::write_of(object, value), &mut latencies.writes),
-            (Action::read_of(object), &mut latencies.reads),
-        ];
-        for (action, times) in both {
-            let operation = Operation { key: node.into(), action };
-            let begin = Instant::now();
-            let response =
-                timeout(MAX_WAIT, client.invoke(Request { process: 0, node, operation })).await;
-            let is_ok = matches!(
-                response,
-                Ok(Response::Value(_)
-                    | Response::ValueAt(..)
-                    | Response::Written
-                    | Response::WrittenAt(_))
-            );
-            if response.is_err() {
-                client.disconnect();
-            } else if is_ok && place > 0 {
-                times.push(elapsed(begin));
-            }
-        }
-    }
-    latencies
-}
-
 impl ExistingNodes {
     /// Checks that all nodes accept connections, and creates the registers.
     pub(super) fn start(
@@ -245,22 +160,11 @@ impl ExistingNodes {
         };
         let choice = SystemWithModes { system: existing.system, ..choice };
         let (cluster, requests) = connect(choice, existing)?;
-        let (test_data, url) = (test_data(choice), &existing.url);
+        let test_data = test_data(choice);
         if exists_at_any(&requests, &cluster, test_data)? {
-            return Err(LiveError::Occupied { home: test_data.home(), url: url.clone() });
+            return Err(occupied(existing, test_data.home()));
         }
-        let mut remove: Vec<&OsStr> = vec![place.program.as_ref()];
-        remove.extend(["doctor", "--connect", url].map(OsStr::new));
-        if let Some(TlsFiles { ca, identity }) = &existing.tls {
-            remove.extend([OsStr::new("--tls-ca"), ca.as_ref()]);
-            if let Some((certificate, key)) = identity {
-                remove.extend([OsStr::new("--tls-cert"), certificate.as_ref()]);
-                remove.extend([OsStr::new("--tls-key"), key.as_ref()]);
-            }
-        }
-        let password = existing.login.iter().map(|login| (PASSWORD, login.password.clone()));
-        let password: Vec<_> = password.collect();
-        let cleaner = Watchdog::start(&log, REPEAT, &remove, &password)?;
+        let cleaner = start_cleaner(existing, &place.program, &log)?;
         let mut nodes = Self {
             choice,
             existing: existing.clone(),
@@ -390,7 +294,7 @@ impl ExistingNodes {
                 None => format!("took longer than {COMMAND:?}"),
                 Some(status) if status.success() => {
                     if order.name == Effect::Kill.commands()[1] {
-                        self.identities.await_return(order.target.0, &self.requests);
+                        self.identities.await_return(order.target.0, &self.requests, &self.log);
                     }
                     order.watchdog.into_iter().for_each(Watchdog::dismiss);
                     continue;
@@ -483,8 +387,11 @@ impl ExistingNodes {
     /// The links from all helpers to these nodes.
     fn links_of_helpers(&self, nodes: impl Iterator<Item = NodeId>) -> Vec<Target> {
         let first = self.cluster.nodes.len();
+        // One that runs beside a node is cut off with that.
+        let is_apart = |name: &String| self.cluster.nodes.iter().all(|node| node.name != *name);
         let helpers =
-            (first..first + self.cluster.setup().helpers.len()).map(|id| Some(id as NodeId));
+            self.cluster.setup().helpers.iter().zip(first..).filter(|(it, _)| is_apart(&it.name));
+        let helpers = helpers.map(|(_, id)| Some(id as NodeId));
         nodes.flat_map(|node| helpers.clone().map(move |helper| (node, helper))).collect()
     }
 
@@ -535,6 +442,11 @@ impl Hosts for ExistingNodes {
         self.unconfirmed.push(number);
     }
 
+    fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
+        let Change::Stop(nodes) = change else { return Ok(false) };
+        Ok(self.begin(Effect::Delete, &nodes.iter().map(|node| (*node, None)).collect::<Vec<_>>()))
+    }
+
     fn is_applying(&self) -> bool {
         !(self.checks.is_empty() && self.waiting.is_empty() && self.running.is_empty())
             || self.identities.is_waiting()
@@ -549,7 +461,8 @@ impl Hosts for ExistingNodes {
     }
 
     fn start(&mut self, id: NodeId) -> Result<bool, LiveError> {
-        let is_new = self.end(Effect::Kill, &[(id, None)]);
+        let is_new =
+            self.end(Effect::Kill, &[(id, None)]) | self.end(Effect::Delete, &[(id, None)]);
         if is_new {
             // A container that was down has lost the rules that cut its links.
             // A command that looks up the address of its peer has to do that again.
@@ -649,12 +562,10 @@ impl Drop for ExistingNodes {
             Ok(()) => self.cleaner.take().into_iter().for_each(Watchdog::dismiss),
             Err(error) => {
                 self.cleaner.take().into_iter().for_each(Watchdog::release);
-                let (home, url) =
-                    (test_data.home(), crate::support::escape::shell_word(&self.existing.url));
+                let (home, doctor) = (test_data.home(), doctor_command(&self.existing));
                 tracing::error!(
                     %error,
-                    "{home} could not be removed yet; this is repeated in the background for a minute. Later: \
-                     quorate doctor --connect {url}"
+                    "{home} could not be removed yet; this is repeated in the background for a minute. Later: {doctor}"
                 );
             }
         }

@@ -42,7 +42,7 @@ use std::time::{Duration, Instant};
 
 pub use clients::Clients;
 pub use error::LiveError;
-pub(crate) use existing::{ComposeOptions, ComposeProject, check_nodes_exist};
+pub(crate) use existing::{Found, PodFault, Search, check_nodes_exist, current_context};
 pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
 pub use external_store::ExternalStore;
 pub(crate) use hosts::LOGS;

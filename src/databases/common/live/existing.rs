@@ -138,8 +138,18 @@ pub const VERIFY: &str = "verify";
 pub(crate) const EXISTS: &str = "exists";
 /// The name of the optional command that prints the address of a node, for one that may return with another.
 pub(crate) const ADDRESS: &str = "address";
+/// The name of the optional command that succeeds once a node is back after its start.
+pub(crate) const READY: &str = "ready";
 /// The commands that change nothing.
-pub(crate) const QUERIES: [&str; 3] = [VERIFY, EXISTS, ADDRESS];
+pub(crate) const QUERIES: [&str; 4] = [VERIFY, EXISTS, ADDRESS, READY];
+/// The name of the command that deletes a pod.
+pub(crate) const DELETE: &str = "delete";
+
+/// The names of the commands that begin and end a kind of fault; `None` if a cluster that already runs cannot have it.
+pub(crate) fn commands_of(kind: &FaultKind) -> Option<[&'static str; 2]> {
+    let mut all = COMMANDS.into_iter().chain([(&FaultKind::DELETE_POD, DELETE, "start")]);
+    all.find(|(other, ..)| *other == kind).map(|(_, begin, end)| [begin, end])
+}
 
 impl Address {
     pub(crate) fn of_helper(Helper { name, host, port }: &Helper) -> Self {
@@ -172,6 +182,15 @@ impl Existing {
             .extend(helpers.iter().filter(|helper| helper.port.is_some()).map(Address::of_helper));
         self.url = self.parsed().to_string();
         self
+    }
+
+    /// Its URL with the names of its nodes for their hosts, and with these ports.
+    pub(crate) fn url_with_ports(&self, ports: &BTreeMap<String, u16>) -> String {
+        let mut url = self.parsed();
+        for node in &mut url.nodes {
+            (node.host, node.port) = (node.name.clone(), ports.get(&node.name).copied());
+        }
+        url.to_string()
     }
 
     /// The parts of its URL.
@@ -210,15 +229,17 @@ impl Existing {
     /// Checks that there are commands for a fault. The error says what is missing.
     pub fn check(&self, fault: &FaultSchedule) -> Result<(), String> {
         let name = fault.kind.name;
-        let row = COMMANDS.iter().find(|(kind, ..)| *kind == fault.kind);
-        let Some((_, begin, end)) = row.filter(|_| fault.value == 0) else {
+        let Some([begin, end]) = commands_of(fault.kind).filter(|_| fault.value == 0) else {
             let able: Vec<&str> = COMMANDS.iter().map(|(kind, ..)| kind.name).collect();
             return Err(format!(
                 "\"{name}\" with these settings cannot be injected into a cluster that already runs; expected {}",
                 list(&able)
             ));
         };
-        if [begin, end].into_iter().all(|command| self.commands.contains_key(command)) {
+        // A location has all commands, once it has been looked up.
+        if self.system.setup().location.is_some()
+            || [begin, end].into_iter().all(|command| self.commands.contains_key(command))
+        {
             return if *fault.kind == FaultKind::PARTITION {
                 self.check_addresses()
             } else {

@@ -24,7 +24,7 @@ pub(crate) mod url;
 pub use client::AnyClient;
 pub use commands::{COMMAND_SETS, CommandSet};
 pub use configured::configured;
-pub(crate) use existing::{ADDRESS, EXISTS, QUERIES};
+pub(crate) use existing::{ADDRESS, DELETE, EXISTS, QUERIES, READY, commands_of};
 pub use existing::{Address, COMMANDS, Existing, PASSWORD, PASSWORD_FILE, TestData, VERIFY};
 pub use facts::{IsolationMode, Mode, Program, Setting, SystemInfo};
 pub use find::{Found, NotFound};

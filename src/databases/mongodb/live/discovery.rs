@@ -13,6 +13,7 @@ use crate::cluster::setup::{Discovered, Peer, Stored, View};
 use crate::cluster::{Impairment, Unknown};
 use crate::databases::live::Mode;
 use crate::model::topology::{Node, Placement, ReplicaSet, Role};
+use crate::support::time::MILLISECOND;
 
 /// The code with which a shard refuses to tell the default concerns.
 const ON_A_SHARD: i64 = 51301;
@@ -133,6 +134,10 @@ impl Replies {
         view.rule = Some(FACTS.name);
         view.settings.insert("replicaSet".to_owned(), name.to_owned());
         view.datasets = vec![Stored::default()];
+        let settings = self.config.as_ref().and_then(|config| config.get_document("settings").ok());
+        view.failover = settings
+            .and_then(|it| number(it, "electionTimeoutMillis"))
+            .map(|ms| ms.unsigned_abs() * MILLISECOND);
         match &self.config {
             Some(config) => add_config(&mut view, config, &self.lagging),
             None => add_visible(&mut view, hello),

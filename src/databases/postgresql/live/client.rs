@@ -2,15 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::net::SocketAddr;
 use std::ops::Range;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Error, Statement};
 
-use super::session::{Session, text};
+use super::session::{Session, VIA, column, text};
 use super::{AT_STANDBY, FACTS, IS_STANDBY, NOT_AS_EXPECTED, PORT, PRIMARY, own};
-use crate::cluster::setup::Setup;
+use crate::cluster::endpoint::Endpoint;
+use crate::cluster::setup::{Setup, host_and_port};
 use crate::databases::live::Cluster;
 use crate::databases::live::client::{self, Broken};
 use crate::databases::live::padding::payload;
@@ -20,7 +24,46 @@ use crate::model::protocol::{Key, NodeId, Value};
 
 /// A statement with the types of its parameters. These and the casts fit any table of the user with integers.
 type Query = (&'static str, &'static [Type]);
-type Parameters<'a> = &'a [&'a (dyn ToSql + Sync)];
+type Parameters<'a> = &'a [&'a dyn Parameter];
+
+trait Parameter: ToSql + Sync {
+    /// The same value in SQL.
+    fn literal(&self) -> String {
+        format!("({self:?})")
+    }
+}
+
+impl Parameter for i32 {}
+impl Parameter for i64 {}
+
+impl Parameter for &[u8] {
+    fn literal(&self) -> String {
+        format!("decode('{}', 'base64')", BASE64.encode(self))
+    }
+}
+
+fn bound(parameters: Parameters<'_>) -> Vec<&(dyn ToSql + Sync)> {
+    parameters.iter().map(|parameter| *parameter as &(dyn ToSql + Sync)).collect()
+}
+
+/// A query with its parameters written out. A prepared statement would stay on a connection that others share.
+fn written_out((sql, _): Query, parameters: Parameters<'_>) -> String {
+    let numbered = (1..).zip(parameters);
+    numbered
+        .fold(sql.to_owned(), |sql, (number, it)| sql.replace(&format!("${number}"), &it.literal()))
+}
+
+/// The address of the proxy in the URL, or else that of a node.
+async fn endpoint(cluster: &Cluster, node: NodeId) -> io::Result<Endpoint> {
+    let mut server = cluster.node(node).endpoint(PORT);
+    if let Some((host, port)) = server.access.option(VIA).and_then(host_and_port) {
+        let address = tokio::net::lookup_host((host, port.unwrap_or(PORT)))
+            .await?
+            .min_by_key(SocketAddr::is_ipv6);
+        server.address = address.ok_or_else(|| io::Error::other("the proxy has no address"))?;
+    }
+    Ok(server)
+}
 
 const READ: Query = (
     "SELECT pg_is_in_recovery(), (SELECT value::bigint FROM quorate_registers WHERE key = $1)",
@@ -63,18 +106,31 @@ pub(super) struct Registers {
 
 impl client::Session for Registers {
     async fn open(cluster: &Cluster, node: NodeId) -> io::Result<Self> {
-        let server = cluster.node(node).endpoint(PORT);
+        let server = endpoint(cluster, node).await?;
         let mut session = Session::open(&server, Some(cluster.modes.write)).await?;
         let failed = |error| io::Error::other(text(&error));
+        if super::is_discovered(cluster) {
+            session.verify(&server.access, Some(cluster.modes.write)).await?;
+        }
         if let Some(statement) = cluster.statements.get("session") {
+            if session.local.is_some() {
+                return Err(io::Error::other(
+                    "`session` would stay on the connections of a pooler; expected SET LOCAL in each statement",
+                ));
+            }
             session.rows(statement).await.map_err(failed)?;
         }
         if let Some(isolation) = cluster.modes.isolation {
-            let level = format!(
-                "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {}",
-                isolation.sql
-            );
-            session.rows(&level).await.map_err(failed)?;
+            let level = format!("TRANSACTION ISOLATION LEVEL {}", isolation.sql);
+            match &mut session.local {
+                Some(local) => local.insert_str(0, &format!("SET {level}; ")),
+                None => drop(
+                    session
+                        .rows(&format!("SET SESSION CHARACTERISTICS AS {level}"))
+                        .await
+                        .map_err(failed)?,
+                ),
+            }
         }
         // The statement of the user does not say where it was executed.
         if cluster.modes.read == PRIMARY
@@ -107,6 +163,7 @@ impl Transactional for Registers {
         operation: Operation,
     ) -> Result<Response, Broken> {
         if let Some(statement) = cluster.statements.of(operation) {
+            let statement = self.session.with_settings(&statement);
             return match self.session.with(|client| client.simple_query(&statement)).await {
                 Ok(messages) if operation.action == Action::Read => Ok(own::value(&messages)),
                 Ok(messages) => Ok(changed(own::rows_changed(&statement, &messages))),
@@ -141,7 +198,7 @@ impl Transactional for Registers {
     /// After an error, `COMMIT` would succeed and roll back, but every error is followed by `ROLLBACK`.
     async fn control(&mut self, statement: &str) -> Result<Option<Response>, Broken> {
         self.session
-            .rows(statement)
+            .with(|client| client.simple_query(statement))
             .await
             .err()
             .map(|error| response_to(self.setup, &error))
@@ -165,12 +222,20 @@ impl Registers {
         query: Query,
         parameters: Parameters<'_>,
     ) -> Result<Response, Error> {
-        let statement = self.prepare(query).await?;
-        let row = self.session.with(|client| client.query_one(&statement, parameters)).await?;
-        if cluster.modes.read == PRIMARY && row.try_get(0)? {
-            return Ok(error(AT_STANDBY));
-        }
-        Ok(Response::Value(row.try_get::<_, Option<Value>>(1)?))
+        let (is_standby, value) = if self.session.local.is_some() {
+            let row = self.session.rows(&written_out(query, parameters)).await?.pop();
+            let Some(row) = row else { return Ok(Response::Error(&KnownError::UNKNOWN)) };
+            (column(&row, 0) == "t", column(&row, 1).parse().ok())
+        } else {
+            let (statement, parameters) = (self.prepare(query).await?, bound(parameters));
+            let row = self.session.with(|client| client.query_one(&statement, &parameters)).await?;
+            (row.try_get(0)?, row.try_get::<_, Option<Value>>(1)?)
+        };
+        Ok(if cluster.modes.read == PRIMARY && is_standby {
+            error(AT_STANDBY)
+        } else {
+            Response::Value(value)
+        })
     }
 
     async fn change(
@@ -178,8 +243,13 @@ impl Registers {
         query: Query,
         parameters: Parameters<'_>,
     ) -> Result<Response, Error> {
-        let statement = self.prepare(query).await?;
-        let rows = self.session.with(|client| client.execute(&statement, parameters)).await?;
+        if self.session.local.is_some() {
+            let statement = self.session.with_settings(&written_out(query, parameters));
+            let messages = self.session.with(|client| client.simple_query(&statement)).await?;
+            return Ok(changed(own::rows_changed(&statement, &messages)));
+        }
+        let (statement, parameters) = (self.prepare(query).await?, bound(parameters));
+        let rows = self.session.with(|client| client.execute(&statement, &parameters)).await?;
         Ok(changed(Some(rows)))
     }
 }

@@ -10,18 +10,20 @@ use std::time::{Duration, Instant};
 
 use tokio_postgres::{Error, SimpleQueryRow};
 
-use super::members::UNMONITORED;
+use super::members::{ELECTORS, UNMONITORED};
+use super::patroni::Patroni;
 use super::session::{Session, column, text};
 use super::{COMMIT, FACTS, FAILOVER, FSYNC, PORT, PRODUCT, STANDBYS};
 use crate::cluster::setup::{Peer, View};
 use crate::databases::live::{Cluster, Member};
+use crate::databases::postgresql::patroni::NAME as PATRONI;
 use crate::databases::postgresql::standbys::Synchronous;
 use crate::model::topology::Role;
 
 const SERVER: &str = "SELECT pg_is_in_recovery(), pg_postmaster_start_time(), current_setting('cluster_name'), \
      host(inet_server_addr()), current_setting('synchronous_commit'), \
      current_setting('synchronous_standby_names'), current_setting('fsync'), quote_ident(current_user), \
-     pg_has_role('pg_read_all_stats', 'USAGE')";
+     pg_has_role('pg_read_all_stats', 'USAGE'), inet_server_port()";
 /// Anyone sees the names, but only some the addresses. Unlike a standby, a subscriber is connected to a database.
 const SENDERS: &str = "SELECT r.application_name, host(r.client_addr), a.datid IS NULL AND r.application_name \
      NOT IN ('pg_basebackup', 'pg_receivewal', 'barman_receive_wal', 'barman_streaming_backup'), \
@@ -45,7 +47,7 @@ const APPLICATIONS: &str = "SELECT DISTINCT lower(application_name) FROM pg_stat
 
 /// The tools that promote standbys, by how the application names of their sessions begin.
 const TOOLS: [(&str, &str); 4] = [
-    ("patroni", "Patroni"),
+    ("patroni", PATRONI),
     ("repmgr", "repmgr"),
     ("pgautofailover", "pg_auto_failover"),
     ("cnpg", "CloudNativePG"),
@@ -63,6 +65,7 @@ pub(super) async fn describe(cluster: &Cluster, member: &Member) -> io::Result<V
         view.notes.push(format!("The members and settings of {product} are not discovered."));
         return Ok(view);
     }
+    session.verify(&member.access, None).await?;
     let mut asking = Asking { session, member, view };
     asking.ask(cluster.statements.get("create").is_none()).await.map_err(failed)?;
     Ok(asking.view)
@@ -109,7 +112,7 @@ impl Asking<'_> {
 
     async fn ask(&mut self, checks_rights: bool) -> Result<(), Error> {
         let Some(server) = self.rows("The settings", SERVER).await?.pop() else { return Ok(()) };
-        let [is_standby, started, name, ip, commit, standbys, fsync, user, sees_all] =
+        let [is_standby, started, name, ip, commit, standbys, fsync, user, sees_all, port] =
             std::array::from_fn(|index| column(&server, index));
         let Some(synchronous) = Synchronous::parse(standbys) else {
             self.view.notes.push(format!("The value of {STANDBYS} is not understood: {standbys}."));
@@ -129,6 +132,16 @@ impl Asking<'_> {
         if let Some(row) = self.rows("The identifier of the cluster", query).await?.pop() {
             column(&row, 0).clone_into(&mut self.view.cluster);
         }
+        self.find_failover().await?;
+        let mut patroni = None;
+        if self.view.settings.get(FAILOVER).is_some_and(|tool| tool == PATRONI) {
+            patroni = Some(
+                Patroni::ask(self.member, &mut self.session, &self.view.cluster, (ip, port)).await,
+            );
+        }
+        // Patroni gives all its servers one `cluster_name`.
+        let name =
+            patroni.as_ref().map_or(name, |patroni| patroni.own.as_deref().unwrap_or_default());
         let shown = if is_telling(name) { name } else { &self.member.name };
         let mut own = Peer::new(&self.view.own, shown, &self.member.at(PORT).to_string());
         name.clone_into(&mut own.node.group);
@@ -144,12 +157,14 @@ impl Asking<'_> {
         if sees_all != "t" {
             self.view.settings.insert(UNMONITORED.to_owned(), user.to_owned());
         }
-        if sees_all != "t" && self.view.members.len() > 1 {
+        let known = self.view.members.len();
+        patroni.inspect(|patroni| patroni.add_to(&mut self.view));
+        self.add_electors();
+        if sees_all != "t" && known > 1 && self.view.members.len() == known {
             self.view.notes.push(format!(
                 "Only nodes in the URL are asked: the addresses of others need GRANT pg_monitor TO {user}."
             ));
         }
-        self.find_failover().await?;
         if checks_rights { self.check_rights(user).await } else { Ok(()) }
     }
 
@@ -245,6 +260,20 @@ impl Asking<'_> {
             self.view.notes.push(note.to_owned());
         }
         Ok(())
+    }
+
+    /// Notes the containers with Patroni's etcd, for `explain`.
+    fn add_electors(&mut self) {
+        let helpers = self
+            .member
+            .access
+            .setup
+            .filter(|setup| setup.is_read_only)
+            .map_or(&[][..], |setup| &setup.helpers);
+        if !helpers.is_empty() {
+            let names: Vec<&str> = helpers.iter().map(|helper| &*helper.name).collect();
+            self.view.settings.insert(ELECTORS.to_owned(), names.join(","));
+        }
     }
 
     async fn find_failover(&mut self) -> Result<(), Error> {

@@ -106,7 +106,10 @@ pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
              write = \"on\""
         ));
     }
-    let connected = primary.members[1..].iter().filter(|peer| list.lists(&peer.node.group)).count();
+    let connected = primary.members[1..]
+        .iter()
+        .filter(|peer| !peer.is_lead() && list.lists(&peer.node.group))
+        .count();
     if waits(modes) && connected < list.count {
         return Err(format!(
             "commits would wait forever: {STANDBYS} is {list} at {name}, and {connected} of those standbys are \

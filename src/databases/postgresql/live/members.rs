@@ -1,15 +1,29 @@
 //! Matches the views of all servers. A server may be known twice: from its own answer, and from another server that
 //! has no address for it, or a different one.
 
+use super::patroni::{MODE, PASSIVE, PAUSED, STRICT};
 use super::{COMMIT, FAILOVER, FSYNC, STANDBYS};
 use crate::cluster::setup::{Discovered, Peer, Stored, View};
 use crate::cluster::{Impairment, Otherwise, Unknown};
 use crate::databases::postgresql::patroni;
 use crate::databases::postgresql::standbys::Synchronous;
 use crate::model::topology::{Placement, ReplicaSet, Role};
+use crate::support::time::{Nanos, SECOND};
 
 /// The entry in the settings of a view with the user, if that may not see the state of standbys.
 pub(super) const UNMONITORED: &str = "unmonitored";
+
+/// The entry in the settings of a view with the hosts of Patroni's etcd.
+pub(super) const ELECTORS: &str = "electors";
+
+/// How long the tool that promotes standbys takes for that. Unless it tells, that is the default of Patroni.
+pub(crate) fn failover(view: &View) -> Option<Nanos> {
+    fails_over(view).then(|| view.failover.unwrap_or(40 * SECOND))
+}
+
+fn fails_over(view: &View) -> bool {
+    view.settings.contains_key(FAILOVER) && !view.settings.contains_key(PAUSED)
+}
 
 /// Whether it is the view of a primary.
 pub(super) fn is_of_primary(view: &View) -> bool {
@@ -59,7 +73,8 @@ pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {
             merged.notes.push(format!("No primary answers, so nothing works that needs one until {tool} promotes a standby."));
         }
     }
-    add_unknowns(merged, &list);
+    let electors = merged.settings.remove(ELECTORS).unwrap_or_default();
+    add_unknowns(merged, &list, electors.is_empty());
     let mut dataset = dataset(merged, list);
     if primary.is_none() {
         dataset.impairments.push(Impairment::NoLeader("no primary answers".to_owned()));
@@ -77,10 +92,30 @@ pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {
         dataset.placement = Some(Placement::Listed(vec![set]));
     }
     merged.datasets = vec![dataset];
-    for peer in &mut merged.members {
-        (peer.node.group, peer.node.weight) = (String::new(), 1);
+    let passive = merged.settings.remove(PASSIVE).unwrap_or_default();
+    for Peer { node, .. } in &mut merged.members {
+        if node.roles == [Role::Voter]
+            && passive.split(',').any(|name| !name.is_empty() && name == node.group)
+        {
+            node.roles = vec![Role::Passive];
+        }
+        (node.group, node.weight) = (String::new(), 1);
     }
+    add_electors(merged, &electors);
     Ok(())
+}
+
+/// Adds the members of Patroni's etcd, which may run beside servers.
+fn add_electors(view: &mut View, names: &str) {
+    for name in names.split(',').filter(|name| !name.is_empty()) {
+        if let Some(peer) = view.members.iter_mut().find(|peer| peer.node.name == name) {
+            peer.node.roles.push(Role::Controller);
+        } else {
+            let mut peer = Peer::new("", name, "");
+            peer.node.roles = vec![Role::Controller];
+            view.members.push(peer);
+        }
+    }
 }
 
 /// The standbys that are up, but that the primary does not feed, or that do not keep up with it.
@@ -95,7 +130,7 @@ fn lagging(merged: &View, views: &[(String, View)]) -> Vec<usize> {
     (0..merged.members.len()).filter(|member| lags(&merged.members[*member])).collect()
 }
 
-fn add_unknowns(view: &mut View, list: &Synchronous) {
+fn add_unknowns(view: &mut View, list: &Synchronous, lacks_electors: bool) {
     let standbys = view.members.iter().filter(|it| !it.node.is(Role::Primary) && !it.node.is_down);
     let standbys: Vec<String> = standbys.map(|peer| peer.node.name.clone()).collect();
     if let Some(user) = view.settings.remove(UNMONITORED).filter(|_| !standbys.is_empty()) {
@@ -104,7 +139,12 @@ fn add_unknowns(view: &mut View, list: &Synchronous) {
         view.knowledge.unknowns.push(unknown);
     }
     if view.settings.get(FAILOVER).is_some_and(|tool| tool == patroni::NAME) {
-        patroni::add_unknowns(&mut view.knowledge, list.count > 0);
+        if lacks_electors {
+            patroni::add_unknown_store(&mut view.knowledge);
+        }
+        if list.count > 0 && !view.settings.contains_key(MODE) {
+            patroni::add_unknown_mode(&mut view.knowledge);
+        }
     }
 }
 
@@ -116,19 +156,20 @@ fn dataset(view: &View, mut list: Synchronous) -> Stored {
     let reported = |name: &str| Some((name.to_owned(), view.settings.get(name)?.clone()));
     let fsync = reported(FSYNC).filter(|(_, value)| value == "off");
     // PostgreSQL itself promotes no standby, which a run assumes, too.
-    let stays = (!view.settings.contains_key(FAILOVER))
-        .then(|| ("no-failover".to_owned(), "on".to_owned()));
+    let stays = (!fails_over(view)).then(|| ("no-failover".to_owned(), "on".to_owned()));
     let mut defaults = vec![FSYNC, "no-failover"];
-    let is_managed =
-        list.count > 0 && view.settings.get(FAILOVER).is_some_and(|it| it == patroni::NAME);
+    let told = view.settings.get(MODE).map(|mode| mode != "off");
+    let is_patroni = view.settings.get(FAILOVER).is_some_and(|it| it == patroni::NAME);
+    let is_managed = told.unwrap_or(list.count > 0 && is_patroni);
     defaults.extend((!is_managed).then_some(patroni::SETTING));
-    let mode = is_managed.then(|| (patroni::SETTING.to_owned(), patroni::LENIENT.to_owned()));
+    let mode = if view.settings.contains_key(STRICT) { STRICT } else { patroni::LENIENT };
+    let mode = is_managed.then(|| (patroni::SETTING.to_owned(), mode.to_owned()));
     let settings =
         [reported(COMMIT), Some((STANDBYS.to_owned(), list.to_string())), fsync, stays, mode];
     Stored {
         settings: settings.into_iter().flatten().collect(),
         defaults,
-        guesses: Vec::from_iter(is_managed.then_some(patroni::SETTING)),
+        guesses: Vec::from_iter((is_managed && told.is_none()).then_some(patroni::SETTING)),
         ..Stored::default()
     }
 }

@@ -7,6 +7,7 @@ mod guarantee;
 mod internals;
 mod members;
 mod own;
+mod patroni;
 mod session;
 
 use std::io;
@@ -18,6 +19,7 @@ use quorate_checker::Isolation;
 
 use self::client::Registers;
 pub(super) use self::internals::INTERNALS;
+pub(super) use self::members::failover;
 use self::session::{DIALECT, Session, text};
 use crate::cluster::setup::{Discovered, Setup, View};
 use crate::databases::live::client::{AnyClient, SessionClient};
@@ -364,9 +366,13 @@ fn ask_once(
     statement: &str,
 ) -> Pending<Result<String, String>> {
     let (server, statement) = (cluster.node(node).endpoint(PORT), statement.to_owned());
+    let is_discovered = is_discovered(cluster);
     Box::pin(async move {
         let mut session =
             Session::open(&server, commit).await.map_err(|error| error.to_string())?;
+        if is_discovered {
+            session.verify(&server.access, commit).await.map_err(|error| error.to_string())?;
+        }
         session.value(&statement).await.map_err(|error| text(&error))
     })
 }

@@ -24,6 +24,8 @@ pub(super) const DIALECT: Dialect = Dialect {
         UrlOption::new("options", &[]),
         UrlOption::new("search_path", &[]),
         UrlOption::new("connect_timeout", &[]),
+        UrlOption::new(VIA, &[]),
+        UrlOption::new(super::patroni::PORT_OPTION, &[]),
         // These values ask for nothing that the client would not do anyway.
         UrlOption::new("channel_binding", &["disable", "prefer"]),
         UrlOption::new("gssencmode", &["disable", "prefer"]),
@@ -46,6 +48,8 @@ pub(super) const DIALECT: Dialect = Dialect {
     ..Dialect::PLAIN
 };
 
+/// The option with the address of a proxy or a pooler, which clients use in place of their nodes.
+pub(super) const VIA: &str = "via";
 /// The user and the database, unless the URL has others.
 const USUAL: &str = "postgres";
 /// The message `SSLRequest`: its length, and a number in place of the version of the protocol.
@@ -56,21 +60,73 @@ pub(super) struct Session {
     client: Client,
     /// `None` once it has ended. A task of its own would keep it open until a pending statement has been answered.
     connection: Option<Connection<Stream, NoTlsStream>>,
+    /// If others may share the connection to the server, the statements that give one transaction the settings of this session.
+    pub(super) local: Option<String>,
 }
 
 impl Session {
     /// Logs in, with this `synchronous_commit` or else the server's.
     pub(super) async fn open(to: &Endpoint, commit: Option<&str>) -> io::Result<Self> {
         let opened = async {
-            let (config, stream) = (config(&to.access, commit), connect(to).await?);
-            let logged_in = config.connect_raw(stream, NoTls).await;
+            let mut logged_in =
+                config(&to.access, commit).connect_raw(connect(to).await?, NoTls).await;
+            // PgBouncer refuses settings in a login.
+            let is_pooled = logged_in
+                .as_ref()
+                .is_err_and(|error| text(error).contains("unsupported startup parameter"));
+            if is_pooled {
+                logged_in = login(&to.access).connect_raw(connect(to).await?, NoTls).await;
+            }
             let (client, connection) = logged_in.map_err(|error| refusal(&error))?;
-            Ok(Self { client, connection: Some(connection) })
+            let local = is_pooled.then(|| local_settings(&to.access, commit)).transpose()?;
+            Ok(Self { client, connection: Some(connection), local })
         };
         match connect_timeout(&to.access)? {
             Some(limit) => tokio::time::timeout(limit, opened).await?,
             None => opened.await,
         }
+    }
+
+    /// Reads the write mode back from a server of PostgreSQL. A pooler may drop it, and shares its connections to the server.
+    pub(super) async fn verify(&mut self, access: &Access, commit: Option<&str>) -> io::Result<()> {
+        loop {
+            let rows =
+                self.rows("SELECT pg_backend_pid(), current_setting('synchronous_commit')").await;
+            let row = rows.map_err(|error| io::Error::other(text(&error)))?.pop();
+            let [process, found] =
+                [0, 1].map(|index| row.as_ref().map_or("", |row| column(row, index)));
+            let is_set = commit.is_none_or(|commit| commit == found);
+            let is_direct =
+                self.local.is_none() && self.announced_process().await.as_deref() == Some(process);
+            match self.local {
+                None if is_set && is_direct => {
+                    return Ok(());
+                }
+                None => self.local = Some(local_settings(access, commit)?),
+                Some(_) if is_set => return Ok(()),
+                Some(_) => {
+                    return Err(io::Error::other(format!(
+                        "synchronous_commit stays {found} on this connection"
+                    )));
+                }
+            }
+        }
+    }
+
+    /// The process that the other end has named at the login. A pooler makes one up. The driver only tells it in a request
+    /// to cancel, which goes to a buffer here.
+    async fn announced_process(&mut self) -> Option<String> {
+        let (ours, mut theirs) = tokio::io::duplex(512);
+        let mut request = [0; 12];
+        let token = self.client.cancel_token();
+        let read = async move { theirs.read_exact(&mut request).await.map(|_| request) };
+        let (_, request) = tokio::join!(token.cancel_query_raw(ours, NoTls), read);
+        Some(i32::from_be_bytes(*request.ok()?.last_chunk()?).to_string())
+    }
+
+    /// Statements, after those that a shared connection needs before them.
+    pub(super) fn with_settings(&self, statements: &str) -> String {
+        format!("{}{statements}", self.local.as_deref().unwrap_or_default())
     }
 
     /// Lets the client make requests, and drives the connection meanwhile.
@@ -89,7 +145,8 @@ impl Session {
 
     /// Executes statements, and returns their rows as text.
     pub(super) async fn rows(&mut self, statements: &str) -> Result<Vec<SimpleQueryRow>, Error> {
-        let messages = self.with(|client| client.simple_query(statements)).await?;
+        let statements = self.with_settings(statements);
+        let messages = self.with(|client| client.simple_query(&statements)).await?;
         let row = |message| match message {
             SimpleQueryMessage::Row(row) => Some(row),
             _ => None,
@@ -140,7 +197,20 @@ async fn connect(to: &Endpoint) -> io::Result<Stream> {
     to.encrypt(stream).await
 }
 
-fn config(access: &Access, commit: Option<&str>) -> Config {
+/// The statements that stand in for the settings of a login, until the end of a transaction.
+fn local_settings(access: &Access, commit: Option<&str>) -> io::Result<String> {
+    if access.option("options").is_some() {
+        let problem = "a pooler does not pass `options` on; expected these settings on the user, with ALTER ROLE";
+        return Err(io::Error::new(ErrorKind::InvalidInput, problem));
+    }
+    let settings = [("search_path", access.option("search_path")), (super::COMMIT, commit)];
+    // The list of schemas is already in the syntax of SQL.
+    let statement =
+        |(name, value): (&str, Option<&str>)| Some(format!("SET LOCAL {name} = {}; ", value?));
+    Ok(settings.into_iter().filter_map(statement).collect())
+}
+
+fn login(access: &Access) -> Config {
     let or_usual = |name: &str| if name.is_empty() { USUAL } else { name }.to_owned();
     let login = access.login.as_ref();
     let mut config = Config::new();
@@ -151,6 +221,11 @@ fn config(access: &Access, commit: Option<&str>) -> Config {
     if let Some(login) = login.filter(|login| !login.password.is_empty()) {
         config.password(&login.password);
     }
+    config
+}
+
+fn config(access: &Access, commit: Option<&str>) -> Config {
+    let mut config = login(access);
     // Of two values for one setting, the later one counts.
     let settings = [("search_path", access.option("search_path")), (super::COMMIT, commit)];
     let settings = settings.into_iter().filter_map(|(name, value)| {

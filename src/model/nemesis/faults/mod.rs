@@ -4,6 +4,7 @@ mod clock_skew;
 mod compact;
 mod crash;
 mod defragment;
+mod delete_pod;
 mod flip_bits;
 mod full_disks;
 mod hold_messages;
@@ -93,6 +94,7 @@ impl FaultKind {
         &Self::ISOLATE_UNTIL_SNAPSHOT,
         &Self::FLIP_BITS,
         &Self::TRUNCATE,
+        &Self::DELETE_POD,
     ];
 
     /// The properties that most kinds share.
@@ -199,6 +201,8 @@ pub(crate) enum NodeKind {
     Embedded,
     /// The servers of a real system. A cluster that already runs only has the faults for which there are commands.
     System,
+    /// The pods of a real system in Kubernetes.
+    Pods,
     MaelstromProgram,
     HttpProgram,
 }

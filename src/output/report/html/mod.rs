@@ -183,6 +183,9 @@ fn document(subject: &Subject, limit: usize) -> Json {
         "faults": trace.faults.iter().enumerate().map(|(place, span)| fault(span, trace.fault_targets.get(place), epoch(trace))).collect::<Vec<_>>(),
         "plots": plots(trace, traffic_timeline.as_ref()).iter().map(|plot| plot.json(epoch(trace))).collect::<Vec<_>>(),
     });
+    if !result.fault_costs.is_empty() {
+        document["epoch"] = epoch(trace).into();
+    }
     if !trace.operation_nodes.is_empty() {
         let node = |number: &u32| {
             trace

@@ -67,7 +67,15 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             .into_iter()
             .all(has_lasted);
         let is_overdue = now >= pacing.healed_at.saturating_add(clients.restart_timeout);
-        let is_ready = !is_applying && (is_served || is_overdue) && pacing.overtime_from.is_none();
+        let has_time = if self.workload.has_one_fault_at_a_time() {
+            // A repetition that the end cuts short would show neither a failover nor its downtime.
+            let is_wanted = self.nemesis.has_pending(schedule.kind)
+                || now + 3 * schedule.duration / 2 < clients.time_limit;
+            is_wanted && !self.nemesis.has_active()
+        } else {
+            pacing.overtime_from.is_none()
+        };
+        let is_ready = !is_applying && (is_served || is_overdue) && has_time;
         let first = self.goes_before(schedule.kind).filter(|_| is_ready);
         if is_ready && first.is_none() {
             return false;
@@ -96,13 +104,23 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     }
 
     /// Lets clients go on after the time limit, if the cluster has not served them since the last fault ended. Otherwise
-    /// the moment of that fault would decide whether the run is conclusive. Returns whether they go on.
+    /// the moment of that fault would decide whether the run is conclusive. Faults that take turns also get theirs.
+    /// Returns whether clients go on.
     pub(super) fn prolong(&mut self, now: Nanos) -> bool {
-        // The load of a cluster that already runs is the user's decision.
-        let applies = self.world.servers().is_some()
+        let is_located =
+            self.workload.system.is_some_and(|real| real.system.setup().location.is_some());
+        let ends_turns = (is_located || self.workload.max_downtime().is_some())
+            && self.workload.has_one_fault_at_a_time();
+        // Otherwise the load of a cluster that already runs is the user's decision.
+        let applies = (ends_turns || self.world.servers().is_some())
             && now >= self.generator.deadline()
             && self.has_succeeded();
-        let Some(pacing) = self.pacing.as_mut().filter(|it| applies && it.healed_at > 0) else {
+        let has_turn_left = ends_turns
+            && (self.nemesis.has_active()
+                || self.workload.nemesis.iter().any(|it| self.nemesis.has_pending(it.kind)));
+        let Some(pacing) =
+            self.pacing.as_mut().filter(|it| applies && (it.healed_at > 0 || has_turn_left))
+        else {
             return false;
         };
         let clients = &self.workload.clients;
@@ -110,7 +128,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let is_unserved = (mix.read > 0 && pacing.read_at.is_none())
             || (mix.write + mix.cas > 0 && pacing.written_at.is_none());
         let overtime = now - *pacing.overtime_from.get_or_insert(now);
-        let goes_on = is_unserved && overtime < clients.time_limit.min(clients.restart_timeout);
+        let goes_on = (is_unserved || has_turn_left)
+            && overtime < clients.time_limit.min(clients.restart_timeout);
         if goes_on {
             self.generator.set_deadline(now + RECONNECT);
         }

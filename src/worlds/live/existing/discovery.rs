@@ -62,6 +62,12 @@ struct Search<'a> {
 pub fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveError> {
     let data =
         existing.system.test_data().ok_or_else(|| refused("the system has no URLs".to_owned()))?;
+    if let Setup { location: Some(location), located: None, .. } = existing.system.setup() {
+        return Err(refused(format!(
+            "its nodes are those of {location}, which this command does not look up; expected `quorate run` or `quorate \
+             torture`, or `quorate regress --against` with the workload"
+        )));
+    }
     let setup =
         Setup { is_read_only: members == Members::Answering, ..existing.system.setup().clone() };
     let existing = &Existing { system: configured(existing.system, setup), ..existing.clone() };
@@ -241,6 +247,16 @@ impl Search<'_> {
                 return Ok(());
             }
             new.truncate(BATCH);
+            if self.existing.system.setup().is_forwarded() {
+                // Outside their cluster, these addresses may be those of other hosts.
+                let unasked = |address| Asked {
+                    address,
+                    at: None,
+                    view: Err(io::Error::other("it is none of the pods that run")),
+                };
+                self.asked.extend(new.into_iter().map(unasked));
+                continue;
+            }
             for mut asked in self.ask(&new)? {
                 if let Some(problem) = asked.view().and_then(|view| self.foreign(view)) {
                     asked.view = Err(io::Error::other(problem));

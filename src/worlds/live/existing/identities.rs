@@ -3,14 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs as _};
+use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::shell::{output, shell};
+use super::shell::{output, shell, succeeds};
 use super::{COMMAND, test_data};
-use crate::databases::live::{ADDRESS, Address, Cluster, EXISTS, Existing, SystemWithModes};
+use crate::databases::live::{ADDRESS, Address, Cluster, EXISTS, Existing, READY, SystemWithModes};
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::text::warn_once;
 use crate::worlds::live::background::Background;
@@ -24,12 +25,15 @@ const RETURN_MAX: Duration = Duration::from_secs(60);
 pub(crate) fn check_nodes_exist(existing: &Existing) -> Result<(), String> {
     let Some(command) = existing.commands.get(EXISTS) else { return Ok(()) };
     let units = crate::databases::Server::units_of(existing.system);
+    let remedy = match existing.system.setup().location {
+        None => "; expected the name of each container, pod or host in the URL, as in NAME=HOST",
+        Some(_) => "",
+    };
     existing.nodes.iter().try_for_each(|Address { name, .. }| {
         let variables = [("NODE", name.clone()), ("UNITS", units.clone())];
         output(shell(command, &variables), COMMAND).map(drop).map_err(|why| {
             format!(
-                "the fault commands do not know the node {name}: {why}. No fault was injected; expected the name of \
-                 each container, pod or host in the URL, as in NAME=HOST"
+                "the fault commands cannot reach the node {name}: {why}. No fault was injected{remedy}"
             )
         })
     })
@@ -51,6 +55,8 @@ fn new_address(host: &str, known: IpAddr) -> Option<IpAddr> {
 pub(super) struct Identities {
     choice: SystemWithModes,
     cluster: Arc<Cluster>,
+    /// The command that succeeds once a node is back.
+    ready: Option<String>,
     /// The nodes that were started and have not answered yet, each with the time of its start.
     returning: BTreeMap<NodeId, (Instant, Receiver<()>)>,
     /// The same nodes, for the thread that looks for addresses. Only these are worth a command.
@@ -70,6 +76,7 @@ impl Identities {
         cluster: &Arc<Cluster>,
     ) -> Self {
         let (sought, (stop, stopped)) = (Arc::new(Mutex::new(NodeSet::EMPTY)), channel());
+        let ready = existing.commands.get(READY).cloned();
         let (existing, members, wanted) =
             (existing.clone(), Arc::clone(cluster), Arc::clone(&sought));
         thread::spawn(move || {
@@ -90,6 +97,7 @@ impl Identities {
         Self {
             choice,
             cluster: Arc::clone(cluster),
+            ready,
             returning: BTreeMap::new(),
             sought,
             _stop: stop,
@@ -98,9 +106,16 @@ impl Identities {
 
     /// Begins to wait for a node that has been started. A port that is published accepts connections without a server, so
     /// the node has to describe itself.
-    pub(super) fn await_return(&mut self, node: NodeId, requests: &Background) {
+    pub(super) fn await_return(&mut self, node: NodeId, requests: &Background, log: &Path) {
         let (data, cluster) = (test_data(self.choice), Arc::clone(&self.cluster));
+        let (ready, log) = (self.ready.clone(), log.to_owned());
         let answers = async move {
+            let variables = [("NODE", cluster.node(node).name.clone())];
+            while let Some(ready) = &ready
+                && succeeds(shell(ready, &variables), &log, COMMAND).await != Some(true)
+            {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
             loop {
                 let attempt = async {
                     let address = cluster.node(node).at(data.port());

@@ -11,9 +11,9 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::shell::{shell, start, variables};
+use super::shell::{shell, succeeds, variables};
 use super::{Target, test_data};
-use crate::databases::live::{Cluster, SystemWithModes};
+use crate::databases::live::{Cluster, DELETE, SystemWithModes};
 use crate::model::client::{self, Action, Client as _, Operation, Response};
 use crate::model::protocol::NodeId;
 use crate::worlds::live::client_program::ClientFactory;
@@ -37,6 +37,8 @@ pub(super) enum Effect {
     Kill,
     Pause,
     Cut,
+    /// A pod is deleted. It may answer while it shuts down, and as soon as it is replaced.
+    Delete,
 }
 
 impl Effect {
@@ -46,6 +48,7 @@ impl Effect {
             Self::Kill => ["kill", "start"],
             Self::Pause => ["pause", "resume"],
             Self::Cut => ["cut", "heal"],
+            Self::Delete => [DELETE, "start"],
         }
     }
 }
@@ -110,6 +113,10 @@ impl Probe {
     /// Looks at the cluster before the commands run.
     pub(super) async fn before(self) -> Baseline {
         let (nodes, requests): (Vec<NodeId>, &[Request]) = match self.effect {
+            Effect::Delete => return Baseline::default(),
+            Effect::Kill if self.cluster.setup().is_forwarded() => {
+                (self.nodes(), &[Request::Health])
+            }
             Effect::Kill => (self.nodes(), &[Request::Connect]),
             Effect::Pause => (self.nodes(), &[Request::Health, Request::Read]),
             Effect::Cut => (self.cluster.ids().collect(), &[Request::Health, Request::Read]),
@@ -132,8 +139,10 @@ impl Probe {
 
     /// Looks at the cluster after the commands have run.
     pub(super) async fn during(self, baseline: Baseline) -> Observed {
-        if self.effect == Effect::Cut {
-            return Observed { is_confirmed: self.is_cut(&baseline).await, still_up: None };
+        if matches!(self.effect, Effect::Cut | Effect::Delete) {
+            // Kubernetes has accepted a deletion, since its command has succeeded.
+            let is_confirmed = self.effect == Effect::Delete || self.is_cut(&baseline).await;
+            return Observed { is_confirmed, still_up: None };
         }
         // A read also stalls if other nodes are at fault, so it only stands in for a health check that does not work.
         let mut left = baseline.requests.clone();
@@ -231,13 +240,6 @@ impl Probe {
     /// Whether `verify` succeeds for a link; `None` if there is no such command, or it does not end.
     async fn verify(&self, link: Target) -> Option<bool> {
         let command = shell(self.verify.as_ref()?, &variables(self.choice, &self.cluster, link));
-        let (mut process, begun) = (start(command, &self.log).ok()?, Instant::now());
-        while begun.elapsed() < VERIFY {
-            if let Some(status) = process.ended() {
-                return Some(status.success());
-            }
-            sleep(POLL).await;
-        }
-        None
+        succeeds(command, &self.log, VERIFY).await
     }
 }

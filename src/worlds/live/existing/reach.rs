@@ -1,8 +1,9 @@
 //! Reaches the nodes of a cluster that already runs, and removes the test data there.
 
+use std::ffi::OsString;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,15 +14,23 @@ use super::super::LiveError;
 use super::super::background::Background;
 use super::discovery::{Members, discover};
 use super::identities::printed_address;
+use super::shell::Watchdog;
 use super::{CHANGE, MAX_WAIT, test_data};
-use crate::cluster::endpoint::Access;
+use crate::cluster::endpoint::{Access, TlsFiles};
+use crate::cluster::setup::Location;
 use crate::databases::live::{
-    Address, Cluster, Existing, Member, Modes, Pending, SystemWithModes, TestData,
+    Address, Cluster, Existing, Member, Modes, PASSWORD, Pending, SystemWithModes, TestData,
 };
 use crate::model::protocol::NodeId;
+use crate::support::escape::shell_word;
 
 /// How long nodes may refuse connections: their containers may only just have been started.
 pub(super) const START_MAX: Duration = Duration::from_secs(5);
+
+/// Repeats a command for a minute until it succeeds, as other watchdogs may still be restarting nodes. Later, it could
+/// hit another run.
+const REPEAT: &str =
+    "end=$(($(date +%s) + 60)); until \"$@\"; do [ $(date +%s) -lt $end ] || exit; sleep 1; done";
 
 /// Removes the registers of a killed run, through the members that answer. Returns what contained them; `None` if there
 /// are none.
@@ -34,6 +43,62 @@ pub fn remove_registers(existing: &Existing) -> Result<Option<&'static str>, Liv
         repeat(CHANGE, || remove_from_all(&requests, &cluster, test_data(choice)))?;
     }
     Ok(has_any.then(|| test_data(choice).home()))
+}
+
+/// Starts the watchdog that removes the test data if the harness dies.
+pub(super) fn start_cleaner(
+    existing: &Existing,
+    program: &Path,
+    log: &Path,
+) -> Result<Watchdog, LiveError> {
+    let setup = existing.system.setup();
+    let mut words: Vec<OsString> = vec![program.into(), "doctor".into(), "--connect".into()];
+    match (&setup.location, &setup.located) {
+        // Forwarded ports end with the harness.
+        (Some(Location::Kubernetes { pods, context: Some(context) }), Some(located)) => {
+            let url = existing.url_with_ports(&located.ports);
+            words.extend([&url, "--kubernetes", pods, "--context", context].map(OsString::from));
+        }
+        _ => words.push(existing.url.clone().into()),
+    }
+    if let Some(TlsFiles { ca, identity }) = &existing.tls {
+        words.extend(["--tls-ca".into(), ca.into()]);
+        if let Some((certificate, key)) = identity {
+            words.extend(["--tls-cert".into(), certificate.into(), "--tls-key".into(), key.into()]);
+        }
+    }
+    let password: Vec<_> =
+        existing.login.iter().map(|login| (PASSWORD, login.password.clone())).collect();
+    Watchdog::start(
+        log,
+        REPEAT,
+        &words.iter().map(OsString::as_os_str).collect::<Vec<_>>(),
+        &password,
+    )
+}
+
+/// The command that removes the test data of a killed run.
+pub(super) fn doctor_command(existing: &Existing) -> String {
+    let setup = existing.system.setup();
+    let Some((location, located)) = setup.location.as_ref().zip(setup.located.as_ref()) else {
+        return format!("quorate doctor --connect {}", shell_word(&existing.url));
+    };
+    format!(
+        "quorate doctor {location} --connect {}",
+        shell_word(&existing.url_with_ports(&located.ports))
+    )
+}
+
+/// The error for a cluster that has test data already.
+pub(super) fn occupied(existing: &Existing, home: &'static str) -> LiveError {
+    if existing.system.setup().location.is_none() {
+        return LiveError::Occupied { home, url: existing.url.clone() };
+    }
+    let problem = format!(
+        "the cluster already has {home}. Unless another run is in progress: {}",
+        doctor_command(existing)
+    );
+    LiveError::SetUp { what: "the registers", error: io::Error::other(problem) }
 }
 
 pub(super) fn usual_modes(existing: &Existing) -> Modes {

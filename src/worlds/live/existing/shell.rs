@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::net::IpAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::reach::resolve;
 use super::{MAX_WAIT, Target};
@@ -84,6 +84,18 @@ pub(super) fn output(mut command: Command, max_wait: Duration) -> Result<String,
     Err(said.lines().map(str::trim).rfind(|line| !line.is_empty()).map_or(how, str::to_owned))
 }
 
+/// Whether a command succeeds; `None` if it does not end in time.
+pub(super) async fn succeeds(command: Command, log: &Path, max_wait: Duration) -> Option<bool> {
+    let (mut process, begun) = (start(command, log).ok()?, Instant::now());
+    while begun.elapsed() < max_wait {
+        if let Some(status) = process.ended() {
+            return Some(status.success());
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    None
+}
+
 /// A process that executes a command if the harness dies.
 #[derive(Debug)]
 pub(super) struct Watchdog(Process);
@@ -111,10 +123,15 @@ impl Watchdog {
 
     /// Ends the process without executing its command.
     pub(super) fn dismiss(mut self) {
-        if let Some(mut input) = self.0.child().stdin.take() {
-            // It cannot have exited before.
-            let _ = writeln!(input);
-            self.0.wait(MAX_WAIT);
-        }
+        dismiss(&mut self.0);
+    }
+}
+
+/// Sends the line after which a process exits without doing what the end of its input would make it do.
+pub(super) fn dismiss(process: &mut Process) {
+    if let Some(mut input) = process.child().stdin.take() {
+        // It cannot have exited before.
+        let _ = writeln!(input);
+        process.wait(MAX_WAIT);
     }
 }

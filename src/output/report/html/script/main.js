@@ -26,6 +26,7 @@ function renderReport() {
   };
   const parts = [
     renderVerdict(report),
+    renderCosts(report),
     renderBreach(report),
     renderCounterexample(report, ops, proofs, show),
     renderRunContext(),

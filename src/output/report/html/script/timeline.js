@@ -13,10 +13,11 @@ function createTimeline(report, ops, proofs, places) {
   const canvas = element("canvas", { id: "lanes", tabindex: 0, role: "application", "aria-label": timelineLabel(ops) });
   const tip = element("div", { class: "tip", hidden: true });
   const frame = element("div", { class: "lanes" }, canvas, tip);
-  const kinds = [...new Set(report.faults.map((fault) => fault.kind))];
+  const bars = [...report.faults, ...costBars(report)];
+  const kinds = [...new Set(bars.map((bar) => bar.kind))];
   const span = Math.max(report.end, 1);
   const timeline = {
-    report, ops, proofs, places, canvas, tip, frame, kinds,
+    report, ops, proofs, places, canvas, tip, frame, bars, kinds,
     lanes: fillLanes(ops),
     colors: null,
     view: { from: 0, to: span },
@@ -93,20 +94,20 @@ function look({ colors, ops, found, proof, proofs, places }) {
   };
 }
 
-function drawFaults(context, { report, kinds, colors }, { scale, bottom, top, width }) {
-  context.fillStyle = colors.fault;
-  for (const fault of report.faults) {
+function drawFaults(context, { bars, kinds, colors }, { scale, bottom, top, width }) {
+  for (const fault of bars) {
+    context.fillStyle = fault.isCost ? colors.mark : colors.fault;
     const [left, right] = [scale(fault.from), scale(fault.to)];
     if (right < 0 || left > width) continue;
     const row = kinds.indexOf(fault.kind) * FAULT_HEIGHT;
     context.globalAlpha = 0.16;
-    context.fillRect(left, top, Math.max(right - left, 1), bottom - top);
+    if (!fault.isCost) context.fillRect(left, top, Math.max(right - left, 1), bottom - top);
     context.globalAlpha = 0.75;
     context.fillRect(left, row + 2, Math.max(right - left, 2), FAULT_HEIGHT - 4);
   }
   context.globalAlpha = 1;
   context.fillStyle = colors.surface;
-  for (const { from, to, kind, targets } of report.faults) {
+  for (const { from, to, kind, targets } of bars) {
     const left = Math.max(scale(from), context.measureText(kind).width + 8) + 3;
     const fits = targets && left + context.measureText(targets).width < Math.min(scale(to), width);
     if (fits) context.fillText(targets, left, kinds.indexOf(kind) * FAULT_HEIGHT + FAULT_HEIGHT / 2 + 1);

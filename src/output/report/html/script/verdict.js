@@ -63,6 +63,9 @@ function facts(report) {
   if (result.expected && result.expected !== "linearizable") {
     facts.push(["Expected", `${result.expected}${result.headline.as_expected ? "" : " (not met)"}`]);
   }
+  if (result.leader && report.faults.length) {
+    facts.push(["Leader", `It changed ${counted(result.leader.changes, "time")}, and ${counted(result.leader.hits, "fault")} hit it.`]);
+  }
   const sample = operations.shown < operations.total
     ? `This page shows a uniform sample of ${operations.shown.toLocaleString("en")} of them, and every operation of a counterexample.`
     : "";
@@ -75,6 +78,37 @@ function faultSentences({ faults }) {
   return Object.entries(faults ?? {}).map(
     ([kind, { times, ops }]) => `${kind}: ${counted(times, "fault")}, which overlapped ${counted(ops, "operation")}.`,
   );
+}
+
+const showOutage = (outage) =>
+  outage ? `${outage.has_ended ? "" : "at least "}${((outage.to_ns - outage.from_ns) / 1e9).toFixed(1)} s` : "no";
+
+/** How long reads and writes were unavailable after each fault, and how many writes it lost. */
+function renderCosts(report) {
+  const costs = report.result.fault_costs;
+  if (!costs) return null;
+  const rows = costs.map((cost) => [
+    cost.kind ? `${cost.kind}: ${cost.targets}` : "no fault",
+    showDuration(Math.max(cost.from_ns - report.epoch, 0)),
+    showOutage(cost.writes),
+    showOutage(cost.reads),
+    cost.lost_writes.toLocaleString("en"),
+  ]);
+  const caption = "The longest time without a success, from each fault until the next";
+  const head = ["fault", "at", "writes down", "reads down", "lost writes"];
+  return section("costs", "Downtime and lost writes", element("div", { class: "tables" }, table(caption, head, rows)));
+}
+
+/** The same as bars for the timeline, like those of faults. */
+function costBars({ result, epoch, faults }) {
+  return (result.fault_costs ?? []).flatMap((cost) => {
+    const bars = ["writes", "reads"].filter((side) => cost[side]).map((side) => (
+      { kind: `${side} down`, from: cost[side].from_ns - epoch, to: cost[side].to_ns - epoch, targets: showOutage(cost[side]) }
+    ));
+    const fault = faults.find(({ from }) => from === cost.from_ns - epoch);
+    if (fault && cost.lost_writes) bars.push({ ...fault, kind: "lost writes", targets: cost.lost_writes.toLocaleString("en") });
+    return bars.map((bar) => ({ ...bar, isCost: true }));
+  });
 }
 
 /** Tables of consistency models, outcomes and staleness. */

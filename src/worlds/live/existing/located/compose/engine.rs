@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::super::COMMAND;
-use super::super::shell::output;
+use super::super::recognise::{Container, is_about_roles, word};
+use crate::worlds::live::existing::COMMAND;
+use crate::worlds::live::existing::shell::output;
 
 /// Each engine with the command that reads Compose files, in the order in which they are tried.
 const ENGINES: [(&str, &[&str]); 4] = [
@@ -27,21 +28,14 @@ pub(super) struct Engine {
     pub(super) compose: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Container {
-    pub(super) id: String,
-    pub(super) name: String,
-    pub(super) service: String,
-    /// The process id on the engine's host; 0 unless it runs.
-    pub(super) pid: u64,
+/// A container, with what only its engine knows.
+#[derive(Debug, Clone)]
+pub(super) struct Inspected {
+    pub(super) container: Container,
+    /// The process id on the engine's host.
+    pid: u64,
     /// Whether it is in a pod of Podman.
     pub(super) has_pod: bool,
-    /// Its first address; empty if it has none, as in the network of the host.
-    pub(super) ip: String,
-    /// The host and the port at which each of its TCP ports is published.
-    pub(super) published: BTreeMap<u16, (String, u16)>,
-    /// The words in the command lines of its processes, without directories.
-    pub(super) words: Vec<String>,
 }
 
 fn run(words: &[impl AsRef<str>], more: &[&str], max_wait: Duration) -> Result<String, String> {
@@ -90,7 +84,7 @@ impl Engine {
     }
 
     /// The containers of the project by name, also those that are stopped.
-    pub(super) fn containers(&self) -> Result<Vec<Container>, String> {
+    pub(super) fn containers(&self) -> Result<Vec<Inspected>, String> {
         // podman-compose lists all of them anyway, and has no option for that.
         let listed = self.compose(&["ps", "-q", "-a"]).or_else(|_| self.compose(&["ps", "-q"]))?;
         let is_id =
@@ -102,18 +96,19 @@ impl Engine {
         let inspected = run(&[self.name, "container", "inspect"], &ids, COMMAND)?;
         let all: Vec<Json> = serde_json::from_str(&inspected)
             .map_err(|error| format!("`{} inspect`: {error}", self.name))?;
-        let mut containers: Vec<Container> = all.iter().map(Container::of).collect();
-        for container in containers.iter_mut().filter(|it| it.pid != 0) {
+        let mut containers: Vec<Inspected> = all.iter().map(Inspected::of).collect();
+        for container in
+            containers.iter_mut().map(|it| &mut it.container).filter(|it| it.is_running)
+        {
             let processes = run(&[self.name, "top"], &[&container.id], COMMAND).unwrap_or_default();
-            let words = processes.split_whitespace().filter_map(|word| word.rsplit('/').next());
-            container.words = words.map(str::to_owned).collect();
+            container.words.extend(processes.split_whitespace().map(word).map(str::to_owned));
         }
-        containers.sort_by(|one, other| one.name.cmp(&other.name));
+        containers.sort_by(|one, other| one.container.name.cmp(&other.container.name));
         Ok(containers)
     }
 }
 
-impl Container {
+impl Inspected {
     fn of(json: &Json) -> Self {
         let text = |json: &Json| json.as_str().unwrap_or_default().to_owned();
         let entries = |name: &str| json["NetworkSettings"][name].as_object().into_iter().flatten();
@@ -127,16 +122,18 @@ impl Container {
             Some((port.strip_suffix("/tcp")?.parse().ok()?, (host.to_owned(), outside)))
         });
         let mut ips = entries("Networks").map(|(_, network)| text(&network["IPAddress"]));
-        Self {
+        let pid = json["State"]["Pid"].as_u64().unwrap_or(0);
+        let variables = json["Config"]["Env"].as_array().into_iter().flatten().map(text);
+        let container = Container {
             id: text(&json["Id"]),
             name: text(&json["Name"]).trim_start_matches('/').to_owned(),
             service: text(&json["Config"]["Labels"]["com.docker.compose.service"]),
-            pid: json["State"]["Pid"].as_u64().unwrap_or(0),
-            has_pod: !text(&json["Pod"]).is_empty(),
+            is_running: pid != 0,
             ip: ips.find(|ip| !ip.is_empty()).unwrap_or_default(),
             published: published.collect(),
-            words: Vec::new(),
-        }
+            words: variables.filter(|variable| pid != 0 && is_about_roles(variable)).collect(),
+        };
+        Self { container, pid, has_pod: !text(&json["Pod"]).is_empty() }
     }
 
     /// Whether this process can change the packet filter of the container. If the engine is in a virtual machine or on
@@ -144,7 +141,7 @@ impl Container {
     pub(super) fn is_within_reach(&self) -> bool {
         let groups =
             std::fs::read_to_string(format!("/proc/{}/cgroup", self.pid)).unwrap_or_default();
-        groups.contains(&self.id)
+        groups.contains(&self.container.id)
             && run(
                 &["nsenter", "-n", "-t", &self.pid.to_string()],
                 &["nft", "list", "tables"],
@@ -162,7 +159,7 @@ mod tests {
 
     #[test]
     fn only_tcp_ports_with_a_binding_are_published() {
-        let container = Container::of(&json!({
+        let Inspected { container, .. } = Inspected::of(&json!({
             "Name": "/demo-db-1",
             "NetworkSettings": {
                 "Networks": { "a": { "IPAddress": "" }, "b": { "IPAddress": "172.18.0.2" } },
@@ -174,8 +171,8 @@ mod tests {
             },
         }));
         assert_eq!(
-            (&*container.name, &*container.ip, container.pid),
-            ("demo-db-1", "172.18.0.2", 0)
+            (&*container.name, &*container.ip, container.is_running),
+            ("demo-db-1", "172.18.0.2", false)
         );
         assert_eq!(container.published, [(2379, ("127.0.0.1".to_owned(), 22371))].into());
     }

@@ -1,6 +1,7 @@
 //! Tells from their processes which containers are the nodes of a database, and which are its helpers.
 
-use super::engine::Container;
+use std::collections::BTreeMap;
+
 use crate::cluster::setup::Helper;
 use crate::databases::live::{Address, Existing, TestData};
 use crate::databases::{HelperKind, Server};
@@ -9,12 +10,39 @@ use crate::support::wording::list;
 const WAY_OUT: &str =
     "expected --connect with the services to test, as in etcd://SERVICE:PORT,SERVICE:PORT";
 
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Container {
+    pub(super) id: String,
+    /// What fault commands call it. The containers of a pod share one.
+    pub(super) name: String,
+    pub(super) service: String,
+    pub(super) is_running: bool,
+    /// Its first address; empty if it has none, as in the network of the host.
+    pub(super) ip: String,
+    /// The host and the port at which each of its TCP ports is published.
+    pub(super) published: BTreeMap<u16, (String, u16)>,
+    /// The words in the command lines of its processes, and the variables that are [about roles](is_about_roles).
+    pub(super) words: Vec<String>,
+}
+
+/// A word of a command line without its directories.
+pub(super) fn word(text: &str) -> &str {
+    text.rsplit('/').next().unwrap_or(text)
+}
+
+/// Whether a variable, as `NAME=VALUE`, tells helpers from nodes that run the same program.
+pub(super) fn is_about_roles(variable: &str) -> bool {
+    variable.contains("_ROLES=")
+}
+
 /// A cluster in containers.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Recognised {
     /// Its nodes have the names of their containers, and the addresses at which this machine reaches them.
     pub(super) existing: Existing,
     pub(super) helpers: Vec<Helper>,
+    /// The port of each node inside its container.
+    pub(super) ports: BTreeMap<String, u16>,
     /// Whether clients use the containers' own addresses, which change.
     pub(super) is_direct: bool,
 }
@@ -29,8 +57,7 @@ fn helper_kind(server: &Server, container: &Container) -> Option<&'static Helper
 
 fn is_node(server: &Server, container: &Container) -> bool {
     let runs_it = server.programs.iter().any(|word| has(container, word));
-    // A Sentinel is the same program as its servers, but an etcd may also run beside Patroni in one container.
-    runs_it && helper_kind(server, container).is_none_or(|kind| kind.port.is_none())
+    runs_it && helper_kind(server, container).is_none_or(|kind| !kind.is_same_program)
 }
 
 /// The only database whose containers are not just the helpers of another one.
@@ -54,44 +81,44 @@ fn database(containers: &[Container]) -> Result<&'static Server, String> {
     }
 }
 
-/// Where this machine reaches a port of a container. If the usual port is not published, a single other one is taken for it.
-fn outside(container: &Container, port: Option<u16>, usual: u16) -> (String, u16) {
-    let only = container
+/// The port at which a container serves clients. If it only publishes one other than the usual, that is taken for it.
+fn inside(container: &Container, usual: u16) -> u16 {
+    container
         .published
-        .values()
+        .keys()
         .next()
-        .filter(|_| port.is_none() && container.published.len() == 1);
-    let port = port.unwrap_or(usual);
-    let own = if container.ip.is_empty() { "127.0.0.1" } else { &container.ip };
-    container.published.get(&port).or(only).cloned().unwrap_or_else(|| (own.to_owned(), port))
+        .copied()
+        .filter(|_| container.published.len() == 1)
+        .unwrap_or(usual)
 }
 
-/// The containers of the nodes in a URL, each with its port if the URL has one. The URL of an earlier run has the names of
-/// containers, with addresses that may be out of date.
+/// Where this machine reaches a port of a container.
+fn outside(container: &Container, port: u16) -> (String, u16) {
+    let own = if container.ip.is_empty() { "127.0.0.1" } else { &container.ip };
+    container.published.get(&port).cloned().unwrap_or_else(|| (own.to_owned(), port))
+}
+
+/// The containers of the nodes in a URL, each with its port if the URL has one.
 fn listed<'c>(
-    nodes: &[Address],
+    given: &Existing,
     containers: &'c [Container],
 ) -> Result<Vec<(&'c Container, Option<u16>)>, String> {
     let mut all = Vec::new();
-    for node in nodes {
+    for node in &given.nodes {
         let fitting = containers
             .iter()
-            .filter(|it| it.pid != 0 && [&it.name, &it.service].contains(&&node.name));
-        let inside = |container: &Container| match node.port {
-            Some(port) if node.is_named() => {
-                let published =
-                    container.published.iter().find(|(_, (_, outside))| *outside == port);
-                published
-                    .map(|(inside, _)| *inside)
-                    .or(container.published.is_empty().then_some(port))
-            }
-            port => port,
-        };
+            .filter(|it| it.is_running && [&it.name, &it.service].contains(&&node.name));
+        let mut fitting: Vec<&Container> = fitting.collect();
+        // A pod may also have a helper.
+        let server = Server::of(given.system);
+        if let Some(server) = server.filter(|server| fitting.iter().any(|it| is_node(server, it))) {
+            fitting.retain(|it| is_node(server, it));
+        }
         let before = all.len();
-        all.extend(fitting.map(|container| (container, inside(container))));
+        all.extend(fitting.into_iter().map(|container| (container, node.port)));
         if all.len() == before {
             let mut services: Vec<&str> =
-                containers.iter().filter(|it| it.pid != 0).map(|it| &*it.service).collect();
+                containers.iter().filter(|it| it.is_running).map(|it| &*it.service).collect();
             services.dedup();
             return Err(format!(
                 "the URL names {}, which is no service that runs; expected {}",
@@ -108,29 +135,35 @@ pub(super) fn recognise(
     containers: &[Container],
     given: Option<&Existing>,
 ) -> Result<Recognised, String> {
-    let (mut existing, nodes) = if let Some(given) = given {
-        (given.clone(), listed(&given.nodes, containers)?)
+    let (mut existing, mut nodes) = if let Some(given) = given {
+        (given.clone(), listed(given, containers)?)
     } else {
         let server = database(containers)?;
         let nodes = containers.iter().filter(|it| is_node(server, it)).map(|it| (it, None));
         (Existing::parse(&format!("{}://node", server.system.facts().name))?, nodes.collect())
     };
     let usual = existing.system.test_data().map_or(0, TestData::port);
-    let address = |(container, port): &(&Container, Option<u16>)| {
-        let (host, port) = outside(container, *port, usual);
+    nodes.dedup_by_key(|(container, _)| &container.name);
+    let nodes: Vec<(&Container, u16)> = nodes
+        .into_iter()
+        .map(|(it, port)| (it, port.unwrap_or_else(|| inside(it, usual))))
+        .collect();
+    let address = |(container, port): &(&Container, u16)| {
+        let (host, port) = outside(container, *port);
         Address { name: container.name.clone(), host, port: Some(port) }
     };
     existing.nodes = nodes.iter().map(address).collect();
     existing.url = existing.parsed().to_string();
     let is_direct =
         nodes.iter().zip(&existing.nodes).all(|((container, _), node)| node.host == container.ip);
-    let others = containers.iter().filter(|it| nodes.iter().all(|(node, _)| node.id != it.id));
-    let helpers = others.filter_map(|container| {
+    let helpers = containers.iter().filter_map(|container| {
         let kind = helper_kind(Server::of(existing.system)?, container)?;
-        let (host, port) = outside(container, None, kind.port.unwrap_or_default());
+        let (host, port) =
+            outside(container, kind.port.map_or(0, |usual| inside(container, usual)));
         Some(Helper { name: container.name.clone(), host, port: kind.port.map(|_| port) })
     });
-    Ok(Recognised { helpers: helpers.collect(), existing, is_direct })
+    let ports = nodes.iter().map(|(container, port)| (container.name.clone(), *port)).collect();
+    Ok(Recognised { helpers: helpers.collect(), existing, ports, is_direct })
 }
 
 #[cfg(test)]
@@ -151,8 +184,7 @@ mod tests {
                 id,
                 name,
                 service,
-                pid: number,
-                has_pod: false,
+                is_running: true,
                 ip: format!("10.0.0.{number}"),
                 published: published.collect(),
                 words: words[1..].to_vec(),
@@ -163,9 +195,11 @@ mod tests {
 
     fn found(lines: &str, url: Option<&str>) -> Result<(String, Vec<String>), String> {
         let given = url.map(|url| Existing::parse(url).unwrap());
-        let Recognised { existing, helpers, .. } = recognise(&containers(lines), given.as_ref())?;
-        // The URL of a run leads to the same cluster again.
-        assert_eq!(recognise(&containers(lines), Some(&existing))?.existing, existing);
+        let Recognised { existing, helpers, ports, .. } =
+            recognise(&containers(lines), given.as_ref())?;
+        // The URL that is stored with a run leads to the same cluster again.
+        let stored = Existing::parse(&existing.url_with_ports(&ports))?;
+        assert_eq!(recognise(&containers(lines), Some(&stored))?.existing, existing);
         Ok((existing.url, helpers.iter().map(ToString::to_string).collect()))
     }
 
@@ -183,7 +217,12 @@ mod tests {
                 &["p-s=10.0.0.2:26379"],
             ),
             ("a patroni postgres\ndcs etcd", "postgresql://p-a=10.0.0.1:5432", &["p-dcs=10.0.0.2"]),
-            ("a patroni postgres etcd", "postgresql://p-a=10.0.0.1:5432", &[]),
+            ("a patroni postgres etcd", "postgresql://p-a=10.0.0.1:5432", &["p-a=10.0.0.1"]),
+            (
+                "a 1:9092 kafka.Kafka KAFKA_PROCESS_ROLES=broker\nc kafka.Kafka KAFKA_PROCESS_ROLES=controller",
+                "kafka://p-a=127.0.0.1:1",
+                &["p-c=10.0.0.2"],
+            ),
             ("a 27018:27018 mongod", "mongodb://p-a=127.0.0.1:27018", &[]),
         ] {
             assert_eq!(

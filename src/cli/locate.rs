@@ -1,0 +1,186 @@
+//! `--compose` and `--kubernetes`, which stand for the URL, the helpers and the fault commands of a cluster in containers.
+
+use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use anyhow::{Context as _, Error, Result, bail};
+use clap::Args;
+
+use super::interrupt::any_stop;
+use crate::cluster::setup::{Location, Setup};
+use crate::databases::live::{Existing, configured};
+use crate::model::nemesis::FaultKind;
+use crate::support::escape::shell_word;
+use crate::support::time::Nanos;
+use crate::workloads::File;
+use crate::worlds::live::{Found, Search, current_context};
+
+const START_MAX: Duration = Duration::from_secs(120);
+
+/// The clusters of this command. A campaign uses one for all its runs.
+static FOUND: Mutex<Vec<Found>> = Mutex::new(Vec::new());
+
+/// Where a cluster runs.
+#[derive(Debug, Clone, Default, Args)]
+pub(super) struct LocationArgs {
+    /// Use the database in a Compose file, with Docker or Podman. If the project is not up, Quorate starts it, and stops it at
+    /// the end. A URL in --connect then names services, as in etcd://etcd1,etcd2,etcd3.
+    #[arg(long, value_name = "FILE")]
+    compose: Option<PathBuf>,
+    /// Use the database in Kubernetes, through kubectl: a StatefulSet as in shop/etcd, or a label selector as in
+    /// shop/app=etcd. A URL in --connect then names StatefulSets or pods.
+    #[arg(long, value_name = "NAMESPACE/NAME", conflicts_with = "compose")]
+    kubernetes: Option<String>,
+    /// With --kubernetes: the context of kubectl. Without it, Quorate asks before it uses the current one.
+    #[arg(long, value_name = "NAME")]
+    context: Option<String>,
+}
+
+/// The same for a command that may inject faults.
+#[derive(Debug, Clone, Default, Args)]
+pub(super) struct ContainerArgs {
+    #[command(flatten)]
+    pub(super) location: LocationArgs,
+    /// An image with `sh`, `nsenter` and `nft`, from which faults are injected. --kubernetes needs one. --compose only does
+    /// without access to the engine's host, as on Docker Desktop or without root.
+    #[arg(long, value_name = "IMAGE")]
+    helper_image: Option<String>,
+}
+
+/// Stops what this command has started for its clusters.
+pub(super) fn release_clusters() {
+    FOUND.lock().unwrap_or_else(PoisonError::into_inner).clear();
+}
+
+impl LocationArgs {
+    /// The option that names a location, if any.
+    pub(super) fn option(&self) -> Option<&'static str> {
+        self.compose
+            .as_ref()
+            .map(|_| "--compose")
+            .or(self.kubernetes.as_ref().map(|_| "--kubernetes"))
+    }
+
+    /// The location of these options, or else that of a workload.
+    fn or(&self, in_file: Option<Location>) -> Result<Option<Location>> {
+        let pods = self.kubernetes.clone().map(|pods| Location::Kubernetes { pods, context: None });
+        Ok(match self.compose.clone().map(Location::Compose).or(pods).or(in_file) {
+            Some(Location::Kubernetes { pods, context }) => {
+                let context = self
+                    .context
+                    .clone()
+                    .or(context)
+                    .map_or_else(confirmed_context, |it| Ok(Some(it)));
+                Some(Location::Kubernetes { pods, context: context.context("--kubernetes")? })
+            }
+            _ if self.context.is_some() => {
+                bail!("--context has no effect alone; expected --kubernetes as well")
+            }
+            // The workload is stored with the run, and may be repeated from another folder.
+            Some(Location::Compose(path)) => Some(Location::Compose(std::path::absolute(path)?)),
+            None => None,
+        })
+    }
+
+    /// The cluster at this location, to ask it about itself. Its URL also has the helpers that can answer.
+    pub(super) fn cluster(&self, url: Option<&Existing>) -> Result<Option<Existing>> {
+        let Some(location) = self.or(None)? else { return Ok(None) };
+        find(&location, usual(url), |found| {
+            let existing = found.existing.clone().with_helpers_as_nodes(&found.helpers);
+            let helpers =
+                found.helpers.iter().filter(|helper| helper.port.is_none()).cloned().collect();
+            let setup = Setup {
+                helpers,
+                located: Some(found.located.clone()),
+                ..existing.system.setup().clone()
+            };
+            Some(Existing { system: configured(existing.system, setup), ..existing })
+        })
+    }
+}
+
+/// The current context of kubectl, if the user confirms it; `None` in a pod without one, where its service account applies.
+fn confirmed_context() -> Result<Option<String>> {
+    let Some(current) = current_context().map_err(Error::msg)? else {
+        if std::env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
+            return Ok(None);
+        }
+        bail!(
+            "kubectl has no current context; expected --context with one of `kubectl config get-contexts`"
+        );
+    };
+    let mut answer = String::new();
+    if io::stdin().is_terminal() && io::stderr().is_terminal() {
+        eprint!("Use the cluster of the context {current}? [y/N] ");
+        io::stdin().read_line(&mut answer)?;
+    }
+    if !["y", "yes"].contains(&&*answer.trim().to_lowercase()) {
+        bail!(
+            "Quorate only uses a context that you name; expected --context {} for the current one",
+            shell_word(&current)
+        );
+    }
+    Ok(Some(current))
+}
+
+impl ContainerArgs {
+    /// Lets a workload use the cluster at its location, if it has one. Its own fault commands stay. `more_faults` are those
+    /// that the workload does not list.
+    pub(super) fn set_up(
+        &self,
+        file: &mut File,
+        more_faults: &[&'static FaultKind],
+        (start_timeout, is_dry_run): (Option<Nanos>, bool),
+    ) -> Result<()> {
+        let Some(location) = self.location.or(file.location()?)? else {
+            if self.helper_image.is_some() {
+                bail!(
+                    "--helper-image has no effect alone; expected --compose or --kubernetes as well"
+                );
+            }
+            return Ok(());
+        };
+        file.set_of_system("helper_image", "--helper-image", self.helper_image.clone());
+        let url = file.text_of_system("url")?.map(|url| Existing::parse(&url)).transpose();
+        let url = url.map_err(Error::msg).context("--connect")?;
+        let engine = file.text_of_system("commands")?.map(|name| name.to_lowercase());
+        if engine.is_some() && matches!(location, Location::Kubernetes { .. }) {
+            bail!("--kubernetes has its own fault commands; expected no --commands");
+        }
+        let (image, faults) =
+            (file.text_of_system("helper_image")?, file.faults_without_commands(more_faults));
+        let search = Search {
+            engine: engine.as_deref(),
+            may_start: !is_dry_run,
+            start_timeout: start_timeout.map_or(START_MAX, Duration::from_nanos),
+            helper_image: image.as_deref(),
+            faults: &faults,
+            ..usual(url.as_ref())
+        };
+        find(&location, search, |found| {
+            file.set_located(&location, &found.existing, &found.helpers, &found.located);
+        })
+    }
+}
+
+fn usual(url: Option<&Existing>) -> Search<'_> {
+    Search {
+        engine: None,
+        url,
+        helper_image: None,
+        faults: &[],
+        may_start: true,
+        start_timeout: START_MAX,
+        cancel: any_stop(),
+    }
+}
+
+/// Finds a cluster, and keeps it until the command ends.
+fn find<T>(location: &Location, search: Search<'_>, take: impl FnOnce(&Found) -> T) -> Result<T> {
+    let found = search.find(location).map_err(Error::msg).with_context(|| location.to_string())?;
+    let taken = take(&found);
+    FOUND.lock().unwrap_or_else(PoisonError::into_inner).push(found);
+    Ok(taken)
+}

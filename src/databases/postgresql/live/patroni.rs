@@ -1,0 +1,157 @@
+//! Asks Patroni about the cluster that it runs. No server of PostgreSQL shows its mode, its timeouts or all its members.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use hyper::Request;
+use serde_json::Value as Json;
+
+use super::session::Session;
+use crate::cluster::http::Http;
+use crate::cluster::setup::{Peer, Setup, View};
+use crate::databases::live::Member;
+use crate::support::time::SECOND;
+
+/// The option of the URL with the port of Patroni's REST API.
+pub(super) const PORT_OPTION: &str = "patroni_port";
+const PORT: u16 = 8008;
+const ANSWER_MAX: Duration = Duration::from_secs(3);
+
+/// Its settings, under their own names among those of a view.
+pub(super) const MODE: &str = "synchronous_mode";
+pub(super) const STRICT: &str = "synchronous_mode_strict";
+pub(super) const PAUSED: &str = "pause";
+/// The entry in the settings of a view with the members that may not be promoted.
+pub(super) const PASSIVE: &str = "nofailover";
+
+/// What Patroni says.
+#[derive(Debug, Default)]
+pub(super) struct Patroni {
+    /// The name of the server that was asked.
+    pub(super) own: Option<String>,
+    /// Its dynamic configuration.
+    config: Option<Json>,
+    members: Vec<Json>,
+}
+
+async fn get(at: SocketAddr, path: &str) -> Option<Json> {
+    let mut http = Http::default();
+    let answer = http.send(at, Request::builder().uri(path), String::new());
+    tokio::time::timeout(ANSWER_MAX, answer).await.ok()?.ok()?.json()
+}
+
+/// The words of a switch, as Patroni reads them.
+fn is_on(value: &Json) -> bool {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_lowercase);
+    ["true", "on", "yes", "1"].contains(&&*text)
+}
+
+impl Patroni {
+    /// Asks the API on the host of a server, which must be that of the cluster with this identifier. Otherwise reads the copy
+    /// of the configuration in the data directory, which needs a superuser. `inside` is where the server sees itself.
+    pub(super) async fn ask(
+        member: &Member,
+        session: &mut Session,
+        cluster: &str,
+        inside: (&str, &str),
+    ) -> Self {
+        let port = member.access.option(PORT_OPTION).and_then(|port| port.parse().ok());
+        let is_forwarded = member.access.setup.is_some_and(Setup::is_forwarded);
+        let at = SocketAddr::new(member.address(), port.unwrap_or(PORT));
+        let status = if is_forwarded && port.is_none() { None } else { get(at, "/patroni").await };
+        if status.is_none_or(|status| status["database_system_identifier"] != cluster) {
+            let copy = session.value("SELECT pg_read_file('patroni.dynamic.json')").await;
+            return Self {
+                config: copy.ok().and_then(|text| serde_json::from_str(&text).ok()),
+                ..Self::default()
+            };
+        }
+        let (config, listed) = tokio::join!(get(at, "/config"), get(at, "/cluster"));
+        let members =
+            listed.and_then(|listed| listed["members"].as_array().cloned()).unwrap_or_default();
+        let mut own = None;
+        for other in members.iter().filter(|other| other["port"].as_u64() == inside.1.parse().ok())
+        {
+            let host = other["host"].as_str().unwrap_or_default();
+            let found = tokio::time::timeout(ANSWER_MAX, tokio::net::lookup_host((host, 0))).await;
+            if found.into_iter().flatten().flatten().any(|at| at.ip().to_string() == inside.0) {
+                own = other["name"].as_str().map(str::to_owned);
+            }
+        }
+        Self { own, config: config.filter(Json::is_object), members }
+    }
+
+    /// Adds its settings, and the addresses of its members.
+    pub(super) fn add_to(&self, view: &mut View) {
+        let Some(config) = &self.config else {
+            return view.notes.push(format!(
+                "Patroni's mode and timeouts are unknown. They need its API without TLS, at port {PORT} or ?{PORT_OPTION}=PORT, \
+                 or a superuser."
+            ));
+        };
+        let mode = match &config[MODE] {
+            mode if mode.as_str().is_some_and(|it| it.eq_ignore_ascii_case("quorum")) => "quorum",
+            mode if is_on(mode) => "on",
+            _ => "off",
+        };
+        let seconds =
+            |name: &str| config[name].as_u64().or_else(|| config[name].as_str()?.parse().ok());
+        // The lock of the leader expires, and the others notice that in their next round.
+        let (ttl, round) = (seconds("ttl").unwrap_or(30), seconds("loop_wait").unwrap_or(10));
+        view.failover = Some((ttl + round) * SECOND);
+        let mut set = |name: &str, value: String| view.settings.insert(name.to_owned(), value);
+        set(MODE, mode.to_owned());
+        set("ttl", ttl.to_string());
+        for switch in [STRICT, PAUSED].into_iter().filter(|name| is_on(&config[name])) {
+            set(switch, "on".to_owned());
+        }
+        let passive = self
+            .members
+            .iter()
+            .filter(|it| is_on(&it["tags"][PASSIVE]) || it["tags"]["failover_priority"] == 0);
+        let passive: Vec<&str> = passive.filter_map(|it| it["name"].as_str()).collect();
+        if !passive.is_empty() {
+            set(PASSIVE, passive.join(","));
+        }
+        if is_on(&config["failsafe_mode"]) {
+            let note = "With failsafe_mode, the primary goes on without Patroni's etcd while it reaches all members. That is not counted on.";
+            view.notes.push(note.to_owned());
+        }
+        let address = |member: &Json| {
+            Some(Peer {
+                port: member["port"].as_u64()?.try_into().ok(),
+                ..Peer::lead(member["host"].as_str()?)
+            })
+        };
+        view.members.extend(self.members.iter().filter_map(address));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn every_spelling_of_a_mode_is_understood() {
+        for (written, mode) in [
+            (json!(null), "off"),
+            (json!(false), "off"),
+            (json!("off"), "off"),
+            (json!(true), "on"),
+            (json!("On"), "on"),
+            (json!(1), "on"),
+            (json!("Quorum"), "quorum"),
+        ] {
+            let mut view = View::default();
+            let config = Some(json!({ MODE: written, STRICT: written, "ttl": "20" }));
+            Patroni { config, ..Patroni::default() }.add_to(&mut view);
+            assert_eq!(
+                (&*view.settings[MODE], view.settings.contains_key(STRICT)),
+                (mode, mode == "on")
+            );
+            assert_eq!(view.failover, Some(30 * SECOND));
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The times in which no read, or no write, of any client succeeded.
+
+use std::ops::Range;
+
+use crate::model::nemesis::Fault;
+use crate::support::time::{MILLISECOND, Nanos};
+
+/// Shorter pauses lie between the operations of a healthy cluster.
+const STALL_LEAST: Nanos = 500 * MILLISECOND;
+
+/// The stalls of reads, or of writes.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Stalls {
+    succeeded_at: Nanos,
+    /// When the earliest operation began that has failed since. While clients try nothing, nothing is unavailable.
+    tried_at: Option<Nanos>,
+    pub(crate) ended: Vec<Range<Nanos>>,
+}
+
+impl Stalls {
+    fn add(&mut self, operation: &Range<Nanos>, is_ok: bool) {
+        let tried_at = self.tried_at.unwrap_or(Nanos::MAX).min(operation.start);
+        self.tried_at = (!is_ok).then_some(tried_at);
+        if is_ok {
+            self.ended.extend(self.since(tried_at, operation.end));
+            self.succeeded_at = self.succeeded_at.max(operation.end);
+        }
+    }
+
+    fn since(&self, tried_at: Nanos, now: Nanos) -> Option<Range<Nanos>> {
+        Some(tried_at.max(self.succeeded_at)..now)
+            .filter(|stall| stall.end >= stall.start + STALL_LEAST)
+    }
+
+    /// The stall that still lasts.
+    pub(crate) fn open(&self, now: Nanos) -> Option<Range<Nanos>> {
+        self.since(self.tried_at?, now)
+    }
+}
+
+/// A fault that began while clients were at work.
+#[derive(Debug, Clone)]
+pub(crate) struct TimedFault {
+    pub(crate) kind: &'static str,
+    /// In words.
+    pub(crate) targets: String,
+    pub(crate) from: Nanos,
+}
+
+/// The stalls of a run, with its faults.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Availability {
+    pub(crate) reads: Stalls,
+    pub(crate) writes: Stalls,
+    pub(crate) faults: Vec<TimedFault>,
+    /// Whether clients have stopped to draw operations.
+    pub(crate) is_over: bool,
+}
+
+impl Availability {
+    pub(crate) fn add(
+        &mut self,
+        operation: Range<Nanos>,
+        (reads, writes): (bool, bool),
+        is_ok: bool,
+    ) {
+        for (stalls, counts) in [(&mut self.reads, reads), (&mut self.writes, writes)] {
+            if counts && !self.is_over {
+                stalls.add(&operation, is_ok);
+            }
+        }
+    }
+
+    pub(crate) fn add_fault(&mut self, fault: &Fault, targets: &str, from: Nanos) {
+        if !fault.is_end && !self.is_over {
+            // The smaller of two sides says enough about a partition.
+            let sides: Vec<_> = targets
+                .split("; ")
+                .filter_map(|clause| clause.split_once(" cannot reach "))
+                .collect();
+            let targets = match sides[..] {
+                [(one, other), back] if back == (other, one) => {
+                    std::cmp::min_by_key(one, other, |side| side.matches(',').count())
+                }
+                _ => targets,
+            };
+            self.faults.push(TimedFault {
+                kind: fault.kind.name,
+                targets: targets.to_owned(),
+                from,
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::RngExt as _;
+
+    use super::*;
+    use crate::support::rng::Seed;
+    use crate::support::time::SECOND;
+
+    #[test]
+    fn a_stall_is_as_long_as_the_outage_whether_requests_are_refused_or_kept_waiting() {
+        let mut rng = Seed(1).fork("outages");
+        for _ in 0..200 {
+            let (from, pause) = (
+                rng.random_range(SECOND..5 * SECOND),
+                rng.random_range(MILLISECOND..50 * MILLISECOND),
+            );
+            let (outage, waits) =
+                (from..from + rng.random_range(SECOND..20 * SECOND), rng.random_bool(0.5));
+            let (mut stalls, mut now) = (Stalls::default(), 0);
+            while now < 30 * SECOND {
+                let is_down = outage.contains(&now);
+                let end = if is_down && waits { outage.end } else { now + MILLISECOND };
+                stalls.add(&(now..end), waits || !is_down);
+                now = end + pause;
+            }
+            let [stall] = &stalls.ended[..] else { panic!("{stalls:?}") };
+            assert!(
+                stall.start.abs_diff(outage.start).max(stall.end.abs_diff(outage.end))
+                    <= pause + 2 * MILLISECOND
+            );
+            assert_eq!(stalls.open(now), None);
+        }
+    }
+
+    #[test]
+    fn clients_that_try_nothing_see_no_stall() {
+        let mut stalls = Stalls::default();
+        for second in [1, 10, 20] {
+            stalls.add(&(second * SECOND..second * SECOND + MILLISECOND), second < 20);
+        }
+        assert_eq!(
+            (stalls.ended.len(), stalls.open(25 * SECOND)),
+            (0, Some(20 * SECOND..25 * SECOND))
+        );
+    }
+}

@@ -1,0 +1,160 @@
+//! The cluster in some pods of Kubernetes.
+
+mod faults;
+mod forward;
+mod helpers;
+mod kubectl;
+mod pod;
+mod worker;
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+pub(crate) use self::faults::PodFault;
+use self::forward::Forward;
+use self::helpers::Helpers;
+use self::kubectl::Kubectl;
+pub(crate) use self::kubectl::current_context;
+use self::pod::Pod;
+use super::recognise::{Recognised, recognise};
+use super::{Found, Search};
+use crate::model::nemesis::FaultKind;
+use crate::support::text::warn_once;
+use crate::support::wording::list;
+
+const TO_LOOK: [(&str, &str); 2] = [("list", "pods"), ("get", "pods")];
+const TO_FORWARD: (&str, &str) = ("create", "pods/portforward");
+const TO_INJECT: [(&str, &str); 5] = [
+    ("create", "jobs.batch"),
+    ("list", "jobs.batch"),
+    ("delete", "jobs.batch"),
+    ("create", "pods/exec"),
+    ("delete", "pods"),
+];
+
+/// Finds the cluster in `NAMESPACE/NAME` or `NAMESPACE/SELECTOR`. Without a context, this process is in a pod itself.
+pub(super) fn find(
+    target: &str,
+    context: Option<&str>,
+    search: Search<'_>,
+) -> Result<Found, String> {
+    let parts = target
+        .split_once('/')
+        .filter(|(namespace, name)| !namespace.is_empty() && !name.is_empty());
+    let (namespace, name) = parts
+        .ok_or("expected NAMESPACE/STATEFULSET, or a label selector as in NAMESPACE/app=etcd")?;
+    let has_faults = !search.faults.is_empty();
+    if has_faults && search.helper_image.is_none() {
+        return Err("faults are injected from helper pods; expected --helper-image with an image that has `sh`, `nsenter` and \
+                    `nft`, as in docs/kubernetes.md"
+            .to_owned());
+    }
+    let kubectl = Kubectl { context: context.map(str::to_owned), namespace: namespace.to_owned() };
+    let is_outside = context.is_some();
+    let needed = TO_LOOK.into_iter().chain(is_outside.then_some(TO_FORWARD));
+    kubectl.check_permissions(
+        &needed.chain(TO_INJECT.into_iter().filter(|_| has_faults)).collect::<Vec<_>>(),
+    )?;
+    let pods = ready_pods(&kubectl, name, search)?;
+    let mut found =
+        recognise(&pods.iter().flat_map(Pod::containers).collect::<Vec<_>>(), search.url)?;
+    let nodes: Vec<&Pod> = pods.iter().filter(|pod| found.ports.contains_key(pod.name())).collect();
+    nodes.iter().try_for_each(|pod| check_faults(pod, search.faults))?;
+    let helpers = Helpers { kubectl, id: format!("{:016x}", RandomState::new().hash_one(())) };
+    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    found.existing.commands = faults::commands(&program, &helpers, !is_outside);
+    let forwards = if is_outside && search.may_start {
+        forward_all(&helpers.kubectl, &mut found)?
+    } else {
+        Vec::new()
+    };
+    let names = nodes.iter().map(|pod| pod.name().to_owned()).collect();
+    let image = search.helper_image.filter(|_| has_faults && search.may_start);
+    let keeper = image.map(|image| helpers.start(image, names, search)).transpose()?;
+    Ok(Found::new(found, is_outside, (keeper, forwards)))
+}
+
+/// The pods of an owner or a selector.
+fn select(kubectl: &Kubectl, name: &str) -> Result<Vec<Pod>, String> {
+    let is_selector = name.contains(['=', '!', '(', ',']);
+    let mut pods =
+        kubectl.pods(&[&format!("--selector={}", if is_selector { name } else { "" })])?;
+    pods.retain(|pod| !pod.has_ended());
+    let mut sets: Vec<String> = pods
+        .iter()
+        .filter_map(Pod::owner)
+        .filter(|(kind, _)| *kind == "StatefulSet")
+        .map(|(_, name)| name.to_owned())
+        .collect();
+    sets.dedup();
+    pods.retain(|pod| is_selector || pod.owner().is_some_and(|(_, owner)| owner == name));
+    match (&pods[..], &sets[..]) {
+        ([], _) if is_selector => {
+            Err(format!("no pod in the namespace {} has these labels", kubectl.namespace))
+        }
+        ([], []) => Err(format!("no StatefulSet has pods in the namespace {}", kubectl.namespace)),
+        ([], _) => Err(format!(
+            "no StatefulSet {name} has pods; expected {}, or a label selector such as app=etcd",
+            list(&sets)
+        )),
+        _ => Ok(pods),
+    }
+}
+
+/// The same, once all are ready. A fault beside a pod that is down might take the last majority.
+fn ready_pods(kubectl: &Kubectl, name: &str, search: Search<'_>) -> Result<Vec<Pod>, String> {
+    let begun = Instant::now();
+    loop {
+        let pods = select(kubectl, name)?;
+        let Some(pod) = pods.iter().find(|pod| !pod.is_ready() && !search.faults.is_empty()) else {
+            return Ok(pods);
+        };
+        let why = format!(
+            "the pod {} is not ready{}",
+            pod.name(),
+            pod.trouble().map(|it| format!(" ({it})")).unwrap_or_default()
+        );
+        if search.cancel.is_requested()
+            || !search.may_start
+            || begun.elapsed() > search.start_timeout
+        {
+            return Err(format!("{why}; faults need all pods to be ready"));
+        }
+        warn_once(&format!("waiting, since {why}"));
+        sleep(Duration::from_secs(1));
+    }
+}
+
+fn check_faults(pod: &Pod, faults: &[&FaultKind]) -> Result<(), String> {
+    if pod.uses_host_network() && !faults.is_empty() {
+        return Err(format!(
+            "{} uses the network of its host, so faults would reach other pods; expected no faults",
+            pod.name()
+        ));
+    }
+    match pod.why_irreplaceable().filter(|_| faults.contains(&&FaultKind::DELETE_POD)) {
+        Some(why) => Err(format!(
+            "{} is not deleted, since {why}; expected other faults than delete-pod",
+            pod.name()
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Lets the URL and the helpers use ports of this machine. Here, the address of a pod may be that of another host.
+fn forward_all(kubectl: &Kubectl, found: &mut Recognised) -> Result<Vec<Forward>, String> {
+    let nodes =
+        found.existing.nodes.iter_mut().map(|node| (&node.name, &mut node.host, &mut node.port));
+    let helpers =
+        found.helpers.iter_mut().map(|helper| (&helper.name, &mut helper.host, &mut helper.port));
+    let mut forwards = Vec::new();
+    for (pod, host, port) in nodes.chain(helpers) {
+        let Some(port) = port else { continue };
+        let forward = Forward::start(kubectl, pod, *port)?;
+        (*host, *port) = ("127.0.0.1".to_owned(), forward.port);
+        forwards.push(forward);
+    }
+    found.existing.url = found.existing.parsed().to_string();
+    Ok(forwards)
+}
