@@ -14,7 +14,7 @@ spec:
       description: Folder of saved findings to run first
       default: ""
     shards:
-      description: Number of machines
+      description: Number of machines; at most 49, unless your GitLab lets a job need more than 50 others
       type: number
       default: 4
     time-limit:

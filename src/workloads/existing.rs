@@ -162,28 +162,26 @@ fn failover(existing: &Existing) -> Option<Nanos> {
 }
 
 /// Makes faults outlast a failover, though each may be half as long as its mean. The run then has time for each kind, and
-/// for the recovery after it.
+/// for the recovery after it. Under a shorter time limit, they are as long as lets each kind have its turn.
 pub(super) fn allow_for_failover(file: &File, existing: &Existing, traits: &mut NodeTraits) {
-    if let Some(time) = failover(existing).filter(|_| !file.nemesis.is_empty()) {
-        traits.duration = traits.duration.max(2 * time + 2 * SECOND);
-        traits.time_limit = traits
-            .time_limit
-            .max((file.nemesis.len() as u64 + 1) * (2 * traits.interval + traits.duration));
-        let has_durations = file
-            .nemesis
-            .iter()
-            .all(|raw| matches!(raw.get::<toml::Value>(&file.source, "duration"), Ok(Some(_))));
-        let given = super::resolve::time(file, "clients.time_limit", traits.time_limit);
-        if time > QUICK_FAILOVER
-            && !has_durations
-            && given.is_ok_and(|given| given < traits.time_limit / 2)
-        {
-            warn_once(&format!(
-                "a failover takes up to {} here, so the time limit may be too short for all faults; the default is {}",
-                show_duration(time),
-                show_duration(traits.time_limit)
-            ));
-        }
+    let Some(failover) = failover(existing).filter(|_| !file.nemesis.is_empty()) else { return };
+    let (kinds, wanted) =
+        (file.nemesis.len() as u64, traits.duration.max(2 * failover + 2 * SECOND));
+    traits.time_limit = traits.time_limit.max((kinds + 1) * (2 * traits.interval + wanted));
+    let turn =
+        time(file, "clients.time_limit", traits.time_limit).unwrap_or(traits.time_limit) / kinds;
+    traits.duration = traits
+        .duration
+        .max(wanted.min(turn.saturating_sub(traits.interval) / SECOND * 2 / 3 * SECOND));
+    let has_duration =
+        |raw: &RawFault| matches!(raw.get::<toml::Value>(&file.source, "duration"), Ok(Some(_)));
+    if traits.duration < failover && !file.nemesis.iter().all(has_duration) {
+        warn_once(&format!(
+            "a failover takes up to {} here, and the time limit only leaves about {} for each fault; the default limit is {}",
+            show_duration(failover),
+            show_duration(traits.duration),
+            show_duration(traits.time_limit)
+        ));
     }
 }
 

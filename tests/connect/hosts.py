@@ -258,13 +258,14 @@ class Hosts:
         workload: str = "",
         env: Mapping[str, str] | None = None,
     ) -> Run:
-        """Runs `quorate run`: by default for 3 seconds, or 30 with faults. `workload` has more tables."""
+        """Runs `quorate run`: by default for 3 seconds, or as long as its faults need. `workload` has more tables."""
         self.runs += 1
         commands = "".join(f'{name} = "{self.dir}/fault {name}"\n' for name in COMMANDS)
         file = self.write(f"workload{self.runs}.toml", f"[system]\n{commands}\n{workload}")
         store = self.dir / f"store{self.runs}"
         words = ["run", file, "--connect", url, "--store", store, *options]
-        words += ["--time-limit", f"{seconds or (30 if faults else 3)}s"]
+        if seconds or not faults:
+            words += ["--time-limit", f"{seconds or 3}s"]
         called = self.quorate(*words, *(["--nemesis", ",".join(faults)] if faults else []), env=env)
         found = sorted(store.glob("*/verdict.json"))
         verdict = json.loads(found[0].read_text()) if found else {}

@@ -277,7 +277,9 @@ def test_a_sentinel_leads_to_the_servers_and_their_failover():
         url = f"valkey://{WATCHER}n2:26379"
         assert hosts.explain(url)["survives"] == {"reads": 1, "writes": 1}
         assert_refused(hosts.test(f"{url}?master=other"), "expected ?master=main")
-        assert_refused(hosts.test(f"{url},n3:26379"), "is a Sentinel")
+        for listed in (f"{url},n3:26379", f"{url},n1,n2,n3"):
+            run = hosts.test(listed)
+            assert len(run.members) == 3 and "helpers = " in (run.folder / "workload.toml").read_text(), run
         run = hosts.test(url, faults=["crash", "partition"], seconds=20)
         assert_guarantees(run)
         assert roles(run) == ["primary+sentinel", "voter+sentinel", "voter+sentinel"]

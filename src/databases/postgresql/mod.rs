@@ -63,7 +63,15 @@ fn started_with(_: Modes, _: &Setup, n: u16) -> Option<Given> {
 
 /// The settings of the modes, with the synchronous standbys that the primary has reported.
 fn reported_config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
-    let mut config = config_in_modes(real, n)?;
+    // A run may only ask one node, such as a proxy, though another can take over.
+    let managed = real.system.setup().view().filter(|view| live::failover(view).is_some());
+    let members = managed.map_or(n, |view| {
+        view.members.iter().filter(|it| it.node.has_data()).count().max(2) as u16
+    });
+    let mut config = config_in_modes(real, n.max(members))?;
+    if managed.is_some_and(live::promotes_any_standby) {
+        config.settings.extend(given(&[("any-standby", "on")]));
+    }
     let standbys = config.settings.iter_mut().find(|(name, _)| name == STANDBYS);
     if let Some(((_, value), reported)) = standbys.zip(real.system.setup().reported(STANDBYS)) {
         reported.clone_into(value);

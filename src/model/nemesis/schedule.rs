@@ -105,6 +105,8 @@ struct Plan {
     count: u64,
     /// The nodes that the last one has hit.
     hit: NodeSet,
+    /// Whether its first fault hits the leader, if that is among its targets.
+    begins_with_leader: bool,
 }
 
 impl Plan {
@@ -160,6 +162,9 @@ impl Plan {
     ) -> Fault {
         let candidates = self.candidates(config.n, earlier, leader);
         let FaultSchedule { kind, targets, value, .. } = &self.schedule;
+        let is_aimed =
+            self.begins_with_leader && self.count == 0 && targets.contains(&Targets::Leader);
+        let targets: &[Targets] = if is_aimed { &[Targets::Leader] } else { targets };
         let (drawn, last) = (targets[0], self.crashed);
         let (rng, value) = (&mut self.rng, *value);
         let first = self.link.map(|(from, to)| if rng.random_ratio(1, 2) { from } else { to });
@@ -219,11 +224,17 @@ impl Nemesis {
                 crashed: NodeSet::EMPTY,
                 count: 0,
                 hit: NodeSet::EMPTY,
+                begins_with_leader: false,
             };
             plan.next_at = if plan.has_begun { NEVER } else { plan.spread(schedule.interval) };
             plan
         };
         Self { config: config.clone(), plans: schedules.iter().enumerate().map(plan).collect() }
+    }
+
+    /// For a run with so few faults that chance might spare the leader.
+    pub(crate) fn begin_with_leader(&mut self) {
+        self.plans.iter_mut().for_each(|plan| plan.begins_with_leader = true);
     }
 
     /// When the next fault starts or ends; `None` if there are no more.
@@ -408,7 +419,11 @@ impl Nemesis {
         let config = &self.config;
         let plan = self.plans.iter_mut().find(|plan| plan.is_final_crash_due(config.n))?;
         let mut nodes: Vec<NodeId> = (0..config.n).collect();
-        let most = plan.schedule.targets.iter().max_by_key(|it| it.count(config, &mut nodes));
+        let most = plan
+            .schedule
+            .targets
+            .iter()
+            .max_by_key(|it| (it.count(config, &mut nodes), **it != Targets::Leader));
         plan.schedule.targets = most.copied().into_iter().collect();
         let fault = plan.draw(config, &[], leader);
         fault.change.down().iter().for_each(|node| plan.crashed.insert(*node));

@@ -60,5 +60,8 @@ pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
             counted(other, "lost write")
         );
     }
+    if lost_writes > 0 {
+        out += "More may be lost: a write only counts if no later one has hidden its loss.\n";
+    }
     out
 }

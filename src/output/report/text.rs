@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::OnceLock;
 
-use quorate_checker::{Anomaly, Decision, Explanation, Gap, Isolation, Verdict};
+use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
 
 use super::data_centres::held;
 use super::staleness::{seen_in_short, stale_reads};
@@ -91,7 +91,11 @@ pub(crate) fn judged_with_timing(
         entry(&mut out, "remedy", &promise.remedy);
     }
     if !matches!(workload.expect, Expectation::Linearizable) {
-        let met = if result.headline.as_expected { "" } else { " (not met)" };
+        let is_met = result.headline.as_expected
+            || grounds.is_some_and(|it| {
+                it.has_too_much_downtime && it.guarantee.conclusion() != Conclusion::Violation
+            });
+        let met = if is_met { "" } else { " (not met)" };
         entry(&mut out, "expected", &format!("{}{met}", workload.expect));
     }
     if let Some(recovery) = result.recovery.as_ref().filter(|_| !result.evidence.faults.is_empty())

@@ -158,6 +158,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         timing.service.split(0);
         timing.service.has_real_nodes = world.origin().is_some();
         timing.service.availability = workload.existing.as_ref().map(|_| Availability::default());
+        let mut nemesis = Nemesis::new(&workload.nemesis, &workload.config, seed);
+        if workload.existing.is_some() {
+            nemesis.begin_with_leader();
+        }
         let recorder = recorder.beginning_at(world.origin());
         Self {
             workload,
@@ -165,7 +169,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             recorder: recorder.of(clients.registers.object),
             generator: generator.limit(clients.ops).time_limit(clients.time_limit),
             generator_rng: seed.fork("generator"),
-            nemesis: Nemesis::new(&workload.nemesis, &workload.config, seed),
+            nemesis,
             workers: (0..clients.count).map(worker).collect(),
             free: (0..clients.count).collect(),
             resting: BTreeSet::new(),

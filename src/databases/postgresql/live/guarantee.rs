@@ -1,6 +1,7 @@
 //! What a cluster guarantees with the settings that it reports, and which modes can be tested on it.
 
 use super::members::{is_of_primary, synchronous};
+use super::patroni::MODE;
 use super::{ANY, FAILOVER, FSYNC, LOCAL, OFF, ON, PRODUCT, STANDBYS};
 use crate::cluster::setup::Setup;
 use crate::databases::live::{DataLossHazard, Modes};
@@ -36,11 +37,25 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
     if let Some(tool) = setup.reported(FAILOVER) {
         let reason = if is_asynchronous {
             "Commits wait for no standby, so the one that is promoted may lack some that were acknowledged."
+        } else if setup.reported(MODE).is_some_and(|mode| mode != "off") {
+            "A former primary may still answer reads, and may show commits that no standby has. The new one has all \
+             acknowledged commits."
         } else {
             "A former primary may still answer reads, and may show commits that no standby has. Whether the new one \
              has all acknowledged commits depends on the settings of that tool."
         };
-        return promise(Condition::Eventual, &format!("{tool} may promote a standby"), reason, "");
+        let is_off = setup.reported(MODE) == Some("off");
+        let remedy = if is_off {
+            "synchronous_mode in `patronictl edit-config` keeps acknowledged writes"
+        } else {
+            ""
+        };
+        return promise(
+            Condition::Eventual,
+            &format!("{tool} may promote a standby"),
+            reason,
+            remedy,
+        );
     }
     if modes.read == ANY {
         let reason = if is_asynchronous {

@@ -21,6 +21,12 @@ pub(crate) fn failover(view: &View) -> Option<Nanos> {
     fails_over(view).then(|| view.failover.unwrap_or(40 * SECOND))
 }
 
+/// Whether commits wait for standbys of which Patroni does not know, so that it may promote another one.
+pub(crate) fn promotes_any_standby(view: &View) -> bool {
+    let is_unaware = view.settings.get(MODE).is_some_and(|mode| mode == "off");
+    is_unaware && fails_over(view) && synchronous(view).is_some_and(|list| list.count > 0)
+}
+
 fn fails_over(view: &View) -> bool {
     view.settings.contains_key(FAILOVER) && !view.settings.contains_key(PAUSED)
 }
@@ -163,9 +169,10 @@ fn dataset(view: &View, mut list: Synchronous) -> Stored {
     let is_managed = told.unwrap_or(list.count > 0 && is_patroni);
     defaults.extend((!is_managed).then_some(patroni::SETTING));
     let mode = if view.settings.contains_key(STRICT) { STRICT } else { patroni::LENIENT };
+    let any = promotes_any_standby(view).then(|| ("any-standby".to_owned(), "on".to_owned()));
     let mode = is_managed.then(|| (patroni::SETTING.to_owned(), mode.to_owned()));
     let settings =
-        [reported(COMMIT), Some((STANDBYS.to_owned(), list.to_string())), fsync, stays, mode];
+        [reported(COMMIT), Some((STANDBYS.to_owned(), list.to_string())), fsync, stays, mode, any];
     Stored {
         settings: settings.into_iter().flatten().collect(),
         defaults,

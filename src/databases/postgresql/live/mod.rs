@@ -19,7 +19,7 @@ use quorate_checker::Isolation;
 
 use self::client::Registers;
 pub(super) use self::internals::INTERNALS;
-pub(super) use self::members::failover;
+pub(super) use self::members::{failover, promotes_any_standby};
 use self::session::{DIALECT, Session, text};
 use crate::cluster::setup::{Discovered, Setup, View};
 use crate::databases::live::client::{AnyClient, SessionClient};

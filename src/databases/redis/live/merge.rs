@@ -217,6 +217,8 @@ fn losses(merged: &View, views: &[(String, View)]) -> Vec<String> {
 fn failover(merged: &View) -> Option<String> {
     let note = match count(merged, SENTINELS) {
         _ if merged.members.len() == 1 && count(merged, CONNECTED) == Some(0) => return None,
+        // Those among the helpers have answered.
+        _ if merged.failover.is_some() => return None,
         Some(0) => {
             "No Sentinel is connected; whether another tool replaces a failed primary is unknown."
         }

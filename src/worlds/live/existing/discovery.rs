@@ -13,7 +13,7 @@ use super::super::LiveError;
 use super::super::background::Background;
 use super::CHANGE;
 use super::reach::{START_MAX, member, requests, usual_modes};
-use crate::cluster::setup::{Peer, Setup, View};
+use crate::cluster::setup::{Helper, Peer, Setup, View};
 use crate::databases::live::{Address, Cluster, Existing, TestData, configured};
 use crate::model::topology::Role;
 use crate::support::time::Nanos;
@@ -98,6 +98,11 @@ fn is_final(error: &io::Error) -> bool {
 impl Asked {
     fn view(&self) -> Option<&View> {
         self.view.as_ref().ok()
+    }
+
+    fn as_helper(&self) -> Helper {
+        let Address { name, host, .. } = self.address.clone();
+        Helper { name, host, port: self.at.map(|at| at.port()) }
     }
 
     /// Whether it is this member.

@@ -95,8 +95,10 @@ function renderCosts(report) {
     cost.lost_writes.toLocaleString("en"),
   ]);
   const caption = "The longest time without a success, from each fault until the next";
+  const hidden = "More writes may be lost: one only counts if no later write has hidden its loss.";
+  const note = costs.some((cost) => cost.lost_writes) ? element("p", {}, hidden) : null;
   const head = ["fault", "at", "writes down", "reads down", "lost writes"];
-  return section("costs", "Downtime and lost writes", element("div", { class: "tables" }, table(caption, head, rows)));
+  return section("costs", "Downtime and lost writes", table(caption, head, rows), note);
 }
 
 /** The same as bars for the timeline, like those of faults. */

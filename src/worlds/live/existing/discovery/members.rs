@@ -118,6 +118,16 @@ impl Search<'_> {
         }
     }
 
+    /// The nodes of the URL that only elect the leader, and so are helpers.
+    fn listed_electors(&self) -> Vec<usize> {
+        let elects = |view: &View| {
+            view.members.iter().any(|peer| peer.id == view.own && peer.node.is(Role::Sentinel))
+        };
+        (0..self.listed().len())
+            .filter(|place| self.asked[*place].view().is_some_and(elects))
+            .collect()
+    }
+
     /// The cluster with the nodes to test.
     pub(super) fn conclude(
         &self,
@@ -125,10 +135,15 @@ impl Search<'_> {
         failover: Option<Nanos>,
     ) -> Result<Existing, LiveError> {
         let (mut url, listed) = (self.existing.parsed(), self.listed().len());
+        let electors = if members == Members::Usual && listed > 1 {
+            self.listed_electors()
+        } else {
+            Vec::new()
+        };
         let is_extended = match (members, url.option(&[MEMBERS])) {
             (Members::Listed, _) | (_, Some("listed")) => false,
             (Members::Answering, _) => true,
-            (Members::Usual, _) => self.existing.tests_all_members(),
+            (Members::Usual, _) => self.existing.tests_all_members() || electors.len() == listed,
         };
         let (mut merged, places) = self.merge();
         merged.failover = failover;
@@ -141,7 +156,8 @@ impl Search<'_> {
             )
         };
         let answers = |place: &usize| self.asked[*place].view.is_ok();
-        let mut tested: Vec<usize> = (0..listed).collect();
+        let mut tested: Vec<usize> =
+            (0..listed).filter(|place| !electors.contains(place)).collect();
         let answering =
             places.iter().flatten().filter(|place| answers(place) && node_at(**place).has_data());
         // Otherwise the URL leads to a node that only forwards, such as an agent of Consul.
@@ -196,8 +212,9 @@ impl Search<'_> {
         let system =
             url.system.test_data().and_then(|data| data.variants().iter().find(is_reported));
         let system = system.copied().unwrap_or(url.system);
-        let setup =
+        let mut setup =
             Setup { nodes, discovered: Some(discovered), ..self.existing.system.setup().clone() };
+        setup.helpers.extend(electors.iter().map(|place| self.asked[*place].as_helper()));
         Ok(Existing {
             system: configured(system, setup),
             url: url.to_string(),

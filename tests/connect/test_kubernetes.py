@@ -1,0 +1,195 @@
+"""`--kubernetes` on a StatefulSet of etcd, with no more rights than the Role of the manual."""
+
+import json
+import os
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from containers import program
+from hosts import PROJECT, QUORATE
+from kubernetes import NODE, Kubernetes
+
+RUNS = int(os.environ.get("QUORATE_KUBERNETES_RUNS", "10"))
+PODS = [f"etcd-{number}" for number in range(3)]
+TARGET = ["--kubernetes", "shop/etcd", "--helper-image", "localhost/helper"]
+OUTSIDE = [*TARGET, "--context", "tester"]
+FAULTS = ["--nemesis", "partition,kill,pause,delete-pod"]
+
+ETCD = """
+apiVersion: v1
+kind: Service
+metadata: { name: etcd }
+spec: { clusterIP: None, publishNotReadyAddresses: true, selector: { app: etcd } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: etcd }
+spec:
+  replicas: 3
+  serviceName: etcd
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: etcd } }
+  template:
+    metadata: { labels: { app: etcd } }
+    spec:
+      volumes: [{ name: data, hostPath: { path: /var/lib/data, type: DirectoryOrCreate } }]
+      containers:
+        - name: server
+          image: localhost/etcd
+          imagePullPolicy: Never
+          command: [etcd]
+          volumeMounts: [{ name: data, mountPath: /data }]
+          readinessProbe: { tcpSocket: { port: 2379 }, periodSeconds: 1 }
+          env:
+            - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }
+            - { name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380" }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).etcd.shop.svc.cluster.local:2379" }
+            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).etcd.shop.svc.cluster.local:2380" }
+            - { name: ETCD_INITIAL_CLUSTER, value: "MEMBERS" }
+""".replace("MEMBERS", ",".join(f"{pod}=http://{pod}.etcd.shop.svc.cluster.local:2380" for pod in PODS))
+
+# Prints a line for each server that runs: its state, and the tables in its network.
+LOOK = """
+for pid in $(grep -lsa ETCD_NAME /proc/[0-9]*/environ | cut -d/ -f3); do
+    echo $(cut -d' ' -f3 /proc/$pid/stat) $(nsenter -n -t $pid nft list tables)
+done 2> /dev/null
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[Kubernetes]:
+    with Kubernetes() as cluster:
+        cluster.build("localhost/etcd", [program("etcd"), program("etcdctl")])
+        cluster.build("localhost/helper", [program("nft")])
+        cluster.build("localhost/quorate", [Path(QUORATE), program("kubectl")])
+        cluster.boot("localhost/etcd", "localhost/helper", "localhost/quorate")
+        cluster.kubectl("create", "namespace", "shop")
+        cluster.kubectl("config", "set-context", "admin", "--namespace=shop")
+        cluster.kubectl("apply", "-f", PROJECT / "docs/ci/kubernetes-role.yaml", "-f", "-", stdin=ETCD)
+        cluster.add_context("tester", cluster.kubectl("create", "token", "quorate", "--duration=9h").strip())
+        cluster.until(lambda: not leftovers(cluster))
+        yield cluster
+
+
+def servers(cluster: Kubernetes) -> list[str]:
+    return cluster.run(["sh", "-c", LOOK], check=False).out.splitlines()
+
+
+def ready(cluster: Kubernetes) -> list[str]:
+    pods = [pod for pod in cluster.get("pods", "-l", "app=etcd") if "deletionTimestamp" not in pod["metadata"]]
+    return [
+        pod["metadata"]["name"] for pod in pods if any(it["ready"] for it in pod["status"].get("containerStatuses", []))
+    ]
+
+
+def leftovers(cluster: Kubernetes, *, with_keys: bool = True) -> list[str]:
+    """Whatever differs from the cluster before its first test."""
+    names = [it["metadata"]["name"] for it in cluster.get("pods,jobs")]
+    left = [name for name in names if name not in PODS and not name.startswith("own-")]
+    left += [f"{pod} is not ready" for pod in set(PODS) - set(ready(cluster))]
+    left += [line for line in servers(cluster) if line not in ("R", "S", "D")]
+    if with_keys and not left:
+        left += cluster.kubectl("exec", "etcd-0", "--", "etcdctl", "get", "--prefix", "", "--keys-only").split()
+    return left + cluster.run(["pgrep", "-af", "port-forward|pod-fault"], check=False).out.splitlines()
+
+
+@contextmanager
+def one_pod_down_at_most(cluster: Kubernetes) -> Iterator[None]:
+    """Looks at the processes, and at what Kubernetes says."""
+    counts, is_over = [], threading.Event()
+
+    def watch() -> None:
+        while not is_over.wait(0.5):
+            running = [line for line in servers(cluster) if line[:1] in "RSD" and "quorate-down" not in line]
+            counts.append(min(len(running), len(ready(cluster))))
+
+    watcher = threading.Thread(target=watch)
+    watcher.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        watcher.join()
+    assert min(counts) == 2, counts
+
+
+def test_runs_with_all_faults_pass_and_leave_nothing(cluster: Kubernetes) -> None:
+    with one_pod_down_at_most(cluster):
+        for _ in range(RUNS):
+            run = cluster.judged(*OUTSIDE, *FAULTS)
+            assert run.code == 0, run
+            assert set(run.verdict["evidence"]["faults"]) == {"partition", "crash", "pause", "delete-pod"}, run
+            assert not leftovers(cluster)
+
+
+@pytest.mark.parametrize(("fault", "sign"), [("partition", "quorate-from"), ("kill", "quorate-down"), ("pause", "T")])
+def test_nothing_is_left_after_quorate_is_killed(cluster: Kubernetes, fault: str, sign: str) -> None:
+    file = cluster.write("long.toml", f"[[nemesis]]\nfault = '{fault}'\nduration = '1h'\n")
+    words = ["sh", "-c", 'echo $$ > pid; exec "$@"', "sh", QUORATE, "run", file, *OUTSIDE, "--time-limit=2h"]
+    with subprocess.Popen(cluster.command(words)):
+        cluster.until(lambda: any(sign in line for line in servers(cluster)))
+        cluster.run(["sh", "-c", "kill -9 $(cat pid)"])
+    cluster.until(lambda: not leftovers(cluster), 120)
+
+
+def start_job(cluster: Kubernetes, name: str, *words: str) -> None:
+    # Without kube-proxy, the usual address of the API leads nowhere.
+    api = [{"name": "KUBERNETES_SERVICE_HOST", "value": NODE}, {"name": "KUBERNETES_SERVICE_PORT", "value": "6443"}]
+    container = {"name": "test", "image": "localhost/quorate", "imagePullPolicy": "Never", "env": api}
+    pod = {"serviceAccountName": "quorate", "restartPolicy": "Never"}
+    pod |= {"containers": [container | {"command": [QUORATE, "run", *TARGET, *words]}]}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}}
+    cluster.kubectl(
+        "create", "-f", "-", stdin=json.dumps(job | {"spec": {"backoffLimit": 0, "template": {"spec": pod}}})
+    )
+
+
+def test_a_job_in_the_cluster_passes(cluster: Kubernetes) -> None:
+    start_job(cluster, "own-test", *FAULTS)
+    status = ["get", "job", "own-test", "--output=jsonpath={.status.conditions[*].type}"]
+    with one_pod_down_at_most(cluster):
+        cluster.until(lambda: cluster.kubectl(*status), 600)
+    log = cluster.kubectl("logs", "job/own-test")
+    assert "Success" in cluster.kubectl(*status) and "✓ Linearizable" in log, log
+    assert not leftovers(cluster)
+
+
+def test_faults_end_by_themselves_if_the_job_dies(cluster: Kubernetes) -> None:
+    start_job(cluster, "own-killed", "--nemesis=pause", "--time-limit=1h")
+    cluster.until(lambda: "T" in servers(cluster))
+    # The first process of a container takes its watchdogs with it.
+    cluster.run(["sh", "-c", f"kill -9 $(pgrep -f '^{QUORATE} run')"])
+    time.sleep(5)
+    cluster.until(lambda: not leftovers(cluster, with_keys=False), 90)
+    assert cluster.quorate("doctor", "--kubernetes=shop/etcd", "--context=tester").code == 0
+    assert not leftovers(cluster)
+
+
+def test_what_is_missing_is_named_before_anything_changes(cluster: Kubernetes) -> None:
+    cluster.add_context("nobody", cluster.kubectl("create", "token", "default").strip())
+    named = ["--context=tester", "--nemesis=kill"]
+    for words, said in [
+        (TARGET, "expected --context admin"),
+        ([*TARGET, "--context=nobody", *FAULTS], "may not list pods, get pods, create pods/portforward, create jobs"),
+        (["--kubernetes=shop/etcd", *named], "expected --helper-image"),
+        (["--kubernetes=shop/db", "--context=tester"], "no StatefulSet db has pods; expected etcd"),
+        (["--kubernetes=shop/app=db", "--context=tester"], "no pod in the namespace shop has these labels"),
+        (["--kubernetes=shop/etcd", "--helper-image=localhost/none", *named], "a helper pod does not start: Err"),
+    ]:
+        called = cluster.quorate("run", *words)
+        assert called.code == 254 and said in called.text, called
+        assert not leftovers(cluster)
+
+
+def test_explain_and_torture_take_a_selector(cluster: Kubernetes) -> None:
+    where = ["--kubernetes=shop/app=etcd", "--context=tester"]
+    assert [cluster.quorate("explain", *where, "--failures", count).code for count in (1, 2)] == [0, 1]
+    called = cluster.quorate("torture", *where, *TARGET[2:], "--nemesis=kill", "--runs=2", "--run-time=15s")
+    assert called.code == 0, called
+    assert not leftovers(cluster)
