@@ -43,11 +43,8 @@ impl File {
         Ok(Some(Location::Kubernetes { pods, context: self.text_of_system("context")? }))
     }
 
-    /// The kinds of its faults, and of `more`, for which it has no commands of its own.
-    pub(crate) fn faults_without_commands(
-        &self,
-        more: &[&'static FaultKind],
-    ) -> Vec<&'static FaultKind> {
+    /// The commands that begin its faults, and those of `more`, as far as it has none of its own.
+    pub(crate) fn faults_without_commands(&self, more: &[&'static FaultKind]) -> Vec<&'static str> {
         let is_wanted = |kind: &FaultKind| {
             let is_it = |raw: &RawFault| {
                 raw.is_of(kind)
@@ -55,14 +52,9 @@ impl File {
             };
             more.contains(&kind) || self.nemesis.iter().any(is_it)
         };
-        let lacks_commands = |kind: &FaultKind| {
-            commands_of(kind).is_some_and(|[begin, _]| !self.has(&format!("system.{begin}")))
-        };
-        FaultKind::KINDS
-            .iter()
-            .copied()
-            .filter(|kind| is_wanted(kind) && lacks_commands(kind))
-            .collect()
+        let begin =
+            |kind| Some(commands_of(kind)?[0]).filter(|name| !self.has(&format!("system.{name}")));
+        FaultKind::KINDS.iter().copied().filter(|kind| is_wanted(kind)).filter_map(begin).collect()
     }
 
     /// Uses the cluster that was found at a location.

@@ -12,7 +12,6 @@ use quorate_checker::Cancel;
 pub(crate) use self::kubernetes::{PodFault, current_context};
 use crate::cluster::setup::{Helper, Located, Location};
 use crate::databases::live::Existing;
-use crate::model::nemesis::FaultKind;
 
 /// What the user has said about a cluster.
 #[derive(Debug, Clone, Copy)]
@@ -23,8 +22,8 @@ pub(crate) struct Search<'a> {
     pub(crate) url: Option<&'a Existing>,
     /// An image with `nft`, for the containers from which faults are injected.
     pub(crate) helper_image: Option<&'a str>,
-    /// The faults that the found commands will have to inject.
-    pub(crate) faults: &'a [&'static FaultKind],
+    /// The faults that the found commands will have to inject, by the names of the commands that begin them.
+    pub(crate) faults: &'a [&'static str],
     pub(crate) may_start: bool,
     pub(crate) start_timeout: Duration,
     pub(crate) cancel: Cancel,

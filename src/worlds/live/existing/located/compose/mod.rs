@@ -12,7 +12,6 @@ use self::engine::{Engine, Inspected};
 use super::recognise::{Recognised, recognise};
 use super::{Found, Search};
 use crate::databases::live::Existing;
-use crate::model::nemesis::FaultKind;
 use crate::support::text::warn_once;
 use crate::worlds::live::existing::shell::Watchdog;
 use crate::worlds::live::existing::{Members, discover};
@@ -75,7 +74,7 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
     }
     let mut found = cluster_in(&inspected, search)?;
     let mut nodes = inspected.iter().filter(|it| found.ports.contains_key(&it.container.name));
-    if search.faults.contains(&&FaultKind::PARTITION)
+    if search.faults.contains(&"cut")
         && search.helper_image.is_none()
         && !nodes.all(Inspected::is_within_reach)
     {

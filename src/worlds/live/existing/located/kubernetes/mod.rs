@@ -19,7 +19,7 @@ pub(crate) use self::kubectl::current_context;
 use self::pod::Pod;
 use super::recognise::{Recognised, recognise};
 use super::{Found, Search};
-use crate::model::nemesis::FaultKind;
+use crate::databases::live::DELETE;
 use crate::support::text::warn_once;
 use crate::support::wording::list;
 
@@ -126,14 +126,14 @@ fn ready_pods(kubectl: &Kubectl, name: &str, search: Search<'_>) -> Result<Vec<P
     }
 }
 
-fn check_faults(pod: &Pod, faults: &[&FaultKind]) -> Result<(), String> {
+fn check_faults(pod: &Pod, faults: &[&str]) -> Result<(), String> {
     if pod.uses_host_network() && !faults.is_empty() {
         return Err(format!(
             "{} uses the network of its host, so faults would reach other pods; expected no faults",
             pod.name()
         ));
     }
-    match pod.why_irreplaceable().filter(|_| faults.contains(&&FaultKind::DELETE_POD)) {
+    match pod.why_irreplaceable().filter(|_| faults.contains(&DELETE)) {
         Some(why) => Err(format!(
             "{} is not deleted, since {why}; expected other faults than delete-pod",
             pod.name()
