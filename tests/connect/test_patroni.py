@@ -3,6 +3,7 @@
 import itertools
 import json
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -121,8 +122,15 @@ class Patroni(Containers):
         settings = json.dumps({"synchronous_mode": mode, "synchronous_mode_strict": is_strict})
         self.until(lambda: self.api("/config", "-X", "PATCH", "-d", settings))
         standbys = {"off": ["replica"] * 2, "on": ["replica", "sync_standby"], "quorum": ["quorum_standby"] * 2}
-        self.until(lambda: sorted(self.roles().values()) == ["leader", *standbys[mode]])
-        self.until(lambda: self.sql("CREATE TABLE IF NOT EXISTS own (value int); SELECT 1"))
+
+        def is_settled() -> bool:
+            before = self.roles()
+            self.sql("CREATE TABLE IF NOT EXISTS own (value int)")
+            # Two of Patroni's rounds.
+            time.sleep(5)
+            return self.roles() == before and sorted(before.values()) == ["leader", *standbys[mode]]
+
+        self.until(is_settled)
         return self.roles()
 
     def writes_within(self, seconds: int) -> bool:

@@ -1,7 +1,7 @@
 //! Matches the views of all servers. A server may be known twice: from its own answer, and from another server that
 //! has no address for it, or a different one.
 
-use super::patroni::{MODE, PASSIVE, PAUSED, STRICT};
+use super::patroni::{MODE, NO_SUCCESSOR, PASSIVE, PAUSED, STRICT};
 use super::{COMMIT, FAILOVER, FSYNC, STANDBYS};
 use crate::cluster::setup::{Discovered, Peer, Stored, View};
 use crate::cluster::{Impairment, Otherwise, Unknown};
@@ -82,6 +82,15 @@ pub(super) fn conclude(discovered: &mut Discovered) -> Result<(), String> {
     let electors = merged.settings.remove(ELECTORS).unwrap_or_default();
     add_unknowns(merged, &list, electors.is_empty());
     let mut dataset = dataset(merged, list);
+    // A strict Patroni without a synchronous standby waits for any.
+    let is_waiting = merged.settings.contains_key(STRICT)
+        && merged.settings.get(STANDBYS).is_some_and(|it| it.contains('*'));
+    if (merged.settings.remove(NO_SUCCESSOR).is_some() || is_waiting) && fails_over(merged) {
+        dataset.settings.push(("no-failover".to_owned(), "on".to_owned()));
+        merged
+            .notes
+            .push("Patroni has no synchronous standby now, so it would promote none.".to_owned());
+    }
     if primary.is_none() {
         dataset.impairments.push(Impairment::NoLeader("no primary answers".to_owned()));
     }

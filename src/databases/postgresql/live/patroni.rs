@@ -24,6 +24,9 @@ pub(super) const PAUSED: &str = "pause";
 /// The entry in the settings of a view with the members that may not be promoted.
 pub(super) const PASSIVE: &str = "nofailover";
 
+/// The entry in the settings of a view which says that Patroni counts no standby as synchronous, though it should have one.
+pub(super) const NO_SUCCESSOR: &str = "no successor";
+
 /// What Patroni says.
 #[derive(Debug, Default)]
 pub(super) struct Patroni {
@@ -104,6 +107,14 @@ impl Patroni {
         set("ttl", ttl.to_string());
         for switch in [STRICT, PAUSED].into_iter().filter(|name| is_on(&config[name])) {
             set(switch, "on".to_owned());
+        }
+        let is_synchronous = |member: &Json| {
+            member["role"]
+                .as_str()
+                .is_some_and(|role| ["sync_standby", "quorum_standby"].contains(&role))
+        };
+        if mode != "off" && !self.members.is_empty() && !self.members.iter().any(is_synchronous) {
+            set(NO_SUCCESSOR, String::new());
         }
         let passive = self
             .members
