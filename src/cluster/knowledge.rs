@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Dataset;
-use crate::model::topology::Role;
+use crate::model::topology::{Origin, Role};
 
 /// What kind of input a deployment comes from.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -105,6 +105,30 @@ pub(crate) enum Impairment {
     },
 }
 
+/// A way in which Kubernetes may take several nodes at once, or their data.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Risk {
+    pub(crate) kind: RiskKind,
+    pub(crate) nodes: Vec<String>,
+    /// The line that allows it, or where one that prevents it belongs.
+    pub(crate) origin: Origin,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RiskKind {
+    OneMachine,
+    /// The scheduler only puts the nodes on one machine if it finds no other.
+    PreferablyApart,
+    OneZone,
+    /// A disruption budget lets the nodes go at once.
+    Evictions,
+    /// It lets none go.
+    NoEvictions,
+    NoBudget,
+    /// Their data ends with their pods.
+    Forgets,
+}
+
 /// What a reader or discovery knows about its own input.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Knowledge {
@@ -122,6 +146,7 @@ pub(crate) struct Knowledge {
     pub(crate) stand_ins: Vec<String>,
     /// Whether each host counts as a rack, because nodes share hosts and no racks are known.
     pub(crate) hosts_are_racks: bool,
+    pub(crate) risks: Vec<Risk>,
 }
 
 impl Knowledge {

@@ -5,6 +5,7 @@
 //! | `mod.rs` | its row |
 //! | `settings.rs` | its settings, the modes that stand for them, its own rule, and the protocol that models it |
 //! | `files.rs` | the reader of its configuration files, and of what its tools print |
+//! | `manifests.rs` | how it is found in Compose files, resources of Kubernetes and Terraform |
 //! | `live/` | how to install, start and discover it, its client, and what its vendor guarantees |
 #![expect(clippy::unnecessary_wraps, reason = "all databases fill in the same signatures")]
 
@@ -34,7 +35,7 @@ mod zookeeper;
 
 pub(crate) use common::{
     Access, Compatible, Database, HelperKind, ModeNames, Server, config_in_modes, files, given,
-    internals, live, own, settings, settings_of,
+    internals, live, manifests, own, settings, settings_of,
 };
 pub use lists::{MODELLED_SYSTEMS, SERVER_SYSTEMS};
 

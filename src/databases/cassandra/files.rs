@@ -9,7 +9,7 @@ use super::strategy::{Strategy, StrategyError};
 use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Replication, Source, Unknown};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on};
-use crate::model::topology::{Origin, Placement, Spread};
+use crate::model::topology::{Node, Origin, Placement, Spread};
 
 pub(super) const FORMAT: Format = Format {
     system: "cassandra",
@@ -30,9 +30,21 @@ fn is_of_yaml(line: &str) -> bool {
 }
 
 fn read(files: &[File<'_>]) -> Result<Deployment, String> {
-    let (schema, mut deployment) = (Schema::of(files)?, Deployment::default());
+    let mut deployment = Deployment::default();
+    let status = Status::read(files, &mut deployment.notes)?;
+    with_status(files, status, deployment)
+}
+
+/// The keyspaces and the settings in these files, on nodes that a manifest describes.
+pub(super) fn on_nodes(files: &[File<'_>], nodes: Vec<Node>) -> Result<Deployment, String> {
+    let mut status = Status::default();
+    status.nodes = nodes;
+    with_status(files, status, Deployment::default())
+}
+
+fn with_status(files: &[File<'_>], status: Status<'_>, mut deployment: Deployment) -> Result<Deployment, String> {
+    let schema = Schema::of(files)?;
     let Deployment { datasets, notes, knowledge, .. } = &mut deployment;
-    let status = Status::read(files, notes)?;
     let centres = status.centres();
     for (name, keyspace) in &schema.keyspaces {
         datasets.extend(dataset(name, keyspace, &centres)?);
@@ -57,7 +69,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
             .push(Unknown::opaque(assumed, "give `DESCRIBE SCHEMA` instead").of(name));
     }
     compare_with_ownership(&mut deployment, &status)
-        .map_err(|error| format!("{}: {error}", files[0].path))?;
+        .map_err(|error| format!("{}: {error}", files.first().map_or("", |file| file.path)))?;
     add_settings(&mut deployment, &schema, files)?;
     for dataset in &mut deployment.datasets {
         dataset.impairments.clone_from(&status.pending);

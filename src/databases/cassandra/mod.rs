@@ -3,6 +3,7 @@
 mod cql;
 mod files;
 mod live;
+mod manifests;
 mod logins;
 mod settings;
 mod status;
@@ -16,6 +17,7 @@ use super::{Compatible, Database, Server, given};
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CASSANDRA, &settings::SCYLLA],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[Server {
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: None, needs_table: true }),

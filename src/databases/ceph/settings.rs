@@ -32,8 +32,8 @@ const DATA_CHUNKS: DatabaseSetting = DatabaseSetting {
 const DOMAIN: DatabaseSetting = DatabaseSetting::word(
     "crush-failure-domain",
     "crush-failure-domain=",
-    "what the replicas of an object do not share",
-    &["host", "rack"],
+    "what the replicas of an object do not share; with osd, all may be on one host",
+    &["host", "rack", "osd"],
     |_| Value::Word("host"),
 );
 
@@ -111,7 +111,7 @@ fn complete(
 }
 
 fn places(choice: &DatabaseSettings<'_>, topology: &Topology) -> Result<Placement, String> {
-    if choice.word(&DOMAIN) == "host" {
+    if choice.word(&DOMAIN) != "rack" {
         return spread(Spread::Anywhere);
     }
     let (racks, size) = (topology.zones(Domain::Rack).names.len(), choice.n());
@@ -157,6 +157,11 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
 fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     let (least, k) =
         (usize::from(choice.count(&MIN_SIZE)), usize::from(choice.count(&DATA_CHUNKS)));
+    // Some placement group has all its replicas on any one host.
+    if choice.word(&DOMAIN) == "osd" {
+        let is_active = Formula::all(replicas.data()).and(replicas.separate_quorum());
+        return Rules { holders: Formula::any(replicas.data()), ..Rules::of_quorum(is_active) };
+    }
     let is_active = Formula::at_least(least, replicas.data()).and(replicas.separate_quorum());
     Rules {
         holders: Formula::at_least((least + 1).saturating_sub(k), replicas.data()),

@@ -3,6 +3,7 @@
 pub(crate) mod files;
 pub(crate) mod internals;
 pub(crate) mod live;
+pub(crate) mod manifests;
 mod modes;
 pub(crate) mod own;
 mod row;

@@ -19,6 +19,8 @@ pub(crate) struct Database {
     pub(crate) settings: &'static [&'static settings::System],
     /// How to read its own files, for `--from`.
     pub(crate) files: Option<&'static Format>,
+    /// How to find it in a repository.
+    pub(crate) manifests: Option<&'static super::manifests::Manifests>,
     /// The ways in which it runs, for `--system` and `--connect`.
     pub(crate) servers: &'static [Server],
     /// Where its releases come from, for `NAME@VERSION`.
@@ -35,7 +37,7 @@ impl Database {
     }
 
     /// A database without any part.
-    pub(crate) const BASE: Self = Self { settings: &[], files: None, servers: &[], releases: &[] };
+    pub(crate) const BASE: Self = Self { settings: &[], files: None, manifests: None, servers: &[], releases: &[] };
 }
 
 /// A request about one member of a cluster. It is repeated if it fails.

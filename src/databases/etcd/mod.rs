@@ -3,8 +3,10 @@
 mod files;
 mod health;
 mod live;
+mod manifests;
 mod settings;
 
+pub(super) use self::manifests::members_at;
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
 use super::{Compatible, Database, Server};
@@ -14,6 +16,7 @@ use health::alarm;
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ETCD],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[Server {
         dismiss: Some(live::dismiss),
         internals: &live::INTERNALS,

@@ -3,6 +3,7 @@
 mod files;
 mod internal;
 mod live;
+mod manifests;
 mod properties;
 mod settings;
 mod topics;
@@ -18,6 +19,7 @@ use crate::support::time::SECOND;
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::KAFKA],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },

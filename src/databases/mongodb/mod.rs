@@ -3,6 +3,7 @@
 mod files;
 mod javascript;
 mod live;
+mod manifests;
 mod script;
 mod settings;
 mod status;
@@ -17,6 +18,7 @@ use crate::support::time::SECOND;
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::MONGODB],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,

@@ -3,6 +3,7 @@
 mod conf;
 mod files;
 mod live;
+mod manifests;
 mod patroni;
 mod settings;
 mod standbys;
@@ -18,6 +19,7 @@ use crate::cluster::setup::{Setup, View};
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::POSTGRESQL],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[Server {
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: Some(("any", "on")), needs_table: true }),

@@ -136,12 +136,37 @@ fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
     })
 }
 
+/// Replaces the settings of Patroni by those that it stands for.
+fn translate_patroni(settings: &mut Given) -> Result<(), String> {
+    const NAMES: [&str; 3] = ["synchronous_mode", "synchronous_mode_strict", "synchronous_node_count"];
+    let [mode, strict, count] = NAMES.map(|name| given(settings, &[name]).map(str::to_ascii_lowercase));
+    let is_on = |name: &str, value: Option<&str>| match value {
+        Some("true" | "on" | "yes" | "1") => Ok(true),
+        None | Some("false" | "off" | "no" | "0") => Ok(false),
+        Some(other) => Err(format!("{name} `{other}`; expected true or false, or for the mode also quorum")),
+    };
+    let is_quorum = mode.as_deref() == Some("quorum");
+    let is_strict = is_on(NAMES[1], strict.as_deref())?;
+    settings.retain(|(name, _)| !NAMES.iter().any(|own| name.eq_ignore_ascii_case(own)));
+    if mode.is_some() {
+        settings.retain(|(name, _)| name != PATRONI.option && name != STANDBYS.option);
+    }
+    if is_quorum || is_on(NAMES[0], mode.as_deref())? {
+        let list = format!("{} {}", if is_quorum { "ANY" } else { "FIRST" }, count.as_deref().unwrap_or("1"));
+        settings.extend([(STANDBYS.option.to_owned(), list), (PATRONI.option.to_owned(), NAMES[usize::from(is_strict)].to_owned())]);
+    } else if mode.is_none() && (strict.is_some() || count.is_some()) {
+        return Err("this setting of Patroni has no effect alone; expected synchronous_mode as well".to_owned());
+    }
+    Ok(())
+}
+
 /// Unless more is known, there are the primary and the standbys of the list.
 fn complete(
     replicas: &mut Option<Replication>,
     settings: &mut Given,
     topology: &Topology,
 ) -> Result<(), String> {
+    translate_patroni(settings)?;
     let is_managed = given(settings, &[PATRONI.option]).is_some_and(|mode| mode != "unused");
     if is_managed && given(settings, &[STANDBYS.option]).is_none() {
         settings.push((STANDBYS.option.to_owned(), "FIRST 1".to_owned()));

@@ -3,6 +3,7 @@
 mod conf;
 mod files;
 mod live;
+mod manifests;
 mod settings;
 
 use super::HelperKind;
@@ -16,6 +17,7 @@ use crate::cluster::setup::{Setup, View};
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::REDIS],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[
         Server {
             internals: &live::INTERNALS,

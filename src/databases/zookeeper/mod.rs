@@ -2,9 +2,11 @@
 
 mod files;
 mod live;
+mod manifests;
 mod server;
 mod settings;
 
+pub(super) use self::manifests::ensemble_at;
 use super::live::UnderLoad;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
 use super::{Database, Server};
@@ -13,6 +15,7 @@ use crate::support::time::SECOND;
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ZOOKEEPER],
     files: Some(&files::FORMAT),
+    manifests: Some(&manifests::MANIFESTS),
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,

@@ -68,6 +68,11 @@ fn recognise(file: File<'_>) -> Result<Option<Evidence<'_>>, String> {
     }
 }
 
+/// The system to which a file belongs, if it is one of the databases' own.
+pub(crate) fn system_of(path: &str, text: &str) -> Option<&'static str> {
+    Some(recognise(File::new(path, &file::without_colours(text))).ok()??.0.system)
+}
+
 /// The deployment that files describe together, each given by its path and its text.
 pub(crate) fn read(files: &[(String, String)]) -> Result<Deployment, String> {
     let mut texts: Vec<(&str, String)> =

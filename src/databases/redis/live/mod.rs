@@ -9,7 +9,7 @@ mod keys;
 mod merge;
 mod sentinel;
 mod server;
-mod shards;
+pub(super) mod shards;
 mod strings;
 mod watchers;
 mod wire;

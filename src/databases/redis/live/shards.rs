@@ -72,7 +72,7 @@ impl<'a> Line<'a> {
 }
 
 /// Fills in the members, of which `own` is the one that has answered, and their shards. `None` if the list is malformed.
-pub(super) fn read(list: &str, own: &Peer, view: &mut View) -> Option<()> {
+pub(crate) fn read(list: &str, own: &Peer, view: &mut View) -> Option<()> {
     let mut lines: Vec<Line<'_>> = list.lines().map(Line::parse).collect::<Option<_>>()?;
     lines.retain(|line| !line.has("handshake"));
     lines.sort_by_key(|line| (line.host, line.port));
