@@ -120,6 +120,11 @@ pub(crate) struct Helper {
     pub(crate) port: Option<u16>,
 }
 
+impl Helper {
+    /// In a URL, its name ends with this if a node of the same pod or container has that name.
+    pub(crate) const SIDECAR: &str = "-sidecar";
+}
+
 /// Formats it like a node in a URL.
 impl fmt::Display for Helper {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

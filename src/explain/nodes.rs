@@ -65,6 +65,16 @@ fn fewest_nodes(system: &System, dataset: &Dataset) -> Replication {
     (1..).map_while(|count| Replication::new(count).ok()).find(serves).unwrap_or_default()
 }
 
+/// `voter+controller` says that a service runs beside a replica. That must not make a voter of a replica which is known to be
+/// the primary, or never to become it.
+fn keep_known_role(node: &mut Node, (roles, origin): (Vec<Role>, Origin)) {
+    let has_new_service = node.roles.iter().any(|role| role.is_separate() && !roles.contains(role));
+    let known = roles.into_iter().find(|role| role.has_data());
+    if let Some(known) = known.filter(|_| has_new_service && origin != Origin::Assumed) {
+        node.roles.iter_mut().filter(|role| **role == Role::Voter).for_each(|role| *role = known);
+    }
+}
+
 fn name_of(node: &str) -> &str {
     // A name may have a port, and a property has none.
     match node.split_once('=') {
@@ -215,7 +225,10 @@ impl Options {
             for property in properties.split(',').filter(|property| !property.is_empty()) {
                 let (property, value) =
                     property.split_once('=').ok_or_else(|| wrong("expected PROPERTY=VALUE"))?;
-                topology.nodes[index].set(property, value).map_err(|problem| wrong(&problem))?;
+                let node = &mut topology.nodes[index];
+                let known = (node.roles.clone(), node.origins.role.clone());
+                node.set(property, value).map_err(|problem| wrong(&problem))?;
+                keep_known_role(node, known);
             }
         }
         Ok(())
@@ -456,4 +469,30 @@ fn check_roles(system: &System, topology: &Topology) -> Result<(), String> {
         return Err("no node holds data and votes; expected at least one".to_owned());
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_service_beside_a_replica_leaves_it_its_role() {
+        let described = |role: Role, property: &str| {
+            let node = Node { roles: vec![role], ..Node::listed("a", Origin::Discovered) };
+            let mut topology = Topology::default();
+            topology.nodes.push(node);
+            let options = Options { nodes: vec![format!("a:{property}")], ..Options::default() };
+            options.describe(&mut topology).unwrap();
+            topology.nodes.remove(0).roles
+        };
+        for role in [Role::Voter, Role::Primary, Role::Passive, Role::Learner] {
+            for service in [Role::Controller, Role::Monitor, Role::Sentinel] {
+                assert_eq!(
+                    described(role, &format!("role=voter+{}", service.name())),
+                    [role, service]
+                );
+            }
+            assert_eq!(described(role, "role=voter"), [Role::Voter]);
+        }
+    }
 }

@@ -197,7 +197,7 @@ mod tests {
     use super::*;
     use crate::databases::live::EXISTS;
 
-    fn parsed(text: &str) -> crate::workloads::Workload {
+    fn parsed(text: &str) -> Workload {
         File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap()
     }
 

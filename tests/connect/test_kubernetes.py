@@ -54,6 +54,47 @@ spec:
             - { name: ETCD_INITIAL_CLUSTER, value: "MEMBERS" }
 """.replace("MEMBERS", ",".join(f"{pod}=http://{pod}.etcd.shop.svc.cluster.local:2380" for pod in PODS))
 
+SIDECARS = """
+apiVersion: v1
+kind: Service
+metadata: { name: redis }
+spec: { clusterIP: None, publishNotReadyAddresses: true, selector: { app: redis } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: redis }
+spec:
+  replicas: 3
+  serviceName: redis
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: redis } }
+  template:
+    metadata: { labels: { app: redis } }
+    spec:
+      containers:
+        - name: server
+          image: localhost/redis
+          imagePullPolicy: Never
+          command: [sh, -c]
+          args:
+            - |
+              [ "$(hostname)" = redis-0 ] || set -- --replicaof PRIMARY 6379
+              exec redis-server --protected-mode no --appendonly yes "$@"
+        - name: sentinel
+          image: localhost/redis
+          imagePullPolicy: Never
+          command: [sh, -c]
+          args:
+            - |
+              until redis-cli -h PRIMARY ping; do sleep 1; done
+              echo "sentinel resolve-hostnames yes" > /tmp/conf
+              echo "sentinel monitor main PRIMARY 6379 2" >> /tmp/conf
+              exec redis-server /tmp/conf --sentinel --protected-mode no
+          readinessProbe:
+            exec: { command: [sh, -c, "redis-cli -p 26379 info sentinel | grep -q slaves=2,sentinels=3"] }
+            periodSeconds: 1
+""".replace("PRIMARY", "redis-0.redis.shop.svc.cluster.local")
+
 # Prints a line for each server that runs: its state, and the tables in its network.
 LOOK = """
 for pid in $(grep -lsa ETCD_NAME /proc/[0-9]*/environ | cut -d/ -f3); do
@@ -68,7 +109,8 @@ def cluster() -> Iterator[Kubernetes]:
         cluster.build("localhost/etcd", [program("etcd"), program("etcdctl")])
         cluster.build("localhost/helper", [program("nft")])
         cluster.build("localhost/quorate", [Path(QUORATE), program("kubectl")])
-        cluster.boot("localhost/etcd", "localhost/helper", "localhost/quorate")
+        cluster.build("localhost/redis", [program("redis-server"), program("redis-cli")])
+        cluster.boot("localhost/etcd", "localhost/redis", "localhost/helper", "localhost/quorate")
         cluster.kubectl("create", "namespace", "shop")
         cluster.kubectl("config", "set-context", "admin", "--namespace=shop")
         cluster.kubectl("apply", "-f", PROJECT / "docs/ci/kubernetes-role.yaml", "-f", "-", stdin=ETCD)
@@ -193,3 +235,15 @@ def test_explain_and_torture_take_a_selector(cluster: Kubernetes) -> None:
     called = cluster.quorate("torture", *where, *TARGET[2:], "--nemesis=kill", "--runs=2", "--run-time=15s")
     assert called.code == 0, called
     assert not leftovers(cluster)
+
+
+def test_a_sentinel_is_lost_together_with_its_pod(cluster: Kubernetes) -> None:
+    cluster.kubectl("apply", "-f", "-", stdin=SIDECARS)
+    try:
+        cluster.kubectl("rollout", "status", "statefulset/redis", "--timeout=120s")
+        question = ["explain", "--kubernetes", "shop/redis", "--context", "tester", "--may-lose-writes"]
+        for down, code in [("redis-0", 0), ("redis-0,redis-1", 1)]:
+            called = cluster.quorate(*question, "--failures", "0", "--down", down)
+            assert called.code == code and "sidecar" not in called.text, called
+    finally:
+        cluster.kubectl("delete", "-f", "-", stdin=SIDECARS)

@@ -187,7 +187,7 @@ def test_the_asynchronous_cluster_loses_writes(host: Patroni) -> None:
     host.set_mode("off")
     run = watched(host)
     assert run.code == 1 and "Not durable" in run.text, run
-    assert sum(cost["lost_writes"] for cost in run.verdict["fault_costs"] if cost["kind"] == "partition") > 0, run
+    assert sum(cost["lost_writes"] or 0 for cost in run.verdict["fault_costs"] if cost["kind"] == "partition") > 0, run
 
 
 def test_the_strict_synchronous_cluster_keeps_its_writes(host: Patroni) -> None:
@@ -201,6 +201,17 @@ def test_a_failover_through_haproxy_fails_a_low_limit_of_downtime(host: Patroni)
     url = COMPOSE[-1] + "?via=127.0.0.1:5000"
     run = host.judged(*COMPOSE[:-1], url, "--nemesis", "partition", "--expect", "durable", "--max-downtime", "5s")
     assert run.code == 1 and "Too much downtime: no write succeeded" in run.text, run
+
+
+def test_a_wrong_option_is_refused_before_the_run(host: Patroni) -> None:
+    host.set_mode("off")
+    for option, problem in [
+        ("via=127.0.0.1:5999", "the proxy in via=127.0.0.1:5999: Connection refused"),
+        ("via=127.0.0.1:6432&options=-cwork_mem%3D8MB", "a pooler does not pass `options` on"),
+        ("patroni_port=abc", "found patroni_port=abc"),
+    ]:
+        called = host.quorate("run", *COMPOSE[:-1], f"{COMPOSE[-1]}?{option}")
+        assert called.code == 254 and problem in called.text, called
 
 
 @pytest.mark.parametrize("port", [6432, 6433])

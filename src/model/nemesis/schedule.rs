@@ -83,6 +83,7 @@ pub(crate) struct Nemesis {
 }
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the states are independent")]
 struct Plan {
     schedule: FaultSchedule,
     rng: Rng,

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::fmt::Write as _;
 
+use crate::model::nemesis::FaultKind;
 use crate::runs::judge::{FaultCost, Outage};
 use crate::support::time::SECOND;
 use crate::support::wording::counted;
@@ -31,7 +32,7 @@ pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
             format!("{} s", cost.from_ns / SECOND),
             writes,
             reads,
-            cost.lost_writes.to_string(),
+            cost.lost_writes.map_or_else(|| "unknown".to_owned(), |count| count.to_string()),
             cost.name(),
         ]
     };
@@ -52,13 +53,17 @@ pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
             counted(more as u64, "further fault")
         );
     }
-    if let other @ 1.. = lost_writes.saturating_sub(costs.iter().map(|cost| cost.lost_writes).sum())
+    if let other @ 1.. =
+        lost_writes.saturating_sub(costs.iter().filter_map(|cost| cost.lost_writes).sum())
     {
         let _ = writeln!(
             out,
             "The table lacks {}, whose fault is unknown.",
             counted(other, "lost write")
         );
+    }
+    if costs.iter().any(|cost| cost.kind == FaultKind::CRASH.name) {
+        out += "The kills after the load only test durability, so the table does not have them.\n";
     }
     if lost_writes > 0 {
         out += "More may be lost: a write only counts if no later one has hidden its loss.\n";

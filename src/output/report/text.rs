@@ -17,7 +17,8 @@ use crate::model::promise::Condition;
 use crate::model::protocol::{Configuration, Durability, Levels, Object, Setting};
 use crate::model::quorum::Zone;
 use crate::runs::judge::{
-    DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Outcomes,
+    DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Mark,
+    Outcomes,
 };
 use crate::runs::run::{FinalReads, Recovery};
 use crate::runs::timing::{ReplicaComparison, StoreEvidence, Timing};
@@ -95,7 +96,11 @@ pub(crate) fn judged_with_timing(
             || grounds.is_some_and(|it| {
                 it.has_too_much_downtime && it.guarantee.conclusion() != Conclusion::Violation
             });
-        let met = if is_met { "" } else { " (not met)" };
+        let met = match result.headline.mark {
+            _ if is_met => "",
+            Mark::Inconclusive => " (not shown)",
+            _ => " (not met)",
+        };
         entry(&mut out, "expected", &format!("{}{met}", workload.expect));
     }
     if let Some(recovery) = result.recovery.as_ref().filter(|_| !result.evidence.faults.is_empty())

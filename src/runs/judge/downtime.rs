@@ -5,6 +5,7 @@ use std::ops::Range;
 use quorate_checker::Gap;
 use serde::{Deserialize, Serialize};
 
+use super::ending::Ending;
 use crate::runs::run::Run;
 use crate::support::time::{Nanos, SECOND, show_duration};
 
@@ -44,8 +45,8 @@ pub(crate) struct FaultCost {
     /// The longest outage of writes.
     pub(crate) writes: Option<Outage>,
     pub(crate) reads: Option<Outage>,
-    /// The writes that were acknowledged then, and that the final reads prove lost.
-    pub(crate) lost_writes: u64,
+    /// The writes that were acknowledged then, and that the final reads prove lost; `None` if these leave it open.
+    pub(crate) lost_writes: Option<u64>,
 }
 
 impl FaultCost {
@@ -64,8 +65,8 @@ impl FaultCost {
     }
 }
 
-/// The costs of all faults of a run; empty unless its cluster already ran. `lost` has the time of each lost write.
-pub(super) fn costs(run: &Run, lost: impl Iterator<Item = Nanos>) -> Vec<FaultCost> {
+/// The costs of all faults of a run; empty unless its cluster already ran.
+pub(super) fn costs(run: &Run, ending: &Ending) -> Vec<FaultCost> {
     let Some(seen) = &run.timing.service.availability else { return Vec::new() };
     let is_confirmed = |from: Nanos| run.faults.iter().any(|window| window.from == from);
     let faults = seen.faults.iter().map(|fault| FaultCost {
@@ -96,10 +97,14 @@ pub(super) fn costs(run: &Run, lost: impl Iterator<Item = Nanos>) -> Vec<FaultCo
             *longest = Some(Outage { has_ended: outage.has_ended, ..known });
         }
     }
-    for time in lost {
-        costs[place(time + LEAD)].lost_writes += 1;
+    for time in ending.times_of_losses() {
+        *costs[place(time + LEAD)].lost_writes.get_or_insert(0) += 1;
     }
     costs.retain(|cost| *cost != FaultCost::default());
+    let has_looked = ending.is_complete && ending.tested > 0 && !ending.has_unproven_loss;
+    for cost in costs.iter_mut().filter(|_| has_looked) {
+        cost.lost_writes.get_or_insert(0);
+    }
     costs
 }
 

@@ -332,7 +332,7 @@ impl Prechecked {
             beyond_values: gaps_beyond_values(workload, &run).into_iter().next(),
             has_vanished: vanished::vanished(workload, &run).is_some(),
             corruption: corruption::found(workload, &run),
-            costs: downtime::costs(&run, ending.times_of_losses()),
+            costs: downtime::costs(&run, &ending),
             ending,
         };
         let final_values = if is_explained {

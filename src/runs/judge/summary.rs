@@ -217,7 +217,7 @@ pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
         violations: &violations,
         end: &End {
             corruption,
-            costs: super::downtime::costs(run, std::iter::empty()),
+            costs: super::downtime::costs(run, &super::ending::Ending::default()),
             ..End::default()
         },
         symptoms: &Symptoms::default(),

@@ -178,8 +178,12 @@ impl Existing {
 
     /// Adds the helpers that speak the protocol of the database to its nodes, so that discovery asks them.
     pub(crate) fn with_helpers_as_nodes(mut self, helpers: &[Helper]) -> Self {
-        self.nodes
-            .extend(helpers.iter().filter(|helper| helper.port.is_some()).map(Address::of_helper));
+        for mut address in helpers.iter().filter(|it| it.port.is_some()).map(Address::of_helper) {
+            if self.nodes.iter().any(|node| node.name == address.name) {
+                address.name += Helper::SIDECAR;
+            }
+            self.nodes.push(address);
+        }
         self.url = self.parsed().to_string();
         self
     }

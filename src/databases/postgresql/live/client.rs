@@ -56,13 +56,31 @@ fn written_out((sql, _): Query, parameters: Parameters<'_>) -> String {
 /// The address of the proxy in the URL, or else that of a node.
 async fn endpoint(cluster: &Cluster, node: NodeId) -> io::Result<Endpoint> {
     let mut server = cluster.node(node).endpoint(PORT);
-    if let Some((host, port)) = server.access.option(VIA).and_then(host_and_port) {
+    if let Some(via) = server.access.option(VIA) {
+        let (host, port) =
+            host_and_port(via).ok_or_else(|| io::Error::other("expected HOST:PORT"))?;
         let address = tokio::net::lookup_host((host, port.unwrap_or(PORT)))
             .await?
             .min_by_key(SocketAddr::is_ipv6);
         server.address = address.ok_or_else(|| io::Error::other("the proxy has no address"))?;
     }
     Ok(server)
+}
+
+/// Checks that the proxy in the URL, if any, leads clients to a primary. Otherwise a run would end without any operation.
+pub(super) async fn check_proxy(cluster: &Cluster, node: NodeId) -> Result<(), String> {
+    let Some(via) = cluster.node(node).access.option(VIA) else { return Ok(()) };
+    let tried = async {
+        let server = endpoint(cluster, node).await?;
+        let mut session = Session::open(&server, Some(cluster.modes.write)).await?;
+        match &*session.value(IS_STANDBY).await.map_err(|error| io::Error::other(text(&error)))? {
+            "t" => {
+                Err(io::Error::other("it leads to a standby; expected the port for the primary"))
+            }
+            _ => Ok(()),
+        }
+    };
+    tried.await.map_err(|error| format!("the proxy in {VIA}={via}: {error}"))
 }
 
 const READ: Query = (

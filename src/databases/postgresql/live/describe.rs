@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use tokio_postgres::{Error, SimpleQueryRow};
 
 use super::members::{ELECTORS, UNMONITORED};
-use super::patroni::Patroni;
-use super::session::{Session, column, text};
+use super::patroni::{self, Patroni};
+use super::session::{Session, VIA, column, text};
 use super::{COMMIT, FACTS, FAILOVER, FSYNC, PORT, PRODUCT, STANDBYS};
 use crate::cluster::setup::{Peer, View};
 use crate::databases::live::{Cluster, Member};
@@ -56,6 +56,7 @@ const TOOLS: [(&str, &str); 4] = [
 const NAMELESS: &str = "walreceiver";
 
 pub(super) async fn describe(cluster: &Cluster, member: &Member) -> io::Result<View> {
+    patroni::given_port(member)?;
     let mut session = Session::open(&member.endpoint(PORT), None).await?;
     let failed = |error| io::Error::other(text(&error));
     let (product, version) = product(&session.value("SELECT version()").await.map_err(failed)?);
@@ -158,7 +159,17 @@ impl Asking<'_> {
             self.view.settings.insert(UNMONITORED.to_owned(), user.to_owned());
         }
         let known = self.view.members.len();
-        patroni.inspect(|patroni| patroni.add_to(&mut self.view));
+        if let Some(patroni) = patroni {
+            patroni.add_to(&mut self.view);
+            self.view
+                .notes
+                .extend(patroni::remarks(&self.view).into_iter().filter(|_| is_inspection));
+        }
+        if let Some(via) = self.member.access.option(VIA).filter(|_| !is_inspection) {
+            self.view.notes.push(format!(
+                "All clients connect to {via}, which chooses the server. The node that is named with an operation need not have served it."
+            ));
+        }
         self.add_electors();
         if sees_all != "t" && known > 1 && self.view.members.len() == known {
             self.view.notes.push(format!(

@@ -280,7 +280,11 @@ impl TestData for PostgreSql {
         // The table must survive a crash, but need not wait for standbys that the clients do without.
         let commit = if guarantee::waits(cluster.modes) { ON } else { locally(cluster) };
         let created = ask_once(cluster, node, Some(commit), statement);
-        Box::pin(async move { created.await.map(|_| ()) })
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            client::check_proxy(&cluster, node).await?;
+            created.await.map(|_| ())
+        })
     }
 
     fn replication(

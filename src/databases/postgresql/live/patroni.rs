@@ -1,5 +1,6 @@
 //! Asks Patroni about the cluster that it runs. No server of PostgreSQL shows its mode, its timeouts or all its members.
 
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -43,6 +44,31 @@ async fn get(at: SocketAddr, path: &str) -> Option<Json> {
     tokio::time::timeout(ANSWER_MAX, answer).await.ok()?.ok()?.json()
 }
 
+/// The port of the API, if the URL has it.
+pub(super) fn given_port(member: &Member) -> io::Result<Option<u16>> {
+    let parse = |text: &str| {
+        let problem = format!("found {PORT_OPTION}={text}; expected a port such as {PORT}");
+        text.parse().map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, problem))
+    };
+    member.access.option(PORT_OPTION).map(parse).transpose()
+}
+
+/// What `explain` has to add about a cluster with these settings, since its advice is in the terms of PostgreSQL.
+pub(super) fn remarks(view: &View) -> Vec<String> {
+    let mode = match view.settings.get(MODE).map(String::as_str) {
+        Some("off") => Some(format!(
+            "Patroni sets synchronous_standby_names itself. For commits to wait for a standby, set {MODE} and {STRICT} with \
+             `patronictl edit-config`."
+        )),
+        Some(_) if !view.settings.contains_key(STRICT) => {
+            Some(format!("Without {STRICT}, Patroni lets commits go on when no standby is left."))
+        }
+        _ => None,
+    };
+    let store = "Patroni also needs a majority of its etcd or Consul. The figures only include that if nodes have the role controller.";
+    mode.into_iter().chain([store.to_owned()]).collect()
+}
+
 /// The words of a switch, as Patroni reads them.
 fn is_on(value: &Json) -> bool {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_lowercase);
@@ -58,7 +84,7 @@ impl Patroni {
         cluster: &str,
         inside: (&str, &str),
     ) -> Self {
-        let port = member.access.option(PORT_OPTION).and_then(|port| port.parse().ok());
+        let port = given_port(member).ok().flatten();
         let is_forwarded = member.access.setup.is_some_and(Setup::is_forwarded);
         let at = SocketAddr::new(member.address(), port.unwrap_or(PORT));
         let status = if is_forwarded && port.is_none() { None } else { get(at, "/patroni").await };

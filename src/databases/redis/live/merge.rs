@@ -7,7 +7,7 @@ use super::describe::{
 };
 use super::watchers::QUORUM;
 use super::{health, strings};
-use crate::cluster::setup::{Discovered, Peer, Stored, View};
+use crate::cluster::setup::{Discovered, Helper, Peer, Stored, View};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::model::topology::Role;
 
@@ -145,10 +145,13 @@ fn members(Discovered { merged, views, left_out }: &mut Discovered) {
         let is_local = sentinel.host == "localhost"
             || sentinel.host.parse().is_ok_and(|ip: std::net::IpAddr| ip.is_loopback());
         let is_beside = |peer: &&mut Peer| {
-            (&peer.host, peer.node.is_down) == (&sentinel.host, sentinel.node.is_down)
+            let shares_pod =
+                sentinel.node.name.strip_suffix(Helper::SIDECAR) == Some(&peer.node.name);
+            (shares_pod || !is_local && peer.host == sentinel.host)
+                && peer.node.is_down == sentinel.node.is_down
                 && !peer.node.is(Role::Sentinel)
         };
-        match servers.iter_mut().find(is_beside).filter(|_| !is_local) {
+        match servers.iter_mut().find(is_beside) {
             Some(server) => server.node.roles.push(Role::Sentinel),
             None => servers.push(sentinel),
         }

@@ -73,9 +73,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let mut can_probe =
             object == Object::Register && self.final_nodes.is_none() || self.awaited.is_some();
         let mut probed = Vec::new();
+        let mut left = Nanos::MAX;
         reads.quiet = 0;
         loop {
-            let quiet = clients.settle.max(reads.quiet).max(MILLISECOND);
+            let quiet = clients.settle.max(reads.quiet.min(left)).max(MILLISECOND);
             self.be_quiet(quiet, watch)?;
             if self.stopped_at.is_some() {
                 return Ok(());
@@ -99,6 +100,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             let for_writes = self.wait_for_writes(&reading, &probed, is_last);
             let for_replicas = if differs { self.wait_for_replicas() } else { 0 };
             let has_waited = reads.quiet >= for_writes.max(for_replicas);
+            // In containers, the wait is minutes long, and the last pause could double it.
+            if self.workload.existing.is_some() && !has_waited {
+                left = for_writes.max(for_replicas) - reads.quiet;
+            }
             // Replicas that differ are still catching up by themselves, so a simulated run is left alone.
             let probes = can_probe && for_writes > 0 && (self.is_thorough() || !reading.differs());
             if probes && self.stopped_at.is_none() {

@@ -85,7 +85,7 @@ pub(super) fn doctor_command(existing: &Existing) -> String {
     };
     format!(
         "quorate doctor {location} --connect {}",
-        shell_word(&existing.url_with_ports(&located.ports))
+        shell_word(existing.url_with_ports(&located.ports))
     )
 }
 

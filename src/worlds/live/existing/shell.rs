@@ -81,7 +81,9 @@ pub(super) fn output(mut command: Command, max_wait: Duration) -> Result<String,
         None => return Err(format!("it took longer than {max_wait:?}")),
     };
     let said = process.last_lines() + &std::fs::read_to_string(out.path()).unwrap_or_default();
-    Err(said.lines().map(str::trim).rfind(|line| !line.is_empty()).map_or(how, str::to_owned))
+    // `kubectl exec` ends with this line, after what the command has said.
+    let is_telling = |line: &&str| !line.is_empty() && !line.starts_with("command terminated with");
+    Err(said.lines().map(str::trim).rfind(is_telling).map_or(how, str::to_owned))
 }
 
 /// Whether a command succeeds; `None` if it does not end in time.

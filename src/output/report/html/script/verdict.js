@@ -61,7 +61,8 @@ function facts(report) {
     if (promise.remedy) facts.push(["Remedy", promise.remedy]);
   }
   if (result.expected && result.expected !== "linearizable") {
-    facts.push(["Expected", `${result.expected}${result.headline.as_expected ? "" : " (not met)"}`]);
+    const unmet = result.headline.mark === "inconclusive" ? " (not shown)" : " (not met)";
+    facts.push(["Expected", `${result.expected}${result.headline.as_expected ? "" : unmet}`]);
   }
   if (result.leader && report.faults.length) {
     facts.push(["Leader", `It changed ${counted(result.leader.changes, "time")}, and ${counted(result.leader.hits, "fault")} hit it.`]);
@@ -92,7 +93,7 @@ function renderCosts(report) {
     showDuration(Math.max(cost.from_ns - report.epoch, 0)),
     showOutage(cost.writes),
     showOutage(cost.reads),
-    cost.lost_writes.toLocaleString("en"),
+    cost.lost_writes?.toLocaleString("en") ?? "unknown",
   ]);
   const caption = "The longest time without a success, from each fault until the next";
   const hidden = "More writes may be lost: one only counts if no later write has hidden its loss.";

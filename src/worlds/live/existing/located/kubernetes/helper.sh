@@ -52,8 +52,10 @@ resume() {
 
 start() {
     [ -e "$pod/killed" ] || return 0
+    # After a failed liveness probe, the kubelet has already replaced the containers.
+    [ -z "$(processes "$(cat "$pod/killed")")" ] || echo killed
     signal KILL "$(cat "$pod/killed")"
-    remove_table down && rm -f "$pod/killed" && echo killed
+    remove_table down && rm -f "$pod/killed"
 }
 
 undo_all() {
@@ -106,5 +108,9 @@ case $1 in
         done)"
         ;;
     heal) remove_table "from-$4" ;;
-    verify) in_network nft list table inet "quorate-from-$4" 2> /dev/null | grep -q 'packets [1-9]' ;;
+    verify)
+        in_network nft list table inet "quorate-from-$4" 2> /dev/null | grep -q 'packets [1-9]' && exit 0
+        echo "$2 has dropped no packet from $4 yet" >&2
+        exit 1
+        ;;
 esac
