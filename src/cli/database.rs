@@ -14,8 +14,8 @@ use crate::cluster::Deployment;
 use crate::cluster::Replication;
 use crate::databases::live::{Existing, SystemWithModes};
 use crate::databases::settings::{DatabaseConfig, System};
-use crate::databases::{MODELLED_SYSTEMS, settings_of};
-use crate::explain::Options;
+use crate::databases::{MODELLED_SYSTEMS, manifests, settings_of};
+use crate::explain::{Checkout, Options};
 use crate::model::promise::Hazards;
 use crate::output::report::{assumed, wrap};
 use crate::workloads::{File, Target};
@@ -47,11 +47,13 @@ pub(super) struct DatabaseArgs {
     /// Any setting by its native name, such as min.insync.replicas=2; may be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
-    /// A deployment as TOML, or the database's own files: the output of nodetool status with CREATE KEYSPACE, of
-    /// kafka-topics.sh --describe, rs.conf() with rs.status(), or etcdctl member list with endpoint status;
-    /// postgresql.conf, zoo.cfg, or redis.conf with sentinel.conf. Options replace what they say; - is standard input.
+    /// A directory, or files: Compose, Kubernetes, Terraform, a deployment as TOML, a database's configuration, or the
+    /// output of its tools, such as nodetool status. Options replace what they say; - is standard input.
     #[arg(id = "deployment", long = "from", value_name = "FILE", num_args = 1..)]
     pub(super) from: Vec<PathBuf>,
+    /// The name or the file of the cluster to look at, if these files describe several.
+    #[arg(long, value_name = "NAME", requires = "deployment")]
+    cluster: Option<String>,
     /// The keyspaces or topics of these files to look at (default: all).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     only: Vec<String>,
@@ -164,10 +166,17 @@ impl DatabaseArgs {
     }
 
     fn options(&self, system: Option<&str>, counts: Vec<String>) -> Result<Options> {
+        let is_chosen = self.folder()?.is_some() || self.cluster.is_some();
+        let chosen = || {
+            self.checkout()?
+                .chosen(self.cluster.as_deref())
+                .and_then(|it| it.deployment.clone())
+                .map_err(Error::msg)
+        };
         Ok(Options {
-            discovered: None,
+            discovered: is_chosen.then(chosen).transpose()?,
             system: system.map(str::to_owned),
-            files: self.from.iter().map(|path| read(path)).collect::<Result<_>>()?,
+            files: if is_chosen { Vec::new() } else { self.files()? },
             only: self.only.clone(),
             replicas: self.rf.clone(),
             settings: self.of("").settings,
@@ -178,6 +187,47 @@ impl DatabaseArgs {
             controllers: self.controllers.clone(),
             down: self.down.clone(),
         })
+    }
+
+    fn files(&self) -> Result<Vec<(String, String)>> {
+        self.from.iter().map(|path| read(path)).collect()
+    }
+
+    /// The directory after `--from`.
+    pub(super) fn folder(&self) -> Result<Option<&Path>> {
+        match self.from.iter().find(|path| path.is_dir()) {
+            Some(folder) if self.from.len() > 1 => {
+                bail!("--from {}: expected one directory, or only files", folder.display())
+            }
+            folder => Ok(folder.map(PathBuf::as_path)),
+        }
+    }
+
+    /// The clusters in the directory or the files after `--from`.
+    pub(super) fn checkout(&self) -> Result<Checkout> {
+        match self.folder()? {
+            Some(folder) => Checkout::of_folder(folder, None),
+            None => Checkout::of_files(&self.files()?),
+        }
+        .map_err(Error::msg)
+    }
+
+    /// Whether `--from` names a directory, or files with several clusters.
+    pub(super) fn may_have_several(&self) -> Result<bool> {
+        if self.folder()?.is_some() {
+            return Ok(true);
+        }
+        // A pipe can only be read once.
+        let is_repeatable = self.from.iter().all(|path| path.is_file() || path == Path::new("-"));
+        Ok(is_repeatable
+            && !self.from.is_empty()
+            && manifests::are_among(&self.files()?)
+            && self.checkout()?.has_several())
+    }
+
+    /// The first option that is about one cluster.
+    pub(super) fn about_one(&self) -> Option<&'static str> {
+        Self { from: Vec::new(), ..self.clone() }.given()
     }
 
     /// Whether `like` or a file names a database.
@@ -239,6 +289,7 @@ impl DatabaseArgs {
             ("--with", !self.with.is_empty()),
             ("--set", !self.set.is_empty()),
             ("--from", !self.from.is_empty()),
+            ("--cluster", self.cluster.is_some()),
             ("--only", !self.only.is_empty()),
             ("--racks", !self.racks.is_empty()),
             ("--node", !self.node.is_empty()),

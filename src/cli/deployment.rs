@@ -6,15 +6,18 @@ use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
 
 use super::Exit;
-use super::database::assignment;
+use super::database::{DatabaseArgs, assignment};
 use super::interrupt::Interrupt;
-use super::output::{OutputArgs, append_file};
+use super::output::{OutputArgs, append_file, write_file};
+use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
 use crate::campaigns::recommend::{Candidate, rank};
 use crate::cluster::Deployment;
 use crate::databases::settings::DatabaseConfig;
-use crate::explain::{Asked, Question, Review, Unmet};
-use crate::output::report::{Explained, measured_requirements, required, unmet_in_simulation};
+use crate::explain::{Asked, Lint, Question, Review, Unmet};
+use crate::output::report::{
+    Drawn, Explained, measured_requirements, required, unmet_in_simulation,
+};
 
 /// The questions about a database beyond what holds.
 #[derive(Debug, Clone, Args)]
@@ -32,8 +35,13 @@ pub(super) struct QuestionArgs {
     /// Append a page for a design review to this file; without one, print it instead of the text.
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
     markdown: Option<PathBuf>,
+    /// Write a page with a picture of the cluster, on which a click takes nodes down.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
     #[command(flatten)]
     requirements: RequirementArgs,
+    #[command(flatten)]
+    pub(super) repository: RepositoryArgs,
 }
 
 /// What `explain` knows besides these options.
@@ -42,6 +50,8 @@ pub(super) struct Circumstances<'a> {
     /// The probabilities of `--fail`.
     pub(super) fail: &'a [String],
     pub(super) reads: f64,
+    /// The file for a picture of the cluster.
+    pub(super) svg: Option<&'a Path>,
     pub(super) output: OutputArgs,
     /// The analysis of the cluster that simulates these settings, as text to append and as JSON.
     pub(super) model: &'a dyn Fn(&DatabaseConfig) -> Result<(String, serde_json::Value)>,
@@ -70,13 +80,64 @@ impl QuestionArgs {
         if self.restart
             || !self.change.is_empty()
             || self.markdown.is_some()
+            || self.html.is_some()
             || self.requirements.is_given()
         {
             bail!(
-                "requirements, --restart, --change and --markdown are about a database; expected its name, or --from"
+                "requirements, --restart, --change, --html and --markdown are about a database; expected its name, or --from"
             );
         }
         Ok(())
+    }
+
+    /// The first of these options that is about one cluster.
+    pub(super) fn about_one(&self) -> Option<&'static str> {
+        let all = [
+            ("--restart", self.restart),
+            ("--change", !self.change.is_empty()),
+            ("--html", self.html.is_some()),
+            ("--clients-in", self.requirements.clients_in.is_some()),
+            (
+                "a simulation",
+                self.requirements.needs_simulation() || self.requirements.latencies.is_some(),
+            ),
+        ];
+        all.into_iter().find(|(_, is_given)| *is_given).map(|(name, _)| name)
+    }
+
+    /// Judges all clusters after `--from`. Unless the user says otherwise, each must survive one failure.
+    pub(super) fn lint(
+        &self,
+        database: &DatabaseArgs,
+        nemesis: &[String],
+        output: OutputArgs,
+    ) -> Result<Exit> {
+        let mut requirements = self.requirements.of_theory();
+        requirements.failures = self.requirements.failures.unwrap_or(1);
+        let question = self.requirements.question(&Deployment::default(), nemesis)?;
+        let shown = Shown { output, is_detailed: self.details, markdown: self.markdown.as_deref() };
+        self.repository.lint(
+            database.folder()?,
+            || database.checkout(),
+            Lint { requirements: &requirements, question: &question },
+            shown,
+        )
+    }
+
+    fn draw(
+        &self,
+        explained: &Explained<'_>,
+        question: &Question,
+        svg: Option<&Path>,
+    ) -> Result<()> {
+        if svg.is_none() && self.html.is_none() {
+            return Ok(());
+        }
+        let diagram =
+            &explained.deployment.diagram(explained.review, question).map_err(Error::msg)?;
+        let drawn = Drawn { explained, diagram };
+        svg.map(|path| write_file(path, &drawn.svg())).transpose()?;
+        self.html.as_ref().map_or(Ok(()), |path| write_file(path, &drawn.page()))
     }
 
     /// Adds what each group misses in a simulation. Returns whether that was complete.
@@ -156,6 +217,7 @@ impl QuestionArgs {
         if let Some(path) = self.markdown.as_ref().filter(|_| !is_page) {
             append_file(path, &explained.markdown())?;
         }
+        self.draw(&explained, &question, circumstances.svg)?;
         let text = || if is_page { explained.markdown() } else { explained.text() + &figures };
         circumstances.output.print(|| explained.json(model), text)?;
         Ok(explained.verdict().map_or(Exit::AsExpected, |verdict| Exit::of_headline(&verdict)))

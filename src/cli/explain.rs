@@ -35,6 +35,11 @@ use crate::workloads::{BuiltIn, File, Overrides, Target, Workload};
 use crate::worlds::live::{Members, discover};
 
 const EXAMPLES: &str = "Examples:
+  quorate explain --from workloads/repository
+      the lines of a repository with which one failed node stops a cluster or
+      loses data
+  quorate explain cassandra --nodes 12 --racks 3 --rf 3 --html cluster.html
+      a picture of the cluster, on which a click takes nodes down
   quorate explain cassandra --rf 3 --read ONE --write QUORUM \\
     --nemesis clock-skew
       what a database guarantees with these settings, and what stops it
@@ -101,7 +106,7 @@ pub(super) struct ExplainArgs {
     #[command(flatten)]
     search: SearchArgs,
 
-    /// Write a diagram of the quorum system to this file.
+    /// Write a picture of the cluster, or a diagram of the quorum system, to this file.
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
     #[command(flatten)]
@@ -456,6 +461,31 @@ enum Configured {
 }
 
 impl ExplainArgs {
+    /// Whether all clusters after `--from` are to be judged. Any option about one cluster says no.
+    fn is_about_all_clusters(&self) -> Result<bool> {
+        let SystemArgs { n, r, w, f, reads, quorums, system, nodes, .. } = &self.system;
+        let has_quorums = n.is_some()
+            || !nodes.is_empty()
+            || [r, w, f, reads, quorums, system].iter().any(|it| it.is_some());
+        let is_named = self.configuration.is_some()
+            || self.location.option().is_some()
+            || !self.search.search.is_empty();
+        let about_one =
+            (self.database.about_one().or(self.questions.about_one()).or(self.about_quorums()))
+                .or((has_quorums || is_named).then_some("a database or its size"));
+        match (self.questions.repository.given(), about_one) {
+            (Some(all), Some(one)) => bail!(
+                "{all} is about all clusters in the files, and {one} about one; expected one of the two"
+            ),
+            (None, Some(_)) => Ok(false),
+            (all, None) => {
+                let is_about_all = all.is_some() || self.database.may_have_several()?;
+                is_about_all.then(|| self.tls.refuse()).transpose()?;
+                Ok(is_about_all)
+            }
+        }
+    }
+
     fn configured(&self) -> Result<Configured> {
         if let Some(system) = &self.system.system
             && (ReadWriteSystem::named(system).is_err()
@@ -614,12 +644,20 @@ fn quorums_of(config: &Configuration) -> Result<Option<ReadWriteSystem>> {
 
 /// Explains a database, a workload, a quorum system, or the best quorum system found.
 pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
+    if args.is_about_all_clusters()? {
+        return args.questions.lint(
+            &args.database,
+            args.nemesis.as_deref().unwrap_or_default(),
+            args.output,
+        );
+    }
     let (text, json) = match args.configured()? {
         Configured::Database(deployment) => {
             let circumstances = Circumstances {
                 nemesis: args.nemesis.as_deref().unwrap_or_default(),
                 fail: &args.figures.fail,
                 reads: args.strategy.reads()?.mean(),
+                svg: args.svg.as_deref().filter(|_| !before_0_2()),
                 output: args.output,
                 model: &|config| of_model(args, &deployment, config),
             };
@@ -660,6 +698,7 @@ fn of_model(
     // The database's own rule answers for zones and failures; the model has them, too, if it has the same nodes.
     let mut plain = args.clone();
     let (zones, fail) = (take(&mut plain.database.zone), take(&mut plain.figures.fail));
+    plain.svg.take_if(|_| !before_0_2());
     let has_details = args.questions.details || before_0_2();
     let is_asked = plain.about_quorums().is_some() || has_details || args.system.f.is_some();
     let is_alike = deployment.topology.nodes.iter().map(|node| &node.name).eq(&workload.node_names);

@@ -19,7 +19,7 @@ const TASKS: [(&str, &[&str]); 5] = [
 ];
 
 /// Options by subject, separated by spaces. An option has the same meaning in every command.
-const SUBJECTS: [(&str, &str); 18] = [
+const SUBJECTS: [(&str, &str); 19] = [
     (
         "Cluster",
         "n r w protocol system program upgrade_to maelstrom maelstrom_workload client f reads writes nodes quorums zone",
@@ -34,7 +34,8 @@ const SUBJECTS: [(&str, &str); 18] = [
          clients_in",
     ),
     ("Database settings", "like rf factors read write pr pw min_insync with set"),
-    ("Deployment of a database", "deployment only racks node controllers down"),
+    ("Deployment of a database", "deployment cluster only racks node controllers down"),
+    ("Repository", "against accepted annotations sarif"),
     ("Questions about a database", "restart change details"),
     (
         "History",

@@ -43,6 +43,7 @@ mod recommend;
 mod regress;
 mod replay;
 mod report;
+mod repository;
 mod requirements;
 mod room;
 mod run;

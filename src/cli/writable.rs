@@ -7,13 +7,14 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::ArgMatches;
 
 /// Options that name an output file.
-const FILES: [&str; 10] = [
+const FILES: [&str; 11] = [
     "csv",
     "html",
     "svg",
     "hdr",
     "save_model",
     "junit",
+    "sarif",
     "markdown",
     "certificate",
     "output",

@@ -186,18 +186,30 @@ impl Deployment {
         question: &Question,
     ) -> Result<Tolerance, String> {
         let (clients_in, failure) = (question.clients_in.as_deref(), question.failure.as_deref());
-        Ok(choice.on(&self.topology, &*self.placement(dataset, choice)?, |layout| {
-            let rule = |replicas: &Replicas<'_>| {
-                let impaired = |rules, one: &Impairment| one.apply(rules, replicas);
-                dataset.impairments.iter().fold(choice.rules(replicas), impaired)
-            };
-            let mut tolerance = Layout { rule: &rule, ..layout }.tolerance(clients_in, failure);
+        self.with_layout(dataset, choice, |layout| {
+            let mut tolerance = layout.tolerance(clients_in, failure);
             tolerance.is_impaired |= !dataset.impairments.is_empty();
             if let Some(clients) = tolerance.clients.iter().find(|one| !one.now.is_whole()) {
                 let of_rule = layout.find_worst(&clients.region, |it| cause::of_rule(choice, it));
                 tolerance.cause = of_rule.or(dataset.impairments.first().map(Impairment::cause));
             }
             tolerance
+        })
+    }
+
+    /// Applies a function to a dataset on these nodes, whose rule includes what impairs it.
+    pub(super) fn with_layout<T>(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        then: impl FnOnce(Layout<'_>) -> T,
+    ) -> Result<T, String> {
+        let rule = |replicas: &Replicas<'_>| {
+            let impaired = |rules, one: &Impairment| one.apply(rules, replicas);
+            dataset.impairments.iter().fold(choice.rules(replicas), impaired)
+        };
+        Ok(choice.on(&self.topology, &*self.placement(dataset, choice)?, |layout| {
+            then(Layout { rule: &rule, ..layout })
         }))
     }
 

@@ -82,6 +82,20 @@ impl Deployment {
     }
 
     fn unmet(&self, group: &Group, requirements: &Requirements) -> Vec<Unmet> {
+        let mut unmet = self.unmet_by_rule(group, requirements);
+        for exposure in &group.exposures {
+            let Some(requirement) = exposure.breaks(requirements) else { continue };
+            // That says more than that no racks are known.
+            unmet.retain(|one| {
+                (one.requirement, requirement) != (Requirement::Rack, Requirement::Rack)
+            });
+            unmet.push(Unmet { requirement, why: exposure.weakness.text.clone() });
+        }
+        unmet
+    }
+
+    /// What a group misses even if each node has a machine and a disk of its own.
+    pub(super) fn unmet_by_rule(&self, group: &Group, requirements: &Requirements) -> Vec<Unmet> {
         let mut unmet = requirements.unmet(&group.answer);
         if group.is_only_needed {
             unmet.retain(|one| one.requirement < Requirement::Durability);
@@ -118,7 +132,7 @@ impl Answers {
         })
     }
 
-    fn of_change(&self) -> Option<Result<String, String>> {
+    pub(super) fn of_change(&self) -> Option<Result<String, String>> {
         let change = self.change.as_ref()?;
         let [old, new] = [&change.before, &change.after].map(|it| it.guarantee.promise.condition);
         Some(Err(match (&change.hazard, &change.weakness) {

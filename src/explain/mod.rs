@@ -10,12 +10,14 @@
 //! | in which order can it be restarted | [`Deployment::restart`] |
 //! | is a change safe in every intermediate state | [`Deployment::change`] |
 //! | does a gate pass, whatever the unknown facts are | `Deployment::conclude` |
+//! | which lines of a repository are to blame | `Lint::report` |
 //! | which simulated cluster models it | [`Deployment::simulated`] |
 
 mod answer;
 mod asked;
 mod cause;
 mod change;
+mod diagram;
 mod discovered;
 mod doubts;
 mod facts;
@@ -23,6 +25,8 @@ mod file;
 mod gate;
 mod nodes;
 mod options;
+mod platform;
+mod repository;
 mod requirements;
 mod restart;
 mod review;
@@ -34,10 +38,12 @@ mod weakness;
 pub use answer::{Answer, Guarantee, Question, Within};
 pub(crate) use asked::{Answers, Asked};
 pub use change::{Change, Hazard};
+pub(crate) use diagram::{Diagram, Ruled};
 pub(crate) use facts::Fact;
 pub use file::is_deployment;
 pub(crate) use gate::{Conclusion, Outcome};
 pub use options::Options;
+pub(crate) use repository::{Accepted, Checkout, Examined, Finding, Level, Lint, Report, State};
 pub use requirements::{Requirement, Requirements, Unmet};
 pub use restart::Restart;
 pub use review::{Group, Review};

@@ -1,10 +1,10 @@
 //! Builds a deployment from files and options. Options replace what files say, and nothing is dropped silently.
 
-use super::file;
+use super::{Checkout, file};
 use crate::cluster::Replication;
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::{DatabaseConfig, System};
-use crate::databases::{Database, files};
+use crate::databases::{Database, files, manifests};
 use crate::model::topology::{Origin, Placement, some_of};
 
 /// A cluster as the command line describes it. Lists of nodes, racks and regions are as the user typed them.
@@ -106,6 +106,9 @@ impl Options {
             ([(path, text)], Some(_)) => file::read(path, text),
             (_, Some((path, _))) => {
                 Err(format!("{path} describes a whole deployment; expected no other file"))
+            }
+            (files, None) if manifests::are_among(files) => {
+                Checkout::of_files(files)?.chosen(None)?.deployment.clone()
             }
             (files, None) => files::read(files),
         }

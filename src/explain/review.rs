@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::platform::Exposure;
 use super::{Answer, Guarantee, Question, Weakness};
 use crate::cluster::{Dataset, Deployment};
 use crate::databases::settings::DatabaseSettings;
@@ -34,6 +35,8 @@ pub struct Group {
     pub weaknesses: Vec<Weakness>,
     /// Whether only its availability counts: it is data that all clients need, or has the strictest settings of any node.
     pub(crate) is_only_needed: bool,
+    /// The risks of Kubernetes among its weaknesses.
+    pub(super) exposures: Vec<Exposure>,
 }
 
 /// What datasets of one group have in common, besides their settings.
@@ -107,8 +110,18 @@ impl Reviewer {
                     answer: Answer { guarantee: guarantee.clone(), tolerance: tolerance.clone() },
                     remedies: remedies.clone(),
                     weaknesses: Vec::new(),
+                    exposures: Vec::new(),
                 }
             });
+        if group.datasets.is_empty() {
+            let (reads, writes) = tolerance.survived();
+            group.exposures = deployment.exposures(
+                dataset,
+                &choice,
+                question,
+                (tolerance.now(), reads.min(writes)),
+            )?;
+        }
         group.answer.tolerance.merge(tolerance);
         group.datasets.extend(Some(dataset.name.clone()).filter(|name| !name.is_empty()));
         Ok(())
@@ -160,7 +173,7 @@ impl Deployment {
     }
 
     /// The datasets as they are on the nodes with the strictest settings, where these differ from the weakest.
-    fn strictest(&self) -> Result<Vec<Dataset>, String> {
+    pub(super) fn strictest(&self) -> Result<Vec<Dataset>, String> {
         let system = super::options::system(&self.system, None)?;
         let strictest = |dataset: &Dataset| {
             let mut strictest = dataset.clone();
@@ -197,6 +210,9 @@ impl Deployment {
         for group in &mut groups {
             group.weaknesses = Weakness::all_of(&group.answer);
             group.weaknesses.retain(|one| !group.is_only_needed || one.severity.stops());
+            group
+                .weaknesses
+                .extend(group.exposures.iter().map(|exposure| exposure.weakness.clone()));
         }
         groups.sort_by_cached_key(|Group { weaknesses, answer, is_only_needed, .. }| {
             let severities: Vec<_> =

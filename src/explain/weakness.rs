@@ -29,6 +29,14 @@ pub enum Severity {
     RegionLoses,
     /// A setting does not do what it seems to.
     Setting,
+    /// So many pods may share one machine that its loss stops operations.
+    MachineStops,
+    /// A disruption budget allows so many evictions at once that they stop operations.
+    EvictionsStop,
+    /// A pod that is replaced forgets acknowledged writes.
+    PodForgets,
+    /// Kubernetes may place or evict pods in another way that stops operations, or cannot evict them at all.
+    Scheduling,
 }
 
 impl Severity {
@@ -77,6 +85,15 @@ fn by_clients(
         )
     };
     kinds.into_iter().map(regions).collect()
+}
+
+impl Answer {
+    /// Whether a failover, or the loss of one disk, can lose acknowledged writes.
+    pub(super) fn loses_writes(&self) -> bool {
+        Weakness::all_of(self)
+            .iter()
+            .any(|it| matches!(it.severity, Severity::FailoverLoses | Severity::NodeLoses))
+    }
 }
 
 impl Weakness {

@@ -42,7 +42,11 @@ pub(super) fn on_nodes(files: &[File<'_>], nodes: Vec<Node>) -> Result<Deploymen
     with_status(files, status, Deployment::default())
 }
 
-fn with_status(files: &[File<'_>], status: Status<'_>, mut deployment: Deployment) -> Result<Deployment, String> {
+fn with_status(
+    files: &[File<'_>],
+    status: Status<'_>,
+    mut deployment: Deployment,
+) -> Result<Deployment, String> {
     let schema = Schema::of(files)?;
     let Deployment { datasets, notes, knowledge, .. } = &mut deployment;
     let centres = status.centres();

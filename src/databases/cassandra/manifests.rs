@@ -12,25 +12,49 @@ use crate::model::topology::{Node, Origin};
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["cassandra", "k8ssandra", "scylla", "datastax", "keyspace"],
     clusters,
-    is_of_client: |name, _| is_level(name) || name.starts_with("datastax.java.driver.") || name.starts_with("spring.") && name.contains("cassandra.contact"),
+    is_of_client: |name, _| {
+        is_level(name)
+            || name.starts_with("datastax.java.driver.")
+            || name.starts_with("spring.") && name.contains("cassandra.contact")
+    },
     add_clients,
 };
 
 /// From the weakest guarantee to the one that needs the most replicas.
-const LEVELS: [&str; 11] = ["ANY", "LOCAL_ONE", "ONE", "TWO", "THREE", "LOCAL_QUORUM", "LOCAL_SERIAL", "QUORUM", "SERIAL", "EACH_QUORUM", "ALL"];
+const LEVELS: [&str; 11] = [
+    "ANY",
+    "LOCAL_ONE",
+    "ONE",
+    "TWO",
+    "THREE",
+    "LOCAL_QUORUM",
+    "LOCAL_SERIAL",
+    "QUORUM",
+    "SERIAL",
+    "EACH_QUORUM",
+    "ALL",
+];
 
 fn is_level(name: &str) -> bool {
     let is_of_driver = ["cassandra", "datastax", "scylla"].iter().any(|word| name.contains(word));
-    is_of_driver && (name.ends_with(".consistency") || name.ends_with(".consistency.level")) && !name.contains("serial") && !name.contains("trace") && !name.contains("auth.")
+    is_of_driver
+        && (name.ends_with(".consistency") || name.ends_with(".consistency.level"))
+        && !name.contains("serial")
+        && !name.contains("trace")
+        && !name.contains("auth.")
 }
 
 /// The weakest level of any client decides the guarantee, and the strictest what stops.
 fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Result<(), String> {
     let mut all = Vec::new();
     for (name, value) in settings {
-        let has_own = |(other, place): &&(String, Tree)| place.path == value.path && is_level(other) && !other.contains("profiles.");
+        let has_own = |(other, place): &&(String, Tree)| {
+            place.path == value.path && is_level(other) && !other.contains("profiles.")
+        };
         match value.choice("the consistency level", &LEVELS) {
-            level if is_level(name) => all.extend(level?.map(|level| (name.as_str(), level, value.origin()))),
+            level if is_level(name) => {
+                all.extend(level?.map(|level| (name.as_str(), level, value.origin())));
+            }
             // That is the default of the Java driver.
             _ if !settings.iter().any(has_own) => all.push(("", "LOCAL_ONE", value.origin())),
             _ => {}
@@ -38,20 +62,39 @@ fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Res
     }
     all.sort_by_key(|(_, level, _)| LEVELS.iter().position(|it| it == level));
     for (option, other) in [("read", "write"), ("write", "read")] {
-        let own: Vec<_> = all.iter().filter(|(name, level, _)| !name.contains(other) && (option == "write" || *level != "ANY")).collect();
-        let Some(((_, weakest, origin), (_, strictest, _))) = own.first().copied().zip(own.last().copied()) else { continue };
+        let own: Vec<_> = all
+            .iter()
+            .filter(|(name, level, _)| {
+                !name.contains(other) && (option == "write" || *level != "ANY")
+            })
+            .collect();
+        let Some(((_, weakest, origin), (_, strictest, _))) =
+            own.first().copied().zip(own.last().copied())
+        else {
+            continue;
+        };
         for dataset in &mut deployment.datasets {
             dataset.set(option, weakest, origin.clone());
-            dataset.strictest.extend((strictest != weakest).then(|| (option.to_owned(), (*strictest).to_owned())));
+            dataset.strictest.extend(
+                (strictest != weakest).then(|| (option.to_owned(), (*strictest).to_owned())),
+            );
         }
     }
     Ok(())
 }
 
 fn is_server(process: &Process) -> bool {
-    let is_tool = process.runs(&["cqlsh", "nodetool"]) && !process.runs(&["cassandra", "docker-entrypoint.sh"]) || process.runs(&["cqlsh"]) && !process.runs(&["-f"]);
-    let is_image = process.has_image(&["cassandra", "scylla", "scylladb", "scylla-enterprise", "dse-server"]);
-    is_image && (process.has_usual_command() || !is_tool && process.runs(&["-f", "run.sh", "/run.sh", "docker-entrypoint.sh"]) && !process.runs(&["cqlsh"]) || seeds(process).exists() && !is_tool)
+    let is_tool = process.runs(&["cqlsh", "nodetool"])
+        && !process.runs(&["cassandra", "docker-entrypoint.sh"])
+        || process.runs(&["cqlsh"]) && !process.runs(&["-f"]);
+    let is_image =
+        process.has_image(&["cassandra", "scylla", "scylladb", "scylla-enterprise", "dse-server"]);
+    is_image
+        && (process.has_usual_command()
+            || !is_tool
+                && process.runs(&["-f", "run.sh", "/run.sh", "docker-entrypoint.sh"])
+                && !process.runs(&["cqlsh"])
+            || seeds(process).exists() && !is_tool)
 }
 
 fn seeds(process: &Process) -> Tree {
@@ -69,11 +112,25 @@ struct Found<'a> {
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
     let servers = repository.processes.iter().filter(|it| is_server(it));
-    let groups = grouped(servers, |it| it.any_variable(&["CASSANDRA_CLUSTER_NAME", "CLUSTER_NAME"]).text().to_owned());
-    let of_processes = |processes: Vec<_>| Found { name: String::new(), place: Process::clone(processes[0]).place, nodes: in_containers(&processes), processes, pods: Vec::new() };
-    let found: Vec<Found<'_>> = groups.into_iter().map(of_processes).chain(of_operators(repository)).collect();
+    let groups = grouped(servers, |it| {
+        it.any_variable(&["CASSANDRA_CLUSTER_NAME", "CLUSTER_NAME"]).text().to_owned()
+    });
+    let of_processes = |processes: Vec<_>| Found {
+        name: String::new(),
+        place: Process::clone(processes[0]).place,
+        nodes: in_containers(&processes),
+        processes,
+        pods: Vec::new(),
+    };
+    let found: Vec<Found<'_>> =
+        groups.into_iter().map(of_processes).chain(of_operators(repository)).collect();
     let mut files = vec![Vec::new(); found.len()];
-    let is_schema = |(path, text): &(&str, &str)| extension(path) == "cql" || repository.is_listed && text.lines().any(super::cql::is_keyspace) && !text.contains("image:");
+    let is_schema = |(path, text): &(&str, &str)| {
+        extension(path) == "cql"
+            || repository.is_listed
+                && text.lines().any(super::cql::is_keyspace)
+                && !text.contains("image:")
+    };
     for (path, text) in repository.texts().filter(is_schema) {
         for (place, _) in nearest(path, found.iter().enumerate(), |(_, it)| &it.place.path) {
             repository.mark_path(path);
@@ -81,13 +138,19 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         }
     }
     let cluster = |(found, schema): (Found<'_>, Vec<Tree>)| {
-        let mut deployment = found.nodes.and_then(|(nodes, settings)| deployment(nodes, &[schema, settings].concat()));
+        let mut deployment = found
+            .nodes
+            .and_then(|(nodes, settings)| deployment(nodes, &[schema, settings].concat()));
         if found.processes.is_empty() {
-            deployment.iter_mut().for_each(|it| add_risks(it, &found.pods.iter().collect::<Vec<_>>()));
+            for it in &mut deployment {
+                add_risks(it, &found.pods.iter().collect::<Vec<_>>());
+            }
             return Cluster::new(&found.name, &found.place, deployment);
         }
         if found.processes[0].image.contains("scylla") {
-            deployment.iter_mut().for_each(|it| "scylla".clone_into(&mut it.system));
+            for it in &mut deployment {
+                "scylla".clone_into(&mut it.system);
+            }
         }
         Cluster::of_processes(repository, &found.processes, deployment)
     };
@@ -96,15 +159,22 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
 
 fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
     // Empty lines keep the numbers of a text within another file.
-    let texts: Vec<String> = files.iter().map(|file| "\n".repeat(file.line.saturating_sub(1)) + file.text()).collect();
-    let files: Vec<File<'_>> = files.iter().zip(&texts).map(|(file, text)| File::new(&file.path, text)).collect();
-    let mut deployment = super::files::on_nodes(&files, nodes).map_err(|error| native::without_quote(&error))?;
+    let texts: Vec<String> =
+        files.iter().map(|file| "\n".repeat(file.line.saturating_sub(1)) + file.text()).collect();
+    let files: Vec<File<'_>> =
+        files.iter().zip(&texts).map(|(file, text)| File::new(&file.path, text)).collect();
+    let mut deployment =
+        super::files::on_nodes(&files, nodes).map_err(|error| native::without_quote(&error))?;
     deployment.knowledge.source = Source::Configuration;
-    deployment.knowledge.settled_by(&["replicas", "read_repair"], "add the file with CREATE KEYSPACE");
+    deployment
+        .knowledge
+        .settled_by(&["replicas", "read_repair"], "add the file with CREATE KEYSPACE");
     if deployment.system.is_empty() {
         "cassandra".clone_into(&mut deployment.system);
     }
-    for dataset in deployment.datasets.iter_mut().filter(|it| !it.origins.settings.contains_key("read_repair")) {
+    for dataset in
+        deployment.datasets.iter_mut().filter(|it| !it.origins.settings.contains_key("read_repair"))
+    {
         dataset.set_origin("read_repair", Origin::VendorDefault);
     }
     let is_open = |unknown: &Unknown| !unknown.assumed.starts_with("no login needs");
@@ -115,75 +185,162 @@ fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
 fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String> {
     let (mut nodes, mut settings) = (Vec::new(), Vec::new());
     for process in servers {
-        let files = process.files_named(|name| ["cassandra.yaml", "scylla.yaml", "cassandra-rackdc.properties"].contains(&name))?;
-        let in_file = |name: &str| files.iter().flat_map(|file| file.properties()).find(|(own, _)| own == name).map(|it| it.1).unwrap_or_default();
-        let snitch = process.option("endpoint-snitch").or(process.any_variable(&["CASSANDRA_ENDPOINT_SNITCH", "SNITCH"])).or(in_file("endpoint_snitch"));
+        let files = process.files_named(|name| {
+            ["cassandra.yaml", "scylla.yaml", "cassandra-rackdc.properties"].contains(&name)
+        })?;
+        let in_file = |name: &str| {
+            files
+                .iter()
+                .flat_map(|file| file.properties())
+                .find(|(own, _)| own == name)
+                .map(|it| it.1)
+                .unwrap_or_default()
+        };
+        let snitch = process
+            .option("endpoint-snitch")
+            .or(process.any_variable(&["CASSANDRA_ENDPOINT_SNITCH", "SNITCH"]))
+            .or(in_file("endpoint_snitch"));
         // The default snitch ignores both. Google's sample image sets another one whenever they are given.
-        let is_placed = snitch.text().contains("Gossiping") || process.image.contains("google-samples") || process.option("dc").exists();
+        let is_placed = snitch.text().contains("Gossiping")
+            || process.image.contains("google-samples")
+            || process.option("dc").exists();
         let place = |value: Tree, name: &str, default: &str| match value.text() {
             _ if !is_placed || !value.exists() => Ok((default.to_owned(), Origin::VendorDefault)),
             text if text.is_empty() || text.contains('$') => Err(value.unexpected(name, "a name")),
             text => Ok((text.to_owned(), value.origin())),
         };
-        let centre = process.option("dc").or(process.any_variable(&["CASSANDRA_DC", "CASSANDRA_DATACENTER", "DC"])).or(in_file("dc"));
-        let centre = place(centre, "the data centre", if is_placed { "dc1" } else { "datacenter1" })?;
-        let rack = place(process.option("rack").or(process.any_variable(&["CASSANDRA_RACK", "RACK"])).or(in_file("rack")), "the rack", "rack1")?;
+        let centre = process
+            .option("dc")
+            .or(process.any_variable(&["CASSANDRA_DC", "CASSANDRA_DATACENTER", "DC"]))
+            .or(in_file("dc"));
+        let centre =
+            place(centre, "the data centre", if is_placed { "dc1" } else { "datacenter1" })?;
+        let rack = place(
+            process
+                .option("rack")
+                .or(process.any_variable(&["CASSANDRA_RACK", "RACK"]))
+                .or(in_file("rack")),
+            "the rack",
+            "rack1",
+        )?;
         for mut node in process.nodes()? {
-            ((node.region, node.origins.region), (node.rack, node.origins.rack)) = (centre.clone(), rack.clone());
+            ((node.region, node.origins.region), (node.rack, node.origins.rack)) =
+                (centre.clone(), rack.clone());
             nodes.push(node);
         }
-        settings.extend(files.into_iter().filter(|file| file.text().contains("commitlog")).cloned());
-        let authenticator = process.variable("CASSANDRA_AUTHENTICATOR").or(process.option("authenticator"));
-        if process.is_of_bitnami() && !authenticator.exists() || authenticator.text().contains("Password") {
+        settings
+            .extend(files.into_iter().filter(|file| file.text().contains("commitlog")).cloned());
+        let authenticator =
+            process.variable("CASSANDRA_AUTHENTICATOR").or(process.option("authenticator"));
+        if process.is_of_bitnami() && !authenticator.exists()
+            || authenticator.text().contains("Password")
+        {
             settings.push(authenticator.with_text("authenticator: PasswordAuthenticator"));
         }
     }
     let has_seeds = |it: &&Process| seeds(it).exists() || !it.files.is_empty();
     if nodes.len() > 1 && !servers.iter().any(has_seeds) {
-        return Err(servers[0].place.wrong("these servers name no seeds, so each runs alone; expected CASSANDRA_SEEDS"));
+        return Err(servers[0]
+            .place
+            .wrong("these servers name no seeds, so each runs alone; expected CASSANDRA_SEEDS"));
     }
     Ok((nodes, settings))
 }
 
 /// The clusters of K8ssandra, and the data centres of its cass-operator.
 fn of_operators(repository: &Repository) -> Vec<Found<'_>> {
-    let whole = repository.objects("K8ssandraCluster").map(|it| (it.at("metadata.name"), it.clone(), it.at("spec.cassandra"), it.at("spec.cassandra.datacenters").items().to_vec()));
+    let whole = repository.objects("K8ssandraCluster").map(|it| {
+        (
+            it.at("metadata.name"),
+            it.clone(),
+            it.at("spec.cassandra"),
+            it.at("spec.cassandra.datacenters").items().to_vec(),
+        )
+    });
     let mut all: Vec<_> = whole.collect();
     for centre in repository.objects("CassandraDatacenter") {
-        let (name, folder) = (centre.at("spec.clusterName"), crate::databases::manifests::repository::folder);
-        let is_new = |centres: &[Tree]| centres.iter().all(|it| !it.at("metadata.name").is(centre.at("metadata.name").text()));
+        let (name, folder) =
+            (centre.at("spec.clusterName"), crate::databases::manifests::repository::folder);
+        let is_new = |centres: &[Tree]| {
+            centres.iter().all(|it| !it.at("metadata.name").is(centre.at("metadata.name").text()))
+        };
         repository.mark(centre);
-        match all.iter_mut().find(|(own, first, _, centres)| own.is(name.text()) && folder(&first.path) == folder(&centre.path) && is_new(centres)) {
+        match all.iter_mut().find(|(own, first, _, centres)| {
+            own.is(name.text()) && folder(&first.path) == folder(&centre.path) && is_new(centres)
+        }) {
             Some((.., centres)) => centres.push(centre.clone()),
             None => all.push((name, centre.clone(), Tree::default(), vec![centre.clone()])),
         }
     }
     let found = |(name, place, shared, centres): (Tree, Tree, Tree, Vec<Tree>)| {
         let mut pods = Vec::new();
-        let nodes = centres.iter().map(|centre| of_centre(centre, &shared, &mut pods)).collect::<Result<Vec<_>, _>>();
-        let sync = centres.iter().map(|it| it.get("spec").or(it.clone())).chain([shared]).map(|it| it.at("config.cassandraYaml").or(it.at("config.cassandra-yaml")).get("commitlog_sync"));
-        let sync = sync.filter(Tree::exists).map(|mode| mode.with_text(&format!("commitlog_sync: {}", mode.text()))).collect();
-        Found { name: name.text().to_owned(), place, nodes: nodes.map(|nodes| (nodes.concat(), sync)), processes: Vec::new(), pods }
+        let nodes = centres
+            .iter()
+            .map(|centre| of_centre(centre, &shared, &mut pods))
+            .collect::<Result<Vec<_>, _>>();
+        let sync =
+            centres.iter().map(|it| it.get("spec").or(it.clone())).chain([shared]).map(|it| {
+                it.at("config.cassandraYaml")
+                    .or(it.at("config.cassandra-yaml"))
+                    .get("commitlog_sync")
+            });
+        let sync = sync
+            .filter(Tree::exists)
+            .map(|mode| mode.with_text(&format!("commitlog_sync: {}", mode.text())))
+            .collect();
+        Found {
+            name: name.text().to_owned(),
+            place,
+            nodes: nodes.map(|nodes| (nodes.concat(), sync)),
+            processes: Vec::new(),
+            pods,
+        }
     };
     all.into_iter().map(found).collect()
 }
 
 fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<Node>, String> {
     let spec = centre.get("spec").or(centre.clone());
-    let (name, size) = (spec.get("datacenterName").or(centre.at("metadata.name")), spec.get("size"));
+    let (name, size) =
+        (spec.get("datacenterName").or(centre.at("metadata.name")), spec.get("size"));
     let racks = spec.get("racks").or(shared.get("racks"));
     let node = |number: usize| {
-        let rack = racks.items().get(number % racks.items().len().max(1)).map(|rack| rack.get("name"));
-        let mut node = Node { region: name.text().to_owned(), ..Node::listed(format!("{}-{number}", name.text()), size.origin()) };
-        (node.rack, node.origins.rack) = rack.map_or(("default".to_owned(), Origin::VendorDefault), |it| (it.text().to_owned(), it.origin()));
+        let rack =
+            racks.items().get(number % racks.items().len().max(1)).map(|rack| rack.get("name"));
+        let mut node = Node {
+            region: name.text().to_owned(),
+            ..Node::listed(format!("{}-{number}", name.text()), size.origin())
+        };
+        (node.rack, node.origins.rack) = rack
+            .map_or(("default".to_owned(), Origin::VendorDefault), |it| {
+                (it.text().to_owned(), it.origin())
+            });
         node.origins.region = name.origin();
         node
     };
-    let nodes: Vec<Node> = (0..size.count("size")?.ok_or_else(|| centre.wrong("expected the size of this data centre"))?).map(node).collect();
-    let sharing = spec.get("allowMultipleNodesPerWorker").or(spec.get("softPodAntiAffinity")).or(shared.get("softPodAntiAffinity"));
-    let machines = if sharing.truth("softPodAntiAffinity")? == Some(true) { Apart::No } else { Apart::Required };
+    let nodes: Vec<Node> = (0..size
+        .count("size")?
+        .ok_or_else(|| centre.wrong("expected the size of this data centre"))?)
+        .map(node)
+        .collect();
+    let sharing = spec
+        .get("allowMultipleNodesPerWorker")
+        .or(spec.get("softPodAntiAffinity"))
+        .or(shared.get("softPodAntiAffinity"));
+    let machines = if sharing.truth("softPodAntiAffinity")? == Some(true) {
+        Apart::No
+    } else {
+        Apart::Required
+    };
     let names = nodes.iter().map(|node| node.name.clone()).collect();
     // The operator's rule covers the pods of all data centres.
-    pods.push(Pods { names, place: sharing, machines, avoids_all: true, budget: Some((1, size)), ..Pods::default() });
+    pods.push(Pods {
+        names,
+        place: sharing,
+        machines,
+        avoids_all: true,
+        budget: Some((1, size)),
+        ..Pods::default()
+    });
     Ok(nodes)
 }

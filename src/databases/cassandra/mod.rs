@@ -3,8 +3,8 @@
 mod cql;
 mod files;
 mod live;
-mod manifests;
 mod logins;
+mod manifests;
 mod settings;
 mod status;
 mod strategy;

@@ -37,7 +37,8 @@ impl Database {
     }
 
     /// A database without any part.
-    pub(crate) const BASE: Self = Self { settings: &[], files: None, manifests: None, servers: &[], releases: &[] };
+    pub(crate) const BASE: Self =
+        Self { settings: &[], files: None, manifests: None, servers: &[], releases: &[] };
 }
 
 /// A request about one member of a cluster. It is repeated if it fails.

@@ -4,27 +4,43 @@ use crate::cluster::Unknown;
 use crate::databases::manifests::process::{Process, grouped};
 use crate::databases::manifests::repository::Repository;
 use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, absent, described};
+use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::Node;
 
 pub(super) const MANIFESTS: Manifests = Manifests { words: &["etcd"], clusters, ..Manifests::BASE };
 
 fn is_server(process: &Process) -> bool {
-    let has_option = ["listen-client-urls", "initial-cluster", "config-file"].iter().any(|name| setting(process, name).exists());
-    process.has_image(&["etcd", "etcd-amd64"]) && (has_option || !process.runs(&["etcdctl"])) || process.runs(&["etcd"]) && has_option
+    let has_option = ["listen-client-urls", "initial-cluster", "config-file"]
+        .iter()
+        .any(|name| setting(process, name).exists());
+    process.has_image(&["etcd", "etcd-amd64"]) && (has_option || !process.runs(&["etcdctl"]))
+        || process.runs(&["etcd"]) && has_option
 }
 
 fn setting(process: &Process, name: &str) -> Tree {
-    let in_files = process.files.iter().filter(|(path, _)| path.contains("etcd")).flat_map(|(_, file)| file.lines());
-    let in_file = in_files.filter_map(|line| Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim()))).last();
-    let variable = process.variable(&format!("ETCD_{}", name.to_ascii_uppercase().replace('-', "_")));
+    let in_files = process
+        .files
+        .iter()
+        .filter(|(path, _)| path.contains("etcd"))
+        .flat_map(|(_, file)| file.lines());
+    let in_file = in_files
+        .filter_map(|line| {
+            Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim()))
+        })
+        .last();
+    let variable =
+        process.variable(&format!("ETCD_{}", name.to_ascii_uppercase().replace('-', "_")));
     in_file.unwrap_or_else(|| process.option(name).or(variable))
 }
 
 /// The names in its list of members; none if a script makes the list.
 fn members(process: &Process) -> Vec<String> {
     let list = setting(process, "initial-cluster");
-    let names = list.text().trim_matches(['"', '\'']).split(',').filter_map(|member| Some(member.split_once('=')?.0.trim().to_owned()));
+    let names = list
+        .text()
+        .trim_matches(['"', '\''])
+        .split(',')
+        .filter_map(|member| Some(member.split_once('=')?.0.trim().to_owned()));
     let mut names: Vec<String> = names.collect();
     names.sort();
     names.dedup();
@@ -33,7 +49,10 @@ fn members(process: &Process) -> Vec<String> {
 }
 
 fn ensembles(repository: &Repository) -> Vec<Vec<&Process>> {
-    let key = |process: &Process| match (members(process), setting(process, "discovery").or(setting(process, "initial-cluster"))) {
+    let key = |process: &Process| match (
+        members(process),
+        setting(process, "discovery").or(setting(process, "initial-cluster")),
+    ) {
         (names, _) if names.len() > 1 => names[0].clone(),
         (names, other) if names.is_empty() && other.exists() => other.text().to_owned(),
         _ => format!(" {}", process.name),
@@ -47,22 +66,37 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
         process.files_named(|name| name.contains("etcd") && name.contains("conf"))?;
         nodes.extend(process.nodes()?);
     }
-    let (names, list) = (servers.iter().map(|it| members(it)).max_by_key(Vec::len).unwrap_or_default(), setting(first, "initial-cluster"));
-    let is_made = list.exists() || setting(first, "discovery").exists() || setting(first, "discovery-srv").exists();
+    let (names, list) = (
+        servers.iter().map(|it| members(it)).max_by_key(Vec::len).unwrap_or_default(),
+        setting(first, "initial-cluster"),
+    );
+    let is_made = list.exists()
+        || setting(first, "discovery").exists()
+        || setting(first, "discovery-srv").exists();
     if nodes.len() > 1 && !is_made && first.has_usual_command() {
-        return Err(first.place.wrong("these servers list no members, so each runs alone; expected --initial-cluster"));
+        return Err(first.place.wrong(
+            "these servers list no members, so each runs alone; expected --initial-cluster",
+        ));
     }
     // Bitnami's image adds a member that the list lacks. With others, it cannot join.
     if !names.is_empty() && !first.is_of_bitnami() && !list.text().contains('$') {
         nodes.truncate(names.len());
     }
-    nodes.extend((nodes.len()..names.len()).map(|number| absent(&format!("member {}", number + 1), &list)));
+    nodes.extend(
+        (nodes.len()..names.len()).map(|number| absent(&format!("member {}", number + 1), &list)),
+    );
     Ok(nodes)
 }
 
 /// The etcd that a client reaches at some of these hosts: its processes, and its nodes.
-pub(crate) fn members_at<'a>(repository: &'a Repository, client: &Process, hosts: &[&str]) -> Option<(Vec<&'a Process>, Result<Vec<Node>, String>)> {
-    let is_meant = |servers: &Vec<&Process>| servers.iter().any(|it| it.scope == client.scope && hosts.iter().any(|host| it.is_at(host)));
+pub(crate) fn members_at<'a>(
+    repository: &'a Repository,
+    client: &Process,
+    hosts: &[&str],
+) -> Option<Store<'a>> {
+    let is_meant = |servers: &Vec<&Process>| {
+        servers.iter().any(|it| it.scope == client.scope && hosts.iter().any(|host| it.is_at(host)))
+    };
     let servers = ensembles(repository).into_iter().find(is_meant)?;
     let nodes = nodes(&servers);
     Some((servers, nodes))
@@ -72,8 +106,15 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     let cluster = |servers: Vec<&Process>| {
         let deployment = nodes(&servers).map(|nodes| {
             let mut deployment = described("etcd", nodes);
-            if let Some(place) = servers.iter().map(|it| setting(it, "unsafe-no-fsync")).find(|it| it.exists() && !it.is("false")) {
-                deployment.knowledge.unknowns.push(Unknown::opaque("writes reach a disk", format!("remove unsafe-no-fsync at {}", place.origin())));
+            if let Some(place) = servers
+                .iter()
+                .map(|it| setting(it, "unsafe-no-fsync"))
+                .find(|it| it.exists() && !it.is("false"))
+            {
+                deployment.knowledge.unknowns.push(Unknown::opaque(
+                    "writes reach a disk",
+                    format!("remove unsafe-no-fsync at {}", place.origin()),
+                ));
             }
             deployment
         });

@@ -5,7 +5,10 @@ mod strimzi;
 mod terraform;
 
 use super::internal;
-use super::properties::{ACKS, FACTOR, FLUSH, MINIMUM, OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM, UNCLEAN};
+use super::properties::{
+    ACKS, FACTOR, FLUSH, MINIMUM, OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR,
+    TRANSACTIONS_MINIMUM, UNCLEAN,
+};
 use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
 use crate::databases::manifests::tree::{Tree, last};
 use crate::databases::manifests::{Manifests, described};
@@ -13,8 +16,17 @@ use crate::model::topology::{Node, Origin, Placement, Spread};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["kafka", "msk", "bootstrap.servers"],
-    clusters: |repository| [containers::clusters, strimzi::clusters, terraform::clusters].iter().flat_map(|find| find(repository)).collect(),
-    is_of_client: |name, value| is_acks(name) || uses_transactions(name, value) || ["bootstrap.servers", "spring.kafka.bootstrap.servers"].contains(&name),
+    clusters: |repository| {
+        [containers::clusters, strimzi::clusters, terraform::clusters]
+            .iter()
+            .flat_map(|find| find(repository))
+            .collect()
+    },
+    is_of_client: |name, value| {
+        is_acks(name)
+            || uses_transactions(name, value)
+            || ["bootstrap.servers", "spring.kafka.bootstrap.servers"].contains(&name)
+    },
     add_clients,
 };
 
@@ -22,19 +34,27 @@ pub(super) const MANIFESTS: Manifests = Manifests {
 const OTHERS: &str = "other topics";
 
 fn is_acks(name: &str) -> bool {
-    name == "acks" || name.ends_with(".acks") && ["kafka", "producer", "mp.messaging"].iter().any(|word| name.contains(word))
+    name == "acks"
+        || name.rsplit('.').next() == Some("acks")
+            && ["kafka", "producer", "mp.messaging"].iter().any(|word| name.contains(word))
 }
 
 fn uses_transactions(name: &str, value: &Tree) -> bool {
-    let has_id = ["transactional.id", "transaction.id.prefix"].iter().any(|end| name.ends_with(end));
-    has_id && !value.text().is_empty() || name.ends_with("processing.guarantee") && value.text().starts_with("exactly_once")
+    let has_id =
+        ["transactional.id", "transaction.id.prefix"].iter().any(|end| name.ends_with(end));
+    has_id && !value.text().is_empty()
+        || name.ends_with("processing.guarantee") && value.text().starts_with("exactly_once")
 }
 
 /// The weakest `acks` of any producer counts for all topics, since no file says which it writes to.
 fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Result<(), String> {
     let mut all = Vec::new();
     for (_, value) in settings.iter().filter(|(name, _)| is_acks(name)) {
-        all.extend(value.choice("acks", &ACKS)?.map(|acks| (ACKS.iter().position(|it| *it == acks), acks, value)));
+        all.extend(
+            value
+                .choice("acks", &ACKS)?
+                .map(|acks| (ACKS.iter().position(|it| *it == acks), acks, value)),
+        );
     }
     if let Some((_, acks, value)) = all.into_iter().min_by_key(|(place, ..)| *place) {
         for dataset in &mut deployment.datasets {
@@ -45,7 +65,9 @@ fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Res
     }
     if settings.iter().any(|(name, value)| uses_transactions(name, value)) {
         let log = |unknown: &Unknown| match &unknown.otherwise {
-            Otherwise::Needed(log) if log.name == internal::TRANSACTIONS => Some(Dataset::clone(log)),
+            Otherwise::Needed(log) if log.name == internal::TRANSACTIONS => {
+                Some(Dataset::clone(log))
+            }
             _ => None,
         };
         deployment.dependencies.extend(deployment.knowledge.unknowns.iter().filter_map(log));
@@ -72,7 +94,11 @@ struct Broker {
 
 fn value(index: usize, value: &Tree) -> Result<Option<u64>, String> {
     let name = SETTINGS[index].of_broker;
-    Ok(if index == UNCLEAN { value.truth(name)?.map(u64::from) } else { value.number(name)?.map(|it| it as u64) })
+    Ok(if index == UNCLEAN {
+        value.truth(name)?.map(u64::from)
+    } else {
+        value.number(name)?.map(|it| it as u64)
+    })
 }
 
 /// Brokers with the topics that are declared for them. Without brokers, their settings are unknown.
@@ -86,7 +112,11 @@ impl Kafka<'_> {
     fn values(&self, index: usize) -> Result<Vec<(u64, Origin)>, String> {
         let of_broker = |broker: &Broker| {
             let set = last(&broker.settings, SETTINGS[index].of_broker, &Tree::default());
-            let default = broker.defaults.iter().find(|(own, _)| *own == index).map_or(SETTINGS[index].default, |it| it.1);
+            let default = broker
+                .defaults
+                .iter()
+                .find(|(own, _)| *own == index)
+                .map_or(SETTINGS[index].default, |it| it.1);
             Ok((value(index, &set)?.unwrap_or(default), set.origin_or_default()))
         };
         let mut all = self.brokers.iter().map(of_broker).collect::<Result<Vec<_>, String>>()?;
@@ -98,11 +128,18 @@ impl Kafka<'_> {
     /// A topic with its own settings, or else the weakest ones of any broker. `factor` is the setting for its replicas.
     fn dataset(&self, topic: &Topic, factor: usize) -> Result<Dataset, String> {
         let mut dataset = Dataset { name: topic.name.clone(), ..Dataset::default() };
-        let (count, origin) = match topic.replicas.is("-1") {
-            false if topic.replicas.exists() => (topic.replicas.count("the replication factor")?.unwrap_or(1) as u64, topic.replicas.origin()),
-            _ => self.values(factor)?.remove(0),
+        let (count, origin) = if topic.replicas.exists() && !topic.replicas.is("-1") {
+            (
+                topic.replicas.count("the replication factor")?.unwrap_or(1) as u64,
+                topic.replicas.origin(),
+            )
+        } else {
+            self.values(factor)?.remove(0)
         };
-        dataset.set_replicas(Replication::new(count as usize).map_err(|error| format!("{origin}: {error}"))?, origin);
+        dataset.set_replicas(
+            Replication::new(count as usize).map_err(|error| format!("{origin}: {error}"))?,
+            origin,
+        );
         dataset.origins.placement = Origin::VendorDefault;
         for index in [MINIMUM, UNCLEAN, FLUSH] {
             let (name, mut values) = (SETTINGS[index].of_topic, self.values(index)?);
@@ -110,13 +147,20 @@ impl Kafka<'_> {
             if let Some(value) = value(index, &own)? {
                 values = vec![(value, own.origin())];
             }
-            let (weakest, strictest) = (&values[if index == MINIMUM { 0 } else { values.len() - 1 }], values[values.len() - 1].0);
+            let (weakest, strictest) = (
+                &values[if index == MINIMUM { 0 } else { values.len() - 1 }],
+                values[values.len() - 1].0,
+            );
             match index {
                 UNCLEAN if weakest.0 == 1 => dataset.set(name, true, weakest.1.clone()),
-                _ if weakest.0 == SETTINGS[index].default => dataset.set_origin(name, weakest.1.clone()),
+                _ if weakest.0 == SETTINGS[index].default => {
+                    dataset.set_origin(name, weakest.1.clone());
+                }
                 _ => dataset.set(name, weakest.0, weakest.1.clone()),
             }
-            dataset.strictest.extend((strictest != weakest.0).then(|| (name.to_owned(), strictest.to_string())));
+            dataset
+                .strictest
+                .extend((strictest != weakest.0).then(|| (name.to_owned(), strictest.to_string())));
         }
         Ok(dataset)
     }
@@ -124,20 +168,33 @@ impl Kafka<'_> {
     /// The cluster on these nodes. Unless `knows_racks`, the brokers do not spread replicas over their zones.
     fn deployment(&self, nodes: Vec<Node>, knows_racks: bool) -> Result<Deployment, String> {
         let mut deployment = described("kafka", nodes);
-        let plain = |name: &str| Topic { name: name.to_owned(), replicas: Tree::default(), settings: Vec::new() };
+        let plain = |name: &str| Topic {
+            name: name.to_owned(),
+            replicas: Tree::default(),
+            settings: Vec::new(),
+        };
         deployment.datasets.clear();
         for topic in self.topics {
             match self.dataset(topic, FACTOR) {
                 Ok(dataset) => deployment.datasets.push(dataset),
                 Err(why) if self.topics.len() == 1 => return Err(why),
-                Err(why) => deployment.knowledge.unknowns.push(Unknown::opaque(format!("{} is safe", topic.name), why)),
+                Err(why) => deployment
+                    .knowledge
+                    .unknowns
+                    .push(Unknown::opaque(format!("{} is safe", topic.name), why)),
             }
         }
         if deployment.datasets.is_empty() {
             deployment.datasets.push(self.dataset(&plain(""), FACTOR)?);
             let assumed = "topics have the brokers' defaults";
-            deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "add the files that declare topics").stated());
-            deployment.notes.push("No file declares a topic, so this is about one with the brokers' defaults.".to_owned());
+            deployment
+                .knowledge
+                .unknowns
+                .push(Unknown::opaque(assumed, "add the files that declare topics").stated());
+            deployment.notes.push(
+                "No file declares a topic, so this is about one with the brokers' defaults."
+                    .to_owned(),
+            );
         } else if matches!(self.values(FACTOR)?[0].1, Origin::File { .. }) {
             deployment.datasets.push(self.dataset(&plain(OTHERS), FACTOR)?);
         }
@@ -154,7 +211,12 @@ impl Kafka<'_> {
             log.set(SETTINGS[MINIMUM].of_topic, minimum, origin);
             deployment.knowledge.unknowns.push(internal::unseen_transactions(log));
         }
-        for dataset in deployment.datasets.iter_mut().chain(&mut deployment.dependencies).filter(|_| !knows_racks) {
+        for dataset in deployment
+            .datasets
+            .iter_mut()
+            .chain(&mut deployment.dependencies)
+            .filter(|_| !knows_racks)
+        {
             dataset.set_placement(Placement::Spread(Spread::Anywhere), Origin::VendorDefault);
         }
         Ok(deployment)

@@ -10,7 +10,9 @@ use crate::model::topology::{Origin, Role};
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["mongo", "rs.initiate"],
     clusters,
-    is_of_client: |_, value| value.text().starts_with("mongodb://") || value.text().starts_with("mongodb+srv://"),
+    is_of_client: |_, value| {
+        value.text().starts_with("mongodb://") || value.text().starts_with("mongodb+srv://")
+    },
     add_clients,
 };
 
@@ -18,8 +20,16 @@ pub(super) const MANIFESTS: Manifests = Manifests {
 const OPTIONS: [(&str, &str, &[&str]); 4] = [
     ("w", "w", &["0", "1", "2", "3", "4", "5", "6", "7", "majority"]),
     ("journal", "j", &["false", "true"]),
-    ("readConcernLevel", "readConcern", &["available", "local", "majority", "snapshot", "linearizable"]),
-    ("readPreference", "readPreference", &["secondary", "nearest", "secondaryPreferred", "primaryPreferred", "primary"]),
+    (
+        "readConcernLevel",
+        "readConcern",
+        &["available", "local", "majority", "snapshot", "linearizable"],
+    ),
+    (
+        "readPreference",
+        "readPreference",
+        &["secondary", "nearest", "secondaryPreferred", "primaryPreferred", "primary"],
+    ),
 ];
 
 /// The weakest value of any client counts. One without the option has the default, so a stronger value does not count then.
@@ -27,41 +37,85 @@ fn add_clients(deployment: &mut Deployment, urls: &[&(String, Tree)]) -> Result<
     for (option, setting, values) in OPTIONS {
         let mut all = Vec::new();
         for (_, url) in urls {
-            let options = url.text().rsplit_once('?').map_or("", |(_, options)| options).split(['&', ';']);
-            let value = options.filter_map(|it| it.split_once('=')).rfind(|(name, _)| name.eq_ignore_ascii_case(option));
-            let value = value.map(|(_, value)| url.with_text(value).choice(option, values)).transpose()?.flatten();
+            let options =
+                url.text().rsplit_once('?').map_or("", |(_, options)| options).split(['&', ';']);
+            let value = options
+                .filter_map(|it| it.split_once('='))
+                .rfind(|(name, _)| name.eq_ignore_ascii_case(option));
+            let value = value
+                .map(|(_, value)| url.with_text(value).choice(option, values))
+                .transpose()?
+                .flatten();
             all.extend(value.map(|value| (values.iter().position(|it| *it == value), value, url)));
         }
-        let is_stronger = |value: &str| ["true", "majority", "snapshot", "linearizable"].contains(&value) && all.len() < urls.len();
-        let Some((_, value, url)) = all.iter().min_by_key(|(place, ..)| *place).filter(|(_, value, _)| !is_stronger(value)) else { continue };
+        let is_stronger = |value: &str| {
+            ["true", "majority", "snapshot", "linearizable"].contains(&value)
+                && all.len() < urls.len()
+        };
+        let Some((_, value, url)) =
+            all.iter().min_by_key(|(place, ..)| *place).filter(|(_, value, _)| !is_stronger(value))
+        else {
+            continue;
+        };
         let dataset = &mut deployment.datasets[0];
         dataset.settings.retain(|(name, _)| name != setting);
         dataset.set(setting, value, url.origin());
-        let most = all.iter().max_by_key(|(place, ..)| *place).filter(|(_, most, _)| option == "w" && most != value);
+        let most = all
+            .iter()
+            .max_by_key(|(place, ..)| *place)
+            .filter(|(_, most, _)| option == "w" && most != value);
         dataset.strictest.extend(most.map(|(_, most, _)| (setting.to_owned(), (*most).to_owned())));
     }
     Ok(())
 }
 
 fn is_server(process: &Process) -> bool {
-    let is_image = process.has_image(&["mongo", "mongodb", "mongodb-community-server", "mongodb-enterprise-server", "percona-server-mongodb", "mongodb-sharded"]);
+    let is_image = process.has_image(&[
+        "mongo",
+        "mongodb",
+        "mongodb-community-server",
+        "mongodb-enterprise-server",
+        "percona-server-mongodb",
+        "mongodb-sharded",
+    ]);
     let is_router = process.variable("MONGODB_SHARDING_MODE").is("mongos");
-    !is_router && (process.runs(&["mongod"]) || is_image && (process.has_usual_command() || set_of(process).exists()))
+    !is_router
+        && (process.runs(&["mongod"])
+            || is_image && (process.has_usual_command() || set_of(process).exists()))
 }
 
 /// The name of its replica set.
 fn set_of(process: &Process) -> Tree {
-    let lines = process.files.iter().filter(|(path, _)| path.contains("mongo")).flat_map(|(_, file)| file.lines());
-    let in_file = lines.filter_map(|line| Some(line.with_text(line.text().strip_prefix("replSetName:")?.trim().trim_matches(['"', '\''])))).last();
+    let lines = process
+        .files
+        .iter()
+        .filter(|(path, _)| path.contains("mongo"))
+        .flat_map(|(_, file)| file.lines());
+    let in_file = lines
+        .filter_map(|line| {
+            Some(line.with_text(
+                line.text().strip_prefix("replSetName:")?.trim().trim_matches(['"', '\'']),
+            ))
+        })
+        .last();
     let mode = process.variable("MONGODB_REPLICA_SET_MODE");
-    let of_bitnami = process.variable("MONGODB_REPLICA_SET_NAME").or(if mode.exists() { mode.with_text("replicaset") } else { mode });
+    let of_bitnami = process.variable("MONGODB_REPLICA_SET_NAME").or(if mode.exists() {
+        mode.with_text("replicaset")
+    } else {
+        mode
+    });
     process.option("replSet").or(in_file.unwrap_or(of_bitnami))
 }
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let key = |it: &Process| if set_of(it).exists() { set_of(it).text().to_owned() } else { format!(" {}", it.name) };
+    let key = |it: &Process| {
+        if set_of(it).exists() { set_of(it).text().to_owned() } else { format!(" {}", it.name) }
+    };
     let groups = grouped(repository.processes.iter().filter(|it| is_server(it)), key);
-    groups.iter().map(|servers| Cluster::of_processes(repository, servers, deployment(repository, servers))).collect()
+    groups
+        .iter()
+        .map(|servers| Cluster::of_processes(repository, servers, deployment(repository, servers)))
+        .collect()
 }
 
 /// Each object with `members` that follows a call to initiate a set, as the only thing in its text.
@@ -75,61 +129,108 @@ fn configurations(script: &Tree) -> Vec<Tree> {
         };
         let start = text[..at].char_indices().rev().scan(0, step).find(|(_, depth)| *depth == 1)?.0;
         let length = text[start..].char_indices().scan(0, step).find(|(_, depth)| *depth == 0)?.0;
-        let line = script.lines().last().filter(|last| last.line > script.line).map_or(0, |_| text[..start].matches('\n').count());
-        Some(script.with_text(&format!("{}{}", "\n".repeat(script.line.saturating_sub(1) + line), &text[start..=start + length])))
+        let line = script
+            .lines()
+            .last()
+            .filter(|last| last.line > script.line)
+            .map_or(0, |_| text[..start].matches('\n').count());
+        Some(script.with_text(&format!(
+            "{}{}",
+            "\n".repeat(script.line.saturating_sub(1) + line),
+            &text[start..=start + length]
+        )))
     };
-    text.match_indices("members").filter(|_| has_call).filter_map(object).filter(|it| it.text().contains("host")).collect()
+    text.match_indices("members")
+        .filter(|_| has_call)
+        .filter_map(object)
+        .filter(|it| it.text().contains("host"))
+        .collect()
 }
 
 /// The set that a script beside these servers initiates with them.
 fn initiated(repository: &Repository, servers: &[&Process]) -> Option<Result<Deployment, String>> {
     let beside = repository.processes.iter().filter(|it| it.scope == servers[0].scope);
-    let of_processes = beside.flat_map(|it| it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file)).cloned());
-    let loose = repository.candidates().filter(|(path, text)| ["js", "sh"].contains(&extension(path)) && text.contains("rs.initiate"));
-    let loose = nearest(&servers[0].place.path, loose, |(path, _)| path).into_iter().map(|(path, text)| Tree::of_file(path, text));
+    let of_processes = beside.flat_map(|it| {
+        it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file)).cloned()
+    });
+    let loose = repository.candidates().filter(|(path, text)| {
+        ["js", "sh"].contains(&extension(path)) && text.contains("rs.initiate")
+    });
+    let loose = nearest(&servers[0].place.path, loose, |(path, _)| path)
+        .into_iter()
+        .map(|(path, text)| Tree::of_file(path, text));
     let name = set_of(servers[0]);
     let is_own = |config: &Tree| config.text().contains(name.text()) || name.text().contains('$');
-    let (script, config) = of_processes.chain(loose).find_map(|script| Some((script.clone(), configurations(&script).into_iter().find(is_own)?)))?;
+    let (script, config) = of_processes.chain(loose).find_map(|script| {
+        Some((script.clone(), configurations(&script).into_iter().find(is_own)?))
+    })?;
     repository.mark(&script);
-    if ["rs.add", "rs.reconfig", "rs.remove"].iter().any(|call| script.text().contains(call)) && extension(&script.path) != "js" {
+    if ["rs.add", "rs.reconfig", "rs.remove"].iter().any(|call| script.text().contains(call))
+        && extension(&script.path) != "js"
+    {
         return Some(Err(script.wrong("this script changes the members after it has initiated the set; expected all in rs.initiate")));
     }
-    let text = if extension(&script.path) == "js" && script.text().contains("rs.add") { script.text() } else { config.text() };
+    let text = if extension(&script.path) == "js" && script.text().contains("rs.add") {
+        script.text()
+    } else {
+        config.text()
+    };
     Some(native::read(&[(config.path.to_string(), text.to_owned())]))
 }
 
 fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deployment, String> {
     let mut nodes = Vec::new();
     for process in servers {
-        process.files_named(|name| name.starts_with("mongod") && name.contains(".conf") && !set_of(process).exists())?;
+        process.files_named(|name| {
+            name.starts_with("mongod") && name.contains(".conf") && !set_of(process).exists()
+        })?;
         let mode = process.variable("MONGODB_REPLICA_SET_MODE");
-        let role = [("arbiter", Role::Arbiter), ("hidden", Role::Passive), ("primary", Role::Primary)].into_iter().find(|(name, _)| mode.is(name));
+        let role =
+            [("arbiter", Role::Arbiter), ("hidden", Role::Passive), ("primary", Role::Primary)]
+                .into_iter()
+                .find(|(name, _)| mode.is(name));
         for mut node in process.nodes()? {
-            node.roles = vec![role.filter(|(_, role)| *role != Role::Primary || nodes.is_empty()).map_or(Role::Voter, |it| it.1)];
+            node.roles = vec![
+                role.filter(|(_, role)| *role != Role::Primary || nodes.is_empty())
+                    .map_or(Role::Voter, |it| it.1),
+            ];
             nodes.push(node);
         }
     }
     if nodes.len() > 1 && !set_of(servers[0]).exists() {
-        return Err(servers[0].place.wrong("these servers name no replica set, so each runs alone; expected --replSet"));
+        return Err(servers[0]
+            .place
+            .wrong("these servers name no replica set, so each runs alone; expected --replSet"));
     }
     let is_of_bitnami = servers.iter().all(|it| it.is_of_bitnami());
-    let Some(set) = (nodes.len() > 1 && !is_of_bitnami).then(|| initiated(repository, servers)).flatten() else {
+    let Some(set) =
+        (nodes.len() > 1 && !is_of_bitnami).then(|| initiated(repository, servers)).flatten()
+    else {
         let mut deployment = described("mongodb", nodes);
         if deployment.topology.nodes.len() > 1 && !is_of_bitnami {
             let assumed = "all servers join the set, vote and hold data";
-            deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "add the script with rs.initiate and its members"));
+            deployment
+                .knowledge
+                .unknowns
+                .push(Unknown::opaque(assumed, "add the script with rs.initiate and its members"));
         }
         deployment.datasets[0].origins.unmentioned = Origin::Assumed;
-        deployment.datasets[0].set_origin("writeConcernMajorityJournalDefault", Origin::VendorDefault);
+        deployment.datasets[0]
+            .set_origin("writeConcernMajorityJournalDefault", Origin::VendorDefault);
         return Ok(deployment);
     };
     let mut set = set?;
-    (set.knowledge.source, set.knowledge.hosts) = (crate::cluster::Source::Configuration, std::collections::BTreeMap::new());
+    (set.knowledge.source, set.knowledge.hosts) =
+        (crate::cluster::Source::Configuration, std::collections::BTreeMap::new());
     // The names of the containers are those that the risks of pods and the user's options have.
-    let mut free: Vec<(&Process, &String)> = servers.iter().flat_map(|it| it.instances.iter().map(move |name| (*it, name))).collect();
+    let mut free: Vec<(&Process, &String)> =
+        servers.iter().flat_map(|it| it.instances.iter().map(move |name| (*it, name))).collect();
     for node in &mut set.topology.nodes {
         let name = host(&node.name).to_owned();
-        let own = free.iter().position(|(process, own)| name.split('.').next() == Some(own) || process.instances.len() == 1 && process.is_at(&name));
+        let own = free.iter().position(|(process, own)| {
+            name.split('.').next() == Some(own)
+                || process.instances.len() == 1 && process.is_at(&name)
+        });
         match own.or((!free.is_empty()).then_some(0)) {
             Some(place) => node.name.clone_from(free.remove(place).1),
             None => (node.is_down, node.origins.state) = (true, node.origins.member.clone()),

@@ -9,15 +9,32 @@ use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, Origin};
 
-pub(super) const MANIFESTS: Manifests = Manifests { words: &["postgres", "patroni", "spilo", "synchronous_mode", "+ cluster:"], clusters, ..Manifests::BASE };
+pub(super) const MANIFESTS: Manifests = Manifests {
+    words: &["postgres", "patroni", "spilo", "synchronous_mode", "+ cluster:"],
+    clusters,
+    ..Manifests::BASE
+};
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let is_own = |it: &&Tree| ["postgresql.cnpg.io", "postgresql.k8s.enterprisedb.io"].iter().any(|api| it.get("apiVersion").text().starts_with(api));
-    let of_operator = repository.objects("Cluster").filter(is_own).map(|it| Cluster::new(it.at("metadata.name").text(), it, cloud_native(it)));
+    let is_own = |it: &&Tree| {
+        ["postgresql.cnpg.io", "postgresql.k8s.enterprisedb.io"]
+            .iter()
+            .any(|api| it.get("apiVersion").text().starts_with(api))
+    };
+    let of_operator = repository
+        .objects("Cluster")
+        .filter(is_own)
+        .map(|it| Cluster::new(it.at("metadata.name").text(), it, cloud_native(it)));
     let mut all: Vec<Cluster> = of_operator.chain(patroni::clusters(repository)).collect();
     // Any other replication is set up by scripts.
-    let replicates = |name: &str| name.contains("POSTGRES") && name.contains("REPLICATION_MODE") || name.starts_with("REPMGR_");
-    let others = repository.processes.iter().filter(|it| it.variables.iter().any(|(name, _)| replicates(name)));
+    let replicates = |name: &str| {
+        name.contains("POSTGRES") && name.contains("REPLICATION_MODE")
+            || name.starts_with("REPMGR_")
+    };
+    let others = repository
+        .processes
+        .iter()
+        .filter(|it| it.variables.iter().any(|(name, _)| replicates(name)));
     for servers in crate::databases::manifests::process::grouped(others, |_| String::new()) {
         let why = servers[0].place.wrong("this replication of PostgreSQL is not read; expected Patroni, CloudNativePG, or postgresql.conf");
         all.push(Cluster::of_processes(repository, &servers, Err(why)));
@@ -28,7 +45,9 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
 /// Adds the parameters of the servers that matter.
 fn add_parameters(dataset: &mut Dataset, parameters: &Tree) -> Result<(), String> {
     let modes = ["off", "local", "remote_write", "on", "remote_apply", "true", "false"];
-    for (name, values) in [("synchronous_commit", &modes[..]), ("fsync", &["on", "off", "true", "false"])] {
+    for (name, values) in
+        [("synchronous_commit", &modes[..]), ("fsync", &["on", "off", "true", "false"])]
+    {
         if let Some(value) = parameters.get(name).choice(name, values)? {
             dataset.set(name, value, parameters.get(name).origin());
         }
@@ -39,8 +58,13 @@ fn add_parameters(dataset: &mut Dataset, parameters: &Tree) -> Result<(), String
 fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
     let (spec, name) = (resource.get("spec"), resource.at("metadata.name"));
     let (count, synchronous) = (spec.get("instances"), spec.at("postgresql.synchronous"));
-    let names: Vec<String> = (1..=count.count("instances")?.unwrap_or(1)).map(|number| format!("{}-{number}", name.text())).collect();
-    let mut deployment = described("postgresql", names.iter().map(|name| Node::listed(name, count.origin())).collect());
+    let names: Vec<String> = (1..=count.count("instances")?.unwrap_or(1))
+        .map(|number| format!("{}-{number}", name.text()))
+        .collect();
+    let mut deployment = described(
+        "postgresql",
+        names.iter().map(|name| Node::listed(name, count.origin())).collect(),
+    );
     let dataset = &mut deployment.datasets[0];
     let number = synchronous.get("number").or(spec.get("maxSyncReplicas"));
     let standbys = number.count("the number of synchronous standbys")?.unwrap_or(0);
@@ -51,9 +75,15 @@ fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
     let list = if standbys == 0 { "''".to_owned() } else { format!("{method} {standbys}") };
     dataset.set("synchronous_standby_names", list, number.origin());
     if yields && standbys > 0 {
-        dataset.set(super::patroni::SETTING, super::patroni::LENIENT, synchronous.get("dataDurability").or(number).origin());
+        dataset.set(
+            super::patroni::SETTING,
+            super::patroni::LENIENT,
+            synchronous.get("dataDurability").or(number).origin(),
+        );
     }
-    ["no-failover", "any-standby"].into_iter().for_each(|name| dataset.set_origin(name, Origin::VendorDefault));
+    for name in ["no-failover", "any-standby"] {
+        dataset.set_origin(name, Origin::VendorDefault);
+    }
     add_parameters(dataset, &spec.at("postgresql.parameters"))?;
     let (affinity, mut pods) = (spec.get("affinity"), Pods::new(names, &spec, &Tree::default()));
     let apart = match affinity.get("enablePodAntiAffinity").truth("enablePodAntiAffinity")? {

@@ -138,12 +138,16 @@ fn native(name: &str, text: &str, _: u16) -> Option<Meaning> {
 
 /// Replaces the settings of Patroni by those that it stands for.
 fn translate_patroni(settings: &mut Given) -> Result<(), String> {
-    const NAMES: [&str; 3] = ["synchronous_mode", "synchronous_mode_strict", "synchronous_node_count"];
-    let [mode, strict, count] = NAMES.map(|name| given(settings, &[name]).map(str::to_ascii_lowercase));
+    const NAMES: [&str; 3] =
+        ["synchronous_mode", "synchronous_mode_strict", "synchronous_node_count"];
+    let [mode, strict, count] =
+        NAMES.map(|name| given(settings, &[name]).map(str::to_ascii_lowercase));
     let is_on = |name: &str, value: Option<&str>| match value {
         Some("true" | "on" | "yes" | "1") => Ok(true),
         None | Some("false" | "off" | "no" | "0") => Ok(false),
-        Some(other) => Err(format!("{name} `{other}`; expected true or false, or for the mode also quorum")),
+        Some(other) => {
+            Err(format!("{name} `{other}`; expected true or false, or for the mode also quorum"))
+        }
     };
     let is_quorum = mode.as_deref() == Some("quorum");
     let is_strict = is_on(NAMES[1], strict.as_deref())?;
@@ -152,10 +156,20 @@ fn translate_patroni(settings: &mut Given) -> Result<(), String> {
         settings.retain(|(name, _)| name != PATRONI.option && name != STANDBYS.option);
     }
     if is_quorum || is_on(NAMES[0], mode.as_deref())? {
-        let list = format!("{} {}", if is_quorum { "ANY" } else { "FIRST" }, count.as_deref().unwrap_or("1"));
-        settings.extend([(STANDBYS.option.to_owned(), list), (PATRONI.option.to_owned(), NAMES[usize::from(is_strict)].to_owned())]);
+        let list = format!(
+            "{} {}",
+            if is_quorum { "ANY" } else { "FIRST" },
+            count.as_deref().unwrap_or("1")
+        );
+        settings.extend([
+            (STANDBYS.option.to_owned(), list),
+            (PATRONI.option.to_owned(), NAMES[usize::from(is_strict)].to_owned()),
+        ]);
     } else if mode.is_none() && (strict.is_some() || count.is_some()) {
-        return Err("this setting of Patroni has no effect alone; expected synchronous_mode as well".to_owned());
+        return Err(
+            "this setting of Patroni has no effect alone; expected synchronous_mode as well"
+                .to_owned(),
+        );
     }
     Ok(())
 }

@@ -4,14 +4,16 @@ use super::live::shards;
 use crate::cluster::setup::{Peer, View};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
 use crate::databases::manifests::process::{Process, grouped, words};
-use crate::databases::manifests::repository::Repository;
+use crate::databases::manifests::repository::{Repository, extension};
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, NodeOrigins, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["redis", "valkey", "myself,"],
-    clusters: |repository| in_containers(repository).into_iter().chain(of_lists(repository)).collect(),
+    clusters: |repository| {
+        in_containers(repository).into_iter().chain(of_lists(repository)).collect()
+    },
     ..Manifests::BASE
 };
 
@@ -23,20 +25,44 @@ struct Redis<'a> {
 
 impl<'a> Redis<'a> {
     fn of(process: &'a Process) -> Self {
-        let is_named = |path: &str| process.words.iter().any(|word| word.text().rsplit('/').next() == path.rsplit('/').next());
-        let has_named = process.files.iter().any(|(path, _)| path.ends_with(".conf") && is_named(path));
-        let is_used = |path: &str| is_named(path) || !has_named && (path.ends_with(".conf") || path.ends_with(".sh"));
-        let files = process.files.iter().filter(|(path, _)| is_used(path)).map(|(_, file)| file.clone());
-        let scripts = process.scripts.iter().take(if process.pods.is_some() { usize::MAX } else { 2 }).cloned();
-        let all = files.chain(scripts).chain([process.any_variable(&["REDIS_EXTRA_FLAGS", "REDIS_ARGS", "VALKEY_EXTRA_FLAGS"])]);
+        let is_named = |path: &str| {
+            process
+                .words
+                .iter()
+                .any(|word| word.text().rsplit('/').next() == path.rsplit('/').next())
+        };
+        let has_named =
+            process.files.iter().any(|(path, _)| extension(path) == "conf" && is_named(path));
+        let is_used = |path: &str| {
+            is_named(path) || !has_named && (extension(path) == "conf" || extension(path) == "sh")
+        };
+        let files =
+            process.files.iter().filter(|(path, _)| is_used(path)).map(|(_, file)| file.clone());
+        let scripts = process
+            .scripts
+            .iter()
+            .take(if process.pods.is_some() { usize::MAX } else { 2 })
+            .cloned();
+        let all = files.chain(scripts).chain([process.any_variable(&[
+            "REDIS_EXTRA_FLAGS",
+            "REDIS_ARGS",
+            "VALKEY_EXTRA_FLAGS",
+        ])]);
         Self { process, words: all.flat_map(|text| words(&text)).collect() }
     }
 
     /// The word that stands `distance` after the last one with this name.
     fn after(&self, name: &str, distance: usize) -> Tree {
-        let is_it = |word: &Tree| word.text().trim_start_matches('-').replace("slave", "replica").eq_ignore_ascii_case(name);
+        let is_it = |word: &Tree| {
+            word.text()
+                .trim_start_matches('-')
+                .replace("slave", "replica")
+                .eq_ignore_ascii_case(name)
+        };
         let place = self.words.iter().rposition(is_it);
-        place.and_then(|place| self.words.get(place + distance).cloned()).unwrap_or_else(|| self.process.variable(""))
+        place
+            .and_then(|place| self.words.get(place + distance).cloned())
+            .unwrap_or_else(|| self.process.variable(""))
     }
 
     /// A variable of Bitnami's images.
@@ -46,7 +72,9 @@ impl<'a> Redis<'a> {
 
     fn is_sentinel(&self) -> bool {
         let process = self.process;
-        process.image.contains("sentinel") || process.runs(&["--sentinel", "redis-sentinel", "valkey-sentinel"]) || process.name.contains("sentinel") && self.after("monitor", 2).exists()
+        process.image.contains("sentinel")
+            || process.runs(&["--sentinel", "redis-sentinel", "valkey-sentinel"])
+            || process.name.contains("sentinel") && self.after("monitor", 2).exists()
     }
 
     /// The host of the primary that it follows or monitors.
@@ -62,16 +90,27 @@ impl<'a> Redis<'a> {
 }
 
 fn is_redis(process: &Process) -> bool {
-    let images = ["redis", "valkey", "redis-stack", "redis-stack-server", "redis-sentinel", "valkey-sentinel", "redis-cluster"];
+    let images = [
+        "redis",
+        "valkey",
+        "redis-stack",
+        "redis-stack-server",
+        "redis-sentinel",
+        "valkey-sentinel",
+        "redis-cluster",
+    ];
     let is_tool = process.runs(&["redis-cli", "valkey-cli", "redis-benchmark"]);
-    process.runs(&["redis-server", "redis-sentinel", "valkey-server", "valkey-sentinel"]) || process.has_image(&images) && !is_tool
+    process.runs(&["redis-server", "redis-sentinel", "valkey-server", "valkey-sentinel"])
+        || process.has_image(&images) && !is_tool
 }
 
 fn in_containers(repository: &Repository) -> Vec<Cluster> {
     let mut clusters = Vec::new();
     for scope in grouped(repository.processes.iter().filter(|it| is_redis(it)), |_| String::new()) {
         let all: Vec<Redis<'_>> = scope.into_iter().map(Redis::of).collect();
-        let is_sharded = |it: &&Redis<'_>| it.after("cluster-enabled", 1).is("yes") || it.process.has_image(&["redis-cluster"]);
+        let is_sharded = |it: &&Redis<'_>| {
+            it.after("cluster-enabled", 1).is("yes") || it.process.has_image(&["redis-cluster"])
+        };
         let sharded: Vec<&Process> = all.iter().filter(is_sharded).map(|it| it.process).collect();
         if let Some(first) = sharded.first() {
             let why = first.place.wrong("no manifest says which nodes of a Redis Cluster are primaries; expected the output of `CLUSTER NODES`");
@@ -79,17 +118,31 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
         }
         let all: Vec<&Redis<'_>> = all.iter().filter(|it| !is_sharded(it)).collect();
         // The pods of a StatefulSet run one script, in which all but the first follow that.
-        let leads = |it: &Redis<'_>| !it.is_sentinel() && (!it.primary().exists() || it.process.instances.len() > 1 && all.iter().all(|other| other.is_sentinel() || other.primary().exists()));
+        let leads = |it: &Redis<'_>| {
+            !it.is_sentinel()
+                && (!it.primary().exists()
+                    || it.process.instances.len() > 1
+                        && all.iter().all(|other| other.is_sentinel() || other.primary().exists()))
+        };
         let primaries: Vec<&Redis<'_>> = all.iter().copied().filter(|it| leads(it)).collect();
-        let primary_of = |it: &Redis<'_>| primaries.iter().position(|primary| primary.process.is_at(it.primary().text())).or((primaries.len() == 1).then_some(0));
+        let primary_of = |it: &Redis<'_>| {
+            primaries
+                .iter()
+                .position(|primary| primary.process.is_at(it.primary().text()))
+                .or((primaries.len() == 1).then_some(0))
+        };
         for (place, primary) in primaries.iter().enumerate() {
-            let others = all.iter().copied().filter(|it| !leads(it) && primary_of(it) == Some(place));
+            let others =
+                all.iter().copied().filter(|it| !leads(it) && primary_of(it) == Some(place));
             let members: Vec<&Redis<'_>> = [*primary].into_iter().chain(others).collect();
             let processes: Vec<&Process> = members.iter().map(|it| it.process).collect();
             clusters.push(Cluster::of_processes(repository, &processes, deployment(&members)));
         }
         if let Some(stray) = all.iter().find(|it| !leads(it) && primary_of(it).is_none()) {
-            let why = stray.process.place.wrong(format!("it is unknown which server {} follows; expected the name of a service", stray.process.name));
+            let why = stray.process.place.wrong(format!(
+                "it is unknown which server {} follows; expected the name of a service",
+                stray.process.name
+            ));
             clusters.push(Cluster::of_processes(repository, &[stray.process], Err(why)));
         }
     }
@@ -99,46 +152,91 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
 /// The cluster of a primary, which is the first member.
 fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
     let (first, mut nodes) = (members[0], Vec::<Node>::new());
-    if first.process.instances.len() > 1 && !first.primary().exists() && !first.variable("REPLICATION_MODE").exists() {
-        return Err(first.process.place.wrong("nothing makes these servers follow a primary, so each runs alone; expected replicaof"));
+    if first.process.instances.len() > 1
+        && !first.primary().exists()
+        && !first.variable("REPLICATION_MODE").exists()
+    {
+        return Err(first.process.place.wrong(
+            "nothing makes these servers follow a primary, so each runs alone; expected replicaof",
+        ));
     }
     for member in members {
-        member.process.files_named(|name| name.ends_with(".conf") || name == crate::databases::manifests::UNNAMED)?;
+        member.process.files_named(|name| {
+            extension(name) == "conf" || name == crate::databases::manifests::UNNAMED
+        })?;
         let is_passive = member.after("replica-priority", 1).is("0");
-        let role = if member.is_sentinel() { Role::Sentinel } else if is_passive { Role::Passive } else { Role::Voter };
+        let role = if member.is_sentinel() {
+            Role::Sentinel
+        } else if is_passive {
+            Role::Passive
+        } else {
+            Role::Voter
+        };
         for node in member.process.nodes()? {
             // A Sentinel may be in the pod of a server.
             match nodes.iter_mut().find(|other| other.name == node.name) {
                 Some(other) => other.roles.push(role),
-                None => nodes.push(Node { roles: vec![if nodes.is_empty() { Role::Primary } else { role }], ..node }),
+                None => nodes.push(Node {
+                    roles: vec![if nodes.is_empty() { Role::Primary } else { role }],
+                    ..node
+                }),
             }
         }
     }
     let mut deployment = described("redis", nodes);
-    let (sentinels, servers): (Vec<&Redis<'_>>, Vec<_>) = members.iter().partition(|it| it.is_sentinel());
+    let (sentinels, servers): (Vec<&Redis<'_>>, Vec<_>) =
+        members.iter().partition(|it| it.is_sentinel());
     let dataset = &mut deployment.datasets[0];
-    let mut weakest = |name: &str, values: &[&'static str], value: &dyn Fn(&Redis<'_>) -> (Tree, &'static str)| {
+    let mut weakest = |name: &str,
+                       values: &[&'static str],
+                       value: &dyn Fn(&Redis<'_>) -> (Tree, &'static str)| {
         let of_server = |it: &&Redis<'_>| {
             let (own, default) = value(it);
             Ok((own.choice(name, values)?.unwrap_or(default), own.origin_or_default()))
         };
         let all = servers.iter().map(of_server).collect::<Result<Vec<_>, String>>()?;
-        let (value, origin) = all.into_iter().min_by_key(|(value, _)| values.iter().position(|it| it == value)).unwrap_or_default();
+        let (value, origin) = all
+            .into_iter()
+            .min_by_key(|(value, _)| values.iter().position(|it| it == value))
+            .unwrap_or_default();
         dataset.set(name, value, origin);
         Ok::<(), String>(())
     };
-    weakest("appendonly", &["no", "yes"], &|it| (it.after("appendonly", 1).or(it.variable("AOF_ENABLED")), if it.process.is_of_bitnami() { "yes" } else { "no" }))?;
-    weakest("appendfsync", &["no", "everysec", "always"], &|it| (it.after("appendfsync", 1), "everysec"))?;
-    let least = servers.iter().map(|it| it.after("min-replicas-to-write", 1)).find(Tree::exists).unwrap_or_default();
+    weakest("appendonly", &["no", "yes"], &|it| {
+        (
+            it.after("appendonly", 1).or(it.variable("AOF_ENABLED")),
+            if it.process.is_of_bitnami() { "yes" } else { "no" },
+        )
+    })?;
+    weakest("appendfsync", &["no", "everysec", "always"], &|it| {
+        (it.after("appendfsync", 1), "everysec")
+    })?;
+    let least = servers
+        .iter()
+        .map(|it| it.after("min-replicas-to-write", 1))
+        .find(Tree::exists)
+        .unwrap_or_default();
     if let Some(count) = least.count("min-replicas-to-write")? {
         dataset.set("min-replicas-to-write", count, least.origin());
     }
     let mut quorums = Vec::new();
     for sentinel in &sentinels {
         let quorum = sentinel.after("monitor", 4).or(sentinel.variable("SENTINEL_QUORUM"));
-        let quorum = if quorum.text().contains('$') { sentinel.process.variable(quorum.text().trim_matches(['$', '{', '}'])).or(quorum) } else { quorum };
-        let missing = || sentinel.process.place.wrong("the settings of this Sentinel are not here; expected `sentinel monitor`");
-        let count = quorum.count("the quorum of the Sentinels")?.or(sentinel.process.is_of_bitnami().then_some(2)).ok_or_else(missing)?;
+        let quorum = if quorum.text().contains('$') {
+            sentinel.process.variable(quorum.text().trim_matches(['$', '{', '}'])).or(quorum)
+        } else {
+            quorum
+        };
+        let missing = || {
+            sentinel
+                .process
+                .place
+                .wrong("the settings of this Sentinel are not here; expected `sentinel monitor`")
+        };
+        let count = quorum
+            .count("the quorum of the Sentinels")?
+            .or(sentinel.process.is_of_bitnami().then_some(2))
+            .ok_or_else(missing)?;
         quorums.push((count, quorum.origin()));
     }
     match quorums.into_iter().max_by_key(|(count, _)| *count) {
@@ -156,37 +254,73 @@ fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
 
 /// The clusters of files with the output of `CLUSTER NODES`.
 fn of_lists(repository: &Repository) -> Vec<Cluster> {
-    let is_row = |line: &Tree| line.text().split_once(' ').is_some_and(|(id, _)| id.len() == 40 && id.bytes().all(|it| it.is_ascii_hexdigit()));
+    let is_row = |line: &Tree| {
+        line.text()
+            .split_once(' ')
+            .is_some_and(|(id, _)| id.len() == 40 && id.bytes().all(|it| it.is_ascii_hexdigit()))
+    };
     let cluster = |(path, text): (&str, &str)| {
         let file = Tree::of_file(path, text);
         let rows: Vec<Tree> = file.lines().filter(is_row).collect();
-        rows.iter().any(|row| row.text().contains("myself,")).then(|| Cluster::new("cluster", &file, of_rows(&rows)))
+        rows.iter()
+            .any(|row| row.text().contains("myself,"))
+            .then(|| Cluster::new("cluster", &file, of_rows(&rows)))
     };
-    repository.candidates().filter(|(_, text)| text.contains("myself,")).filter_map(cluster).collect()
+    repository
+        .candidates()
+        .filter(|(_, text)| text.contains("myself,"))
+        .filter_map(cluster)
+        .collect()
 }
 
 fn of_rows(rows: &[Tree]) -> Result<Deployment, String> {
-    let (list, mut view) = (rows.iter().map(Tree::text).collect::<Vec<_>>().join("\n"), View::default());
-    shards::read(&list, &Peer::new("", "myself", ""), &mut view).ok_or_else(|| rows[0].wrong("expected whole lines of `CLUSTER NODES`"))?;
-    let stored = view.datasets.pop().ok_or_else(|| rows[0].wrong("no node has slots; expected a cluster that was created"))?;
+    let (list, mut view) =
+        (rows.iter().map(Tree::text).collect::<Vec<_>>().join("\n"), View::default());
+    shards::read(&list, &Peer::new("", "myself", ""), &mut view)
+        .ok_or_else(|| rows[0].wrong("expected whole lines of `CLUSTER NODES`"))?;
+    let stored = view
+        .datasets
+        .pop()
+        .ok_or_else(|| rows[0].wrong("no node has slots; expected a cluster that was created"))?;
     let mut deployment = described("redis", Vec::new());
     for Peer { id, mut node, host, port, is_up } in view.members {
-        let origin = rows.iter().find(|row| row.text().starts_with(&id)).unwrap_or(&rows[0]).origin();
+        let origin =
+            rows.iter().find(|row| row.text().starts_with(&id)).unwrap_or(&rows[0]).origin();
         node.name = port.map_or(node.name.clone(), |port| format!("{}:{port}", node.name));
-        (node.is_down, node.origins) = (is_up != Some(true), NodeOrigins { state: origin.clone(), ..NodeOrigins::member(origin) });
+        (node.is_down, node.origins) = (
+            is_up != Some(true),
+            NodeOrigins { state: origin.clone(), ..NodeOrigins::member(origin) },
+        );
         deployment.knowledge.locate(&node.name, &host);
         deployment.topology.nodes.push(node);
     }
     let (dataset, origin) = (&mut deployment.datasets[0], rows[0].origin());
     dataset.set_replicas(stored.replicas.unwrap_or_default().parse()?, origin.clone());
-    stored.placement.into_iter().for_each(|placement| dataset.set_placement(placement, origin.clone()));
-    ["quorum", "no-failover"].into_iter().for_each(|name| dataset.set_origin(name, origin.clone()));
-    let size = |range: &str| range.split_once('-').map_or(range.parse::<u32>().map(|_| 1).ok(), |(from, to)| Some(to.parse::<u32>().ok()?.checked_sub(from.parse().ok()?)? + 1));
-    let slots: u32 = rows.iter().flat_map(|row| row.text().split_whitespace().skip(8)).filter_map(size).fold(0, u32::saturating_add);
+    stored
+        .placement
+        .into_iter()
+        .for_each(|placement| dataset.set_placement(placement, origin.clone()));
+    for name in ["quorum", "no-failover"] {
+        dataset.set_origin(name, origin.clone());
+    }
+    let size = |range: &str| {
+        range.split_once('-').map_or(range.parse::<u32>().map(|_| 1).ok(), |(from, to)| {
+            Some(to.parse::<u32>().ok()?.checked_sub(from.parse().ok()?)? + 1)
+        })
+    };
+    let slots: u32 = rows
+        .iter()
+        .flat_map(|row| row.text().split_whitespace().skip(8))
+        .filter_map(size)
+        .fold(0, u32::saturating_add);
     if slots < 16384 {
-        dataset.impairments.push(Impairment::NoService(format!("{} slots have no node", 16384 - slots)));
+        dataset
+            .impairments
+            .push(Impairment::NoService(format!("{} slots have no node", 16384 - slots)));
     }
     deployment.knowledge.source = Source::Cluster;
-    deployment.knowledge.unknowns.push(Unknown::opaque("no primary asks for replicas", "look for min-replicas-to-write").stated());
+    deployment.knowledge.unknowns.push(
+        Unknown::opaque("no primary asks for replicas", "look for min-replicas-to-write").stated(),
+    );
     Ok(deployment)
 }

@@ -3,30 +3,43 @@
 use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, nearest};
 use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, absent, described};
+use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::{Node, Role};
 
-pub(super) const MANIFESTS: Manifests = Manifests { words: &["zookeeper", "zoo_servers"], clusters, ..Manifests::BASE };
+pub(super) const MANIFESTS: Manifests =
+    Manifests { words: &["zookeeper", "zoo_servers"], clusters, ..Manifests::BASE };
 
 const LISTS: [&str; 2] = ["ZOO_SERVERS", "ZOOKEEPER_SERVERS"];
 
 fn is_server(process: &Process) -> bool {
-    let starts = ["zkServer.sh", "start-zookeeper", "zookeeper-server-start.sh", "zookeeper-server-start"];
-    let is_image = process.has_image(&["zookeeper", "cp-zookeeper", "kubernetes-zookeeper", "k8szk"]) && !process.runs(&["zkCli.sh", "zookeeper-shell"]);
-    is_image || process.runs(&starts) || process.any_variable(&["ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"]).exists()
+    let starts =
+        ["zkServer.sh", "start-zookeeper", "zookeeper-server-start.sh", "zookeeper-server-start"];
+    let is_image =
+        process.has_image(&["zookeeper", "cp-zookeeper", "kubernetes-zookeeper", "k8szk"])
+            && !process.runs(&["zkCli.sh", "zookeeper-shell"]);
+    is_image
+        || process.runs(&starts)
+        || process.any_variable(&["ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"]).exists()
 }
 
 /// The entries of its list of servers, such as `zoo1:2888:3888:observer`.
 fn listed(process: &Process) -> Result<Vec<Tree>, String> {
-    let files = process.files_named(|name| name.starts_with("zoo") && (name.contains(".cfg") || name.ends_with(".properties")))?;
-    let in_files = files.into_iter().flat_map(Tree::properties).filter(|(name, _)| name.starts_with("server."));
+    let files = process.files_named(|name| {
+        name.starts_with("zoo") && (name.contains(".cfg") || name.ends_with(".properties"))
+    })?;
+    let in_files = files
+        .into_iter()
+        .flat_map(Tree::properties)
+        .filter(|(name, _)| name.starts_with("server."));
     let mut all: Vec<Tree> = in_files.map(|(_, value)| value).collect();
     let list = process.any_variable(&LISTS);
     if all.is_empty() {
-        let entries = list.text().split([' ', '\n', ',', ';']).filter(|entry| entry.matches(':').count() > 1);
+        let entries =
+            list.text().split([' ', '\n', ',', ';']).filter(|entry| entry.matches(':').count() > 1);
         all.extend(entries.map(|entry| list.with_text(entry.rsplit('=').next().unwrap_or(entry))));
     }
-    if all.is_empty() && (list.is_unknown() || list.text().contains('$')) && process.pods.is_none() {
+    if all.is_empty() && (list.is_unknown() || list.text().contains('$')) && process.pods.is_none()
+    {
         return Err(list.unexpected("the list of servers", "their addresses"));
     }
     Ok(all)
@@ -35,9 +48,17 @@ fn listed(process: &Process) -> Result<Vec<Tree>, String> {
 /// Servers belong together if one lists the other.
 fn ensembles(repository: &Repository) -> Vec<Vec<&Process>> {
     let mut all = Vec::<Vec<&Process>>::new();
-    for process in grouped(repository.processes.iter().filter(|it| is_server(it)), |_| String::new()).into_iter().flatten() {
-        let names = |one: &Process, other: &Process| listed(one).unwrap_or_default().iter().any(|entry| other.is_at(host(entry.text())));
-        let is_peer = |other: &&Process| other.scope == process.scope && (names(process, other) || names(other, process));
+    for process in
+        grouped(repository.processes.iter().filter(|it| is_server(it)), |_| String::new())
+            .into_iter()
+            .flatten()
+    {
+        let names = |one: &Process, other: &Process| {
+            listed(one).unwrap_or_default().iter().any(|entry| other.is_at(host(entry.text())))
+        };
+        let is_peer = |other: &&Process| {
+            other.scope == process.scope && (names(process, other) || names(other, process))
+        };
         match all.iter_mut().find(|ensemble| ensemble.iter().any(is_peer)) {
             Some(ensemble) => ensemble.push(process),
             None => all.push(vec![process]),
@@ -48,13 +69,20 @@ fn ensembles(repository: &Repository) -> Vec<Vec<&Process>> {
 
 fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
     let lists = servers.iter().map(|it| listed(it)).collect::<Result<Vec<_>, _>>()?;
-    let (list, first) = (lists.iter().max_by_key(|list| list.len()).cloned().unwrap_or_default(), servers[0]);
+    let (list, first) =
+        (lists.iter().max_by_key(|list| list.len()).cloned().unwrap_or_default(), servers[0]);
     let mut nodes = Vec::new();
     for process in servers {
         let mut own = process.nodes()?;
         let is_observer = |entry: &Tree| entry.text().contains(":observer");
         for node in &mut own {
-            let is_it = |name: &str| if process.pods.is_some() { name.split('.').next() == Some(&node.name) } else { process.is_at(name) };
+            let is_it = |name: &str| {
+                if process.pods.is_some() {
+                    name.split('.').next() == Some(&node.name)
+                } else {
+                    process.is_at(name)
+                }
+            };
             if lists.iter().flatten().any(|entry| is_observer(entry) && is_it(host(entry.text()))) {
                 node.roles = vec![Role::Learner];
             }
@@ -62,7 +90,8 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
         nodes.extend(own);
     }
     let size = first.option("servers").or(first.any_variable(&["ZK_REPLICAS", "ZK_SERVERS"]));
-    let has_script = !first.has_usual_command() || first.files.iter().any(|(_, file)| file.is_unknown() || file.text().contains("server."));
+    let has_script = !first.has_usual_command()
+        || first.files.iter().any(|(_, file)| file.is_unknown() || file.text().contains("server."));
     let size = match (list.len(), size.count("the number of servers")?) {
         (0, Some(size)) => size,
         (0, None) if nodes.len() == 1 || has_script => nodes.len(),
@@ -72,19 +101,34 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
     // A server that the others do not list has no vote.
     nodes.iter_mut().skip(size).for_each(|node| node.roles = vec![Role::Learner]);
     let place = list.first().unwrap_or(&first.count);
-    nodes.extend((nodes.len()..size).map(|number| absent(&format!("server {}", number + 1), place)));
+    nodes
+        .extend((nodes.len()..size).map(|number| absent(&format!("server {}", number + 1), place)));
     Ok(nodes)
 }
 
 /// The ensemble to which a client connects with these addresses: its processes, and its nodes.
-pub(crate) fn ensemble_at<'a>(repository: &'a Repository, client: &Process, addresses: &str) -> Option<(Vec<&'a Process>, Result<Vec<Node>, String>)> {
+pub(crate) fn ensemble_at<'a>(
+    repository: &'a Repository,
+    client: &Process,
+    addresses: &str,
+) -> Option<Store<'a>> {
     let mut all = ensembles(repository);
-    all.retain(|it| if client.pods.is_some() { it[0].pods.is_some() } else { it[0].scope == client.scope });
-    let is_named = |ensemble: &Vec<&Process>| addresses.split(',').any(|address| ensemble.iter().any(|it| it.is_at(host(address))));
+    all.retain(|it| {
+        if client.pods.is_some() { it[0].pods.is_some() } else { it[0].scope == client.scope }
+    });
+    let is_named = |ensemble: &Vec<&Process>| {
+        addresses.split(',').any(|address| ensemble.iter().any(|it| it.is_at(host(address))))
+    };
     // An address that is a variable or that of the engine's host leads to the only one there is.
     let is_sole = all.len() == 1 && all[0][0].scope == client.scope;
-    let servers = nearest(&client.place.path, all.into_iter().filter(|it| is_sole || is_named(it)), |it| &it[0].place.path).pop()?;
-    servers.iter().for_each(|process| repository.claim(process));
+    let servers =
+        nearest(&client.place.path, all.into_iter().filter(|it| is_sole || is_named(it)), |it| {
+            &it[0].place.path
+        })
+        .pop()?;
+    for process in &servers {
+        repository.claim(process);
+    }
     let nodes = nodes(&servers);
     Some((servers, nodes))
 }
@@ -93,14 +137,25 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     let cluster = |servers: Vec<&Process>| {
         let deployment = nodes(&servers).map(|nodes| {
             let mut deployment = described("zookeeper", nodes);
-            let texts = servers.iter().flat_map(|it| it.variables.iter().chain(&it.files).map(|(_, value)| value).chain(&it.scripts));
-            let unsynced = texts.flat_map(Tree::lines).find(|line| line.text().contains("forceSync=no"));
-            if let Some(place) = unsynced.or(servers.iter().map(|it| it.variable("ZOOKEEPER_FORCE_SYNC")).find(|it| it.is("no"))) {
+            let texts = servers.iter().flat_map(|it| {
+                it.variables.iter().chain(&it.files).map(|(_, value)| value).chain(&it.scripts)
+            });
+            let unsynced =
+                texts.flat_map(Tree::lines).find(|line| line.text().contains("forceSync=no"));
+            if let Some(place) = unsynced.or(servers
+                .iter()
+                .map(|it| it.variable("ZOOKEEPER_FORCE_SYNC"))
+                .find(|it| it.is("no")))
+            {
                 deployment.datasets[0].set("forceSync", "no", place.origin());
             }
             deployment
         });
         Cluster::of_processes(repository, &servers, deployment)
     };
-    ensembles(repository).into_iter().filter(|servers| !repository.is_claimed(servers[0])).map(cluster).collect()
+    ensembles(repository)
+        .into_iter()
+        .filter(|servers| !repository.is_claimed(servers[0]))
+        .map(cluster)
+        .collect()
 }

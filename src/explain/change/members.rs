@@ -45,7 +45,7 @@ fn zones<'a>(topology: &'a Topology, region: &str) -> Vec<(usize, &'a Node)> {
 
 impl Deployment {
     /// Adds nodes until each region has so many members. They go where there are the fewest.
-    pub(super) fn grow(&mut self, wanted: &[(String, u16)]) {
+    pub(in crate::explain) fn grow(&mut self, wanted: &[(String, u16)]) {
         let mut numbers = 1..;
         for (region, count) in wanted {
             for _ in self.topology.members(region).len()..usize::from(*count) {

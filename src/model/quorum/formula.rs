@@ -104,6 +104,18 @@ impl Formula {
         }
     }
 
+    /// The index of its node, or the least weight followed by each part with its weight.
+    pub(crate) fn to_json(&self) -> serde_json::Value {
+        match &self.0 {
+            Term::Node(node) => (*node).into(),
+            Term::Threshold(least, parts) => {
+                let parts =
+                    parts.iter().map(|(weight, part)| serde_json::json!([weight, part.to_json()]));
+                [(*least).into()].into_iter().chain(parts).collect()
+            }
+        }
+    }
+
     /// Replaces each node by a formula, such as a constant or its rack.
     #[must_use]
     pub fn replace(&self, by: &impl Fn(usize) -> Self) -> Self {

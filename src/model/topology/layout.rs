@@ -106,6 +106,12 @@ impl<'a> Layout<'a> {
         self.rules(sets.get(..1)?, client).pop()
     }
 
+    /// The regions whose clients count, if all may be in one.
+    pub(super) fn regions_of(&self, clients_in: Option<&str>) -> Vec<String> {
+        let regions = self.client_regions();
+        clients_in.filter(|_| !regions[0].is_empty()).map_or(regions, |only| vec![only.to_owned()])
+    }
+
     /// The regions whose clients have rules of their own; only an empty name if all have the same.
     pub fn client_regions(&self) -> Vec<String> {
         let mut regions = self.topology.zones(Domain::Region).names;

@@ -8,6 +8,7 @@ mod node;
 mod origin;
 mod placement;
 mod rules;
+mod symmetry;
 #[cfg(test)]
 mod tests;
 mod tolerance;
@@ -17,6 +18,7 @@ pub use node::{Node, Role};
 pub(crate) use origin::{NodeOrigins, Origin};
 pub use placement::{Placement, ReplicaSet, Spread};
 pub use rules::{Replicas, Rules};
+pub(crate) use symmetry::AllRules;
 pub use tolerance::{BlockingSets, Clients, Service, Tolerance, ZoneFailure};
 
 pub use crate::support::wording::some_of;

@@ -297,6 +297,13 @@ impl Layout<'_> {
         Tolerance { clients, zones, needed, down, cause: None, is_impaired }
     }
 
+    /// What all clients get while these nodes are down.
+    pub(crate) fn service(&self, clients_in: Option<&str>, is_down: &[bool]) -> Service {
+        let sets = self.replica_sets(is_down, false);
+        let of_region = |region: &String| Service::of(&self.rules(&sets, region), is_down);
+        self.regions_of(clients_in).iter().map(of_region).fold(Service::ALL, Service::and)
+    }
+
     /// What the loss of a zone leaves for some clients. Where it has none of them, or leaves none, clients `elsewhere`
     /// stand in.
     fn failure(

@@ -37,6 +37,11 @@ impl Head<'_> {
     }
 }
 
+/// A script of this program, which is not escaped.
+pub(super) fn script(code: &'static str) -> Markup {
+    html! { script { (PreEscaped(code)) } }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

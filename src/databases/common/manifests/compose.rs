@@ -9,8 +9,11 @@ const EXTENSIONS_MAX: usize = 10;
 
 /// The services of a document; missing unless it is a Compose file. Its first format had them at the top.
 pub(super) fn services(document: &Tree) -> Tree {
-    let is_service = |(_, service): &(String, Tree)| ["image", "build", "extends"].iter().any(|it| service.get(it).exists());
-    let is_old = file_name(&document.path).contains("compose") && !document.get("services").exists();
+    let is_service = |(_, service): &(String, Tree)| {
+        ["image", "build", "extends"].iter().any(|it| service.get(it).exists())
+    };
+    let is_old =
+        file_name(&document.path).contains("compose") && !document.get("services").exists();
     let services = if is_old { document.clone() } else { document.get("services") };
     if services.entries().iter().any(is_service) { services } else { Tree::default() }
 }
@@ -18,22 +21,32 @@ pub(super) fn services(document: &Tree) -> Tree {
 /// Replaces `${NAME}` and `${NAME:-DEFAULT}`. A variable without a value stays, so that nothing takes it for a number.
 fn interpolated(tree: &Tree, variables: &[(String, Tree)]) -> Tree {
     match &tree.kind {
-        Kind::List(items) => tree.with(Kind::List(items.iter().map(|item| interpolated(item, variables)).collect())),
-        Kind::Map(entries) => tree.with(Kind::Map(entries.iter().map(|(name, it)| (name.clone(), interpolated(it, variables))).collect())),
+        Kind::List(items) => {
+            tree.with(Kind::List(items.iter().map(|item| interpolated(item, variables)).collect()))
+        }
+        Kind::Map(entries) => tree.with(Kind::Map(
+            entries.iter().map(|(name, it)| (name.clone(), interpolated(it, variables))).collect(),
+        )),
         _ if tree.text().contains('$') => {
             let (mut text, mut rest) = (String::new(), tree.text());
             while let Some((before, after)) = rest.split_once('$') {
                 let is_name = |it: char| it.is_ascii_alphanumeric() || it == '_';
-                let (inside, left) = match after.strip_prefix('{').and_then(|it| it.split_once('}')) {
+                let (inside, left) = match after.strip_prefix('{').and_then(|it| it.split_once('}'))
+                {
                     Some(braced) => braced,
                     None => after.split_at(after.find(|it| !is_name(it)).unwrap_or(after.len())),
                 };
-                let (name, default) = inside.split_at(inside.find(|it| !is_name(it)).unwrap_or(inside.len()));
+                let (name, default) =
+                    inside.split_at(inside.find(|it| !is_name(it)).unwrap_or(inside.len()));
                 let known = Some(last(variables, name, tree)).filter(Tree::exists);
-                let value = known.as_ref().map(Tree::text).or(default.trim_start_matches(':').strip_prefix('-'));
+                let value = known
+                    .as_ref()
+                    .map(Tree::text)
+                    .or(default.trim_start_matches(':').strip_prefix('-'));
                 text += before;
                 text += value.unwrap_or("$");
-                rest = if value.is_some() { left } else { after.strip_prefix('$').unwrap_or(after) };
+                rest =
+                    if value.is_some() { left } else { after.strip_prefix('$').unwrap_or(after) };
             }
             tree.with_text(&(text + rest))
         }
@@ -44,11 +57,21 @@ fn interpolated(tree: &Tree, variables: &[(String, Tree)]) -> Tree {
 /// The variables in a mapping, or in a list or a file of `NAME=VALUE`. One without a value comes from the user's shell.
 pub(super) fn variables(tree: &Tree) -> Vec<(String, Tree)> {
     let of_text = |item: Tree| match item.text().trim_start_matches("export ").split_once('=') {
-        Some((name, value)) => (name.trim().to_owned(), item.with_text(value.trim().trim_matches(['"', '\'']))),
+        Some((name, value)) => {
+            (name.trim().to_owned(), item.with_text(value.trim().trim_matches(['"', '\''])))
+        }
         None => (item.text().to_owned(), item.with(Kind::Unknown)),
     };
-    let of_entry = |(name, value): &(String, Tree)| (name.clone(), value.clone().or(value.with(Kind::Unknown)));
-    tree.items().iter().cloned().chain(tree.lines()).map(of_text).chain(tree.entries().iter().map(of_entry)).collect()
+    let of_entry = |(name, value): &(String, Tree)| {
+        (name.clone(), value.clone().or(value.with(Kind::Unknown)))
+    };
+    tree.items()
+        .iter()
+        .cloned()
+        .chain(tree.lines())
+        .map(of_text)
+        .chain(tree.entries().iter().map(of_entry))
+        .collect()
 }
 
 struct Project<'a> {
@@ -58,20 +81,31 @@ struct Project<'a> {
 }
 
 pub(super) fn processes(repository: &Repository, document: &Tree) -> Vec<Process> {
-    let variables = repository.file(&beside(&document.path, ".env")).map(|file| variables(&file)).unwrap_or_default();
+    let variables = repository
+        .file(&beside(&document.path, ".env"))
+        .map(|file| variables(&file))
+        .unwrap_or_default();
     let project = Project { repository, document: interpolated(document, &variables), variables };
     let name = file_name(&document.path);
-    let overrides = ["yml", "yaml"].map(|end| format!("{}.override.{end}", name.rsplit_once('.').map_or(name, |it| it.0)));
-    let overrides = overrides.iter().flat_map(|name| project.documents(&beside(&document.path, name)));
+    let overrides = ["yml", "yaml"]
+        .map(|end| format!("{}.override.{end}", name.rsplit_once('.').map_or(name, |it| it.0)));
+    let overrides =
+        overrides.iter().flat_map(|name| project.documents(&beside(&document.path, name)));
     let overrides: Vec<Tree> = overrides.map(|it| it.get("services")).collect();
     let all = services(&project.document);
     let process = |(name, service): &(String, Tree)| {
-        let mut process = Process { name: name.clone(), place: service.clone(), scope: document.path.to_string(), ..Process::default() };
+        let mut process = Process {
+            name: name.clone(),
+            place: service.clone(),
+            scope: document.path.to_string(),
+            ..Process::default()
+        };
         let layers = project.layers(service, &project.document, 0).map(|mut layers| {
             layers.extend(overrides.iter().map(|services| services.get(name)).filter(Tree::exists));
             layers
         });
-        let read = project.fill(&mut process, layers.as_deref().unwrap_or(std::slice::from_ref(service)));
+        let read =
+            project.fill(&mut process, layers.as_deref().unwrap_or(std::slice::from_ref(service)));
         process.problem = layers.err().or(read.err());
         process
     };
@@ -80,7 +114,10 @@ pub(super) fn processes(repository: &Repository, document: &Tree) -> Vec<Process
 
 impl Project<'_> {
     fn documents(&self, path: &str) -> Vec<Tree> {
-        let documents = self.repository.file(path).and_then(|file| super::yaml::documents(path, file.text()).ok());
+        let documents = self
+            .repository
+            .file(path)
+            .and_then(|file| super::yaml::documents(path, file.text()).ok());
         documents.iter().flatten().map(|document| interpolated(document, &self.variables)).collect()
     }
 
@@ -91,8 +128,15 @@ impl Project<'_> {
             return Ok(vec![service.clone()]);
         }
         let file = extends.get("file");
-        let document = if file.exists() { self.documents(&beside(&service.path, file.text())).pop().unwrap_or_default() } else { document.clone() };
-        let base = document.get("services").or(document.clone()).get(extends.get("service").or(extends.clone()).text());
+        let document = if file.exists() {
+            self.documents(&beside(&service.path, file.text())).pop().unwrap_or_default()
+        } else {
+            document.clone()
+        };
+        let base = document
+            .get("services")
+            .or(document.clone())
+            .get(extends.get("service").or(extends.clone()).text());
         if !base.exists() || depth > EXTENSIONS_MAX {
             return Err(extends.wrong("the service that this extends is not here"));
         }
@@ -101,30 +145,51 @@ impl Project<'_> {
 
     fn fill(&self, process: &mut Process, layers: &[Tree]) -> Result<(), String> {
         let place = process.place.clone();
-        let get = |path: &str| layers.iter().rev().fold(place.get(""), |found, layer| found.or(layer.at(path)));
-        let all = |name: &str| layers.iter().flat_map(|layer| layer.get(name).each().to_vec()).collect::<Vec<_>>();
+        let get = |path: &str| {
+            layers.iter().rev().fold(place.get(""), |found, layer| found.or(layer.at(path)))
+        };
+        let all = |name: &str| {
+            layers.iter().flat_map(|layer| layer.get(name).each().to_vec()).collect::<Vec<_>>()
+        };
         process.set_image(&get("image"));
         process.scripts = vec![get("entrypoint"), get("command")];
         process.words = process.scripts.iter().flat_map(words).collect();
         process.scripts.push(get("healthcheck.test"));
         let networks = get("networks");
-        let of_networks = networks.entries().iter().flat_map(|(_, it)| [it.get("aliases"), it.get("ipv4_address")]);
+        let of_networks = networks
+            .entries()
+            .iter()
+            .flat_map(|(_, it)| [it.get("aliases"), it.get("ipv4_address")]);
         let aliases = [get("hostname"), get("container_name")].into_iter().chain(of_networks);
-        process.aliases = aliases.flat_map(|it| it.each().to_vec()).map(|it| it.text().to_owned()).collect();
+        process.aliases =
+            aliases.flat_map(|it| it.each().to_vec()).map(|it| it.text().to_owned()).collect();
         let mut missing = None;
         for entry in all("env_file") {
-            match self.repository.file(&beside(&entry.path, entry.get("path").or(entry.clone()).text())) {
+            match self
+                .repository
+                .file(&beside(&entry.path, entry.get("path").or(entry.clone()).text()))
+            {
                 Some(file) => process.variables.extend(variables(&file)),
-                None => missing = Some(entry.wrong(format!("{} gets variables from a file that is not here", process.name))),
+                None => {
+                    missing = Some(entry.wrong(format!(
+                        "{} gets variables from a file that is not here",
+                        process.name
+                    )))
+                }
             }
         }
-        process.variables.extend(layers.iter().flat_map(|layer| variables(&layer.get("environment"))));
+        process
+            .variables
+            .extend(layers.iter().flat_map(|layer| variables(&layer.get("environment"))));
         process.files = all("volumes").iter().flat_map(|volume| self.mounted(volume)).collect();
         process.files.extend(all("configs").iter().map(|config| self.configured(config)));
         process.count = get("deploy.replicas").or(get("scale"));
         process.instances = vec![process.name.clone()];
-        if let Some(count) = process.count.count("the number of replicas")?.filter(|count| *count != 1) {
-            process.instances = (1..=count).map(|number| format!("{}-{number}", process.name)).collect();
+        if let Some(count) =
+            process.count.count("the number of replicas")?.filter(|count| *count != 1)
+        {
+            process.instances =
+                (1..=count).map(|number| format!("{}-{number}", process.name)).collect();
         }
         missing.map_or(Ok(()), Err)
     }
@@ -133,23 +198,38 @@ impl Project<'_> {
     fn mounted(&self, volume: &Tree) -> Vec<(String, Tree)> {
         let (source, target) = (volume.get("source"), volume.get("target"));
         let mut parts = volume.text().split(':');
-        let (source, target) = if source.exists() { (source.text(), target.text()) } else { (parts.next().unwrap_or_default(), parts.next().unwrap_or_default()) };
-        let source = ["$PWD", "${PWD}"].iter().fold(source.to_owned(), |source, here| source.replacen(here, ".", 1));
+        let (source, target) = if source.exists() {
+            (source.text(), target.text())
+        } else {
+            (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
+        };
+        let source = ["$PWD", "${PWD}"]
+            .iter()
+            .fold(source.to_owned(), |source, here| source.replacen(here, ".", 1));
         if !source.starts_with(['.', '/', '~', '$']) {
             return Vec::new();
         }
         let path = beside(&volume.path, &source);
         let inside = self.repository.files_in(&path);
         if inside.is_empty() {
-            return vec![(target.to_owned(), self.repository.file(&path).unwrap_or_else(|| volume.with(Kind::Unknown)))];
+            return vec![(
+                target.to_owned(),
+                self.repository.file(&path).unwrap_or_else(|| volume.with(Kind::Unknown)),
+            )];
         }
-        inside.into_iter().map(|file| (format!("{target}/{}", file_name(&file.path)), file)).collect()
+        inside
+            .into_iter()
+            .map(|file| (format!("{target}/{}", file_name(&file.path)), file))
+            .collect()
     }
 
     fn configured(&self, config: &Tree) -> (String, Tree) {
         let name = config.get("source").or(config.clone());
         let source = self.document.get("configs").get(name.text());
-        let file = self.repository.file(&beside(&config.path, source.get("file").text())).unwrap_or_else(|| config.with(Kind::Unknown));
+        let file = self
+            .repository
+            .file(&beside(&config.path, source.get("file").text()))
+            .unwrap_or_else(|| config.with(Kind::Unknown));
         (config.get("target").or(name).text().to_owned(), source.get("content").or(file))
     }
 }

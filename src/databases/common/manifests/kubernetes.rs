@@ -9,18 +9,29 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
     if !["StatefulSet", "Deployment", "Job"].contains(&object.get("kind").text()) {
         return Vec::new();
     }
-    let (name, template, count) = (object.at("metadata.name").text().to_owned(), object.at("spec.template"), object.at("spec.replicas"));
+    let (name, template, count) = (
+        object.at("metadata.name").text().to_owned(),
+        object.at("spec.template"),
+        object.at("spec.replicas"),
+    );
     let size = count.count("the number of replicas");
-    let instances: Vec<String> = (0..size.clone().ok().flatten().unwrap_or(1)).map(|number| format!("{name}-{number}")).collect();
+    let instances: Vec<String> = (0..size.clone().ok().flatten().unwrap_or(1))
+        .map(|number| format!("{name}-{number}"))
+        .collect();
     let (labels, spec) = (template.at("metadata.labels"), template.get("spec"));
     let is_own = |service: &&Tree| super::pods::has_labels(&labels, &service.at("spec.selector"));
-    let services = repository.objects("Service").filter(is_own).map(|service| service.at("metadata.name"));
-    let aliases: Vec<String> = services.chain([object.at("spec.serviceName")]).map(|it| it.text().to_owned()).collect();
-    let (prepares, budget) = (spec.get("initContainers"), Pods::budget_of(repository, &labels, instances.len()));
+    let services =
+        repository.objects("Service").filter(is_own).map(|service| service.at("metadata.name"));
+    let aliases: Vec<String> =
+        services.chain([object.at("spec.serviceName")]).map(|it| it.text().to_owned()).collect();
+    let (prepares, budget) =
+        (spec.get("initContainers"), Pods::budget_of(repository, &labels, instances.len()));
     let process = |container: &Tree| {
-        let reader = Container { repository, spec: &spec, container };
+        let reader = Container { repository, spec: &spec, own: container };
         let (variables, missing) = reader.variables();
-        let command = |container: &Tree| ["command", "args"].map(|name| expanded(&container.get(name), &variables));
+        let command = |container: &Tree| {
+            ["command", "args"].map(|name| expanded(&container.get(name), &variables))
+        };
         let mut process = Process {
             name: name.clone(),
             place: object.clone(),
@@ -30,7 +41,11 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
             aliases: aliases.clone(),
             words: command(container).iter().flat_map(words).collect(),
             scripts: [container].into_iter().chain(prepares.items()).flat_map(command).collect(),
-            files: reader.files(container).into_iter().chain(prepares.items().iter().flat_map(|it| reader.files(it))).collect(),
+            files: reader
+                .files(container)
+                .into_iter()
+                .chain(prepares.items().iter().flat_map(|it| reader.files(it)))
+                .collect(),
             problem: size.clone().err().or(missing).or(budget.clone().err()),
             pods: Some(Pods {
                 budget: budget.clone().ok().flatten(),
@@ -50,13 +65,15 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
 fn expanded(tree: &Tree, variables: &[(String, Tree)]) -> Tree {
     const TEXT_MAX: usize = 1 << 16;
     if !tree.items().is_empty() {
-        return tree.with(Kind::List(tree.items().iter().map(|item| expanded(item, variables)).collect()));
+        return tree
+            .with(Kind::List(tree.items().iter().map(|item| expanded(item, variables)).collect()));
     }
     let mut parts = tree.text().split("$(");
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let known = part.split_once(')').map(|(name, rest)| (last(variables, name, tree), rest));
-        text += &match known.filter(|(value, _)| !value.text().is_empty() && text.len() < TEXT_MAX) {
+        text += &match known.filter(|(value, _)| !value.text().is_empty() && text.len() < TEXT_MAX)
+        {
             Some((value, rest)) => format!("{}{rest}", value.text()),
             None => format!("$({part}"),
         };
@@ -67,13 +84,16 @@ fn expanded(tree: &Tree, variables: &[(String, Tree)]) -> Tree {
 struct Container<'a> {
     repository: &'a Repository,
     spec: &'a Tree,
-    container: &'a Tree,
+    own: &'a Tree,
 }
 
 impl Container<'_> {
     /// The data of the ConfigMap with this name; unknown if the repository lacks it.
     fn config_map(&self, name: &Tree) -> Tree {
-        let named = self.repository.objects("ConfigMap").filter(|it| it.at("metadata.name").text() == name.text());
+        let named = self
+            .repository
+            .objects("ConfigMap")
+            .filter(|it| it.at("metadata.name").text() == name.text());
         let found = super::repository::nearest(&name.path, named, |it| &it.path).pop();
         found.map_or_else(|| name.with(Kind::Unknown), |it| it.get("data"))
     }
@@ -81,12 +101,18 @@ impl Container<'_> {
     /// Its variables, and why there may be more. Those of a Secret are taken for passwords.
     fn variables(&self) -> (Vec<(String, Tree)>, Option<String>) {
         let (mut all, mut missing) = (Vec::new(), None);
-        for source in self.container.get("envFrom").items().iter().filter(|it| it.get("configMapRef").exists()) {
+        for source in
+            self.own.get("envFrom").items().iter().filter(|it| it.get("configMapRef").exists())
+        {
             let data = self.config_map(&source.at("configMapRef.name"));
-            missing = missing.or(data.is_unknown().then(|| source.wrong("the ConfigMap with these variables is not here")));
-            all.extend(data.entries().iter().map(|(name, value)| (format!("{}{name}", source.get("prefix").text()), value.clone())));
+            missing = missing.or(data
+                .is_unknown()
+                .then(|| source.wrong("the ConfigMap with these variables is not here")));
+            all.extend(data.entries().iter().map(|(name, value)| {
+                (format!("{}{name}", source.get("prefix").text()), value.clone())
+            }));
         }
-        for variable in self.container.get("env").items() {
+        for variable in self.own.get("env").items() {
             let (from, key) = (variable.get("valueFrom"), variable.at("valueFrom.configMapKeyRef"));
             let value = match (key.exists(), from.exists()) {
                 (true, _) => self.config_map(&key.get("name")).get(key.get("key").text()),
@@ -100,23 +126,43 @@ impl Container<'_> {
 
     fn volume(&self, mount: &Tree) -> Tree {
         let volumes = self.spec.get("volumes");
-        volumes.items().iter().find(|it| it.get("name").is(mount.get("name").text())).cloned().unwrap_or_default()
+        volumes
+            .items()
+            .iter()
+            .find(|it| it.get("name").is(mount.get("name").text()))
+            .cloned()
+            .unwrap_or_default()
     }
 
     /// The files that a container of this pod gets from ConfigMaps.
     fn files(&self, container: &Tree) -> Vec<(String, Tree)> {
         let mut files = Vec::new();
         for mount in container.get("volumeMounts").items() {
-            let (source, target, part) = (self.volume(mount).get("configMap"), mount.get("mountPath"), mount.get("subPath"));
-            let data = if source.exists() { self.config_map(&source.get("name")) } else { continue };
+            let (source, target, part) =
+                (self.volume(mount).get("configMap"), mount.get("mountPath"), mount.get("subPath"));
+            let data =
+                if source.exists() { self.config_map(&source.get("name")) } else { continue };
             let renamed = source.get("items");
-            let renamed = renamed.items().iter().map(|it| (it.get("path").text().to_owned(), data.get(it.get("key").text())));
+            let renamed = renamed
+                .items()
+                .iter()
+                .map(|it| (it.get("path").text().to_owned(), data.get(it.get("key").text())));
             let mut entries: Vec<(String, Tree)> = renamed.collect();
             if entries.is_empty() {
-                entries = if data.is_unknown() { vec![(super::UNNAMED.to_owned(), data)] } else { data.entries().to_vec() };
+                entries = if data.is_unknown() {
+                    vec![(super::UNNAMED.to_owned(), data)]
+                } else {
+                    data.entries().to_vec()
+                };
             }
             entries.retain(|(name, file)| !part.exists() || part.is(name) || file.is_unknown());
-            let path = |name: &str| if part.exists() { target.text().to_owned() } else { format!("{}/{name}", target.text()) };
+            let path = |name: &str| {
+                if part.exists() {
+                    target.text().to_owned()
+                } else {
+                    format!("{}/{name}", target.text())
+                }
+            };
             files.extend(entries.into_iter().map(|(name, file)| (path(&name), file)));
         }
         files
@@ -124,20 +170,32 @@ impl Container<'_> {
 
     /// The place that shows that its data ends with its pod, if it does.
     fn forgets(&self, object: &Tree) -> Option<Tree> {
-        let (mounts, claims) = (self.container.get("volumeMounts"), object.at("spec.volumeClaimTemplates"));
+        let (mounts, claims) =
+            (self.own.get("volumeMounts"), object.at("spec.volumeClaimTemplates"));
         let lasts = |mount: &Tree| {
             let is_passing = |volume: Tree| {
-                let passing = ["name", "emptyDir", "configMap", "secret", "projected", "downwardAPI", "ephemeral"];
+                let passing = [
+                    "name",
+                    "emptyDir",
+                    "configMap",
+                    "secret",
+                    "projected",
+                    "downwardAPI",
+                    "ephemeral",
+                ];
                 volume.entries().iter().all(|(kind, _)| passing.contains(&&**kind))
             };
-            claims.items().iter().any(|it| it.at("metadata.name").is(mount.get("name").text())) || !is_passing(self.volume(mount))
+            claims.items().iter().any(|it| it.at("metadata.name").is(mount.get("name").text()))
+                || !is_passing(self.volume(mount))
         };
         let is_empty = |volume: &Tree| volume.entries().iter().any(|(kind, _)| kind == "emptyDir");
-        let mut empty: Vec<Tree> = mounts.items().iter().map(|mount| self.volume(mount)).filter(is_empty).collect();
+        let mut empty: Vec<Tree> =
+            mounts.items().iter().map(|mount| self.volume(mount)).filter(is_empty).collect();
         empty.sort_by_key(|volume| volume.get("name").text().contains("data"));
         // One that is named for the data counts, even if something else lasts.
-        let has_data = |volume: &Tree| ["data", "datadir"].iter().any(|name| volume.get("name").is(name));
-        let place = empty.last().map_or_else(|| self.container.clone(), |volume| volume.get("emptyDir"));
+        let has_data =
+            |volume: &Tree| ["data", "datadir"].iter().any(|name| volume.get("name").is(name));
+        let place = empty.last().map_or_else(|| self.own.clone(), |volume| volume.get("emptyDir"));
         (!mounts.items().iter().any(lasts) || empty.iter().any(has_data)).then_some(place)
     }
 }

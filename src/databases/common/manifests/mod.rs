@@ -28,6 +28,12 @@ use crate::model::topology::{Node, Origin};
 /// The name of the files in a ConfigMap that the repository lacks.
 pub(crate) const UNNAMED: &str = "*";
 
+/// A name with its value.
+type Setting = (String, Tree);
+
+/// The processes that another database depends on, with their nodes or the reason why these are unknown.
+pub(crate) type Store<'a> = (Vec<&'a Process>, Result<Vec<Node>, String>);
+
 /// How a database is found in a repository.
 pub(crate) struct Manifests {
     /// Words in lower case. Each file that concerns the database has one, or its path does.
@@ -36,21 +42,47 @@ pub(crate) struct Manifests {
     /// Whether a setting is one of its clients that matters.
     pub(crate) is_of_client: fn(&str, &Tree) -> bool,
     /// Gives a cluster such settings.
-    pub(crate) add_clients: fn(&mut Deployment, &[&(String, Tree)]) -> Result<(), String>,
+    pub(crate) add_clients: fn(&mut Deployment, &[&Setting]) -> Result<(), String>,
 }
 
 impl Manifests {
-    pub(crate) const BASE: Self = Self { words: &[], clusters: |_| Vec::new(), is_of_client: |_, _| false, add_clients: |_, _| Ok(()) };
+    pub(crate) const BASE: Self = Self {
+        words: &[],
+        clusters: |_| Vec::new(),
+        is_of_client: |_, _| false,
+        add_clients: |_, _| Ok(()),
+    };
 }
 
 fn names_database(lower: &str) -> bool {
-    DATABASES.iter().filter_map(|database| database.manifests).flat_map(|it| it.words).any(|word| lower.contains(word))
+    DATABASES
+        .iter()
+        .filter_map(|database| database.manifests)
+        .flat_map(|it| it.words)
+        .any(|word| lower.contains(word))
 }
 
 /// Whether a file with this name is worth reading.
 pub(crate) fn may_describe(path: &str) -> bool {
-    const EXTENSIONS: [&str; 17] =
-        ["yml", "yaml", "tf", "tfvars", "properties", "conf", "cfg", "dynamic", "cql", "toml", "env", "ini", "js", "json", "sh", "txt", "out"];
+    const EXTENSIONS: [&str; 17] = [
+        "yml",
+        "yaml",
+        "tf",
+        "tfvars",
+        "properties",
+        "conf",
+        "cfg",
+        "dynamic",
+        "cql",
+        "toml",
+        "env",
+        "ini",
+        "js",
+        "json",
+        "sh",
+        "txt",
+        "out",
+    ];
     EXTENSIONS.contains(&extension(path)) || file_name(path).starts_with(".env")
 }
 
@@ -68,25 +100,47 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn new(name: &str, place: &Tree, deployment: Result<Deployment, String>) -> Self {
-        Self { name: name.to_owned(), path: place.path.to_string(), line: place.line, deployment, is_single: false }
+        Self {
+            name: name.to_owned(),
+            path: place.path.to_string(),
+            line: place.line,
+            deployment,
+            is_single: false,
+        }
     }
 
     /// The cluster that these processes form, with the risks of their pods. It is named after the first.
-    pub(crate) fn of_processes(repository: &Repository, all: &[&Process], mut deployment: Result<Deployment, String>) -> Self {
-        all.iter().for_each(|process| repository.mark_process(process));
+    pub(crate) fn of_processes(
+        repository: &Repository,
+        all: &[&Process],
+        mut deployment: Result<Deployment, String>,
+    ) -> Self {
+        for process in all {
+            repository.mark_process(process);
+        }
         let pods: Vec<_> = all.iter().filter_map(|process| process.pods.as_ref()).collect();
-        let (Some(first), mut is_single) = (all.first(), false) else { return Self::new("", &Tree::default(), deployment) };
+        let (Some(first), mut is_single) = (all.first(), false) else {
+            return Self::new("", &Tree::default(), deployment);
+        };
         if let Ok(deployment) = &mut deployment {
             let members = deployment.topology.nodes.iter().filter(|node| node.is_member()).count();
-            is_single = members == 1 && (pods.is_empty() || !first.place.get("kind").is("StatefulSet"));
+            is_single =
+                members == 1 && (pods.is_empty() || !first.place.get("kind").is("StatefulSet"));
             if !pods.is_empty() {
                 pods::add_risks(deployment, &pods);
             } else if members > 1 {
                 deployment.notes.push("Each container counts as a machine of its own.".to_owned());
             }
         }
-        let name = if all.len() > 1 { first.name.trim_end_matches(|it: char| it.is_ascii_digit() || "-_".contains(it)) } else { "" };
-        Self { is_single, ..Self::new(if name.is_empty() { &first.name } else { name }, &first.place, deployment) }
+        let name = if all.len() > 1 {
+            first.name.trim_end_matches(|it: char| it.is_ascii_digit() || "-_".contains(it))
+        } else {
+            ""
+        };
+        Self {
+            is_single,
+            ..Self::new(if name.is_empty() { &first.name } else { name }, &first.place, deployment)
+        }
     }
 
     pub(crate) fn origin(&self) -> Origin {
@@ -117,37 +171,67 @@ pub(crate) struct Survey {
 }
 
 /// Finds the clusters in the files of a folder, or in those that the user has listed.
-pub(crate) fn survey(mut texts: BTreeMap<String, String>, is_listed: bool) -> Survey {
-    let is_template = |path: &String, text: &mut String| unread::is_template(text) && !["tf", "sh", "js"].contains(&extension(path));
-    let templates: Vec<(String, String)> = texts.extract_if(.., is_template).collect();
+pub(crate) fn survey(texts: BTreeMap<String, String>, is_listed: bool) -> Survey {
+    let is_template = |(path, text): &(String, String)| {
+        unread::is_template(text) && !["tf", "sh", "js"].contains(&extension(path))
+    };
+    let (templates, texts): (BTreeMap<_, _>, _) = texts.into_iter().partition(is_template);
     let repository = Repository::new(texts, is_listed);
-    let mut clusters: Vec<Cluster> = DATABASES.iter().filter_map(|it| it.manifests).flat_map(|it| (it.clusters)(&repository)).collect();
-    clusters.iter().for_each(|cluster| repository.mark_path(&cluster.path));
-    let is_client = |(name, value): &&(String, Tree)| DATABASES.iter().filter_map(|it| it.manifests).any(|it| (it.is_of_client)(name, value));
+    let mut clusters: Vec<Cluster> = DATABASES
+        .iter()
+        .filter_map(|it| it.manifests)
+        .flat_map(|it| (it.clusters)(&repository))
+        .collect();
+    for cluster in &clusters {
+        repository.mark_path(&cluster.path);
+    }
+    let is_client = |(name, value): &&(String, Tree)| {
+        DATABASES.iter().filter_map(|it| it.manifests).any(|it| (it.is_of_client)(name, value))
+    };
     let clients: Vec<&(String, Tree)> = repository.settings.iter().filter(is_client).collect();
     clusters.extend(native::clusters(&repository, &clients, clusters.is_empty()));
     add_clients(&repository, &mut clusters, &clients);
     clusters.extend(unread::all(&repository, &clusters));
-    clusters.extend(unread::templates(templates.iter().map(|(path, text)| (&**path, &**text)), is_listed));
-    clusters.iter().for_each(|cluster| repository.mark_path(&cluster.path));
+    clusters.extend(unread::templates(
+        templates.iter().map(|(path, text)| (&**path, &**text)),
+        is_listed,
+    ));
+    for cluster in &clusters {
+        repository.mark_path(&cluster.path);
+    }
     clusters.sort_by(|one, other| (&one.path, one.line).cmp(&(&other.path, other.line)));
     let why = |path: &str| match repository.broken.get(path) {
-        Some(why) => why.strip_prefix(path).map_or_else(|| why.clone(), |rest| format!("line {}", rest.trim_start_matches(':'))),
-        None if clients.iter().any(|(_, value)| *value.path == *path) => "it has settings of clients, but no cluster of their database was found".to_owned(),
+        Some(why) => why
+            .strip_prefix(path)
+            .map_or_else(|| why.clone(), |rest| format!("line {}", rest.trim_start_matches(':'))),
+        None if clients.iter().any(|(_, value)| *value.path == *path) => {
+            "it has settings of clients, but no cluster of their database was found".to_owned()
+        }
         None => "it describes no cluster that Quorate reads".to_owned(),
     };
-    let skipped = repository.candidates().map(|(path, _)| path).filter(|path| !repository.is_used(path));
+    let skipped =
+        repository.candidates().map(|(path, _)| path).filter(|path| !repository.is_used(path));
     Survey { skipped: skipped.map(|path| (path.to_owned(), why(path))).collect(), clusters }
 }
 
 /// Gives the settings of each client to the nearest clusters of its database.
 fn add_clients(repository: &Repository, clusters: &mut [Cluster], clients: &[&(String, Tree)]) {
-    for (database, manifests) in DATABASES.iter().filter_map(|database| Some((database, database.manifests?))) {
-        let is_own = |it: &Deployment| database.settings.iter().any(|system| system.name == it.system);
-        let own: Vec<usize> = (0..clusters.len()).filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own)).collect();
+    for (database, manifests) in
+        DATABASES.iter().filter_map(|database| Some((database, database.manifests?)))
+    {
+        let is_own =
+            |it: &Deployment| database.settings.iter().any(|system| system.name == it.system);
+        let own: Vec<usize> = (0..clusters.len())
+            .filter(|place| clusters[*place].deployment.as_ref().is_ok_and(is_own))
+            .collect();
         let mut by_cluster = BTreeMap::<usize, Vec<&(String, Tree)>>::new();
-        for setting in clients.iter().filter(|(name, value)| (manifests.is_of_client)(name, value)) {
-            let mut near = nearest(&setting.1.path, own.iter().map(|place| (*place, &*clusters[*place].path)), |(_, path)| path);
+        for setting in clients.iter().filter(|(name, value)| (manifests.is_of_client)(name, value))
+        {
+            let mut near = nearest(
+                &setting.1.path,
+                own.iter().map(|place| (*place, &*clusters[*place].path)),
+                |(_, path)| path,
+            );
             if near.iter().any(|(_, path)| **path == *setting.1.path) {
                 near.retain(|(_, path)| **path == *setting.1.path);
             }
@@ -158,7 +242,9 @@ fn add_clients(repository: &Repository, clusters: &mut [Cluster], clients: &[&(S
         }
         for (place, settings) in by_cluster {
             let deployment = &mut clusters[place].deployment;
-            if let Ok(Err(why)) = deployment.as_mut().map(|it| (manifests.add_clients)(it, &settings)) {
+            if let Ok(Err(why)) =
+                deployment.as_mut().map(|it| (manifests.add_clients)(it, &settings))
+            {
                 *deployment = Err(why);
             }
         }
@@ -169,12 +255,18 @@ fn add_clients(repository: &Repository, clusters: &mut [Cluster], clients: &[&(S
 pub(crate) fn are_among(files: &[(String, String)]) -> bool {
     let repository = Repository::new(files.iter().cloned().collect(), true);
     let has_objects = repository.objects.keys().any(|kind| kind != "ConfigMap");
-    let is_own = |path: &str| files.iter().any(|(own, text)| own == path && files::system_of(own, text).is_some());
+    let is_own = |path: &str| {
+        files.iter().any(|(own, text)| own == path && files::system_of(own, text).is_some())
+    };
     let all = || DATABASES.iter().filter_map(|it| it.manifests);
-    let is_new_client = |(name, value): &(String, Tree)| !is_own(&value.path) && all().any(|it| (it.is_of_client)(name, value));
+    let is_new_client = |(name, value): &(String, Tree)| {
+        !is_own(&value.path) && all().any(|it| (it.is_of_client)(name, value))
+    };
     has_objects
         || !repository.processes.is_empty()
-        || files.iter().any(|(path, text)| extension(path) == "tf" || unread::is_template(text) && !is_own(path))
+        || files.iter().any(|(path, text)| {
+            extension(path) == "tf" || unread::is_template(text) && !is_own(path)
+        })
         || repository.broken.keys().any(|path| !is_own(path))
         || repository.documents.iter().any(|it| !it.entries().is_empty() && !is_own(&it.path))
         || repository.settings.iter().any(is_new_client)
@@ -184,8 +276,21 @@ pub(crate) fn are_among(files: &[(String, String)]) -> bool {
 /// The clusters in files that the user has listed. Each file must be part of one.
 pub(crate) fn read(files: &[(String, String)]) -> Result<Vec<Cluster>, String> {
     let Survey { clusters, skipped } = survey(files.iter().cloned().collect(), true);
-    let Some((path, why)) = skipped.first().filter(|_| clusters.iter().all(|it| it.deployment.is_ok())) else { return Ok(clusters) };
-    let is_plain = |(own, text): &(String, String)| own == path && ["yml", "yaml"].contains(&extension(own)) && !text.contains("apiVersion:") && !text.contains("image:");
-    let helm = if files.iter().any(is_plain) && why.contains("no cluster that") { format!(". If it has values: {}", unread::HELM) } else { String::new() };
+    let Some((path, why)) =
+        skipped.first().filter(|_| clusters.iter().all(|it| it.deployment.is_ok()))
+    else {
+        return Ok(clusters);
+    };
+    let is_plain = |(own, text): &(String, String)| {
+        own == path
+            && ["yml", "yaml"].contains(&extension(own))
+            && !text.contains("apiVersion:")
+            && !text.contains("image:")
+    };
+    let helm = if files.iter().any(is_plain) && why.contains("no cluster that") {
+        format!(". If it has values: {}", unread::HELM)
+    } else {
+        String::new()
+    };
     Err(format!("{path}: {why}{helm}; docs/repositories.md lists what is read"))
 }

@@ -13,8 +13,12 @@ fn is_named_like(path: &str, text: &str) -> bool {
     match extension(&name) {
         "cql" | "txt" | "out" => true,
         "js" | "json" => text.contains("rs.initiate(") || text.contains("stateStr"),
-        "properties" => ["log.dirs", "process.roles", "broker.id"].iter().any(|it| text.contains(it)),
-        "cfg" | "conf" | "dynamic" => super::names_database(&name) || ["zoo", "sentinel"].iter().any(|it| name.contains(it)),
+        "properties" => {
+            ["log.dirs", "process.roles", "broker.id"].iter().any(|it| text.contains(it))
+        }
+        "cfg" | "conf" | "dynamic" => {
+            super::names_database(&name) || ["zoo", "sentinel"].iter().any(|it| name.contains(it))
+        }
         _ => name == "cassandra.yaml",
     }
 }
@@ -22,7 +26,9 @@ fn is_named_like(path: &str, text: &str) -> bool {
 /// The same error without the text of the line, which may have a secret.
 pub(crate) fn without_quote(error: &str) -> String {
     match error.split_once("found `").zip(error.rsplit_once("`; expected")) {
-        Some(((before, _), (_, after))) => format!("{before}this line is not understood; expected{after}"),
+        Some(((before, _), (_, after))) => {
+            format!("{before}this line is not understood; expected{after}")
+        }
         None => error.lines().next().unwrap_or_default().to_owned(),
     }
 }
@@ -33,32 +39,65 @@ pub(crate) fn read(own: &[(String, String)]) -> Result<crate::cluster::Deploymen
 
 /// The clusters in the files that no other reader has used. Files that the user has listed form one, unless those
 /// readers have found it: then `is_first` is false.
-pub(super) fn clusters(repository: &Repository, clients: &[&(String, Tree)], is_first: bool) -> Vec<Cluster> {
+pub(super) fn clusters(
+    repository: &Repository,
+    clients: &[&(String, Tree)],
+    is_first: bool,
+) -> Vec<Cluster> {
     if repository.is_listed {
         let is_own = |(path, text): &(&str, &str)| {
-            is_first && files::system_of(path, text).is_some() && !repository.broken.contains_key(*path) && clients.iter().all(|(_, it)| *it.path != **path)
+            is_first
+                && files::system_of(path, text).is_some()
+                && !repository.broken.contains_key(*path)
+                && clients.iter().all(|(_, it)| *it.path != **path)
         };
-        let own: Vec<(String, String)> = repository.texts().filter(is_own).map(|(path, text)| (path.to_owned(), text.to_owned())).collect();
-        own.iter().for_each(|(path, _)| repository.mark_path(path));
-        return own.first().map(|(path, _)| Cluster::new(file_name(path), &Tree::of_file(path, ""), read(&own))).into_iter().collect();
+        let own: Vec<(String, String)> = repository
+            .texts()
+            .filter(is_own)
+            .map(|(path, text)| (path.to_owned(), text.to_owned()))
+            .collect();
+        for (path, _) in &own {
+            repository.mark_path(path);
+        }
+        return own
+            .first()
+            .map(|(path, _)| Cluster::new(file_name(path), &Tree::of_file(path, ""), read(&own)))
+            .into_iter()
+            .collect();
     }
     let mut groups = BTreeMap::<(&str, &str), Vec<(String, String)>>::new();
-    for (path, text) in repository.texts().filter(|(path, text)| !repository.is_used(path) && is_named_like(path, text)) {
+    for (path, text) in repository
+        .texts()
+        .filter(|(path, text)| !repository.is_used(path) && is_named_like(path, text))
+    {
         if let Some(system) = files::system_of(path, text) {
-            groups.entry((folder(path), system)).or_default().push((path.to_owned(), text.to_owned()));
+            groups
+                .entry((folder(path), system))
+                .or_default()
+                .push((path.to_owned(), text.to_owned()));
         }
     }
     let cluster = |((_, system), own): ((&str, &str), Vec<(String, String)>)| {
         let deployment = read(&own);
         // Any notes may have a line that looks like the output of a tool.
-        if deployment.is_err() && own.iter().all(|(path, _)| extension(path) == "txt" && !super::names_database(path)) {
+        if deployment.is_err()
+            && own.iter().all(|(path, _)| extension(path) == "txt" && !super::names_database(path))
+        {
             return None;
         }
-        own.iter().for_each(|(path, _)| repository.mark_path(path));
+        for (path, _) in &own {
+            repository.mark_path(path);
+        }
         let is_single = deployment.as_ref().is_ok_and(|it| {
-            it.topology.nodes.len() <= 1 && it.datasets.iter().all(|it| it.name.is_empty() && it.replicas.as_ref().is_none_or(|it| it.total() == 1))
+            it.topology.nodes.len() <= 1
+                && it.datasets.iter().all(|it| {
+                    it.name.is_empty() && it.replicas.as_ref().is_none_or(|it| it.total() == 1)
+                })
         });
-        Some(Cluster { is_single, ..Cluster::new(system, &Tree::of_file(&own[0].0, ""), deployment) })
+        Some(Cluster {
+            is_single,
+            ..Cluster::new(system, &Tree::of_file(&own[0].0, ""), deployment)
+        })
     };
     groups.into_iter().filter_map(cluster).collect()
 }

@@ -41,14 +41,19 @@ pub(crate) enum Apart {
 
 /// Whether `labels` has all of `wanted`, which has some.
 pub(super) fn has_labels(labels: &Tree, wanted: &Tree) -> bool {
-    !wanted.entries().is_empty() && wanted.entries().iter().all(|(name, value)| labels.get(name).text() == value.text())
+    !wanted.entries().is_empty()
+        && wanted.entries().iter().all(|(name, value)| labels.get(name).text() == value.text())
 }
 
 /// Whether a label selector matches. Labels that are not known are taken to fit.
 fn selects(selector: &Tree, labels: &Tree) -> bool {
     let fits = |rule: &Tree| {
         let label = labels.get(rule.get("key").text());
-        let is_in = rule.get("values").items().iter().any(|value| label.exists() && value.text() == label.text());
+        let is_in = rule
+            .get("values")
+            .items()
+            .iter()
+            .any(|value| label.exists() && value.text() == label.text());
         match rule.get("operator").text() {
             "In" => is_in,
             "NotIn" => !is_in,
@@ -57,7 +62,9 @@ fn selects(selector: &Tree, labels: &Tree) -> bool {
     };
     let wanted = selector.get("matchLabels");
     let has_all = wanted.entries().is_empty() || has_labels(labels, &wanted);
-    selector.exists() && (!labels.exists() || has_all && selector.get("matchExpressions").items().iter().all(fits))
+    selector.exists()
+        && (!labels.exists()
+            || has_all && selector.get("matchExpressions").items().iter().all(fits))
 }
 
 /// How many of so many pods a disruption budget lets go at once. Kubernetes rounds percentages up.
@@ -65,12 +72,15 @@ pub(crate) fn evictions(budget: &Tree, pods: usize) -> Result<Option<(usize, Tre
     let number = |name: &str| {
         let value = budget.get(name);
         let number = match value.text().strip_suffix('%') {
-            Some(share) => value.with_text(share).count(name)?.map(|share| (share * pods).div_ceil(100)),
+            Some(share) => {
+                value.with_text(share).count(name)?.map(|share| (share * pods).div_ceil(100))
+            }
             None => value.number(name)?,
         };
         Ok::<_, String>(number.map(|number| (number, value)))
     };
-    let of_minimum = number("minAvailable")?.map(|(least, place)| (pods.saturating_sub(least), place));
+    let of_minimum =
+        number("minAvailable")?.map(|(least, place)| (pods.saturating_sub(least), place));
     Ok(number("maxUnavailable")?.or(of_minimum))
 }
 
@@ -78,17 +88,30 @@ impl Pods {
     /// Pods with the rules in the `spec` of their template.
     pub(crate) fn new(names: Vec<String>, spec: &Tree, labels: &Tree) -> Self {
         let anti = spec.at("affinity.podAntiAffinity");
-        let mut pods = Self { names, place: anti.clone(), labels: labels.clone(), ..Self::default() };
-        let (required, preferred) = (anti.get("requiredDuringSchedulingIgnoredDuringExecution"), anti.get("preferredDuringSchedulingIgnoredDuringExecution"));
+        let mut pods =
+            Self { names, place: anti.clone(), labels: labels.clone(), ..Self::default() };
+        let (required, preferred) = (
+            anti.get("requiredDuringSchedulingIgnoredDuringExecution"),
+            anti.get("preferredDuringSchedulingIgnoredDuringExecution"),
+        );
         let required = required.items().iter().map(|rule| (rule.clone(), Apart::Required));
-        let preferred = preferred.items().iter().map(|rule| (rule.get("podAffinityTerm"), Apart::Preferred));
+        let preferred =
+            preferred.items().iter().map(|rule| (rule.get("podAffinityTerm"), Apart::Preferred));
         let spreads = spec.get("topologySpreadConstraints");
         let spreads = spreads.items().iter().map(|rule| {
-            let is_firm = !rule.get("whenUnsatisfiable").is("ScheduleAnyway") && rule.get("maxSkew").is("1");
+            let is_firm =
+                !rule.get("whenUnsatisfiable").is("ScheduleAnyway") && rule.get("maxSkew").is("1");
             let places = rule.get("minDomains").count("").ok().flatten().filter(|count| *count > 1);
-            (rule.clone(), if is_firm { Apart::Spread(places.unwrap_or(ZONES)) } else { Apart::Preferred })
+            (
+                rule.clone(),
+                if is_firm { Apart::Spread(places.unwrap_or(ZONES)) } else { Apart::Preferred },
+            )
         });
-        for (rule, apart) in required.chain(preferred).chain(spreads).filter(|(rule, _)| selects(&rule.get("labelSelector"), labels)) {
+        for (rule, apart) in required
+            .chain(preferred)
+            .chain(spreads)
+            .filter(|(rule, _)| selects(&rule.get("labelSelector"), labels))
+        {
             pods.keep_apart(rule.get("topologyKey").text(), apart);
             if apart > Apart::Preferred {
                 pods.avoided = rule.get("labelSelector");
@@ -104,12 +127,22 @@ impl Pods {
             self.zones = self.zones.max(apart);
         }
         // A spread over machines is taken to find one for each pod.
-        self.machines = self.machines.max(if !is_zone && apart > Apart::Preferred { Apart::Required } else { apart });
+        self.machines = self.machines.max(if !is_zone && apart > Apart::Preferred {
+            Apart::Required
+        } else {
+            apart
+        });
     }
 
     /// What the disruption budget of pods with these labels allows.
-    pub(super) fn budget_of(repository: &Repository, labels: &Tree, pods: usize) -> Result<Option<(usize, Tree)>, String> {
-        let all = repository.objects("PodDisruptionBudget").filter(|it| labels.exists() && selects(&it.at("spec.selector"), labels));
+    pub(super) fn budget_of(
+        repository: &Repository,
+        labels: &Tree,
+        pods: usize,
+    ) -> Result<Option<(usize, Tree)>, String> {
+        let all = repository
+            .objects("PodDisruptionBudget")
+            .filter(|it| labels.exists() && selects(&it.at("spec.selector"), labels));
         let Some(budget) = nearest(&labels.path, all, |it| &it.path).pop() else { return Ok(None) };
         evictions(&budget.get("spec"), pods)
     }
@@ -129,14 +162,21 @@ impl Pods {
 fn shared(all: &[&Pods], kind: RiskKind, apart: fn(&Pods) -> Apart) -> Option<Risk> {
     let (mut nodes, mut present) = (Vec::new(), Vec::<&Pods>::new());
     for pods in all {
-        let avoids = |other: &&Pods| pods.avoids_all || other.labels.exists() && selects(&pods.avoided, &other.labels);
+        let avoids = |other: &&Pods| {
+            pods.avoids_all || other.labels.exists() && selects(&pods.avoided, &other.labels)
+        };
         if apart(pods) < Apart::Required || !present.iter().any(avoids) {
             nodes.extend(pods.together(apart(pods)).iter().cloned());
             present.push(pods);
         }
     }
-    let weakest = all.iter().min_by_key(|pods| (apart(pods), std::cmp::Reverse(pods.names.len())))?;
-    let kind = if kind == RiskKind::OneMachine && apart(weakest) == Apart::Preferred { RiskKind::PreferablyApart } else { kind };
+    let weakest =
+        all.iter().min_by_key(|pods| (apart(pods), std::cmp::Reverse(pods.names.len())))?;
+    let kind = if kind == RiskKind::OneMachine && apart(weakest) == Apart::Preferred {
+        RiskKind::PreferablyApart
+    } else {
+        kind
+    };
     Some(Risk { kind, nodes, origin: weakest.place.origin() })
 }
 
@@ -146,33 +186,52 @@ pub(crate) fn add_risks(deployment: &mut Deployment, all: &[&Pods]) {
     let mut all = all.to_vec();
     all.sort_by_key(|pods| &pods.names);
     for pods in &all {
-        let risk = |kind, nodes: &[String], place: &Tree| Risk { kind, nodes: nodes.to_vec(), origin: place.origin() };
-        knowledge.risks.extend(pods.forgets.iter().map(|place| risk(RiskKind::Forgets, &pods.names, place)));
+        let risk = |kind, nodes: &[String], place: &Tree| Risk {
+            kind,
+            nodes: nodes.to_vec(),
+            origin: place.origin(),
+        };
+        knowledge
+            .risks
+            .extend(pods.forgets.iter().map(|place| risk(RiskKind::Forgets, &pods.names, place)));
         knowledge.risks.push(match &pods.budget {
             None => risk(RiskKind::NoBudget, &pods.names, &pods.place),
             Some((0, place)) => risk(RiskKind::NoEvictions, &pods.names, place),
-            Some((most, place)) => risk(RiskKind::Evictions, &pods.names[..pods.names.len().min(*most)], place),
+            Some((most, place)) => {
+                risk(RiskKind::Evictions, &pods.names[..pods.names.len().min(*most)], place)
+            }
         });
     }
     all.dedup_by_key(|pods| &pods.names);
     knowledge.risks.extend(shared(&all, RiskKind::OneMachine, |pods| pods.machines));
     if all.iter().any(|pods| pods.machines == Apart::Preferred && pods.names.len() > 1) {
-        knowledge.unknowns.push(Unknown::opaque("the pods got machines of their own", "make the anti-affinity required").stated());
+        knowledge.unknowns.push(
+            Unknown::opaque(
+                "the pods got machines of their own",
+                "make the anti-affinity required",
+            )
+            .stated(),
+        );
     }
     if all.iter().any(|pods| matches!(pods.zones, Apart::Spread(_))) {
-        knowledge.unknowns.push(Unknown::opaque("enough zones have machines for the pods", "set minDomains").stated());
+        knowledge.unknowns.push(
+            Unknown::opaque("enough zones have machines for the pods", "set minDomains").stated(),
+        );
     }
     if topology.nodes.iter().any(|node| node.rack != topology.nodes[0].rack) {
         return;
     }
-    if all.iter().any(|pods| pods.zones <= Apart::Preferred) || topology.nodes.iter().any(|node| !node.rack.is_empty()) {
+    if all.iter().any(|pods| pods.zones <= Apart::Preferred)
+        || topology.nodes.iter().any(|node| !node.rack.is_empty())
+    {
         return knowledge.risks.extend(shared(&all, RiskKind::OneZone, |pods| pods.zones));
     }
     for pods in all {
         let zones = if let Apart::Spread(zones) = pods.zones { zones } else { usize::MAX };
         for node in &mut topology.nodes {
             if let Some(place) = pods.names.iter().position(|name| *name == node.name) {
-                (node.rack, node.origins.rack) = (format!("zone{}", place % zones + 1), Origin::Assumed);
+                (node.rack, node.origins.rack) =
+                    (format!("zone{}", place % zones + 1), Origin::Assumed);
             }
         }
     }

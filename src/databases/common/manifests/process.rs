@@ -36,7 +36,9 @@ pub(crate) struct Process {
 pub(crate) fn words(text: &Tree) -> Vec<Tree> {
     let of_line = |line: Tree| {
         let text = line.text().replace("\\\\n", " ").replace("\\n", " ");
-        let words = text.split(|it: char| it.is_whitespace() || "\"'\\".contains(it)).map(|word| word.trim_end_matches(';'));
+        let words = text
+            .split(|it: char| it.is_whitespace() || "\"'\\".contains(it))
+            .map(|word| word.trim_end_matches(';'));
         words.filter(|word| !word.is_empty()).map(|word| line.with_text(word)).collect::<Vec<_>>()
     };
     text.each().iter().flat_map(Tree::lines).flat_map(of_line).collect()
@@ -44,7 +46,8 @@ pub(crate) fn words(text: &Tree) -> Vec<Tree> {
 
 /// The host in `SCHEME://USER@HOST:PORT/PATH`, or in a part of that.
 pub(crate) fn host(address: &str) -> &str {
-    let rest = address.rsplit("://").next().unwrap_or(address).rsplit('@').next().unwrap_or(address);
+    let rest =
+        address.rsplit("://").next().unwrap_or(address).rsplit('@').next().unwrap_or(address);
     rest.split([':', '/']).next().unwrap_or(rest).trim()
 }
 
@@ -52,7 +55,8 @@ impl Process {
     pub(super) fn set_image(&mut self, image: &Tree) {
         let name = image.text().split('@').next().unwrap_or_default().to_ascii_lowercase();
         let end = name.rfind('/').map_or(0, |slash| slash + 1);
-        name[..name[end..].find(':').map_or(name.len(), |colon| end + colon)].clone_into(&mut self.image);
+        name[..name[end..].find(':').map_or(name.len(), |colon| end + colon)]
+            .clone_into(&mut self.image);
     }
 
     /// Whether the last part of its image's name is one of these.
@@ -67,7 +71,9 @@ impl Process {
 
     /// Whether its command has one of these programs.
     pub(crate) fn runs(&self, programs: &[&str]) -> bool {
-        self.words.iter().any(|word| programs.contains(&word.text().rsplit('/').next().unwrap_or_default()))
+        self.words
+            .iter()
+            .any(|word| programs.contains(&word.text().rsplit('/').next().unwrap_or_default()))
     }
 
     /// Whether its command only has options, which its image passes to the server.
@@ -86,21 +92,27 @@ impl Process {
 
     /// The value of `--NAME VALUE` or `--NAME=VALUE` in its command. One dash does, too.
     pub(crate) fn option(&self, name: &str) -> Tree {
-        let value = |(place, word): (usize, &Tree)| {
-            match word.text().strip_prefix('-')?.trim_start_matches('-').strip_prefix(name)? {
-                "" => Some(self.words.get(place + 1).cloned().unwrap_or_else(|| word.with_text(""))),
-                rest => Some(word.with_text(rest.strip_prefix('=')?)),
-            }
+        let value = |(place, word): (usize, &Tree)| match word
+            .text()
+            .strip_prefix('-')?
+            .trim_start_matches('-')
+            .strip_prefix(name)?
+        {
+            "" => Some(self.words.get(place + 1).cloned().unwrap_or_else(|| word.with_text(""))),
+            rest => Some(word.with_text(rest.strip_prefix('=')?)),
         };
         self.words.iter().enumerate().rev().find_map(value).unwrap_or_else(|| self.variable(""))
     }
 
     /// Its files whose name in the container fits.
     pub(crate) fn files_named(&self, fits: impl Fn(&str) -> bool) -> Result<Vec<&Tree>, String> {
-        let fitting = self.files.iter().filter(|(path, _)| fits(path.rsplit('/').next().unwrap_or(path)));
+        let fitting =
+            self.files.iter().filter(|(path, _)| fits(path.rsplit('/').next().unwrap_or(path)));
         fitting
             .map(|(path, file)| {
-                let missing = || file.wrong(format!("{} gets {path} from a file that is not here", self.name));
+                let missing = || {
+                    file.wrong(format!("{} gets {path} from a file that is not here", self.name))
+                };
                 if file.is_unknown() { Err(missing()) } else { Ok(file) }
             })
             .collect()
@@ -110,7 +122,9 @@ impl Process {
     pub(crate) fn is_at(&self, host: &str) -> bool {
         let first = host.split('.').next().unwrap_or(host);
         let names = [&self.name].into_iter().chain(&self.aliases).chain(&self.instances);
-        names.into_iter().any(|name| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(first))
+        names
+            .into_iter()
+            .any(|name| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(first))
     }
 
     /// A voter for each instance.

@@ -50,7 +50,8 @@ pub(crate) fn folder(path: &str) -> &str {
 
 /// The path that one file means by `other`.
 pub(super) fn beside(path: &str, other: &str) -> String {
-    let mut parts: Vec<&str> = if other.starts_with('/') { vec![""] } else { path.split('/').collect() };
+    let mut parts: Vec<&str> =
+        if other.starts_with('/') { vec![""] } else { path.split('/').collect() };
     parts.truncate(parts.len() - usize::from(!other.starts_with('/')));
     for part in other.split('/').filter(|part| !["", "."].contains(part)) {
         if part == ".." && parts.last().is_some_and(|last| !["", ".", ".."].contains(last)) {
@@ -63,10 +64,21 @@ pub(super) fn beside(path: &str, other: &str) -> String {
 }
 
 /// The candidates whose files share the most folders with a path, and of these the closest.
-pub(crate) fn nearest<T>(path: &str, candidates: impl IntoIterator<Item = T>, path_of: impl Fn(&T) -> &str) -> Vec<T> {
+pub(crate) fn nearest<T>(
+    path: &str,
+    candidates: impl IntoIterator<Item = T>,
+    path_of: impl Fn(&T) -> &str,
+) -> Vec<T> {
     let closeness = |candidate: &T| {
         let other = folder(path_of(candidate));
-        (folder(path).split('/').zip(other.split('/')).take_while(|(one, other)| one == other).count(), other == folder(path))
+        (
+            folder(path)
+                .split('/')
+                .zip(other.split('/'))
+                .take_while(|(one, other)| one == other)
+                .count(),
+            other == folder(path),
+        )
     };
     let mut all: Vec<T> = candidates.into_iter().collect();
     let best = all.iter().map(closeness).max();
@@ -77,7 +89,8 @@ pub(crate) fn nearest<T>(path: &str, candidates: impl IntoIterator<Item = T>, pa
 /// Standard input and files with other names may be YAML, too.
 fn is_yaml(path: &str, text: &str, is_listed: bool) -> bool {
     let starts = ["apiVersion:", "services:", "scope:"];
-    ["yml", "yaml"].contains(&extension(path)) || is_listed && text.lines().any(|line| starts.iter().any(|it| line.starts_with(it)))
+    ["yml", "yaml"].contains(&extension(path))
+        || is_listed && text.lines().any(|line| starts.iter().any(|it| line.starts_with(it)))
 }
 
 impl Repository {
@@ -85,25 +98,51 @@ impl Repository {
         let parsed = texts.par_iter().filter_map(|(path, text)| {
             let lower = format!("{path}\n{text}").to_ascii_lowercase();
             let is_relevant = super::names_database(&lower);
-            let is_wanted = is_listed || is_relevant || ["kind: poddisruptionbudget", "kind: configmap", "kustomization"].iter().any(|it| lower.contains(it));
-            is_wanted.then(|| (path.clone(), is_relevant, is_yaml(path, text, is_listed).then(|| yaml::documents(path, text))))
+            let is_wanted = is_listed
+                || is_relevant
+                || ["kind: poddisruptionbudget", "kind: configmap", "kustomization"]
+                    .iter()
+                    .any(|it| lower.contains(it));
+            is_wanted.then(|| {
+                (
+                    path.clone(),
+                    is_relevant,
+                    is_yaml(path, text, is_listed).then(|| yaml::documents(path, text)),
+                )
+            })
         });
-        let (parsed, mut all) = (parsed.collect::<Vec<_>>(), Self { is_listed, texts, ..Self::default() });
+        let (parsed, mut all) =
+            (parsed.collect::<Vec<_>>(), Self { texts, is_listed, ..Self::default() });
         let mut projects = Vec::new();
         for (path, is_relevant, documents) in parsed {
             match documents {
-                Some(Ok(documents)) => documents.into_iter().for_each(|document| all.add(document, &mut projects)),
+                Some(Ok(documents)) => {
+                    for document in documents {
+                        all.add(document, &mut projects);
+                    }
+                }
                 Some(Err(why)) => drop(all.broken.insert(path.clone(), why)),
-                None => all.settings.extend(settings::of_file(&Tree::of_file(&path, &all.texts[&path]))),
+                None => {
+                    all.settings.extend(settings::of_file(&Tree::of_file(&path, &all.texts[&path])));
+                }
             }
             all.relevant.extend(is_relevant.then_some(path));
         }
         // An override is part of the file that it is named after.
         let is_override = |it: &Tree| it.path.contains(".override.") && !is_listed;
-        let of_projects = projects.iter().filter(|it| !is_override(it)).flat_map(|it| compose::processes(&all, it));
+        let of_projects = projects
+            .iter()
+            .filter(|it| !is_override(it))
+            .flat_map(|it| compose::processes(&all, it));
         let is_relevant = |object: &&Tree| is_listed || all.relevant.contains(&*object.path);
-        let of_objects = all.objects.values().flatten().filter(is_relevant).flat_map(|it| kubernetes::processes(&all, it));
-        all.processes = of_projects.chain(of_objects).filter(|it| !it.instances.is_empty()).collect();
+        let of_objects = all
+            .objects
+            .values()
+            .flatten()
+            .filter(is_relevant)
+            .flat_map(|it| kubernetes::processes(&all, it));
+        all.processes =
+            of_projects.chain(of_objects).filter(|it| !it.instances.is_empty()).collect();
         let variables = all.processes.iter().flat_map(|process| &process.variables);
         all.settings.extend(variables.map(|(name, value)| (settings::dotted(name), value.clone())));
         all.settings.extend(all.documents.iter().flat_map(settings::of_document));
@@ -126,9 +165,14 @@ impl Repository {
 
     fn add_modules(&mut self) {
         let is_of_terraform = |path: &&String| ["tf", "tfvars"].contains(&extension(path));
-        let folders: BTreeSet<&str> = self.relevant.iter().filter(is_of_terraform).map(|path| folder(path)).collect();
+        let folders: BTreeSet<&str> =
+            self.relevant.iter().filter(is_of_terraform).map(|path| folder(path)).collect();
         let mut modules = BTreeMap::<&str, Vec<Source<'_>>>::new();
-        for (path, text) in self.texts.iter().filter(|(path, _)| is_of_terraform(path) && folders.contains(folder(path))) {
+        for (path, text) in self
+            .texts
+            .iter()
+            .filter(|(path, _)| is_of_terraform(path) && folders.contains(folder(path)))
+        {
             match Source::parse(path, text) {
                 Ok(source) => modules.entry(folder(path)).or_default().push(source),
                 Err(why) => drop(self.broken.insert(path.clone(), why)),
@@ -156,7 +200,8 @@ impl Repository {
     /// A file that another one refers to.
     pub(super) fn file(&self, path: &str) -> Option<Tree> {
         let on_disk = || {
-            let is_fit = self.is_listed && std::fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() <= BYTES_MAX);
+            let is_fit = self.is_listed
+                && std::fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() <= BYTES_MAX);
             is_fit.then(|| crate::support::text::read(path.as_ref()).ok()).flatten()
         };
         Some(Tree::of_file(path, &self.texts.get(path).cloned().or_else(on_disk)?))
@@ -164,11 +209,28 @@ impl Repository {
 
     pub(super) fn files_in(&self, path: &str) -> Vec<Tree> {
         let start = if path.is_empty() { String::new() } else { format!("{path}/") };
-        let known = self.texts.range(start.clone()..).map(|(path, _)| path).take_while(|it| it.starts_with(&start));
+        let known = self
+            .texts
+            .range(start.clone()..)
+            .map(|(path, _)| path)
+            .take_while(|it| it.starts_with(&start));
         let mut paths: BTreeSet<String> = known.filter(|it| folder(it) == path).cloned().collect();
-        let on_disk = self.is_listed.then(|| std::fs::read_dir(if path.is_empty() { "." } else { path }).ok()).flatten();
-        paths.extend(on_disk.into_iter().flatten().flatten().map(|entry| format!("{start}{}", entry.file_name().display())));
-        paths.iter().filter(|path| super::may_describe(path)).filter_map(|path| self.file(path)).collect()
+        let on_disk = self
+            .is_listed
+            .then(|| std::fs::read_dir(if path.is_empty() { "." } else { path }).ok())
+            .flatten();
+        paths.extend(
+            on_disk
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|entry| format!("{start}{}", entry.file_name().display())),
+        );
+        paths
+            .iter()
+            .filter(|path| super::may_describe(path))
+            .filter_map(|path| self.file(path))
+            .collect()
     }
 
     /// Notes that the file of a value is part of an answer.
@@ -184,7 +246,10 @@ impl Repository {
     pub(crate) fn mark_process(&self, process: &Process) {
         let values = process.variables.iter().chain(&process.files).map(|(_, value)| value);
         let budget = process.pods.iter().flat_map(|pods| &pods.budget).map(|(_, place)| place);
-        values.chain(budget).chain([&process.place, &process.count]).for_each(|value| self.mark(value));
+        values
+            .chain(budget)
+            .chain([&process.place, &process.count])
+            .for_each(|value| self.mark(value));
     }
 
     /// Notes that a process is judged with the database that it serves, and not by itself.

@@ -10,14 +10,20 @@ pub(super) fn dotted(name: &str) -> String {
 /// A placeholder of Spring, as in `${ACKS:all}`, stands for its default.
 fn value(tree: &Tree, text: &str) -> Tree {
     let text = text.trim().trim_end_matches(',').trim_matches(['"', '\'']);
-    let default = text.strip_prefix("${").and_then(|inside| Some(inside.strip_suffix('}')?.split_once(':')?.1));
+    let default = text
+        .strip_prefix("${")
+        .and_then(|inside| Some(inside.strip_suffix('}')?.split_once(':')?.1));
     tree.with_text(default.unwrap_or(text))
 }
 
 pub(super) fn of_document(document: &Tree) -> Vec<(String, Tree)> {
     let of_entry = |(name, inner): &(String, Tree)| {
-        let nested = of_document(inner).into_iter().map(|(rest, value)| (format!("{}.{rest}", dotted(name)), value));
-        let own = Some(inner.text()).filter(|text| !text.is_empty()).map(|text| (dotted(name), value(inner, text)));
+        let nested = of_document(inner)
+            .into_iter()
+            .map(|(rest, value)| (format!("{}.{rest}", dotted(name)), value));
+        let own = Some(inner.text())
+            .filter(|text| !text.is_empty())
+            .map(|text| (dotted(name), value(inner, text)));
         own.into_iter().chain(nested).collect::<Vec<_>>()
     };
     document.entries().iter().flat_map(of_entry).collect()
@@ -25,10 +31,18 @@ pub(super) fn of_document(document: &Tree) -> Vec<(String, Tree)> {
 
 /// Those of Java's properties, of a file of variables, or of HOCON with its blocks.
 pub(super) fn of_file(file: &Tree) -> Vec<(String, Tree)> {
-    let is_fit = ["properties", "conf", "env", "ini"].contains(&extension(&file.path)) || file_name(&file.path).starts_with(".env");
+    let is_fit = ["properties", "conf", "env", "ini"].contains(&extension(&file.path))
+        || file_name(&file.path).starts_with(".env");
     let (mut all, mut blocks) = (Vec::new(), Vec::<String>::new());
     for line in file.lines().filter(|line| is_fit && !line.text().starts_with("//")) {
-        let text = line.text().split(" #").next().unwrap_or_default().split(" //").next().unwrap_or_default();
+        let text = line
+            .text()
+            .split(" #")
+            .next()
+            .unwrap_or_default()
+            .split(" //")
+            .next()
+            .unwrap_or_default();
         let has_blocks = extension(&file.path) == "conf" && !text.contains("${");
         for part in text.split_inclusive(|it| has_blocks && "{}".contains(it)) {
             if let Some(name) = part.strip_suffix('{').filter(|_| has_blocks) {
@@ -37,7 +51,10 @@ pub(super) fn of_file(file: &Tree) -> Vec<(String, Tree)> {
             }
             let entry = if has_blocks { part.trim_end_matches('}') } else { part };
             if let Some((name, text)) = entry.split_once(['=', ':']) {
-                all.push((blocks.iter().cloned().chain([dotted(name)]).collect::<Vec<_>>().join("."), value(&line, text)));
+                all.push((
+                    blocks.iter().cloned().chain([dotted(name)]).collect::<Vec<_>>().join("."),
+                    value(&line, text),
+                ));
             }
             blocks.truncate(blocks.len().saturating_sub((entry != part).into()));
         }

@@ -36,14 +36,19 @@ pub(super) struct Source<'a> {
 
 impl<'a> Source<'a> {
     pub(super) fn parse(path: &str, text: &'a str) -> Result<Self, String> {
-        let body = hcl_edit::parser::parse_body(text)
-            .map_err(|error| format!("{path}:{}: this is no valid HCL: {}", error.location().line(), error.message()))?;
+        let body = hcl_edit::parser::parse_body(text).map_err(|error| {
+            format!("{path}:{}: this is no valid HCL: {}", error.location().line(), error.message())
+        })?;
         Ok(Self { path: path.into(), text, body })
     }
 
     fn place(&self, span: Option<std::ops::Range<usize>>) -> Tree {
         let before = self.text.get(..span.map_or(0, |span| span.start)).unwrap_or_default();
-        Tree { path: Arc::clone(&self.path), line: before.matches('\n').count() + 1, kind: Kind::Unknown }
+        Tree {
+            path: Arc::clone(&self.path),
+            line: before.matches('\n').count() + 1,
+            kind: Kind::Unknown,
+        }
     }
 
     fn is_values(&self) -> bool {
@@ -67,12 +72,15 @@ fn label(block: &Block, place: usize) -> &str {
 
 /// The resources in the files of one folder that are of interest, by their type or source.
 pub(super) fn resources(sources: &[Source<'_>], is_wanted: impl Fn(&str) -> bool) -> Vec<Resource> {
-    let blocks = || sources.iter().flat_map(|source| source.body.blocks().map(move |block| (source, block)));
+    let blocks =
+        || sources.iter().flat_map(|source| source.body.blocks().map(move |block| (source, block)));
     let mut known = BTreeMap::new();
     for (source, block) in blocks() {
         for attribute in block.body.attributes() {
             match (block.ident.as_str(), attribute.key.as_str()) {
-                ("variable", "default") => known.insert(("var", label(block, 0)), (source, &attribute.value)),
+                ("variable", "default") => {
+                    known.insert(("var", label(block, 0)), (source, &attribute.value))
+                }
                 ("locals", name) => known.insert(("local", name), (source, &attribute.value)),
                 _ => None,
             };
@@ -80,16 +88,28 @@ pub(super) fn resources(sources: &[Source<'_>], is_wanted: impl Fn(&str) -> bool
     }
     for source in sources.iter().filter(|source| source.is_values()) {
         // Terraform only reads these by itself. Any other may replace a default, or not.
-        let is_read = source.path.ends_with("terraform.tfvars") || source.path.ends_with(".auto.tfvars");
+        let is_read =
+            source.path.ends_with("terraform.tfvars") || source.path.ends_with(".auto.tfvars");
         for attribute in source.body.attributes() {
             let name = ("var", attribute.key.as_str());
-            if is_read { known.insert(name, (source, &attribute.value)) } else { known.remove(&name) };
+            if is_read {
+                known.insert(name, (source, &attribute.value))
+            } else {
+                known.remove(&name)
+            };
         }
     }
-    let mut scope = Scope { known, each: None, uses_variables: false.into(), depth: 0.into(), steps: 0.into() };
+    let mut scope =
+        Scope { known, each: None, uses_variables: false.into(), depth: 0.into(), steps: 0.into() };
     let mut all = Vec::new();
     for (source, block) in blocks() {
-        let value = |scope: &Scope<'_>, name| block.body.get_attribute(name).map(|it| scope.value(source, &it.value)).unwrap_or_default();
+        let value = |scope: &Scope<'_>, name| {
+            block
+                .body
+                .get_attribute(name)
+                .map(|it| scope.value(source, &it.value))
+                .unwrap_or_default()
+        };
         let (kind, name) = match block.ident.as_str() {
             "resource" => (label(block, 0).to_owned(), label(block, 1)),
             "module" => (value(&scope, "source").text().to_owned(), label(block, 0)),
@@ -105,10 +125,16 @@ pub(super) fn resources(sources: &[Source<'_>], is_wanted: impl Fn(&str) -> bool
         let mut turns: Vec<_> = over.entries().iter().cloned().chain(items).map(Some).collect();
         turns.extend((!over.exists() || over.is_unknown()).then_some(None));
         for each in turns {
-            let name = each.as_ref().map_or_else(|| name.to_owned(), |(key, _)| format!("{name}[{key}]"));
+            let name =
+                each.as_ref().map_or_else(|| name.to_owned(), |(key, _)| format!("{name}[{key}]"));
             scope.each = each;
             let body = scope.block(source, block);
-            all.push(Resource { kind: kind.clone(), name, body, uses_variables: scope.uses_variables.get() });
+            all.push(Resource {
+                kind: kind.clone(),
+                name,
+                body,
+                uses_variables: scope.uses_variables.get(),
+            });
         }
     }
     all
@@ -116,7 +142,10 @@ pub(super) fn resources(sources: &[Source<'_>], is_wanted: impl Fn(&str) -> bool
 
 impl Scope<'_> {
     fn block(&self, source: &Source<'_>, block: &Block) -> Tree {
-        let attributes = block.body.attributes().map(|it| (it.key.as_str().to_owned(), self.value(source, &it.value)));
+        let attributes = block
+            .body
+            .attributes()
+            .map(|it| (it.key.as_str().to_owned(), self.value(source, &it.value)));
         let blocks = block.body.blocks().map(|inner| match inner.ident.as_str() {
             "dynamic" => (label(inner, 0).to_owned(), source.place(inner.span())),
             name => (name.to_owned(), self.block(source, inner)),
@@ -142,18 +171,28 @@ impl Scope<'_> {
             Expression::Bool(truth) => place.with_text(&truth.value().to_string()),
             Expression::Number(number) => place.with_text(&number.value().to_string()),
             Expression::String(text) => place.with_text(text.value()),
-            Expression::Array(items) => place.with(Kind::List(items.iter().map(|item| self.value(source, item)).collect())),
+            Expression::Array(items) => {
+                place.with(Kind::List(items.iter().map(|item| self.value(source, item)).collect()))
+            }
             Expression::Object(entries) => {
                 let name = |key: &ObjectKey| match key {
                     ObjectKey::Ident(name) => name.as_str().to_owned(),
                     ObjectKey::Expression(name) => self.value(source, name).text().to_owned(),
                 };
-                place.with(Kind::Map(entries.iter().map(|(key, value)| (name(key), self.value(source, value.expr()))).collect()))
+                place.with(Kind::Map(
+                    entries
+                        .iter()
+                        .map(|(key, value)| (name(key), self.value(source, value.expr())))
+                        .collect(),
+                ))
             }
-            Expression::StringTemplate(parts) => place.with_text(&self.joined(source, parts.iter())?),
-            Expression::HeredocTemplate(text) => {
-                Tree { line: place.line + 1, ..place.with(Kind::Block(self.joined(source, text.template.iter())?.into())) }
+            Expression::StringTemplate(parts) => {
+                place.with_text(&self.joined(source, parts.iter())?)
             }
+            Expression::HeredocTemplate(text) => Tree {
+                line: place.line + 1,
+                ..place.with(Kind::Block(self.joined(source, text.template.iter())?.into()))
+            },
             Expression::Parenthesis(inner) => self.value(source, inner.inner()),
             Expression::Conditional(choice) => {
                 let holds = self.value(source, &choice.cond_expr).truth("").ok()??;
@@ -166,7 +205,11 @@ impl Scope<'_> {
     }
 
     /// The text of a template, with `${}` for each part that is unknown.
-    fn joined<'e>(&self, source: &Source<'_>, parts: impl Iterator<Item = &'e Element>) -> Option<String> {
+    fn joined<'e>(
+        &self,
+        source: &Source<'_>,
+        parts: impl Iterator<Item = &'e Element>,
+    ) -> Option<String> {
         let part = |part: &Element| match part {
             Element::Literal(text) => Some(text.value().clone()),
             Element::Interpolation(inner) => {
@@ -179,22 +222,33 @@ impl Scope<'_> {
     }
 
     fn call(&self, source: &Source<'_>, call: &FuncCall, place: &Tree) -> Option<Tree> {
-        let arguments: Vec<Tree> = call.args.iter().map(|argument| self.value(source, argument)).collect();
+        let arguments: Vec<Tree> =
+            call.args.iter().map(|argument| self.value(source, argument)).collect();
         let first = arguments.first().filter(|_| !arguments.iter().any(Tree::is_unknown))?;
         match call.name.name.as_str() {
-            "toset" | "tolist" | "tomap" | "tostring" | "tonumber" | "trimspace" => Some(first.clone()),
-            "length" if first.text().is_empty() => Some(place.with_text(&(first.items().len() + first.entries().len()).to_string())),
+            "toset" | "tolist" | "tomap" | "tostring" | "tonumber" | "trimspace" => {
+                Some(first.clone())
+            }
+            "length" if first.text().is_empty() => {
+                Some(place.with_text(&(first.items().len() + first.entries().len()).to_string()))
+            }
             "merge" => {
-                let all: BTreeMap<String, Tree> = arguments.iter().flat_map(Tree::entries).cloned().collect();
+                let all: BTreeMap<String, Tree> =
+                    arguments.iter().flat_map(Tree::entries).cloned().collect();
                 Some(place.with(Kind::Map(all.into_iter().collect())))
             }
-            "lookup" => Some(first.get(arguments.get(1)?.text()).or(arguments.get(2).cloned().unwrap_or_default())),
+            "lookup" => Some(
+                first
+                    .get(arguments.get(1)?.text())
+                    .or(arguments.get(2).cloned().unwrap_or_default()),
+            ),
             _ => None,
         }
     }
 
     fn traverse(&self, source: &Source<'_>, path: &Traversal, place: &Tree) -> Option<Tree> {
-        let (root, (first, rest)) = (path.expr.as_variable()?.as_str(), path.operators.split_first()?);
+        let (root, (first, rest)) =
+            (path.expr.as_variable()?.as_str(), path.operators.split_first()?);
         let TraversalOperator::GetAttr(name) = first.value() else { return None };
         let mut value = match (root, name.as_str()) {
             ("each", "key") => place.with_text(&self.each.as_ref()?.0),
@@ -214,7 +268,12 @@ impl Scope<'_> {
                 TraversalOperator::GetAttr(name) => value.get(name.as_str()),
                 TraversalOperator::Index(index) => {
                     let index = self.value(source, index);
-                    index.text().parse().ok().and_then(|at: usize| value.items().get(at).cloned()).unwrap_or_else(|| value.get(index.text()))
+                    index
+                        .text()
+                        .parse()
+                        .ok()
+                        .and_then(|at: usize| value.items().get(at).cloned())
+                        .unwrap_or_else(|| value.get(index.text()))
                 }
                 _ => return None,
             };

@@ -36,7 +36,11 @@ impl Tree {
 
     /// Another text at the same place.
     pub(crate) fn with_text(&self, text: &str) -> Self {
-        self.with(if matches!(self.kind, Kind::Block(_)) { Kind::Block(text.into()) } else { Kind::Text(text.into()) })
+        self.with(if matches!(self.kind, Kind::Block(_)) {
+            Kind::Block(text.into())
+        } else {
+            Kind::Text(text.into())
+        })
     }
 
     /// The entry of a mapping. Of several with one name, the last counts.
@@ -97,10 +101,12 @@ impl Tree {
     pub(crate) fn lines(&self) -> impl Iterator<Item = Self> {
         let step = usize::from(matches!(self.kind, Kind::Block(_)));
         let lines = self.text().lines().map(str::trim).enumerate();
-        lines.filter(|(_, text)| !text.is_empty() && !text.starts_with('#')).map(move |(place, text)| Self {
-            line: self.line + step * place,
-            ..self.with(Kind::Text(text.into()))
-        })
+        lines.filter(|(_, text)| !text.is_empty() && !text.starts_with('#')).map(
+            move |(place, text)| Self {
+                line: self.line + step * place,
+                ..self.with(Kind::Text(text.into()))
+            },
+        )
     }
 
     /// The lines of a text that have the form `NAME=VALUE`, as in Java's properties.
@@ -127,14 +133,21 @@ impl Tree {
     /// The error for a value that is not what `name` takes.
     pub(crate) fn unexpected(&self, name: &str, expected: &str) -> String {
         if self.is_unknown() || self.text().contains(['$', '{', '%']) {
-            self.wrong(format!("{name} comes from a variable or from another place; expected {expected} there"))
+            self.wrong(format!(
+                "{name} comes from a variable or from another place; expected {expected} there"
+            ))
         } else {
             self.wrong(format!("{name} is not understood; expected {expected}"))
         }
     }
 
     pub(crate) fn number(&self, name: &str) -> Result<Option<usize>, String> {
-        let number = self.text().trim().trim_matches(['"', '\'']).parse().map_err(|_| self.unexpected(name, "a number"));
+        let number = self
+            .text()
+            .trim()
+            .trim_matches(['"', '\''])
+            .parse()
+            .map_err(|_| self.unexpected(name, "a number"));
         self.exists().then_some(number).transpose()
     }
 
@@ -157,14 +170,24 @@ impl Tree {
     }
 
     /// The one of these words that it is, whatever its case.
-    pub(crate) fn choice(&self, name: &str, words: &[&'static str]) -> Result<Option<&'static str>, String> {
+    pub(crate) fn choice(
+        &self,
+        name: &str,
+        words: &[&'static str],
+    ) -> Result<Option<&'static str>, String> {
         let text = self.text().trim().trim_matches(['"', '\'']);
         let word = words.iter().copied().find(|word| word.eq_ignore_ascii_case(text));
-        self.exists().then(|| word.ok_or_else(|| self.unexpected(name, &format!("one of {}", words.join(", "))))).transpose()
+        self.exists()
+            .then(|| {
+                word.ok_or_else(|| self.unexpected(name, &format!("one of {}", words.join(", "))))
+            })
+            .transpose()
     }
 }
 
 /// The last value with a name, or else `otherwise` as a missing one.
 pub(crate) fn last(all: &[(String, Tree)], name: &str, otherwise: &Tree) -> Tree {
-    all.iter().rfind(|(own, _)| own == name).map_or_else(|| otherwise.with(Kind::Missing), |(_, value)| value.clone())
+    all.iter()
+        .rfind(|(own, _)| own == name)
+        .map_or_else(|| otherwise.with(Kind::Missing), |(_, value)| value.clone())
 }

@@ -28,7 +28,11 @@ struct Size {
 
 impl Open {
     fn close(self, path: &Arc<str>) -> Tree {
-        let kind = if self.is_map { Kind::Map(entries(&self.children).into()) } else { Kind::List(self.children.into()) };
+        let kind = if self.is_map {
+            Kind::Map(entries(&self.children).into())
+        } else {
+            Kind::List(self.children.into())
+        };
         Tree { path: Arc::clone(path), line: self.line, kind }
     }
 }
@@ -41,11 +45,16 @@ fn entries(children: &[Tree]) -> Vec<(String, Tree)> {
             merged.extend(value.each().iter().rev().flat_map(Tree::entries).cloned());
         } else {
             let is_nested = matches!(value.kind, Kind::Map(_) | Kind::List(_) | Kind::Missing);
-            own.push((name.text().to_owned(), Tree { line: if is_nested { name.line } else { value.line }, ..value.clone() }));
+            own.push((
+                name.text().to_owned(),
+                Tree { line: if is_nested { name.line } else { value.line }, ..value.clone() },
+            ));
         }
     }
-    let mut seen: std::collections::BTreeSet<String> = own.iter().map(|(name, _)| name.clone()).collect();
-    let mut merged: Vec<_> = merged.into_iter().rev().filter(|(name, _)| seen.insert(name.clone())).collect();
+    let mut seen: std::collections::BTreeSet<String> =
+        own.iter().map(|(name, _)| name.clone()).collect();
+    let mut merged: Vec<_> =
+        merged.into_iter().rev().filter(|(name, _)| seen.insert(name.clone())).collect();
     merged.reverse();
     merged.extend(own);
     merged
@@ -57,18 +66,32 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
     let (mut anchors, mut expanded) = (BTreeMap::<usize, (Tree, Size)>::new(), 0);
     for event in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
-        let (event, span) = event.map_err(|error| format!("{path}:{}: this is no valid YAML: {}", error.marker().line(), error.info()))?;
+        let (event, span) = event.map_err(|error| {
+            format!("{path}:{}: this is no valid YAML: {}", error.marker().line(), error.info())
+        })?;
         let (line, is_map) = (span.start.line(), matches!(event, Event::MappingStart(..)));
-        let too_deep = || Err(format!("{path}:{line}: YAML is nested more than {DEPTH_MAX} levels deep"));
+        let too_deep =
+            || Err(format!("{path}:{line}: YAML is nested more than {DEPTH_MAX} levels deep"));
         let (tree, size, anchor) = match event {
-            Event::MappingStart(..) | Event::SequenceStart(..) if open.len() >= DEPTH_MAX => return too_deep(),
+            Event::MappingStart(..) | Event::SequenceStart(..) if open.len() >= DEPTH_MAX => {
+                return too_deep();
+            }
             Event::MappingStart(anchor, _) | Event::SequenceStart(anchor, _) => {
-                open.push(Open { is_map, anchor, line, children: Vec::new(), size: Size::default() });
+                open.push(Open {
+                    is_map,
+                    anchor,
+                    line,
+                    children: Vec::new(),
+                    size: Size::default(),
+                });
                 continue;
             }
             Event::MappingEnd | Event::SequenceEnd => {
                 let Some(ended) = open.pop() else { continue };
-                let (size, anchor) = (Size { values: ended.size.values + 1, depth: ended.size.depth + 1 }, ended.anchor);
+                let (size, anchor) = (
+                    Size { values: ended.size.values + 1, depth: ended.size.depth + 1 },
+                    ended.anchor,
+                );
                 (ended.close(&path), size, anchor)
             }
             Event::Scalar(text, style, anchor, _) => {
@@ -81,10 +104,15 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
                 (Tree { path: Arc::clone(&path), line, kind }, size, anchor)
             }
             Event::Alias(anchor) => {
-                let (tree, size) = anchors.get(&anchor).cloned().ok_or_else(|| format!("{path}:{line}: an alias refers to what contains it"))?;
+                let (tree, size) = anchors
+                    .get(&anchor)
+                    .cloned()
+                    .ok_or_else(|| format!("{path}:{line}: an alias refers to what contains it"))?;
                 expanded += size.values;
                 if expanded > EXPANSION_MAX {
-                    return Err(format!("{path}:{line}: the aliases expand to more than {EXPANSION_MAX} values"));
+                    return Err(format!(
+                        "{path}:{line}: the aliases expand to more than {EXPANSION_MAX} values"
+                    ));
                 }
                 if open.len() + size.depth > DEPTH_MAX {
                     return too_deep();
@@ -98,7 +126,10 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
         }
         match open.last_mut() {
             Some(parent) => {
-                parent.size = Size { values: parent.size.values + size.values, depth: parent.size.depth.max(size.depth) };
+                parent.size = Size {
+                    values: parent.size.values + size.values,
+                    depth: parent.size.depth.max(size.depth),
+                };
                 parent.children.push(tree);
             }
             None => documents.push(tree),
@@ -118,7 +149,10 @@ mod tests {
         let text = "base: &base\n  a: 1\n  b: 2\nown:\n  b: 3\n  <<: *base\nfile: |\n  x=1\n\n  y=2\n---\n- z\n";
         let all = documents("f", text).unwrap();
         let found = ["own", "own.a", "own.b", "own.c"].map(|path| all[0].at(path));
-        assert_eq!(found.each_ref().map(|it| (it.text(), it.line)), [("", 4), ("1", 2), ("3", 5), ("", 4)]);
+        assert_eq!(
+            found.each_ref().map(|it| (it.text(), it.line)),
+            [("", 4), ("1", 2), ("3", 5), ("", 4)]
+        );
         assert_eq!(all[0].get("own").entries().len(), 2);
         assert!(all[0].get("file").lines().map(|it| it.line).eq([8, 10]));
         assert_eq!(all[1].items()[0].line, 12);
@@ -129,12 +163,24 @@ mod tests {
         for width in 1..=10 {
             let mut text = "a0: &a0 [x]\n".to_owned();
             for level in 1..200 {
-                let _ = writeln!(text, "a{level}: &a{level} [{}]", format!("*a{},", level - 1).repeat(width));
+                let _ = writeln!(
+                    text,
+                    "a{level}: &a{level} [{}]",
+                    format!("*a{},", level - 1).repeat(width)
+                );
             }
             let error = documents("f", &text).unwrap_err();
-            assert!(error.contains(if width == 1 { "levels deep" } else { "aliases expand" }), "{error}");
+            assert!(
+                error.contains(if width == 1 { "levels deep" } else { "aliases expand" }),
+                "{error}"
+            );
         }
-        for text in ["[".repeat(100_000), "{a: ".repeat(100_000), "- ".repeat(100_000), "&a [*a]".to_owned()] {
+        for text in [
+            "[".repeat(100_000),
+            "{a: ".repeat(100_000),
+            "- ".repeat(100_000),
+            "&a [*a]".to_owned(),
+        ] {
             assert!(documents("f", &text).is_err());
         }
     }

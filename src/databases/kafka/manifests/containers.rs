@@ -5,33 +5,58 @@ use super::super::properties::{OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::manifests::process::{Process, grouped, host, words};
-use crate::databases::manifests::repository::{Repository, nearest};
+use crate::databases::manifests::repository::{Repository, extension, nearest};
 use crate::databases::manifests::tree::{Tree, last};
 use crate::databases::manifests::{Cluster, absent};
 use crate::databases::zookeeper::ensemble_at;
 use crate::model::topology::{Node, Role};
 
-const IMAGES: [&str; 7] = ["kafka", "kafka-native", "cp-kafka", "cp-server", "cp-enterprise-kafka", "confluent-local", "kubernetes-kafka"];
-const STARTS: [&str; 4] = ["kafka-server-start.sh", "kafka-server-start", "start-kafka.sh", "kafka.Kafka"];
+const IMAGES: [&str; 7] = [
+    "kafka",
+    "kafka-native",
+    "cp-kafka",
+    "cp-server",
+    "cp-enterprise-kafka",
+    "confluent-local",
+    "kubernetes-kafka",
+];
+const STARTS: [&str; 4] =
+    ["kafka-server-start.sh", "kafka-server-start", "start-kafka.sh", "kafka.Kafka"];
 /// The settings that Bitnami's image also takes without `CFG_`.
 const BITNAMI_ALIASES: [&str; 11] = [
-    "broker.id", "node.id", "process.roles", "controller.quorum.voters", "zookeeper.connect", "default.replication.factor",
-    "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
-    "advertised.listeners", "listeners",
+    "broker.id",
+    "node.id",
+    "process.roles",
+    "controller.quorum.voters",
+    "zookeeper.connect",
+    "default.replication.factor",
+    "offsets.topic.replication.factor",
+    "transaction.state.log.replication.factor",
+    "transaction.state.log.min.isr",
+    "advertised.listeners",
+    "listeners",
 ];
 const VOTERS: &str = "controller.quorum.voters";
 
 /// Its settings: those of its file, then its variables, then the options of its command.
 fn settings(process: &Process) -> Result<Vec<(String, Tree)>, String> {
-    let is_own = |name: &str| name.ends_with(".properties") && ["server", "broker", "controller", "kafka"].iter().any(|it| name.contains(it));
-    let mut all: Vec<(String, Tree)> = process.files_named(is_own)?.into_iter().flat_map(Tree::properties).collect();
-    let exported = process.words.iter().filter_map(|word| word.text().split_once('=').map(|(name, value)| (name.to_owned(), word.with_text(value))));
+    let is_own = |name: &str| {
+        name.ends_with(".properties")
+            && ["server", "broker", "controller", "kafka"].iter().any(|it| name.contains(it))
+    };
+    let mut all: Vec<(String, Tree)> =
+        process.files_named(is_own)?.into_iter().flat_map(Tree::properties).collect();
+    let exported = process.words.iter().filter_map(|word| {
+        word.text().split_once('=').map(|(name, value)| (name.to_owned(), word.with_text(value)))
+    });
     let exported: Vec<(String, Tree)> = exported.collect();
     for (name, value) in process.variables.iter().chain(&exported) {
         let dotted = |name: &str| name.to_ascii_lowercase().replace('_', ".");
         let name = match (name.strip_prefix("KAFKA_CFG_"), name.strip_prefix("KAFKA_")) {
-            (Some(name), _) => Some(dotted(name)).filter(|_| process.is_of_bitnami() || !process.has_image(&IMAGES)),
-            (_, Some(name)) => Some(dotted(name)).filter(|name| !process.is_of_bitnami() || BITNAMI_ALIASES.contains(&&**name)),
+            (Some(name), _) => Some(dotted(name))
+                .filter(|_| process.is_of_bitnami() || !process.has_image(&IMAGES)),
+            (_, Some(name)) => Some(dotted(name))
+                .filter(|name| !process.is_of_bitnami() || BITNAMI_ALIASES.contains(&&**name)),
             _ => None,
         };
         all.extend(name.map(|name| (name, value.clone())));
@@ -45,32 +70,60 @@ fn setting(process: &Process, name: &str) -> Tree {
 }
 
 fn is_server(process: &Process) -> bool {
-    let has_role = || ["process.roles", "broker.id", "node.id", "advertised.listeners"].iter().any(|name| setting(process, name).exists());
-    let is_tool = ["ui", "drop", "manager", "connect", "registry", "exporter", "rest", "console"].iter().any(|it| process.image.rsplit(['/', '-']).next() == Some(it));
+    let has_role = || {
+        ["process.roles", "broker.id", "node.id", "advertised.listeners"]
+            .iter()
+            .any(|name| setting(process, name).exists())
+    };
+    let is_tool = ["ui", "drop", "manager", "connect", "registry", "exporter", "rest", "console"]
+        .iter()
+        .any(|it| process.image.rsplit(['/', '-']).next() == Some(it));
     let creates = process.runs(&["--create"]) && !process.runs(&["run", "run.sh"]);
-    process.runs(&STARTS) || !is_tool && !creates && (has_role() || process.has_image(&IMAGES) && process.has_usual_command())
+    process.runs(&STARTS)
+        || !is_tool
+            && !creates
+            && (has_role() || process.has_image(&IMAGES) && process.has_usual_command())
 }
 
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     let servers = repository.processes.iter().filter(|it| is_server(it));
     let quorum = |process: &Process| {
-        let list = setting(process, VOTERS).or(setting(process, "controller.quorum.bootstrap.servers")).or(setting(process, "zookeeper.connect"));
+        let list = setting(process, VOTERS)
+            .or(setting(process, "controller.quorum.bootstrap.servers"))
+            .or(setting(process, "zookeeper.connect"));
         let mut hosts: Vec<String> = list.text().split(',').map(|it| host(it).to_owned()).collect();
         hosts.sort();
         // Each of these servers is its own controller.
-        let is_alone = hosts.iter().all(|it| crate::cluster::is_loopback(it)) && process.pods.is_none();
-        (if is_alone { process.name.clone() } else { hosts.remove(0) }) + list.text().split_once('/').map_or("", |(_, root)| root)
+        let is_alone =
+            hosts.iter().all(|it| crate::cluster::is_loopback(it)) && process.pods.is_none();
+        (if is_alone { process.name.clone() } else { hosts.remove(0) })
+            + list.text().split_once('/').map_or("", |(_, root)| root)
     };
     let cluster = |mut all: Vec<&Process>| {
         all.sort_by_key(|it| !roles(it).contains(&Role::Voter));
         let connect = setting(all[0], "zookeeper.connect");
-        let ensemble = connect.exists().then(|| ensemble_at(repository, all[0], connect.text())).flatten();
-        let (keepers, voters) = ensemble.map_or((Vec::new(), Ok(Vec::new())), |(processes, nodes)| (processes, nodes));
+        let ensemble =
+            connect.exists().then(|| ensemble_at(repository, all[0], connect.text())).flatten();
+        let (keepers, voters) =
+            ensemble.map_or((Vec::new(), Ok(Vec::new())), |(processes, nodes)| (processes, nodes));
         let deployment = voters.and_then(|voters| deployment(repository, &all, voters));
-        let is_whole = deployment.as_ref().is_ok_and(|it| it.topology.nodes.iter().any(Node::has_data));
+        let is_whole =
+            deployment.as_ref().is_ok_and(|it| it.topology.nodes.iter().any(Node::has_data));
         let cluster = Cluster::of_processes(repository, &[all, keepers].concat(), deployment);
-        let alone = || Err(format!("{}: these controllers have no brokers in their file or folder", cluster.origin()));
-        Cluster { deployment: if is_whole || cluster.deployment.is_err() { cluster.deployment.clone() } else { alone() }, ..cluster }
+        let alone = || {
+            Err(format!(
+                "{}: these controllers have no brokers in their file or folder",
+                cluster.origin()
+            ))
+        };
+        Cluster {
+            deployment: if is_whole || cluster.deployment.is_err() {
+                cluster.deployment.clone()
+            } else {
+                alone()
+            },
+            ..cluster
+        }
     };
     grouped(servers, quorum).into_iter().map(cluster).collect()
 }
@@ -80,16 +133,24 @@ fn roles(process: &Process) -> Vec<Role> {
     let has = |role: &str| roles.text().contains(role);
     // Without any settings, the images start a combined node.
     let is_plain = !roles.exists() && !setting(process, "zookeeper.connect").exists();
-    [(Role::Voter, has("broker") || !has("controller")), (Role::Controller, has("controller") || is_plain && process.pods.is_none())]
-        .into_iter()
-        .filter_map(|(role, has)| has.then_some(role))
-        .collect()
+    [
+        (Role::Voter, has("broker") || !has("controller")),
+        (Role::Controller, has("controller") || is_plain && process.pods.is_none()),
+    ]
+    .into_iter()
+    .filter_map(|(role, has)| has.then_some(role))
+    .collect()
 }
 
-fn deployment(repository: &Repository, servers: &[&Process], keepers: Vec<Node>) -> Result<Deployment, String> {
+fn deployment(
+    repository: &Repository,
+    servers: &[&Process],
+    keepers: Vec<Node>,
+) -> Result<Deployment, String> {
     let (mut nodes, mut brokers, mut unknowns) = (Vec::new(), Vec::new(), Vec::new());
     for process in servers {
-        let (settings, roles, rack) = (settings(process)?, roles(process), setting(process, "broker.rack"));
+        let (settings, roles, rack) =
+            (settings(process)?, roles(process), setting(process, "broker.rack"));
         let mut own = process.nodes()?;
         for node in &mut own {
             node.roles.clone_from(&roles);
@@ -99,22 +160,35 @@ fn deployment(repository: &Repository, servers: &[&Process], keepers: Vec<Node>)
         }
         nodes.extend(own);
         // These images change the sample file of Kafka, which is for one broker.
-        let is_sample = process.is_of_bitnami() || process.image.contains("wurstmeister") || settings.is_empty();
+        let is_sample = process.is_of_bitnami()
+            || process.image.contains("wurstmeister")
+            || settings.is_empty();
         let has_file = process.files.iter().any(|(path, _)| path.ends_with("server.properties"));
-        let defaults = [OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM].map(|index| (index, 1));
+        let defaults =
+            [OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM].map(|index| (index, 1));
         let defaults = defaults.into_iter().filter(|_| is_sample && !has_file).collect();
         brokers.extend(roles.contains(&Role::Voter).then_some(Broker { settings, defaults }));
         if process.files.iter().any(|(_, file)| file.is_unknown()) && process.pods.is_some() {
-            unknowns.push(Unknown::opaque(format!("{} has no further settings", process.name), "add the ConfigMaps that it mounts"));
+            unknowns.push(Unknown::opaque(
+                format!("{} has no further settings", process.name),
+                "add the ConfigMaps that it mounts",
+            ));
         }
     }
     keep_voters(&mut nodes, servers);
-    nodes.extend(keepers.into_iter().filter(Node::votes).map(|node| Node { roles: vec![Role::Controller], ..node }));
+    nodes.extend(
+        keepers
+            .into_iter()
+            .filter(Node::votes)
+            .map(|node| Node { roles: vec![Role::Controller], ..node }),
+    );
     if !nodes.iter().any(|node| node.is(Role::Controller)) {
-        unknowns.push(internal::unseen_controllers("add the file that has them, or use --controllers"));
+        unknowns
+            .push(internal::unseen_controllers("add the file that has them, or use --controllers"));
     }
     let knows_racks = servers.iter().any(|it| setting(it, "broker.rack").exists());
-    let mut deployment = Kafka { brokers: &brokers, topics: &topics(repository, servers) }.deployment(nodes, knows_racks)?;
+    let mut deployment = Kafka { brokers: &brokers, topics: &topics(repository, servers) }
+        .deployment(nodes, knows_racks)?;
     deployment.knowledge.unknowns.extend(unknowns);
     Ok(deployment)
 }
@@ -122,20 +196,33 @@ fn deployment(repository: &Repository, servers: &[&Process], keepers: Vec<Node>)
 /// Lets the list of voters decide which nodes are controllers, unless a script makes it.
 fn keep_voters(nodes: &mut Vec<Node>, servers: &[&Process]) {
     let list = setting(servers[0], VOTERS);
-    let voters: Vec<&str> = list.text().split(',').filter(|voter| voter.contains('@')).map(host).collect();
-    let is_literal = list.text().split(',').all(|voter| voter.split('@').next().is_some_and(|id| id.trim().parse::<u32>().is_ok()));
+    let voters: Vec<&str> =
+        list.text().split(',').filter(|voter| voter.contains('@')).map(host).collect();
+    let is_literal = list
+        .text()
+        .split(',')
+        .all(|voter| voter.split('@').next().is_some_and(|id| id.trim().parse::<u32>().is_ok()));
     if voters.is_empty() || !is_literal {
         return;
     }
-    let is_listed = |node: &Node| servers.iter().any(|it| it.instances.contains(&node.name) && voters.iter().any(|voter| it.is_at(voter)));
-    let mut controllers: Vec<usize> = (0..nodes.len()).filter(|place| nodes[*place].is(Role::Controller)).collect();
+    let is_listed = |node: &Node| {
+        servers.iter().any(|it| {
+            it.instances.contains(&node.name) && voters.iter().any(|voter| it.is_at(voter))
+        })
+    };
+    let mut controllers: Vec<usize> =
+        (0..nodes.len()).filter(|place| nodes[*place].is(Role::Controller)).collect();
     controllers.sort_by_key(|place| !is_listed(&nodes[*place]));
     for (rank, place) in controllers.iter().enumerate() {
         nodes[*place].roles.retain(|role| *role != Role::Controller || rank < voters.len());
         nodes[*place].origins.role = list.origin();
     }
-    let missing = voters.iter().skip(controllers.len()).filter(|_| !controllers.is_empty()).enumerate();
-    nodes.extend(missing.map(|(number, _)| Node { roles: vec![Role::Controller], ..absent(&format!("voter {}", controllers.len() + number + 1), &list) }));
+    let missing =
+        voters.iter().skip(controllers.len()).filter(|_| !controllers.is_empty()).enumerate();
+    nodes.extend(missing.map(|(number, _)| Node {
+        roles: vec![Role::Controller],
+        ..absent(&format!("voter {}", controllers.len() + number + 1), &list)
+    }));
     nodes.retain(|node| !node.roles.is_empty());
 }
 
@@ -149,15 +236,34 @@ fn topics(repository: &Repository, servers: &[&Process]) -> Vec<Topic> {
             all.push(Topic { name: parts[0].to_owned(), replicas, settings: Vec::new() });
         }
     }
-    let beside = nearest(&servers[0].place.path, repository.processes.iter().filter(|it| it.scope == servers[0].scope), |it| &it.place.path);
+    let beside = nearest(
+        &servers[0].place.path,
+        repository.processes.iter().filter(|it| it.scope == servers[0].scope),
+        |it| &it.place.path,
+    );
     for process in beside {
-        let scripts = process.scripts.iter().chain(process.files.iter().filter(|(path, _)| path.ends_with(".sh")).map(|(_, file)| file));
+        let scripts = process.scripts.iter().chain(
+            process.files.iter().filter(|(path, _)| extension(path) == "sh").map(|(_, file)| file),
+        );
         let words: Vec<Tree> = scripts.flat_map(words).collect();
-        for call in words.split(|word| word.text().contains("kafka-topics")).skip(1).filter(|call| call.iter().any(|it| it.is("--create"))) {
+        for call in words
+            .split(|word| word.text().contains("kafka-topics"))
+            .skip(1)
+            .filter(|call| call.iter().any(|it| it.is("--create")))
+        {
             let call = Process { words: call.to_vec(), ..Process::default() };
-            let settings = call.words.iter().filter_map(|word| word.text().split_once('=').map(|(name, value)| (name.to_owned(), word.with_text(value))));
-            let name = Some(call.option("topic").text().to_owned()).filter(|name| !name.contains('$') && !name.is_empty());
-            let topic = Topic { name: name.unwrap_or_else(|| format!("topics of {}", process.name)), replicas: call.option("replication-factor"), settings: settings.collect() };
+            let settings = call.words.iter().filter_map(|word| {
+                word.text()
+                    .split_once('=')
+                    .map(|(name, value)| (name.to_owned(), word.with_text(value)))
+            });
+            let name = Some(call.option("topic").text().to_owned())
+                .filter(|name| !name.contains('$') && !name.is_empty());
+            let topic = Topic {
+                name: name.unwrap_or_else(|| format!("topics of {}", process.name)),
+                replicas: call.option("replication-factor"),
+                settings: settings.collect(),
+            };
             repository.mark(&call.words[0]);
             all.push(topic);
         }

@@ -11,7 +11,7 @@ use crate::databases::manifests::repository::{Repository, folder, nearest};
 use crate::databases::manifests::tree::Tree;
 use crate::model::topology::{Node, Role};
 
-fn is_of_strimzi(object: &&Tree) -> bool {
+fn is_of_strimzi(object: &Tree) -> bool {
     object.get("apiVersion").text().starts_with("kafka.strimzi.io")
 }
 
@@ -20,31 +20,53 @@ fn cluster_of(part: &Tree) -> Tree {
 }
 
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let all: Vec<&Tree> = repository.objects("Kafka").filter(is_of_strimzi).collect();
+    let all: Vec<&Tree> = repository.objects("Kafka").filter(|it| is_of_strimzi(it)).collect();
     // A pool or a topic belongs to the nearest clusters with its name, and to one in its own file before any other.
     let owners = |part: &Tree| {
         let fits = |place: &usize| {
             let [own, other] = [part, all[*place]].map(|it| it.at("metadata.namespace"));
-            let is_named = !cluster_of(part).exists() || cluster_of(part).is(all[*place].at("metadata.name").text());
+            let is_named = !cluster_of(part).exists()
+                || cluster_of(part).is(all[*place].at("metadata.name").text());
             is_named && (!own.exists() || !other.exists() || own.is(other.text()))
         };
-        let mut near = nearest(&part.path, (0..all.len()).filter(fits).map(|place| (place, all[place])), |(_, it)| &it.path);
+        let mut near = nearest(
+            &part.path,
+            (0..all.len()).filter(fits).map(|place| (place, all[place])),
+            |(_, it)| &it.path,
+        );
         if near.iter().any(|(_, it)| it.path == part.path) {
             near.retain(|(_, it)| it.path == part.path);
         }
         near.into_iter().map(|(place, _)| place).collect::<Vec<usize>>()
     };
     let (mut parts, mut orphans) = (vec![Vec::new(); all.len()], BTreeMap::<_, Vec<&Tree>>::new());
-    for part in repository.objects("KafkaNodePool").chain(repository.objects("KafkaTopic")).filter(is_of_strimzi) {
+    for part in repository
+        .objects("KafkaNodePool")
+        .chain(repository.objects("KafkaTopic"))
+        .filter(|it| is_of_strimzi(it))
+    {
         let owners = owners(part);
         repository.mark(part);
-        owners.iter().for_each(|place| parts[*place].push(part));
+        for place in &owners {
+            parts[*place].push(part);
+        }
         if owners.is_empty() {
-            orphans.entry((folder(&part.path), cluster_of(part).text().to_owned())).or_default().push(part);
+            orphans
+                .entry((folder(&part.path), cluster_of(part).text().to_owned()))
+                .or_default()
+                .push(part);
         }
     }
-    let whole = all.iter().zip(parts).map(|(kafka, parts)| Cluster::new(kafka.at("metadata.name").text(), kafka, deployment(kafka, &parts)));
-    let partial = orphans.into_iter().map(|((_, name), parts)| Cluster::new(if name.is_empty() { "topics" } else { &name }, parts[0], without_cluster(&parts)));
+    let whole = all.iter().zip(parts).map(|(kafka, parts)| {
+        Cluster::new(kafka.at("metadata.name").text(), kafka, deployment(kafka, &parts))
+    });
+    let partial = orphans.into_iter().map(|((_, name), parts)| {
+        Cluster::new(
+            if name.is_empty() { "topics" } else { &name },
+            parts[0],
+            without_cluster(&parts),
+        )
+    });
     whole.chain(partial).collect()
 }
 
@@ -63,20 +85,36 @@ fn without_cluster(parts: &[&Tree]) -> Result<Deployment, String> {
         return Err(parts[0].wrong("the resource Kafka of this pool is not here"));
     }
     let mut deployment = Kafka { brokers: &[], topics: &topics }.deployment(Vec::new(), true)?;
-    deployment.knowledge.unknowns.push(internal::unseen_controllers("add the resources Kafka and KafkaNodePool, or use --controllers"));
+    deployment.knowledge.unknowns.push(internal::unseen_controllers(
+        "add the resources Kafka and KafkaNodePool, or use --controllers",
+    ));
     Ok(deployment)
 }
 
 /// The pods of a pool, or of a part of the resource `Kafka`. Where its `spec` has no template, `shared` applies.
-fn pool(name: &str, spec: &Tree, shared: &Tree, roles: &[Role]) -> Result<(Vec<Node>, Pods), String> {
+fn pool(
+    name: &str,
+    spec: &Tree,
+    shared: &Tree,
+    roles: &[Role],
+) -> Result<(Vec<Node>, Pods), String> {
     let count = spec.get("replicas");
-    let size = count.count("replicas")?.ok_or_else(|| spec.wrong("found neither replicas nor a KafkaNodePool; expected the file with the pools, too"))?;
+    let size = count.count("replicas")?.ok_or_else(|| {
+        spec.wrong(
+            "found neither replicas nor a KafkaNodePool; expected the file with the pools, too",
+        )
+    })?;
     let names: Vec<String> = (0..size).map(|number| format!("{name}-{number}")).collect();
-    let nodes = names.iter().map(|name| Node { roles: roles.to_vec(), ..Node::listed(name, count.origin()) }).collect();
-    let mut pods = Pods::new(names, &spec.at("template.pod").or(shared.at("template.pod")), &Tree::default());
+    let nodes = names
+        .iter()
+        .map(|name| Node { roles: roles.to_vec(), ..Node::listed(name, count.origin()) })
+        .collect();
+    let mut pods =
+        Pods::new(names, &spec.at("template.pod").or(shared.at("template.pod")), &Tree::default());
     let storage = spec.get("storage").or(shared.get("storage"));
     let volumes = storage.get("volumes").or(storage);
-    pods.forgets = volumes.each().iter().map(|volume| volume.get("type")).find(|kind| kind.is("ephemeral"));
+    pods.forgets =
+        volumes.each().iter().map(|volume| volume.get("type")).find(|kind| kind.is("ephemeral"));
     let budget = shared.at("template.podDisruptionBudget");
     pods.budget = Some(evictions(&budget, size)?.unwrap_or((1, budget)));
     Ok((nodes, pods))
@@ -87,20 +125,31 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
     let mut pools = Vec::new();
     for one in parts.iter().filter(|it| it.get("kind").is("KafkaNodePool")) {
         let has = |name: &str| one.at("spec.roles").items().iter().any(|role| role.is(name));
-        let roles: Vec<Role> = [("broker", Role::Voter), ("controller", Role::Controller)].iter().filter(|it| has(it.0)).map(|it| it.1).collect();
+        let roles: Vec<Role> = [("broker", Role::Voter), ("controller", Role::Controller)]
+            .iter()
+            .filter(|it| has(it.0))
+            .map(|it| it.1)
+            .collect();
         pools.push(pool(one.at("metadata.name").text(), &one.get("spec"), &kafka, &roles)?);
     }
     if pools.is_empty() {
         pools.push(pool("kafka", &kafka, &kafka, &[Role::Voter])?);
     }
-    if keepers.exists() && !pools.iter().flat_map(|(nodes, _)| nodes).any(|node| node.is(Role::Controller)) {
+    if keepers.exists()
+        && !pools.iter().flat_map(|(nodes, _)| nodes).any(|node| node.is(Role::Controller))
+    {
         pools.push(pool("zookeeper", &keepers, &keepers, &[Role::Controller])?);
     }
     let nodes: Vec<Node> = pools.iter().flat_map(|(nodes, _)| nodes.clone()).collect();
-    let brokers = [Broker { settings: kafka.get("config").entries().to_vec(), defaults: Vec::new() }];
-    let mut deployment = Kafka { brokers: &brokers, topics: &topics(parts) }.deployment(nodes, kafka.get("rack").exists())?;
+    let brokers =
+        [Broker { settings: kafka.get("config").entries().to_vec(), defaults: Vec::new() }];
+    let mut deployment = Kafka { brokers: &brokers, topics: &topics(parts) }
+        .deployment(nodes, kafka.get("rack").exists())?;
     if !deployment.topology.has(Role::Controller) {
-        deployment.knowledge.unknowns.push(internal::unseen_controllers("add the KafkaNodePool of the controllers"));
+        deployment
+            .knowledge
+            .unknowns
+            .push(internal::unseen_controllers("add the KafkaNodePool of the controllers"));
     }
     add_risks(&mut deployment, &pools.iter().map(|(_, pods)| pods).collect::<Vec<_>>());
     Ok(deployment)

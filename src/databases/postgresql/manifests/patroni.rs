@@ -15,63 +15,134 @@ const STRICT: &str = "synchronous_mode_strict";
 const STANDBYS: &str = "synchronous_standby_names";
 
 fn is_configuration(document: &Tree) -> bool {
-    document.at("bootstrap.dcs").exists() || document.get("scope").exists() && (document.get("restapi").exists() || document.get("postgresql").exists())
+    document.at("bootstrap.dcs").exists()
+        || document.get("scope").exists()
+            && (document.get("restapi").exists() || document.get("postgresql").exists())
 }
 
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let is_server = |it: &&Process| it.runs(&["patroni", "patroni.py"]) || it.any_variable(&["PATRONI_NAME", "SPILO_CONFIGURATION", "PATRONI_CONFIGURATION"]).exists() || it.image.contains("spilo");
-    let servers = repository.processes.iter().filter(is_server).filter(|it| !it.runs(&["etcd", "haproxy"]));
-    let groups = grouped(servers, |it| it.any_variable(&["PATRONI_SCOPE", "SCOPE"]).or(configuration(it).unwrap_or_default().get("scope")).text().to_owned());
-    let mut all: Vec<Cluster> = groups.iter().map(|servers| in_containers(repository, servers)).collect();
+    let is_server = |it: &&Process| {
+        it.runs(&["patroni", "patroni.py"])
+            || it
+                .any_variable(&["PATRONI_NAME", "SPILO_CONFIGURATION", "PATRONI_CONFIGURATION"])
+                .exists()
+            || it.image.contains("spilo")
+    };
+    let servers =
+        repository.processes.iter().filter(is_server).filter(|it| !it.runs(&["etcd", "haproxy"]));
+    let groups = grouped(servers, |it| {
+        it.any_variable(&["PATRONI_SCOPE", "SCOPE"])
+            .or(configuration(it).unwrap_or_default().get("scope"))
+            .text()
+            .to_owned()
+    });
+    let mut all: Vec<Cluster> =
+        groups.iter().map(|servers| in_containers(repository, servers)).collect();
     let mut files = BTreeMap::<_, Vec<&Tree>>::new();
-    for document in repository.documents.iter().filter(|it| is_configuration(it) && !repository.is_used(&it.path)) {
-        files.entry((folder(&document.path), document.get("scope").text().to_owned())).or_default().push(document);
+    for document in repository
+        .documents
+        .iter()
+        .filter(|it| is_configuration(it) && !repository.is_used(&it.path))
+    {
+        files
+            .entry((folder(&document.path), document.get("scope").text().to_owned()))
+            .or_default()
+            .push(document);
     }
-    let is_list = |(path, text): &(&str, &str)| extension(path) != "sh" && text.contains("| Member") && text.contains("| Role");
+    let is_list = |(path, text): &(&str, &str)| {
+        extension(path) != "sh" && text.contains("| Member") && text.contains("| Role")
+    };
     for (path, text) in repository.candidates().filter(is_list) {
-        let beside = nearest(path, files.keys().filter(|(own, _)| *own == folder(path)).cloned(), |(own, _)| own).pop();
+        let beside = nearest(
+            path,
+            files.keys().filter(|(own, _)| *own == folder(path)).cloned(),
+            |(own, _)| own,
+        )
+        .pop();
         let settings = beside.and_then(|key| files.remove(&key)).unwrap_or_default();
-        settings.iter().for_each(|file| repository.mark(file));
+        for file in &settings {
+            repository.mark(file);
+        }
         let file = Tree::of_file(path, text);
         all.push(Cluster::new("patroni", &file, of_list(&file, settings.first().copied())));
     }
     for ((_, scope), members) in files {
-        members.iter().for_each(|file| repository.mark(file));
-        all.push(Cluster::new(if scope.is_empty() { "patroni" } else { &scope }, members[0], of_files(&members)));
+        for file in &members {
+            repository.mark(file);
+        }
+        all.push(Cluster::new(
+            if scope.is_empty() { "patroni" } else { &scope },
+            members[0],
+            of_files(&members),
+        ));
     }
     all
 }
 
 /// The cluster with the settings in `bootstrap.dcs` of a configuration.
 fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, String> {
-    let (mut deployment, dynamic) = (described("postgresql", nodes), configuration.at("bootstrap.dcs"));
-    let (dataset, mode, count) = (&mut deployment.datasets[0], dynamic.get("synchronous_mode"), dynamic.get("synchronous_node_count"));
+    let (mut deployment, dynamic) =
+        (described("postgresql", nodes), configuration.at("bootstrap.dcs"));
+    let (dataset, mode, count) = (
+        &mut deployment.datasets[0],
+        dynamic.get("synchronous_mode"),
+        dynamic.get("synchronous_node_count"),
+    );
     if mode.is("quorum") || mode.truth("synchronous_mode")? == Some(true) {
         let is_strict = dynamic.get(STRICT).truth(STRICT)? == Some(true);
-        let list = format!("{} {}", if mode.is("quorum") { "ANY" } else { "FIRST" }, count.count("synchronous_node_count")?.unwrap_or(1));
+        let list = format!(
+            "{} {}",
+            if mode.is("quorum") { "ANY" } else { "FIRST" },
+            count.count("synchronous_node_count")?.unwrap_or(1)
+        );
         dataset.set(STANDBYS, list, count.or(mode.clone()).origin());
-        dataset.set(SETTING, if is_strict { STRICT } else { LENIENT }, dynamic.get(STRICT).or(mode).origin());
+        dataset.set(
+            SETTING,
+            if is_strict { STRICT } else { LENIENT },
+            dynamic.get(STRICT).or(mode).origin(),
+        );
     } else {
-        [STANDBYS, SETTING].into_iter().for_each(|name| dataset.set_origin(name, mode.origin()));
+        for name in [STANDBYS, SETTING] {
+            dataset.set_origin(name, mode.origin());
+        }
     }
-    ["no-failover", "any-standby"].into_iter().for_each(|name| dataset.set_origin(name, Origin::VendorDefault));
+    for name in ["no-failover", "any-standby"] {
+        dataset.set_origin(name, Origin::VendorDefault);
+    }
     let local = configuration.at("postgresql.parameters");
-    super::add_parameters(dataset, &if local.get("synchronous_commit").exists() { local } else { dynamic.at("postgresql.parameters") })?;
+    super::add_parameters(
+        dataset,
+        &if local.get("synchronous_commit").exists() {
+            local
+        } else {
+            dynamic.at("postgresql.parameters")
+        },
+    )?;
     if configuration.exists() {
         let assumed = "nobody has changed bootstrap.dcs since the first start";
-        deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "compare it with `patronictl show-config`").stated());
+        deployment
+            .knowledge
+            .unknowns
+            .push(Unknown::opaque(assumed, "compare it with `patronictl show-config`").stated());
     }
     Ok(deployment)
 }
 
 fn member(name: &str, configuration: &Tree, origin: Origin) -> Result<Node, String> {
     let tags = configuration.get("tags");
-    let is_passive = tags.get("nofailover").truth("nofailover")? == Some(true) || tags.get("failover_priority").is("0");
-    Ok(Node { roles: vec![if is_passive { Role::Passive } else { Role::Voter }], ..Node::listed(name, origin) })
+    let is_passive = tags.get("nofailover").truth("nofailover")? == Some(true)
+        || tags.get("failover_priority").is("0");
+    Ok(Node {
+        roles: vec![if is_passive { Role::Passive } else { Role::Voter }],
+        ..Node::listed(name, origin)
+    })
 }
 
 fn of_files(files: &[&Tree]) -> Result<Deployment, String> {
-    let mut nodes = files.iter().map(|file| member(file.get("name").text(), file, file.origin())).collect::<Result<Vec<_>, _>>()?;
+    let mut nodes = files
+        .iter()
+        .map(|file| member(file.get("name").text(), file, file.origin()))
+        .collect::<Result<Vec<_>, _>>()?;
     nodes.dedup_by(|one, other| one.name == other.name);
     // One file is often the template for all members.
     nodes.retain(|node| files.len() > 1 && !node.name.is_empty());
@@ -86,27 +157,48 @@ fn of_files(files: &[&Tree]) -> Result<Deployment, String> {
 
 fn configuration(process: &Process) -> Result<Tree, String> {
     let files = process.files_named(|name| ["yml", "yaml"].contains(&extension(name)))?;
-    let texts = [process.any_variable(&["PATRONI_CONFIGURATION", "SPILO_CONFIGURATION"])].into_iter().chain(files.into_iter().cloned());
-    let parsed = texts.flat_map(|text| yaml::documents(&text.path, &("\n".repeat(text.line.saturating_sub(1)) + text.text())));
+    let texts = [process.any_variable(&["PATRONI_CONFIGURATION", "SPILO_CONFIGURATION"])]
+        .into_iter()
+        .chain(files.into_iter().cloned());
+    let parsed = texts.flat_map(|text| {
+        yaml::documents(&text.path, &("\n".repeat(text.line.saturating_sub(1)) + text.text()))
+    });
     Ok(parsed.flatten().find(is_configuration).unwrap_or_default())
 }
 
 fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
     let first = configuration(servers[0]).unwrap_or_default();
     let lists = ["etcd3.hosts", "etcd3.host", "etcd.hosts", "etcd.host"].map(|path| first.at(path));
-    let variables = servers[0].variables.iter().filter(|(name, _)| name.contains("ETCD") && (name.contains("HOST") || name.contains("URL")));
-    let texts: Vec<&Tree> = lists.iter().flat_map(Tree::each).chain(variables.map(|(_, value)| value)).collect();
-    let hosts: Vec<&str> = texts.iter().flat_map(|it| it.text().split(',')).map(|it| host(it.trim_matches([' ', '"', '\'', '[', ']']))).collect();
-    let (stores, voters) = members_at(repository, servers[0], &hosts).unwrap_or((Vec::new(), Ok(Vec::new())));
+    let variables = servers[0].variables.iter().filter(|(name, _)| {
+        name.contains("ETCD") && (name.contains("HOST") || name.contains("URL"))
+    });
+    let texts: Vec<&Tree> =
+        lists.iter().flat_map(Tree::each).chain(variables.map(|(_, value)| value)).collect();
+    let hosts: Vec<&str> = texts
+        .iter()
+        .flat_map(|it| it.text().split(','))
+        .map(|it| host(it.trim_matches([' ', '"', '\'', '[', ']'])))
+        .collect();
+    let (stores, voters) =
+        members_at(repository, servers[0], &hosts).unwrap_or((Vec::new(), Ok(Vec::new())));
     let deployment = || {
         let mut nodes = Vec::new();
         for process in servers {
             let own = configuration(process)?;
-            nodes.extend(process.nodes()?.into_iter().map(|node| member(&node.name, &own, node.origins.member)).collect::<Result<Vec<_>, _>>()?);
+            nodes.extend(
+                process
+                    .nodes()?
+                    .into_iter()
+                    .map(|node| member(&node.name, &own, node.origins.member))
+                    .collect::<Result<Vec<_>, _>>()?,
+            );
         }
-        nodes.extend(voters?.into_iter().map(|node| Node { roles: vec![Role::Controller], ..node }));
+        nodes
+            .extend(voters?.into_iter().map(|node| Node { roles: vec![Role::Controller], ..node }));
         let mut deployment = with_settings(nodes, &first)?;
-        let is_in_kubernetes = servers[0].variables.iter().any(|(name, _)| name.contains("KUBERNETES")) || first.get("kubernetes").exists();
+        let is_in_kubernetes =
+            servers[0].variables.iter().any(|(name, _)| name.contains("KUBERNETES"))
+                || first.get("kubernetes").exists();
         if stores.is_empty() && !is_in_kubernetes {
             add_unknown_store(&mut deployment.knowledge);
         }
@@ -120,48 +212,88 @@ fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
 
 /// The cluster in a table of `patronictl list`. Only a configuration tells whether its mode is strict.
 fn of_list(file: &Tree, configuration: Option<&Tree>) -> Result<Deployment, String> {
-    let cells = |line: &Tree| line.text().split('|').map(|cell| cell.trim().to_owned()).collect::<Vec<_>>();
+    let cells =
+        |line: &Tree| line.text().split('|').map(|cell| cell.trim().to_owned()).collect::<Vec<_>>();
     let rows: Vec<Tree> = file.lines().filter(|line| line.text().starts_with('|')).collect();
     let head = rows.first().map(cells).unwrap_or_default();
-    let (mut nodes, mut synchronous, mut is_quorum, mut lagging) = (Vec::<Node>::new(), Vec::new(), false, Vec::new());
+    let (mut nodes, mut synchronous, mut is_quorum, mut lagging) =
+        (Vec::<Node>::new(), Vec::new(), false, Vec::new());
     for row in rows.iter().skip(1) {
         let all = cells(row);
-        let cell = |name: &str| head.iter().position(|it| it.starts_with(name)).and_then(|place| all.get(place)).map_or("", String::as_str);
+        let cell = |name: &str| {
+            head.iter()
+                .position(|it| it.starts_with(name))
+                .and_then(|place| all.get(place))
+                .map_or("", String::as_str)
+        };
         if !cell("Member").is_empty() {
-            let role = row.with_text(cell("Role")).choice("the role", &["Leader", "Standby Leader", "Sync Standby", "Quorum Standby", "Replica", ""])?;
+            let role = row.with_text(cell("Role")).choice(
+                "the role",
+                &["Leader", "Standby Leader", "Sync Standby", "Quorum Standby", "Replica", ""],
+            )?;
             if nodes.iter().any(|node| node.name == cell("Member")) {
                 return Err(row.wrong("this member is listed twice; expected one table"));
             }
             let is_leader = role.is_some_and(|it| it.ends_with("Leader"));
-            let mut node = Node { roles: vec![if is_leader { Role::Primary } else { Role::Voter }], ..Node::listed(cell("Member"), row.origin()) };
-            (node.is_down, node.origins.state) = (!["running", "streaming", "in archive recovery"].contains(&cell("State")), row.origin());
-            let is_behind = |name: &str| cell(name).parse().map_or(cell(name) == "unknown", |megabytes: u64| megabytes > 1);
-            lagging.extend((!is_leader && (is_behind("Lag") || cell("State") == "in archive recovery")).then_some(nodes.len()));
-            synchronous.extend(role.is_some_and(|it| it.ends_with(" Standby")).then(|| format!("\"{}\"", node.name)));
+            let mut node = Node {
+                roles: vec![if is_leader { Role::Primary } else { Role::Voter }],
+                ..Node::listed(cell("Member"), row.origin())
+            };
+            (node.is_down, node.origins.state) = (
+                !["running", "streaming", "in archive recovery"].contains(&cell("State")),
+                row.origin(),
+            );
+            let is_behind = |name: &str| {
+                cell(name).parse().map_or(cell(name) == "unknown", |megabytes: u64| megabytes > 1)
+            };
+            lagging.extend(
+                (!is_leader && (is_behind("Lag") || cell("State") == "in archive recovery"))
+                    .then_some(nodes.len()),
+            );
+            synchronous.extend(
+                role.is_some_and(|it| it.ends_with(" Standby"))
+                    .then(|| format!("\"{}\"", node.name)),
+            );
             is_quorum |= role == Some("Quorum Standby");
             nodes.push(node);
         }
-        if let Some(node) = nodes.last_mut().filter(|node| row.text().contains("nofailover: true") && node.is(Role::Voter)) {
+        if let Some(node) = nodes
+            .last_mut()
+            .filter(|node| row.text().contains("nofailover: true") && node.is(Role::Voter))
+        {
             node.roles = vec![Role::Passive];
         }
     }
-    let (all, has_leader) = ((0..nodes.len()).collect(), nodes.iter().any(|node| node.is(Role::Primary)));
+    let (all, has_leader) =
+        ((0..nodes.len()).collect(), nodes.iter().any(|node| node.is(Role::Primary)));
     let mut deployment = with_settings(nodes, configuration.unwrap_or(&Tree::default()))?;
     let (dataset, origin) = (&mut deployment.datasets[0], rows.first().unwrap_or(file).origin());
     let is_strict = dataset.settings.iter().any(|(_, value)| value == STRICT);
     dataset.settings.retain(|(name, _)| name != STANDBYS && name != SETTING);
-    [STANDBYS, SETTING].into_iter().for_each(|name| dataset.set_origin(name, origin.clone()));
+    for name in [STANDBYS, SETTING] {
+        dataset.set_origin(name, origin.clone());
+    }
     if !synchronous.is_empty() {
-        let number = if is_quorum { "ANY 1".to_owned() } else { format!("FIRST {}", synchronous.len()) };
+        let number =
+            if is_quorum { "ANY 1".to_owned() } else { format!("FIRST {}", synchronous.len()) };
         dataset.set(STANDBYS, format!("{number} ({})", synchronous.join(", ")), origin.clone());
-        dataset.set(SETTING, if is_strict { STRICT } else { LENIENT }, configuration.map_or(Origin::Assumed, Tree::origin));
+        dataset.set(
+            SETTING,
+            if is_strict { STRICT } else { LENIENT },
+            configuration.map_or(Origin::Assumed, Tree::origin),
+        );
         add_unknown_mode(&mut deployment.knowledge);
     }
     if file.text().contains("Maintenance mode: on") {
         dataset.set("no-failover", "on", origin.clone());
     }
-    dataset.impairments.extend((!has_leader).then(|| Impairment::NoLeader("no member is the leader".to_owned())));
-    let set = crate::model::topology::ReplicaSet { lagging, ..crate::model::topology::ReplicaSet::new("", all) };
+    dataset
+        .impairments
+        .extend((!has_leader).then(|| Impairment::NoLeader("no member is the leader".to_owned())));
+    let set = crate::model::topology::ReplicaSet {
+        lagging,
+        ..crate::model::topology::ReplicaSet::new("", all)
+    };
     dataset.set_placement(crate::model::topology::Placement::Listed(vec![set]), origin);
     deployment.knowledge.source = Source::Cluster;
     add_unknown_store(&mut deployment.knowledge);

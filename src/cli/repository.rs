@@ -1,0 +1,104 @@
+//! `quorate explain` for all clusters of a repository.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Error, Result, bail};
+use clap::Args;
+
+use super::output::{OutputArgs, append_file, write_file};
+use super::{Exit, print};
+use crate::explain::{Accepted, Checkout, Lint};
+use crate::output::report::{Linted, required};
+
+#[derive(Debug, Clone, Args)]
+pub(super) struct RepositoryArgs {
+    /// Only report what is worse than in this checkout of the base branch, and check the change from there.
+    #[arg(long, value_name = "DIRECTORY", requires = "deployment")]
+    against: Option<PathBuf>,
+    /// Findings that are accepted, each with a reason (default: .quorate-accepted.toml in the directory of --from).
+    #[arg(long, value_name = "FILE", requires = "deployment")]
+    accepted: Option<PathBuf>,
+    /// Also print each finding as an annotation for a workflow of GitHub.
+    #[arg(long, requires = "deployment", conflicts_with = "json")]
+    annotations: bool,
+    /// Also write the findings as SARIF.
+    #[arg(long, value_name = "FILE", requires = "deployment")]
+    sarif: Option<PathBuf>,
+}
+
+/// How the findings are shown.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Shown<'a> {
+    pub(super) output: OutputArgs,
+    pub(super) is_detailed: bool,
+    pub(super) markdown: Option<&'a Path>,
+}
+
+impl RepositoryArgs {
+    /// The first of these options that was given.
+    pub(super) fn given(&self) -> Option<&'static str> {
+        let all = [
+            ("--against", self.against.is_some()),
+            ("--accepted", self.accepted.is_some()),
+            ("--annotations", self.annotations),
+            ("--sarif", self.sarif.is_some()),
+        ];
+        all.into_iter().find(|(_, is_given)| *is_given).map(|(name, _)| name)
+    }
+
+    fn accepted(&self, folder: Option<&Path>) -> Result<Accepted> {
+        let usual = folder.map(|folder| folder.join(Accepted::FILE)).filter(|path| path.exists());
+        let Some(path) = self.accepted.clone().or(usual) else { return Ok(Accepted::default()) };
+        let text = crate::support::text::read(&path)
+            .with_context(|| format!("cannot read {}", path.display()))?;
+        Accepted::parse(&text).map_err(Error::msg).with_context(|| path.display().to_string())
+    }
+
+    /// Judges a folder, or else the clusters that `listed` reads from files.
+    pub(super) fn lint(
+        &self,
+        folder: Option<&Path>,
+        listed: impl FnOnce() -> Result<Checkout>,
+        lint: Lint<'_>,
+        shown: Shown<'_>,
+    ) -> Result<Exit> {
+        let is_page = shown.markdown == Some(Path::new("-"));
+        if is_page && shown.output.json {
+            bail!("--markdown without a file conflicts with --json; expected one of the two");
+        }
+        if self.against.is_some() && folder.is_none() {
+            bail!("--against compares two directories; expected one after --from, too");
+        }
+        let accepted = self.accepted(folder)?;
+        let read = |root: &Path, other: Option<&Path>| {
+            Checkout::of_folder(root, other).map_err(Error::msg)
+        };
+        let head = folder.map_or_else(listed, |folder| read(folder, self.against.as_deref()))?;
+        let base = self
+            .against
+            .as_deref()
+            .map(|base| read(base, folder))
+            .transpose()
+            .context("--against")?;
+        let report = lint.report(&head, base.as_ref(), &accepted);
+        let words = required(lint.requirements).join(", ");
+        let linted = Linted {
+            report: &report,
+            required: if words.is_empty() { "reads and writes work" } else { &words },
+            is_detailed: shown.is_detailed,
+        };
+        if let Some(path) = &self.sarif {
+            write_file(path, &format!("{:#}\n", linted.sarif()))?;
+        }
+        if let Some(path) = shown.markdown.filter(|_| !is_page) {
+            append_file(path, &linted.markdown())?;
+        }
+        shown
+            .output
+            .print(|| linted.json(), || if is_page { linted.markdown() } else { linted.text() })?;
+        if self.annotations {
+            print(&linted.annotations())?;
+        }
+        Ok(Exit::of_headline(&linted.verdict()))
+    }
+}

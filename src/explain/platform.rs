@@ -1,0 +1,106 @@
+//! What the risks of Kubernetes mean for a dataset. Each is judged by the system's own rule, with its nodes taken away.
+
+use super::{Question, Requirement, Requirements, Severity, Weakness, operations};
+use crate::cluster::{Dataset, Deployment, Risk, RiskKind};
+use crate::databases::settings::DatabaseSettings;
+use crate::model::topology::{Domain, Node, Role, Service};
+use crate::support::wording::counted;
+
+/// A risk that matters for a dataset.
+#[derive(Debug, Clone)]
+pub(crate) struct Exposure {
+    pub(crate) risk: Risk,
+    pub(crate) weakness: Weakness,
+    /// How many nodes the dataset can do without.
+    spare: usize,
+}
+
+impl Exposure {
+    /// The requirement that it breaks, if that is among these.
+    pub(super) fn breaks(&self, requirements: &Requirements) -> Option<Requirement> {
+        let (requirement, is_required) = match self.risk.kind {
+            RiskKind::OneMachine | RiskKind::Evictions => {
+                (Requirement::Failures, requirements.failures > 0)
+            }
+            RiskKind::OneZone => (Requirement::Rack, requirements.zones.contains(&Domain::Rack)),
+            RiskKind::Forgets => (Requirement::Durability, requirements.durability),
+            RiskKind::PreferablyApart | RiskKind::NoEvictions | RiskKind::NoBudget => return None,
+        };
+        is_required.then_some(requirement)
+    }
+
+    /// The name of its rule in a report, and the change that ends it.
+    pub(super) fn rule_and_fix(&self) -> (&'static str, String) {
+        const APART: &str = "podAntiAffinity with requiredDuringSchedulingIgnoredDuringExecution and topologyKey kubernetes.io/hostname";
+        let most = self.spare.max(1);
+        match self.risk.kind {
+            RiskKind::OneMachine => ("one-machine", format!("add a {APART}")),
+            RiskKind::PreferablyApart => ("preferred-affinity", format!("use a {APART}")),
+            RiskKind::OneZone => {
+                ("one-zone", "add topologySpreadConstraints with topologyKey topology.kubernetes.io/zone and maxSkew 1".to_owned())
+            }
+            RiskKind::Evictions => ("evictions", format!("set maxUnavailable to {most}")),
+            RiskKind::NoEvictions => ("no-evictions", format!("set maxUnavailable to {most}")),
+            RiskKind::NoBudget => ("no-budget", format!("add a PodDisruptionBudget with maxUnavailable {most}")),
+            RiskKind::Forgets => ("ephemeral", "keep the data in a persistent volume claim".to_owned()),
+        }
+    }
+}
+
+/// What a risk leads to, if the loss of its nodes stops these operations.
+fn weakness(risk: &Risk, stopped: Option<&str>, has_state: bool) -> Option<Weakness> {
+    let pods = counted(risk.nodes.len() as u64, "pod");
+    // What the loss of one node does is a weakness by itself.
+    let stopped = stopped.filter(|_| risk.nodes.len() > 1);
+    let (severity, text) = match risk.kind {
+        RiskKind::OneMachine => (Severity::MachineStops, format!("{pods} may share one machine, whose loss stops {}", stopped?)),
+        RiskKind::Evictions => {
+            (Severity::EvictionsStop, format!("the disruption budget allows evicting {pods} at once, which stops {}", stopped?))
+        }
+        RiskKind::Forgets if has_state => {
+            (Severity::PodForgets, "a pod that is replaced forgets acknowledged writes, since its data is in no persistent volume".to_owned())
+        }
+        RiskKind::Forgets => return None,
+        RiskKind::OneZone => (Severity::Scheduling, format!("{pods} may share one zone, whose loss stops {}", stopped?)),
+        RiskKind::PreferablyApart => {
+            (Severity::Scheduling, format!("if machines are short, {pods} may share one, whose loss stops {}", stopped?))
+        }
+        RiskKind::NoBudget => (Severity::Scheduling, format!("without a disruption budget, draining machines may stop {}", stopped?)),
+        RiskKind::NoEvictions => {
+            (Severity::Scheduling, "the disruption budget allows no eviction, so no machine with such a pod can be drained".to_owned())
+        }
+    };
+    Some(Weakness { severity, text })
+}
+
+impl Deployment {
+    pub(super) fn exposures(
+        &self,
+        dataset: &Dataset,
+        choice: &DatabaseSettings<'_>,
+        question: &Question,
+        (now, spare): (Service, usize),
+    ) -> Result<Vec<Exposure>, String> {
+        let nodes = &self.topology.nodes;
+        let mut all = Vec::new();
+        for risk in &self.knowledge.risks {
+            let is_hit = |node: &Node| risk.nodes.contains(&node.name);
+            let is_down: Vec<bool> =
+                nodes.iter().map(|node| node.is_down || is_hit(node)).collect();
+            let left = self.with_layout(dataset, choice, |layout| {
+                layout.service(question.clients_in.as_deref(), &is_down)
+            })?;
+            let stopped = operations(now.reads && !left.reads, now.writes && !left.writes);
+            let has_state = nodes
+                .iter()
+                .any(|node| is_hit(node) && !node.roles.iter().all(|role| *role == Role::Sentinel));
+            all.extend(weakness(risk, stopped, has_state).map(|weakness| Exposure {
+                risk: risk.clone(),
+                weakness,
+                spare,
+            }));
+        }
+        all.sort_by_key(|exposure| exposure.weakness.severity);
+        Ok(all)
+    }
+}

@@ -1,0 +1,263 @@
+//! The findings about one cluster.
+
+use std::collections::BTreeSet;
+
+use super::{Examined, Finding, Level, Lint, State};
+use crate::cluster::{Blocks, Dataset, Deployment, Unknown};
+use crate::databases::manifests::Cluster;
+use crate::databases::settings::System;
+use crate::explain::{Asked, Group, Options, Outcome, Requirement, Review, Severity, Unmet};
+use crate::model::topology::Origin;
+
+/// A cluster with its findings, each about one dataset at most.
+#[derive(Debug)]
+pub(super) struct Judged {
+    pub(super) examined: Examined,
+    pub(super) findings: Vec<Finding>,
+    /// `None` if it cannot be read.
+    pub(super) deployment: Option<Deployment>,
+}
+
+impl Judged {
+    /// Adds a finding at the line of its origin, or else at the cluster.
+    pub(super) fn add(
+        &mut self,
+        (level, rule): (Level, &'static str),
+        origin: &Origin,
+        text: String,
+        fix: String,
+    ) -> &mut Finding {
+        let Examined { name, path, line, .. } = &self.examined;
+        let (path, line) = match origin {
+            Origin::File { path, line } => (path.clone(), *line),
+            _ => (path.clone(), *line),
+        };
+        let (cluster, datasets, state) = (name.clone(), Vec::new(), State::Open);
+        let end = self.findings.len();
+        self.findings.push(Finding {
+            state,
+            level,
+            path,
+            line: line.max(1),
+            cluster,
+            rule,
+            text,
+            fix,
+            datasets,
+            gravity: 0,
+        });
+        &mut self.findings[end]
+    }
+
+    fn add_unread(&mut self, why: &str) {
+        // The reason may begin with its place.
+        let place = why.split_once(": ").and_then(|(place, rest)| {
+            let (path, line) = place.rsplit_once(':')?;
+            Some((Origin::File { path: path.to_owned(), line: line.parse().ok()? }, rest))
+        });
+        let (origin, why) = place.unwrap_or((Origin::Assumed, why));
+        self.add((Level::Unknown, "unread"), &origin, why.to_owned(), String::new());
+    }
+}
+
+impl Deployment {
+    /// The datasets of a group.
+    pub(super) fn datasets_of<'a>(&'a self, group: &Group) -> Vec<&'a Dataset> {
+        let names: BTreeSet<&str> = group.datasets.iter().map(String::as_str).collect();
+        let all = self.datasets.iter().chain(&self.dependencies);
+        all.filter(|it| names.contains(&*it.name) || names.is_empty() && it.name.is_empty())
+            .collect()
+    }
+}
+
+pub(super) fn named(dataset: &Dataset) -> Vec<String> {
+    Vec::from_iter(Some(dataset.name.clone()).filter(|name| !name.is_empty()))
+}
+
+fn rule(requirement: Requirement) -> &'static str {
+    match requirement {
+        Requirement::Failures => "failures",
+        Requirement::Rack => "rack",
+        Requirement::DataCentre => "data-centre",
+        Requirement::Durability => "durability",
+        Requirement::Consistency | Requirement::Latency | Requirement::Staleness => "consistency",
+    }
+}
+
+impl Lint<'_> {
+    pub(super) fn judge(self, cluster: &Cluster) -> Judged {
+        let (name, path, line) = (cluster.name.clone(), cluster.path.clone(), cluster.line.max(1));
+        let examined =
+            Examined { name, path, line, system: String::new(), nodes: 0, assumed: Vec::new() };
+        let mut judged = Judged { examined, findings: Vec::new(), deployment: None };
+        let completed =
+            |read| Options { discovered: Some(read), ..Options::default() }.deployment();
+        match cluster.deployment.clone().and_then(completed) {
+            Err(why) => judged.add_unread(&why),
+            Ok(deployment) => {
+                (judged.examined.system, judged.examined.nodes) =
+                    (deployment.system.clone(), deployment.topology.nodes.len());
+                match deployment.survey(self.question) {
+                    Ok(review) => self.add_review(&mut judged, &deployment, &review),
+                    Err(why) => drop(judged.add(
+                        (Level::Error, "invalid"),
+                        &Origin::Assumed,
+                        why,
+                        String::new(),
+                    )),
+                }
+                judged.deployment = Some(deployment);
+            }
+        }
+        judged
+    }
+
+    fn add_review(self, judged: &mut Judged, deployment: &Deployment, review: &Review) {
+        for (name, problem) in &review.invalid {
+            let dataset = deployment
+                .datasets
+                .iter()
+                .chain(&deployment.dependencies)
+                .find(|it| it.name == *name);
+            let origin = dataset.map(|it| it.origins.replicas.clone()).unwrap_or_default();
+            let text = format!("it cannot be served: {problem}");
+            judged.add((Level::Error, "invalid"), &origin, text, String::new()).datasets =
+                dataset.map(named).unwrap_or_default();
+        }
+        for group in &review.groups {
+            for unmet in deployment.unmet_by_rule(group, self.requirements) {
+                let is_of_pods = group
+                    .exposures
+                    .iter()
+                    .any(|it| it.breaks(self.requirements) == Some(Requirement::Rack));
+                if unmet.requirement != Requirement::Rack || !is_of_pods {
+                    self.add_unmet(judged, deployment, group, &unmet);
+                }
+            }
+            for exposure in &group.exposures {
+                let level = if exposure.breaks(self.requirements).is_some() {
+                    Level::Error
+                } else {
+                    Level::Advice
+                };
+                let (rule, fix) = exposure.rule_and_fix();
+                let origin = &exposure.risk.origin;
+                // It is the fault of the pods, so the worst dataset speaks for all.
+                let is_known = |it: &Finding| {
+                    it.rule == rule
+                        && *origin == Origin::File { path: it.path.clone(), line: it.line }
+                };
+                if !judged.findings.iter().any(is_known) {
+                    judged
+                        .add((level, rule), origin, exposure.weakness.text.clone(), fix)
+                        .gravity = exposure.risk.nodes.len();
+                }
+            }
+            for weakness in group.weaknesses.iter().filter(|it| it.severity == Severity::Setting) {
+                judged.add(
+                    (Level::Advice, "setting"),
+                    &Origin::Assumed,
+                    weakness.text.clone(),
+                    String::new(),
+                );
+            }
+        }
+        self.add_unknowns(judged, deployment, review);
+    }
+
+    fn add_unmet(self, judged: &mut Judged, deployment: &Deployment, group: &Group, unmet: &Unmet) {
+        let datasets = deployment.datasets_of(group);
+        let fix = datasets
+            .first()
+            .and_then(|dataset| self.fix(deployment, dataset, group, unmet.requirement));
+        let (reads, writes) = group.answer.tolerance.survived();
+        let gravity = match unmet.requirement {
+            Requirement::Failures => {
+                let lacking =
+                    |survived| usize::from(self.requirements.failures).saturating_sub(survived);
+                let now = group.answer.tolerance.now();
+                lacking(reads)
+                    + lacking(writes)
+                    + usize::from(!now.reads)
+                    + usize::from(!now.writes)
+            }
+            Requirement::Durability => group
+                .weaknesses
+                .iter()
+                .filter(|it| !it.severity.stops() && it.severity < Severity::Setting)
+                .count(),
+            _ => group.weaknesses.iter().filter(|it| it.severity.stops()).count(),
+        };
+        let kind = (Level::Error, rule(unmet.requirement));
+        for dataset in &datasets {
+            let origin = fix.as_ref().map_or_else(
+                || dataset.origins.replicas.clone(),
+                |fix| fix.origin(deployment, dataset),
+            );
+            let finding = judged.add(
+                kind,
+                &origin,
+                unmet.why.clone(),
+                fix.as_ref().map(ToString::to_string).unwrap_or_default(),
+            );
+            (finding.datasets, finding.gravity) = (named(dataset), gravity);
+        }
+        if datasets.is_empty() {
+            judged.add(kind, &Origin::Assumed, unmet.why.clone(), String::new());
+        }
+    }
+
+    /// Each requirement that is missed, with its dataset.
+    fn misses(self, deployment: &Deployment) -> BTreeSet<(Requirement, String)> {
+        let groups =
+            deployment.survey(self.question).map(|review| review.groups).unwrap_or_default();
+        let of_group = |group: &Group| {
+            let (unmet, datasets) =
+                (deployment.unmet_by_rule(group, self.requirements), deployment.datasets_of(group));
+            datasets
+                .iter()
+                .flat_map(|dataset| unmet.iter().map(|it| (it.requirement, dataset.name.clone())))
+                .collect::<Vec<_>>()
+        };
+        groups.iter().flat_map(of_group).collect()
+    }
+
+    fn add_unknowns(self, judged: &mut Judged, deployment: &Deployment, review: &Review) {
+        let asked = Asked { requirements: Some(self.requirements), ..Asked::default() };
+        let answers = deployment.answers(review, self.question, &asked).ok();
+        let conclusion = answers
+            .and_then(|answers| deployment.conclude(review, &answers, self.question, &asked));
+        let Some((conclusion, system)) = conclusion.zip(System::named(&deployment.system)) else {
+            return judged.add_unread("there is no rule for this cluster");
+        };
+        judged.examined.assumed =
+            conclusion.assumed().iter().map(|it| it.assumed.clone()).collect();
+        let open = match conclusion.outcome() {
+            Outcome::Passed(_) => Vec::new(),
+            Outcome::Inconclusive(open) => open.clone(),
+            // The user may accept what is missed. What else may be missed must then still keep the gate from passing.
+            Outcome::Failed(_) => {
+                let known = self.misses(deployment);
+                let may_add = |unknown: &Unknown| {
+                    let others = deployment.alternatives(system, &unknown.otherwise);
+                    others.is_none_or(|others| {
+                        others.iter().any(|other| !self.misses(other).is_subset(&known))
+                    })
+                };
+                deployment
+                    .unknowns(system)
+                    .into_iter()
+                    .filter(|it| it.blocks != Blocks::Nothing && may_add(it))
+                    .collect()
+            }
+        };
+        for Unknown { assumed, remedy, .. } in open {
+            judged.add(
+                (Level::Unknown, "unknown"),
+                &Origin::Assumed,
+                format!("it is unknown whether {assumed}"),
+                remedy,
+            );
+        }
+    }
+}

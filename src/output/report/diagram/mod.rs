@@ -1,0 +1,181 @@
+//! A deployment as a picture, and as a page on which a click takes nodes down.
+
+mod boxes;
+
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use super::chart::svg::{Picture, moved, text};
+use super::chart::{LETTER, THEME};
+use super::document::{self, Head};
+use super::{Explained, fingerprint};
+use crate::explain::{Diagram, Group, Ruled};
+use crate::model::topology::{BlockingSets, Clients, Domain, Rules, some_of};
+use crate::support::escape;
+use crate::support::wording::counted;
+
+const STYLE: &str = include_str!("../style/diagram.css");
+const SCRIPT: &str = include_str!("page.js");
+const MARGIN: f64 = 20.0;
+const LINE: f64 = 21.0;
+const WIDTH_MIN: f64 = 760.0;
+
+/// The least that has some effect on the worst dataset.
+struct Loss {
+    /// Marks its nodes in the picture.
+    letter: &'static str,
+    effect: &'static str,
+    /// The nodes, and the same for racks and regions in words.
+    nodes: Vec<usize>,
+    words: String,
+}
+
+/// A deployment with what is drawn of it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Drawn<'a> {
+    pub(crate) explained: &'a Explained<'a>,
+    pub(crate) diagram: &'a Diagram,
+}
+
+impl Drawn<'_> {
+    fn worst(&self) -> &Group {
+        &self.explained.review.groups[0]
+    }
+
+    fn losses(&self) -> [Loss; 3] {
+        let (topology, clients) =
+            (&self.explained.deployment.topology, &self.worst().answer.tolerance.clients);
+        let loss = |letter, effect, of: fn(&Clients) -> &BlockingSets| {
+            let smallest = |domain| {
+                clients.iter().filter_map(|it| of(it).smallest(domain)).min_by_key(|set| set.len())
+            };
+            let names = smallest(Domain::Node).unwrap_or_default();
+            let in_words = |domain: Domain| {
+                let set = smallest(domain).filter(|set| !set.is_empty())?;
+                Some(format!("{} ({})", counted(set.len() as u64, domain.name()), some_of(set)))
+            };
+            let words: Vec<String> = Domain::ALL.into_iter().filter_map(in_words).collect();
+            let words =
+                if words.is_empty() { "nothing more".to_owned() } else { words.join(", or ") };
+            Loss { letter, effect, nodes: topology.such(|node| names.contains(&node.name)), words }
+        };
+        [
+            loss("R", "Reads stop after losing", |it| &it.reads),
+            loss("W", "Writes stop after losing", |it| &it.writes),
+            loss("D", "Acknowledged writes can be lost with the disks of", |it| &it.data),
+        ]
+    }
+
+    fn picture(&self) -> Picture {
+        let (losses, worst) = (self.losses(), self.worst());
+        let letters = |node: usize| {
+            losses.iter().filter(|it| it.nodes.contains(&node)).map(|it| it.letter).collect()
+        };
+        let cluster =
+            boxes::cluster(&self.explained.deployment.topology, &self.diagram.replicas, &letters);
+        let width = (cluster.size.0 + 2.0 * MARGIN).max(WIDTH_MIN);
+        let (mut parts, mut y) = (Vec::<Markup>::new(), MARGIN);
+        let mut paragraph = |class: &str, words: &str, left: f64, y: &mut f64| {
+            let letter = if class == "title" { 1.3 * LETTER } else { LETTER };
+            for line in lines(&escape::line(words), ((width - left - MARGIN) / letter) as usize) {
+                *y += LINE;
+                parts.push(text(class, (left, *y), &line));
+            }
+        };
+        let headline = self.explained.headline();
+        paragraph("title", &headline, MARGIN, &mut y);
+        paragraph("soft", &worst.about(&worst.answer.guarantee.title), MARGIN, &mut y);
+        let top = y + 14.0;
+        y = top + cluster.size.1 + 10.0;
+        let mut keys = vec![moved((MARGIN, y + 8.0), &boxes::sample())];
+        paragraph(
+            "",
+            "holds a replica of one key; other keys may be on other nodes",
+            MARGIN + 30.0,
+            &mut y,
+        );
+        for Loss { letter, effect, words, .. } in &losses {
+            keys.push(boxes::badge(letter, (MARGIN + 10.0, y + LINE - 5.0)));
+            paragraph("", &format!("{effect} {words}"), MARGIN + 30.0, &mut y);
+        }
+        let content = html! {
+            title { (headline) }
+            @for part in parts.iter().chain(&keys) { "\n" (part) }
+            (moved((MARGIN, top), &cluster.content))
+        };
+        Picture { class: "diagram", label: headline, size: (width, y + MARGIN), content }
+    }
+
+    pub(crate) fn svg(&self) -> String {
+        self.picture().file(&format!("{THEME}{STYLE}"))
+    }
+
+    /// What the script of the page computes with.
+    fn data(&self, datasets: &[Ruled]) -> Value {
+        let rules = |Rules { reads, writes, holders }: &Rules| {
+            json!([reads.to_json(), writes.to_json(), holders.to_json()]).to_string()
+        };
+        // Thousands of topics have only a few kinds of rules.
+        let mut kinds = std::collections::BTreeMap::<String, Vec<&str>>::new();
+        for Ruled { name, rules: all, is_only_needed } in datasets {
+            let of_region = |(region, all): &(String, Vec<Rules>)| {
+                let distinct: std::collections::BTreeSet<String> = all.iter().map(rules).collect();
+                json!({ "region": region, "rules": distinct })
+            };
+            let clients: Vec<Value> = all.by_clients.iter().map(of_region).collect();
+            let kind =
+                json!({ "classes": all.classes, "clients": clients, "has_data": !is_only_needed });
+            kinds.entry(kind.to_string()).or_default().push(name);
+        }
+        let nodes = &self.explained.deployment.topology.nodes;
+        json!({
+            "names": nodes.iter().map(|node| &node.name).collect::<Vec<_>>(),
+            "down": self.explained.deployment.topology.such(|node| node.is_down),
+            "kinds": kinds.into_iter().map(|(rules, names)| json!({ "names": names, "rules": rules })).collect::<Vec<_>>(),
+        })
+    }
+
+    /// One file that needs no server.
+    pub(crate) fn page(&self) -> String {
+        let style = format!("{THEME}{}{STYLE}", include_str!("../style/base.css"));
+        let policy = format!(
+            "default-src 'none'; script-src '{}'; style-src '{}'; base-uri 'none'",
+            fingerprint(SCRIPT),
+            fingerprint(&style)
+        );
+        let data = self.diagram.datasets.as_deref().map(|datasets| self.data(datasets).to_string());
+        let buttons = ["Stop reads", "Stop writes", "Lose data"].into_iter().zip(self.losses());
+        let body = html! {
+            main data-cluster=[data.as_ref()] {
+                section {
+                    @if data.is_some() {
+                        p { "Click a node, a rack or a region to take it down, and again to bring it back." }
+                        div class="tools" {
+                            @for (label, loss) in buttons { button data-show=(boxes::numbers(&loss.nodes)) { (label) } }
+                            button data-show="" { "Reset" }
+                        }
+                        div id="state" role="status" {}
+                    } @else {
+                        p { "The replicas can be placed in too many ways for this page to take nodes down. Use " code { "--down" } "." }
+                    }
+                    figure { (self.picture().element()) }
+                }
+                section { h2 { "In full" } pre { (Explained { is_detailed: false, ..self.explained.clone() }.text()) } }
+            }
+            (document::script(SCRIPT))
+        };
+        Head { title: &self.explained.headline(), style: &style, policy: Some(&policy) }.page(&body)
+    }
+}
+
+/// A text in lines of about so many characters.
+fn lines(text: &str, most: usize) -> Vec<String> {
+    let mut all: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match all.last_mut().filter(|line| line.chars().count() + word.chars().count() < most) {
+            Some(line) => *line += &format!(" {word}"),
+            None => all.push(word.to_owned()),
+        }
+    }
+    all
+}

@@ -1,0 +1,259 @@
+//! The findings in a repository, as text, Markdown, JSON, annotations of GitHub, and SARIF.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use serde_json::{Value, json};
+
+use super::{entry, wrap};
+use crate::explain::{Examined, Finding, Level, Report, State};
+use crate::runs::judge::Headline;
+use crate::support::escape;
+use crate::support::wording::{abridged, capitalised, counted};
+
+/// So many clusters and skipped files are listed, unless all details are asked for.
+const LISTED_MAX: usize = 12;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Linted<'a> {
+    pub(crate) report: &'a Report,
+    /// What was required, in words.
+    pub(crate) required: &'a str,
+    pub(crate) is_detailed: bool,
+}
+
+fn place(finding: &Finding) -> String {
+    format!("{}:{}", finding.path, finding.line)
+}
+
+/// What happens, and to which data.
+fn clause(finding: &Finding) -> String {
+    let datasets = if finding.datasets.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", abridged(&finding.datasets, 3))
+    };
+    format!("{}: {}{datasets}", finding.cluster, finding.text)
+}
+
+fn message(finding: &Finding) -> String {
+    let fix =
+        if finding.fix.is_empty() { String::new() } else { format!(" Fix: {}.", finding.fix) };
+    escape::line(&format!("{}.{fix}", clause(finding))).into_owned()
+}
+
+fn in_short(cluster: &Examined) -> String {
+    let Examined { name, path, line, system, nodes, assumed } = cluster;
+    let what = if system.is_empty() {
+        "not read".to_owned()
+    } else {
+        format!("{system} on {}", counted(*nodes as u64, "node"))
+    };
+    let assumed = if assumed.is_empty() {
+        String::new()
+    } else {
+        format!(", assuming that {}", assumed.join(", and that "))
+    };
+    format!("{path}:{line} {name}: {what}{assumed}")
+}
+
+impl Linted<'_> {
+    #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
+    pub(crate) fn verdict(&self) -> Headline {
+        let report = self.report;
+        let count = |level| report.open(level).count() as u64;
+        if let Some(first) = report.open(Level::Error).next() {
+            let (errors, new) = (count(Level::Error), if report.has_base { "new " } else { "" });
+            let noun = if errors == 1 { "weakness, at" } else { "weaknesses, the first at" };
+            return Headline::violated(format!("{errors} {new}{noun} {}", place(first)), false);
+        }
+        if let Some(first) = report.open(Level::Unknown).next() {
+            return Headline::inconclusive(format!("{}: {}", place(first), first.text));
+        }
+        let judged =
+            report.clusters.iter().filter(|cluster| !cluster.system.is_empty()).count() as u64;
+        if judged == 0 {
+            return Headline::inconclusive(
+                "no cluster was found that Quorate reads; docs/repositories.md lists those",
+            );
+        }
+        let clusters = counted(judged, "cluster");
+        let is_accepted =
+            |it: &&Finding| it.level != Level::Advice && matches!(it.state, State::Accepted(_));
+        let accepted = match report.findings.iter().filter(is_accepted).count() as u64 {
+            0 => String::new(),
+            count => format!(", apart from {}", counted(count, "accepted finding")),
+        };
+        let assuming = if report.clusters.iter().any(|it| !it.assumed.is_empty()) {
+            ", with the assumptions below"
+        } else {
+            ""
+        };
+        let text =
+            if report.has_base { "No new weakness in" } else { "All requirements are met by" };
+        Headline::holds(format!("{text} {clusters}{accepted}{assuming}"))
+    }
+
+    fn open(&self) -> impl Iterator<Item = &Finding> {
+        self.report.findings.iter().filter(|it| it.state == State::Open)
+    }
+
+    /// Labels with their lines, for all but the open findings.
+    fn entries(&self) -> [(&'static str, Vec<String>); 6] {
+        let Report { clusters, findings, skipped, notes, .. } = self.report;
+        let cut = |mut lines: Vec<String>, most: usize| {
+            if !self.is_detailed && lines.len() > most + 1 {
+                let more = lines.split_off(most).len();
+                lines.push(format!("and {more} more; --details lists all"));
+            }
+            lines
+        };
+        let accepted = |it: &Finding| match &it.state {
+            State::Accepted(reason) => Some(format!("{} {}; {reason}", place(it), clause(it))),
+            _ => None,
+        };
+        let old = findings
+            .iter()
+            .filter(|it| it.state == State::Old && (self.is_detailed || it.level != Level::Advice));
+        [
+            ("required", vec![self.required.to_owned()]),
+            ("clusters", cut(clusters.iter().map(in_short).collect(), LISTED_MAX)),
+            ("accepted", cut(findings.iter().filter_map(accepted).collect(), LISTED_MAX)),
+            (
+                "not new",
+                cut(old.map(|it| format!("{} {}", place(it), clause(it))).collect(), LISTED_MAX),
+            ),
+            (
+                "skipped",
+                cut(
+                    skipped.iter().map(|(path, why)| format!("{path}: {why}")).collect(),
+                    LISTED_MAX,
+                ),
+            ),
+            ("notes", notes.clone()),
+        ]
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let mut out = wrap(&escape::line(&self.verdict().to_string()), 0, 2) + "\n";
+        for finding in self.open() {
+            let _ = writeln!(
+                out,
+                "{}: {} [{}]",
+                escape::line(&place(finding)),
+                word(finding.level),
+                finding.rule
+            );
+            out += &wrap(&escape::line(&clause(finding)), 2, 2);
+            if !finding.fix.is_empty() {
+                out += &wrap(&escape::line(&format!("fix: {}", finding.fix)), 2, 7);
+            }
+            out.push('\n');
+        }
+        for (label, lines) in self.entries() {
+            for (place, line) in lines.iter().enumerate() {
+                entry(&mut out, if place == 0 { label } else { "" }, &escape::line(line));
+            }
+        }
+        out
+    }
+
+    pub(crate) fn markdown(&self) -> String {
+        let mut out = format!("# {}\n\n", escape::markdown(&self.verdict().to_string()));
+        if self.open().next().is_some() {
+            out += "| where | kind | what | fix |\n|---|---|---|---|\n";
+        }
+        for finding in self.open() {
+            let cells = [
+                place(finding),
+                format!("{}: {}", word(finding.level), finding.rule),
+                clause(finding),
+                finding.fix.clone(),
+            ];
+            let _ = writeln!(
+                out,
+                "| {} |",
+                cells.map(|cell| escape::markdown(&cell)).join(" | ")
+            );
+        }
+        for (label, lines) in self.entries().iter().filter(|(_, lines)| !lines.is_empty()) {
+            let _ = writeln!(out, "\n**{}:**\n", capitalised(label));
+            for line in lines {
+                let _ = writeln!(out, "- {}", escape::markdown(line));
+            }
+        }
+        out
+    }
+
+    pub(crate) fn json(&self) -> Value {
+        let Report { clusters, findings, skipped, notes, .. } = self.report;
+        let skipped: Vec<Value> =
+            skipped.iter().map(|(path, why)| json!({ "path": path, "why": why })).collect();
+        json!({ "verdict": self.verdict(), "required": self.required, "findings": findings, "clusters": clusters, "skipped": skipped, "notes": notes })
+    }
+
+    /// Commands for a workflow of GitHub, which shows each at its line of a pull request.
+    pub(crate) fn annotations(&self) -> String {
+        let data = |text: &str| text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
+        let property =
+            |text: &str| data(&escape::line(text)).replace(':', "%3A").replace(',', "%2C");
+        let mut out = String::new();
+        for finding in self.open() {
+            let command = if finding.level == Level::Advice { "notice" } else { "error" };
+            let (file, title) =
+                (property(&finding.path), property(&format!("Quorate: {}", finding.rule)));
+            let _ = writeln!(
+                out,
+                "::{command} file={file},line={},title={title}::{}",
+                finding.line,
+                data(&message(finding))
+            );
+        }
+        out
+    }
+
+    /// A log of SARIF 2.1.0, without the findings that the base branch has.
+    pub(crate) fn sarif(&self) -> Value {
+        let findings = || self.report.findings.iter().filter(|it| it.state != State::Old);
+        let result = |finding: &Finding| {
+            let level = match finding.level {
+                Level::Error => "error",
+                Level::Unknown => "warning",
+                Level::Advice => "note",
+            };
+            let location = json!({ "artifactLocation": { "uri": uri(&finding.path) }, "region": { "startLine": finding.line } });
+            let mut result = json!({
+                "ruleId": finding.rule,
+                "level": level,
+                "message": { "text": message(finding) },
+                "locations": [{ "physicalLocation": location }],
+            });
+            if let State::Accepted(reason) = &finding.state {
+                result["suppressions"] = json!([{ "kind": "external", "justification": reason }]);
+            }
+            result
+        };
+        let rules: BTreeSet<&str> = findings().map(|finding| finding.rule).collect();
+        let rules: Vec<Value> = rules.into_iter().map(|rule| json!({ "id": rule })).collect();
+        let driver =
+            json!({ "name": "Quorate", "version": env!("CARGO_PKG_VERSION"), "rules": rules });
+        json!({ "version": "2.1.0", "runs": [{ "tool": { "driver": driver }, "results": findings().map(result).collect::<Vec<_>>() }] })
+    }
+}
+
+fn word(level: Level) -> &'static str {
+    match level {
+        Level::Error => "error",
+        Level::Unknown => "unknown",
+        Level::Advice => "advice",
+    }
+}
+
+fn uri(path: &str) -> String {
+    let encoded = |byte: u8| match byte {
+        b'/' | b'.' | b'-' | b'_' | b'~' => char::from(byte).to_string(),
+        _ if byte.is_ascii_alphanumeric() => char::from(byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    path.bytes().map(encoded).collect()
+}
