@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use criterion::{Criterion, criterion_group, criterion_main};
 
 const BROKERS: usize = 120;
+const FILES: usize = 10_000;
 const PARTITIONS: usize = 10_000;
 
 /// What `kafka-topics.sh --describe` prints for topics of this many partitions each.
@@ -61,5 +62,38 @@ fn explain(c: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, explain);
+/// The path and the text of a file of a repository in which every tenth folder has a cluster.
+fn file(number: usize) -> (String, String) {
+    let (folder, place) = (number / 10, number % 10);
+    let object = format!("apiVersion: v1\nkind: Service\nmetadata:\n  name: s{number}\nspec:\n  ports: [{{ port: 80 }}]\n---\n");
+    let (name, text) = match (folder % 10, place) {
+        (0, 0) => ("cluster.yaml", include_str!("../examples/repository/main/kafka/cluster.yaml").to_owned()),
+        (0, 1) => ("orders.yaml", include_str!("../examples/repository/pull-request/kafka/orders.yaml").to_owned()),
+        (_, 2) => ("application.yml", include_str!("../examples/repository/main/shop/application.yml").to_owned()),
+        (_, 0..5) => ("objects.yaml", object.repeat(20)),
+        (_, 5) => ("main.tf", "resource \"aws_s3_bucket\" \"b\" {\n  bucket = \"b\"\n}\n".repeat(40)),
+        (_, 6) => ("index.js", "const answer = client.get('key');\n".repeat(200)),
+        _ => ("Main.java", "class Main {}\n".repeat(400)),
+    };
+    (format!("team{}/service{folder}/{place}-{name}", folder / 10), text)
+}
+
+fn repository(c: &mut Criterion) {
+    let dir = tempfile::tempdir().expect("there is room");
+    for (path, text) in (0..FILES).map(file) {
+        let path = dir.path().join(path);
+        std::fs::create_dir_all(path.parent().expect("it has a folder")).expect("it is writable");
+        std::fs::write(path, text).expect("it is writable");
+    }
+    let mut group = c.benchmark_group("repository of 10,000 files");
+    group.sample_size(10);
+    for (name, program, arguments) in [("explain", env!("CARGO_BIN_EXE_quorate"), "explain --from ."), ("grep", "grep", "-ri galera .")] {
+        let mut command = Command::new(program);
+        command.args(arguments.split(' ')).current_dir(dir.path()).stdout(Stdio::null());
+        group.bench_function(name, |b| b.iter(|| assert_eq!(command.status().expect("it starts").code(), Some(1))));
+    }
+    group.finish();
+}
+
+criterion_group!(benches, explain, repository);
 criterion_main!(benches);

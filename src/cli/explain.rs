@@ -35,7 +35,7 @@ use crate::workloads::{BuiltIn, File, Overrides, Target, Workload};
 use crate::worlds::live::{Members, discover};
 
 const EXAMPLES: &str = "Examples:
-  quorate explain --from workloads/repository
+  quorate explain --from examples/repository/main
       the lines of a repository with which one failed node stops a cluster or
       loses data
   quorate explain cassandra --nodes 12 --racks 3 --rf 3 --html cluster.html

@@ -64,7 +64,7 @@ fn examples(help: &str) -> Vec<String> {
 /// A directory with the files that the examples use.
 fn prepared() -> Shell {
     let shell = Shell::new();
-    for folder in ["workloads", "histories"] {
+    for folder in ["workloads", "histories", "examples"] {
         symlink(project(folder), shell.path(folder)).expect("a link");
     }
     let copy = |from: &str, to: &str| {

@@ -53,6 +53,7 @@ mod recipes;
 mod regressions;
 #[cfg(unix)]
 mod releases;
+mod repositories;
 mod runs;
 mod shell;
 #[path = "../common/skip.rs"]

@@ -9,7 +9,7 @@ use super::looks::{album, fits};
 use super::{Reports, in_browser};
 
 /// Labels in SVG images that overlap or exceed their image.
-const HIDDEN: &str = "[...document.querySelectorAll('svg')].flatMap(svg => {
+pub(crate) const HIDDEN: &str = "[...document.querySelectorAll('svg')].flatMap(svg => {
     const box = element => element.getBoundingClientRect();
     const meet = (a, b) =>
         a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 1 && b.top < a.bottom - 1;

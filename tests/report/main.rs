@@ -2,6 +2,7 @@
 
 mod browser;
 mod comparisons;
+mod diagrams;
 mod files;
 mod hostile;
 mod looks;

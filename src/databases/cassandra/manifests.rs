@@ -2,8 +2,8 @@
 
 use crate::cluster::{Deployment, Source, Unknown};
 use crate::databases::files::file::File;
-use crate::databases::manifests::pods::{Apart, Pods, add_risks};
-use crate::databases::manifests::process::{Process, grouped};
+use crate::databases::manifests::pods::{Apart, Pods, add_risks, evictions};
+use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, extension, nearest};
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, native};
@@ -142,15 +142,13 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
             .nodes
             .and_then(|(nodes, settings)| deployment(nodes, &[schema, settings].concat()));
         if found.processes.is_empty() {
-            for it in &mut deployment {
+            if let Ok(it) = &mut deployment {
                 add_risks(it, &found.pods.iter().collect::<Vec<_>>());
             }
             return Cluster::new(&found.name, &found.place, deployment);
         }
-        if found.processes[0].image.contains("scylla") {
-            for it in &mut deployment {
-                "scylla".clone_into(&mut it.system);
-            }
+        if let Ok(it) = &mut deployment && found.processes[0].image.contains("scylla") {
+            "scylla".clone_into(&mut it.system);
         }
         Cluster::of_processes(repository, &found.processes, deployment)
     };
@@ -196,9 +194,15 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
                 .map(|it| it.1)
                 .unwrap_or_default()
         };
+        // Each of these images ignores the names of the others.
+        let variable = |names: &[&str]| match process.image.trim_start_matches("docker.io/").trim_start_matches("library/") {
+            "cassandra" => process.variable(names[0]),
+            _ if process.is_of_bitnami() => process.variable(&names[0].replace("_DC", "_DATACENTER")),
+            _ => process.any_variable(names),
+        };
         let snitch = process
             .option("endpoint-snitch")
-            .or(process.any_variable(&["CASSANDRA_ENDPOINT_SNITCH", "SNITCH"]))
+            .or(variable(&["CASSANDRA_ENDPOINT_SNITCH", "SNITCH"]))
             .or(in_file("endpoint_snitch"));
         // The default snitch ignores both. Google's sample image sets another one whenever they are given.
         let is_placed = snitch.text().contains("Gossiping")
@@ -211,14 +215,14 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
         };
         let centre = process
             .option("dc")
-            .or(process.any_variable(&["CASSANDRA_DC", "CASSANDRA_DATACENTER", "DC"]))
+            .or(variable(&["CASSANDRA_DC", "CASSANDRA_DATACENTER", "DC"]))
             .or(in_file("dc"));
         let centre =
             place(centre, "the data centre", if is_placed { "dc1" } else { "datacenter1" })?;
         let rack = place(
             process
                 .option("rack")
-                .or(process.any_variable(&["CASSANDRA_RACK", "RACK"]))
+                .or(variable(&["CASSANDRA_RACK", "RACK"]))
                 .or(in_file("rack")),
             "the rack",
             "rack1",
@@ -238,11 +242,16 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
             settings.push(authenticator.with_text("authenticator: PasswordAuthenticator"));
         }
     }
-    let has_seeds = |it: &&Process| seeds(it).exists() || !it.files.is_empty();
-    if nodes.len() > 1 && !servers.iter().any(has_seeds) {
-        return Err(servers[0]
-            .place
-            .wrong("these servers name no seeds, so each runs alone; expected CASSANDRA_SEEDS"));
+    let has_seeds = |it: &Process| {
+        let mut texts = it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file));
+        seeds(it).exists() || texts.any(|text| text.text().to_ascii_lowercase().contains("seeds"))
+    };
+    let is_seed = |it: &Process| {
+        let names = |other: &Process| seeds(other).text().split(',').any(|seed| it.is_at(host(seed)) || seed.starts_with(|it: char| it == '$' || it.is_ascii_digit()));
+        it.instances.len() == 1 && servers.iter().any(|other| names(other) || has_seeds(other) && !seeds(other).exists())
+    };
+    if let Some(alone) = servers.iter().find(|it| nodes.len() > 1 && !has_seeds(it) && !is_seed(it)) {
+        return Err(alone.place.wrong("this server names no seeds and is none, so it runs alone; expected CASSANDRA_SEEDS"));
     }
     Ok((nodes, settings))
 }
@@ -303,7 +312,13 @@ fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<N
     let spec = centre.get("spec").or(centre.clone());
     let (name, size) =
         (spec.get("datacenterName").or(centre.at("metadata.name")), spec.get("size"));
-    let racks = spec.get("racks").or(shared.get("racks"));
+    if spec.get("stopped").truth("stopped")? == Some(true) {
+        return Err(spec.get("stopped").wrong("this data centre is stopped"));
+    }
+    // A rack only fails by itself if its pods are tied to some machines.
+    let is_tied = |rack: &Tree| ["nodeAffinityLabels", "zone", "affinity"].iter().any(|name| rack.get(name).exists());
+    let racks = Some(spec.get("racks").or(shared.get("racks"))).filter(|it| it.items().iter().all(is_tied)).unwrap_or_default();
+    let has_budget = !centre.at("metadata.annotations").get("cassandra.datastax.com/disable-pdb-creation").is("true");
     let node = |number: usize| {
         let rack =
             racks.items().get(number % racks.items().len().max(1)).map(|rack| rack.get("name"));
@@ -333,13 +348,14 @@ fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<N
         Apart::Required
     };
     let names = nodes.iter().map(|node| node.name.clone()).collect();
+    let budget = evictions(&spec, nodes.len())?.unwrap_or((1, size));
     // The operator's rule covers the pods of all data centres.
     pods.push(Pods {
         names,
         place: sharing,
         machines,
         avoids_all: true,
-        budget: Some((1, size)),
+        budget: Some(budget).filter(|_| has_budget),
         ..Pods::default()
     });
     Ok(nodes)

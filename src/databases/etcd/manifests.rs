@@ -18,19 +18,13 @@ fn is_server(process: &Process) -> bool {
 }
 
 fn setting(process: &Process, name: &str) -> Tree {
-    let in_files = process
-        .files
-        .iter()
-        .filter(|(path, _)| path.contains("etcd"))
-        .flat_map(|(_, file)| file.lines());
-    let in_file = in_files
-        .filter_map(|line| {
-            Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim()))
-        })
-        .last();
-    let variable =
-        process.variable(&format!("ETCD_{}", name.to_ascii_uppercase().replace('-', "_")));
-    in_file.unwrap_or_else(|| process.option(name).or(variable))
+    let given = |name: &str| process.option(name).or(process.variable(&format!("ETCD_{}", name.to_ascii_uppercase().replace('-', "_"))));
+    let named = given("config-file");
+    // Bitnami's image passes a file with this name. With a file, etcd ignores all options and variables.
+    let is_used = |(path, _): &&(String, Tree)| named.is(path) || named.exists() && path.contains("etcd") || process.is_of_bitnami() && path.ends_with("/etcd.yaml");
+    let Some((_, file)) = process.files.iter().find(is_used).filter(|_| name != "config-file") else { return given(name) };
+    let values = file.lines().filter_map(|line| Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim())));
+    values.last().unwrap_or_else(|| process.variable(""))
 }
 
 /// The names in its list of members; none if a script makes the list.

@@ -24,6 +24,7 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     },
     is_of_client: |name, value| {
         is_acks(name)
+            || channel(name, value).is_some()
             || uses_transactions(name, value)
             || ["bootstrap.servers", "spring.kafka.bootstrap.servers"].contains(&name)
     },
@@ -37,6 +38,12 @@ fn is_acks(name: &str) -> bool {
     name == "acks"
         || name.rsplit('.').next() == Some("acks")
             && ["kafka", "producer", "mp.messaging"].iter().any(|word| name.contains(word))
+}
+
+/// The start of the settings of an outgoing channel of Quarkus, if this is one of them.
+fn channel<'a>(name: &'a str, value: &Tree) -> Option<&'a str> {
+    let start = name.strip_suffix("topic").or(name.strip_suffix("connector").filter(|_| value.is("smallrye-kafka")));
+    start.filter(|_| name.contains("mp.messaging.outgoing."))
 }
 
 fn uses_transactions(name: &str, value: &Tree) -> bool {
@@ -55,6 +62,16 @@ fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Res
                 .choice("acks", &ACKS)?
                 .map(|acks| (ACKS.iter().position(|it| *it == acks), acks, value)),
         );
+    }
+    for (name, value) in settings {
+        let has_acks = |start: &str| {
+            let covers = |other: &str| other.starts_with(start) || !other.contains(".outgoing.");
+            settings.iter().any(|(other, own)| own.path == value.path && is_acks(other) && covers(other))
+        };
+        // Unlike Kafka's own client, Quarkus has this default.
+        if channel(name, value).is_some_and(|start| !has_acks(start)) {
+            all.push((ACKS.iter().position(|it| *it == "1"), "1", value));
+        }
     }
     if let Some((_, acks, value)) = all.into_iter().min_by_key(|(place, ..)| *place) {
         for dataset in &mut deployment.datasets {

@@ -49,7 +49,7 @@ fn add_clients(deployment: &mut Deployment, urls: &[&(String, Tree)]) -> Result<
             all.extend(value.map(|value| (values.iter().position(|it| *it == value), value, url)));
         }
         let is_stronger = |value: &str| {
-            ["true", "majority", "snapshot", "linearizable"].contains(&value)
+            ["true", "2", "3", "4", "5", "6", "7", "majority", "snapshot", "linearizable"].contains(&value)
                 && all.len() < urls.len()
         };
         let Some((_, value, url)) =
@@ -114,8 +114,23 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     let groups = grouped(repository.processes.iter().filter(|it| is_server(it)), key);
     groups
         .iter()
-        .map(|servers| Cluster::of_processes(repository, servers, deployment(repository, servers)))
+        .map(|servers| {
+            let deployment = deployment(repository, servers).map(|it| with_default_concern(it, servers));
+            Cluster::of_processes(repository, servers, deployment)
+        })
         .collect()
+}
+
+/// Sets the default write concern, where the images have another one than the rule assumes.
+fn with_default_concern(mut deployment: Deployment, servers: &[&Process]) -> Deployment {
+    let is_set = deployment.topology.nodes.len() > 1;
+    if let Some(old) = servers.iter().find(|it| is_set && it.major_version.is_some_and(|major| major < 5)) {
+        deployment.datasets[0].set("w", 1, old.place.origin());
+        deployment.notes.push("Before version 5.0, the default write concern is w=1.".to_owned());
+    } else if servers[0].is_of_bitnami() && deployment.topology.has(Role::Arbiter) {
+        deployment.datasets[0].set("w", "majority", servers[0].place.origin());
+    }
+    deployment
 }
 
 /// Each object with `members` that follows a call to initiate a set, as the only thing in its text.
@@ -186,7 +201,7 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
         })?;
         let mode = process.variable("MONGODB_REPLICA_SET_MODE");
         let role =
-            [("arbiter", Role::Arbiter), ("hidden", Role::Passive), ("primary", Role::Primary)]
+            [("arbiter", Role::Arbiter), ("hidden", Role::Learner), ("primary", Role::Primary)]
                 .into_iter()
                 .find(|(name, _)| mode.is(name));
         for mut node in process.nodes()? {

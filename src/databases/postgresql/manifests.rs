@@ -2,7 +2,7 @@
 
 mod patroni;
 
-use crate::cluster::{Dataset, Deployment};
+use crate::cluster::{Dataset, Deployment, Unknown};
 use crate::databases::manifests::pods::{Apart, Pods, add_risks};
 use crate::databases::manifests::repository::Repository;
 use crate::databases::manifests::tree::Tree;
@@ -42,14 +42,15 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     all
 }
 
-/// Adds the parameters of the servers that matter.
-fn add_parameters(dataset: &mut Dataset, parameters: &Tree) -> Result<(), String> {
+/// Adds the parameters of the servers that matter, each from the first mapping that has it.
+fn add_parameters(dataset: &mut Dataset, parameters: &[Tree]) -> Result<(), String> {
     let modes = ["off", "local", "remote_write", "on", "remote_apply", "true", "false"];
     for (name, values) in
         [("synchronous_commit", &modes[..]), ("fsync", &["on", "off", "true", "false"])]
     {
-        if let Some(value) = parameters.get(name).choice(name, values)? {
-            dataset.set(name, value, parameters.get(name).origin());
+        let given = parameters.iter().map(|all| all.get(name)).find(Tree::exists).unwrap_or_default();
+        if let Some(value) = given.choice(name, values)? {
+            dataset.set(name, value, given.origin());
         }
     }
     Ok(())
@@ -81,10 +82,15 @@ fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
             synchronous.get("dataDurability").or(number).origin(),
         );
     }
-    for name in ["no-failover", "any-standby"] {
-        dataset.set_origin(name, Origin::VendorDefault);
+    dataset.set_origin("no-failover", Origin::VendorDefault);
+    if synchronous.get("failoverQuorum").is("true") {
+        dataset.set_origin("any-standby", Origin::VendorDefault);
     }
-    add_parameters(dataset, &spec.at("postgresql.parameters"))?;
+    add_parameters(dataset, &[spec.at("postgresql.parameters")])?;
+    if let Some(name) = ["maxStandbyNamesFromCluster", "standbyNamesPre", "standbyNamesPost"].iter().find(|it| synchronous.get(it).exists()) {
+        let remedy = format!("{name} is not read, so describe the cluster as TOML");
+        deployment.knowledge.unknowns.push(Unknown::opaque("any of its standbys, and no other, confirms commits", remedy));
+    }
     let (affinity, mut pods) = (spec.get("affinity"), Pods::new(names, &spec, &Tree::default()));
     let apart = match affinity.get("enablePodAntiAffinity").truth("enablePodAntiAffinity")? {
         Some(false) => Apart::No,

@@ -203,6 +203,10 @@ fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
         Ok::<(), String>(())
     };
     weakest("appendonly", &["no", "yes"], &|it| {
+        // With such a file, Bitnami's image ignores its variables.
+        if it.process.files.iter().any(|(path, _)| path.ends_with("/redis.conf")) {
+            return (it.after("appendonly", 1), "no");
+        }
         (
             it.after("appendonly", 1).or(it.variable("AOF_ENABLED")),
             if it.process.is_of_bitnami() { "yes" } else { "no" },

@@ -121,7 +121,9 @@ impl Checkout {
             _ => manifests::read(files)?,
         };
         if clusters.iter().all(|cluster| cluster.is_single) {
-            for cluster in &mut clusters { cluster.is_single = false; }
+            for cluster in &mut clusters {
+                cluster.is_single = false;
+            }
         }
         Ok(Self { texts: files.iter().cloned().collect(), clusters, ..Self::default() })
     }

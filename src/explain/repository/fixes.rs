@@ -182,7 +182,7 @@ fn settings(deployment: &Deployment) -> Vec<Edit> {
 }
 
 impl Lint<'_> {
-    /// A change with which a dataset meets a requirement, and still all that it meets now. Its guarantee stays.
+    /// A change with which a dataset meets a requirement, and still all that it meets now. No setting weakens its guarantee.
     pub(super) fn fix(
         self,
         deployment: &Deployment,
@@ -218,7 +218,7 @@ impl Lint<'_> {
             let is_better = unmet
                 .iter()
                 .all(|it| it.requirement != requirement && missed.contains(&it.requirement));
-            let keeps_guarantee = answer
+            let keeps_guarantee = !edits.iter().any(|edit| matches!(edit, Edit::Set(..))) || answer
                 .guarantee
                 .promise
                 .condition

@@ -79,7 +79,9 @@ impl Layout<'_> {
                         .flat_map(|set| choices.iter().map(move |more| [&set[..], more].concat()))
                         .collect();
                 }
-                for set in &mut sets { set.sort_unstable(); }
+                for set in &mut sets {
+                    set.sort_unstable();
+                }
                 (classes, sets.into_iter().map(|replicas| ReplicaSet::new("", replicas)).collect())
             }
         };

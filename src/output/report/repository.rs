@@ -170,11 +170,7 @@ impl Linted<'_> {
                 clause(finding),
                 finding.fix.clone(),
             ];
-            let _ = writeln!(
-                out,
-                "| {} |",
-                cells.map(|cell| escape::markdown(&cell)).join(" | ")
-            );
+            let _ = writeln!(out, "| {} |", cells.map(|cell| escape::markdown(&cell)).join(" | "));
         }
         for (label, lines) in self.entries().iter().filter(|(_, lines)| !lines.is_empty()) {
             let _ = writeln!(out, "\n**{}:**\n", capitalised(label));

@@ -174,7 +174,7 @@ impl Project<'_> {
                     missing = Some(entry.wrong(format!(
                         "{} gets variables from a file that is not here",
                         process.name
-                    )))
+                    )));
                 }
             }
         }

@@ -19,6 +19,8 @@ pub(crate) struct Process {
     pub(crate) aliases: Vec<String>,
     /// In lower case, and without its tag.
     pub(crate) image: String,
+    /// The number with which that tag begins.
+    pub(crate) major_version: Option<u32>,
     pub(crate) variables: Vec<(String, Tree)>,
     /// The words of its command.
     pub(crate) words: Vec<Tree>,
@@ -57,6 +59,8 @@ impl Process {
         let end = name.rfind('/').map_or(0, |slash| slash + 1);
         name[..name[end..].find(':').map_or(name.len(), |colon| end + colon)]
             .clone_into(&mut self.image);
+        let tag = name[self.image.len()..].trim_start_matches([':', 'v']);
+        self.major_version = tag.split(['.', '-']).next().and_then(|number| number.parse().ok());
     }
 
     /// Whether the last part of its image's name is one of these.

@@ -123,7 +123,8 @@ impl Repository {
                 }
                 Some(Err(why)) => drop(all.broken.insert(path.clone(), why)),
                 None => {
-                    all.settings.extend(settings::of_file(&Tree::of_file(&path, &all.texts[&path])));
+                    all.settings
+                        .extend(settings::of_file(&Tree::of_file(&path, &all.texts[&path])));
                 }
             }
             all.relevant.extend(is_relevant.then_some(path));

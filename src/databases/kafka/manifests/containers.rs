@@ -23,7 +23,7 @@ const IMAGES: [&str; 7] = [
 const STARTS: [&str; 4] =
     ["kafka-server-start.sh", "kafka-server-start", "start-kafka.sh", "kafka.Kafka"];
 /// The settings that Bitnami's image also takes without `CFG_`.
-const BITNAMI_ALIASES: [&str; 11] = [
+const BITNAMI_ALIASES: [&str; 12] = [
     "broker.id",
     "node.id",
     "process.roles",
@@ -33,6 +33,7 @@ const BITNAMI_ALIASES: [&str; 11] = [
     "offsets.topic.replication.factor",
     "transaction.state.log.replication.factor",
     "transaction.state.log.min.isr",
+    "log.flush.interval.messages",
     "advertised.listeners",
     "listeners",
 ];
@@ -46,6 +47,10 @@ fn settings(process: &Process) -> Result<Vec<(String, Tree)>, String> {
     };
     let mut all: Vec<(String, Tree)> =
         process.files_named(is_own)?.into_iter().flat_map(Tree::properties).collect();
+    if process.is_of_bitnami() && process.files.iter().any(|(path, _)| path.ends_with("kafka/config/server.properties")) {
+        // The image then ignores its variables.
+        return Ok(all);
+    }
     let exported = process.words.iter().filter_map(|word| {
         word.text().split_once('=').map(|(name, value)| (name.to_owned(), word.with_text(value)))
     });
@@ -161,7 +166,7 @@ fn deployment(
         nodes.extend(own);
         // These images change the sample file of Kafka, which is for one broker.
         let is_sample = process.is_of_bitnami()
-            || process.image.contains("wurstmeister")
+            || ["wurstmeister", "confluent-local"].iter().any(|name| process.image.contains(name))
             || settings.is_empty();
         let has_file = process.files.iter().any(|(path, _)| path.ends_with("server.properties"));
         let defaults =
@@ -176,6 +181,7 @@ fn deployment(
         }
     }
     keep_voters(&mut nodes, servers);
+    unknowns.extend(unknown_voters(&nodes, servers));
     nodes.extend(
         keepers
             .into_iter()
@@ -191,6 +197,19 @@ fn deployment(
         .deployment(nodes, knows_racks)?;
     deployment.knowledge.unknowns.extend(unknowns);
     Ok(deployment)
+}
+
+/// In a dynamic quorum, a controller only observes unless it was among the initial ones, or has been added.
+fn unknown_voters(nodes: &[Node], servers: &[&Process]) -> Option<Unknown> {
+    let controllers = nodes.iter().filter(|node| node.is(Role::Controller)).count();
+    let is_settled = |it: &&Process| {
+        let initial = it.variable("KAFKA_INITIAL_CONTROLLERS").or(it.option("initial-controllers"));
+        setting(it, VOTERS).exists()
+            || initial.text().matches('@').count() >= controllers
+            || setting(it, "controller.quorum.auto.join.enable").is("true")
+    };
+    let remedy = "list them in controller.quorum.voters, or as the initial controllers";
+    (controllers > 1 && !servers.iter().any(is_settled)).then(|| Unknown::opaque("all controllers vote", remedy))
 }
 
 /// Lets the list of voters decide which nodes are controllers, unless a script makes it.
@@ -230,7 +249,7 @@ fn keep_voters(nodes: &mut Vec<Node>, servers: &[&Process]) {
 fn topics(repository: &Repository, servers: &[&Process]) -> Vec<Topic> {
     let mut all = Vec::<Topic>::new();
     for list in servers.iter().map(|it| it.variable("KAFKA_CREATE_TOPICS")) {
-        for entry in list.text().split([',', '\n']).filter(|it| !it.trim().is_empty()) {
+        for entry in list.text().split([',', ';', ' ', '\n']).filter(|it| !it.trim().is_empty()) {
             let parts: Vec<&str> = entry.trim().split(':').collect();
             let replicas = parts.get(2).map(|count| list.with_text(count)).unwrap_or_default();
             all.push(Topic { name: parts[0].to_owned(), replicas, settings: Vec::new() });

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::super::internal;
 use super::{Broker, Kafka, Topic};
-use crate::cluster::Deployment;
+use crate::cluster::{Deployment, Unknown};
 use crate::databases::manifests::Cluster;
 use crate::databases::manifests::pods::{Pods, add_risks, evictions};
 use crate::databases::manifests::repository::{Repository, folder, nearest};
@@ -150,6 +150,14 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
             .knowledge
             .unknowns
             .push(internal::unseen_controllers("add the KafkaNodePool of the controllers"));
+    }
+    let replaces_template = |it: &&&Tree| it.at("spec.template").exists() && !it.at("spec.template.pod").exists();
+    if let Some(pool) = parts.iter().find(replaces_template)
+        && kafka.at("template.pod").exists()
+        && !resource.get("apiVersion").is("kafka.strimzi.io/v1")
+    {
+        let assumed = format!("the pool {} inherits template.pod, which needs Strimzi 0.49", pool.at("metadata.name").text());
+        deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "repeat it in the pool"));
     }
     add_risks(&mut deployment, &pools.iter().map(|(_, pods)| pods).collect::<Vec<_>>());
     Ok(deployment)

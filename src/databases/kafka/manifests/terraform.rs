@@ -31,6 +31,8 @@ fn topic(resource: &Resource) -> Option<Topic> {
                 .iter()
                 .map(|(name, value)| (name.replace('_', "."), value.clone()))
                 .collect();
+            let minimum = Some(body.get("minimum_in_sync_replicas")).filter(Tree::exists);
+            settings.splice(..0, minimum.map(|value| ("min.insync.replicas".to_owned(), value)));
             if config.exists()
                 && config.entries().is_empty()
                 && (config.is_unknown() || !config.text().is_empty())

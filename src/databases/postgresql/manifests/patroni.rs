@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::super::patroni::{LENIENT, SETTING, add_unknown_mode, add_unknown_store};
+use super::super::patroni::{LENIENT, SETTING, add_unknown_candidates, add_unknown_mode, add_unknown_store};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
 use crate::databases::etcd::members_at;
 use crate::databases::manifests::process::{Process, grouped, host};
@@ -109,15 +109,7 @@ fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, S
     for name in ["no-failover", "any-standby"] {
         dataset.set_origin(name, Origin::VendorDefault);
     }
-    let local = configuration.at("postgresql.parameters");
-    super::add_parameters(
-        dataset,
-        &if local.get("synchronous_commit").exists() {
-            local
-        } else {
-            dynamic.at("postgresql.parameters")
-        },
-    )?;
+    super::add_parameters(dataset, &[configuration, &dynamic].map(|it| it.at("postgresql.parameters")))?;
     if configuration.exists() {
         let assumed = "nobody has changed bootstrap.dcs since the first start";
         deployment
@@ -126,6 +118,12 @@ fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, S
             .push(Unknown::opaque(assumed, "compare it with `patronictl show-config`").stated());
     }
     Ok(deployment)
+}
+
+/// Whether the tags of a member keep it from being a synchronous standby.
+fn is_never_synchronous(configuration: &Tree) -> bool {
+    let tags = configuration.get("tags");
+    tags.get("nosync").truth("nosync") == Ok(Some(true)) || tags.get("sync_priority").text().parse().is_ok_and(|it: i64| it <= 0)
 }
 
 fn member(name: &str, configuration: &Tree, origin: Origin) -> Result<Node, String> {
@@ -149,6 +147,9 @@ fn of_files(files: &[&Tree]) -> Result<Deployment, String> {
     let first = files.iter().find(|file| file.at("bootstrap.dcs").exists()).unwrap_or(&files[0]);
     let mut deployment = with_settings(nodes, first)?;
     deployment.knowledge.settled_by(&["replicas"], "add the file of every member");
+    if files.iter().any(|file| is_never_synchronous(file)) {
+        add_unknown_candidates(&mut deployment.knowledge);
+    }
     if !first.get("kubernetes").exists() {
         add_unknown_store(&mut deployment.knowledge);
     }
@@ -197,8 +198,11 @@ fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
             .extend(voters?.into_iter().map(|node| Node { roles: vec![Role::Controller], ..node }));
         let mut deployment = with_settings(nodes, &first)?;
         let is_in_kubernetes =
-            servers[0].variables.iter().any(|(name, _)| name.contains("KUBERNETES"))
+            servers[0].variables.iter().any(|(name, _)| name.starts_with("PATRONI_KUBERNETES") || name == "DCS_ENABLE_KUBERNETES_API")
                 || first.get("kubernetes").exists();
+        if servers.iter().any(|it| configuration(it).is_ok_and(|own| is_never_synchronous(&own))) {
+            add_unknown_candidates(&mut deployment.knowledge);
+        }
         if stores.is_empty() && !is_in_kubernetes {
             add_unknown_store(&mut deployment.knowledge);
         }
@@ -296,6 +300,9 @@ fn of_list(file: &Tree, configuration: Option<&Tree>) -> Result<Deployment, Stri
     };
     dataset.set_placement(crate::model::topology::Placement::Listed(vec![set]), origin);
     deployment.knowledge.source = Source::Cluster;
+    if file.text().contains("nosync: true") {
+        add_unknown_candidates(&mut deployment.knowledge);
+    }
     add_unknown_store(&mut deployment.knowledge);
     Ok(deployment)
 }

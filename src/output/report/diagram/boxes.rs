@@ -4,11 +4,11 @@ use maud::{Markup, html};
 
 use super::super::chart::svg::{circle, moved, rect, text};
 use super::super::chart::{LETTER, Xy, name_within};
-use crate::model::topology::{Node, Topology};
+use crate::model::topology::{Node, Role, Topology};
 
 const GAP: f64 = 12.0;
 /// The room for the name of a box.
-const HEAD: f64 = 30.0;
+const HEAD: f64 = 38.0;
 const NODE_HEIGHT: f64 = 48.0;
 const NAME_MAX: usize = 28;
 /// A row that would be wider is broken.
@@ -52,7 +52,7 @@ fn framed(kind: &str, name: &str, nodes: &[usize], inside: Part) -> Part {
     if name.is_empty() {
         return inside;
     }
-    let label = format!("{kind} {}", name_within(name, NAME_MAX));
+    let label = if name.starts_with(kind) { name_within(name, NAME_MAX) } else { format!("{kind} {}", name_within(name, NAME_MAX)) };
     let size = (
         inside.size.0.max(LETTER * label.chars().count() as f64) + 2.0 * GAP,
         inside.size.1 + HEAD + GAP,
@@ -82,7 +82,7 @@ fn grouped<'t>(
 }
 
 fn roles(node: &Node) -> String {
-    node.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(" + ")
+    node.roles.iter().map(|role| if *role == Role::Voter { "replica" } else { role.name() }).collect::<Vec<_>>().join(" + ")
 }
 
 /// All nodes. `letters` has the marks of each.
