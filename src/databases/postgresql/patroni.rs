@@ -17,6 +17,15 @@ pub(super) fn add_unknown_store(knowledge: &mut Knowledge) {
     ));
 }
 
+/// No rule knows members that can be promoted, but never confirm a commit.
+pub(super) fn add_unknown_candidates(knowledge: &mut Knowledge) {
+    let remedy =
+        "the tags nosync and sync_priority are not counted, so describe the other members as TOML";
+    knowledge
+        .unknowns
+        .push(Unknown::opaque("every standby can become the synchronous one", remedy));
+}
+
 pub(super) fn add_unknown_mode(knowledge: &mut Knowledge) {
     knowledge
         .settled_by(&[SETTING], "look for synchronous_mode_strict in `patronictl show-config`");

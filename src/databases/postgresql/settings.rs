@@ -254,7 +254,10 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
     let (writes, holders) = match choice.word(&PATRONI) {
         "synchronous_mode" => (is_led.clone(), primary.into()),
         "synchronous_mode_strict" => {
-            (is_led.clone().and(Formula::at_least(count + 1, replicas.in_sync())), commits(primary))
+            // Patroni lowers the number of standbys to those that are left, but not below one.
+            let least = count.min(1);
+            let holders = Formula::at_least(least, beside(&holding, primary)).and(primary.into());
+            (is_led.clone().and(Formula::at_least(least + 1, replicas.in_sync())), holders)
         }
         _ => (led_by(inside, count + 1).or(led_by(outside, count)), commits(primary)),
     };

@@ -63,10 +63,11 @@ pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
         );
     }
     if costs.iter().any(|cost| cost.kind == FaultKind::CRASH.name) {
-        out += "The kills after the load only test durability, so the table does not have them.\n";
+        out += "Kills after the load only test durability, and are never in this table.\n";
     }
     if lost_writes > 0 {
-        out += "More may be lost: a write only counts if no later one has hidden its loss.\n";
+        out += "A lost write is in the row of its acknowledgement; a later fault may have lost it.\n\
+                More may be lost: a write only counts if no later one has hidden its loss.\n";
     }
     out
 }

@@ -519,7 +519,9 @@ impl Hosts for ExistingNodes {
     }
 
     fn leader(&mut self) -> Option<NodeId> {
-        leader(self.choice.system, &self.cluster, &self.requests)
+        self.failovers
+            .among_rivals()
+            .or_else(|| leader(self.choice.system, &self.cluster, &self.requests))
     }
 
     fn leaders(&mut self) -> Option<NodeSet> {

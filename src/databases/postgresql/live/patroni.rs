@@ -11,6 +11,7 @@ use super::session::Session;
 use crate::cluster::http::Http;
 use crate::cluster::setup::{Peer, Setup, View};
 use crate::databases::live::Member;
+use crate::databases::postgresql::patroni::add_unknown_candidates;
 use crate::support::time::SECOND;
 
 /// The option of the URL with the port of Patroni's REST API.
@@ -141,6 +142,13 @@ impl Patroni {
         };
         if mode != "off" && !self.members.is_empty() && !self.members.iter().any(is_synchronous) {
             set(NO_SUCCESSOR, String::new());
+        }
+        let is_excluded = |it: &Json| {
+            is_on(&it["tags"]["nosync"])
+                || it["tags"]["sync_priority"].as_i64().is_some_and(|it| it <= 0)
+        };
+        if mode != "off" && self.members.iter().any(is_excluded) {
+            add_unknown_candidates(&mut view.knowledge);
         }
         let passive = self
             .members

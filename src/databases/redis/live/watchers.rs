@@ -72,16 +72,25 @@ pub(super) async fn read(
             view.members.push(peer);
         }
     }
-    if own.id.is_empty() {
-        // It must differ from that of the servers.
-        own.id = format!("{}:{}", own.host, own.port.unwrap_or_default());
-        view.own.clone_from(&own.id);
-    }
+    // The others know it by this, and not by the identifier in INFO. Before Redis 6.2, only its address tells.
+    let id = match sentinel.call(&command("SENTINEL").arg("MYID")).await {
+        Ok(Reply::Text(id)) => Some(id),
+        Err(CommandError::Broken(error)) => return Err(error),
+        _ => None,
+    };
+    let address = |peer: &Peer| format!("{}:{}", peer.host, peer.port.unwrap_or_default());
+    own.id = id.clone().unwrap_or_else(|| address(&own));
+    view.own.clone_from(&own.id);
     own.node.roles = vec![Role::Sentinel];
     own.node.name.insert_str(0, "sentinel-");
     view.members.push(own);
     let others = records(sentinel, &["SENTINELS", name]).await?;
-    view.members.extend(others.iter().map(|other| member(other, Role::Sentinel)));
+    for mut other in others.iter().map(|other| member(other, Role::Sentinel)) {
+        if id.is_none() {
+            other.id = address(&other);
+        }
+        view.members.push(other);
+    }
     view.settings.insert(QUORUM.to_owned(), primary.get(QUORUM).to_owned());
     view.failover = primary
         .get("down-after-milliseconds")

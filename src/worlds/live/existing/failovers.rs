@@ -31,6 +31,11 @@ impl FailoverCount {
         }
     }
 
+    /// The leader, if a node that it has replaced claims to lead, too.
+    pub(super) fn among_rivals(&self) -> Option<NodeId> {
+        self.leader.filter(|leader| self.claimed.len() > 1 && self.claimed.contains(*leader))
+    }
+
     /// Notes a fault that has taken these nodes away from the others.
     pub(super) fn hit(&mut self, nodes: NodeSet) {
         let is_hit = self.leader.is_some_and(|leader| nodes.contains(leader));
@@ -77,6 +82,7 @@ mod tests {
         for claimants in [&[1, 2][..], &[1, 2], &[2]] {
             count.see(set(claimants));
             assert_eq!(count.counts(), Some(Failovers { changes: 2, hits: 1 }));
+            assert_eq!(count.among_rivals(), (claimants.len() > 1).then_some(2));
         }
     }
 

@@ -57,7 +57,18 @@ fn helper_kind(server: &Server, container: &Container) -> Option<&'static Helper
 
 fn is_node(server: &Server, container: &Container) -> bool {
     let runs_it = server.programs.iter().any(|word| has(container, word));
-    runs_it && helper_kind(server, container).is_none_or(|kind| !kind.is_same_program)
+    // Redis shows its address as the title of its process, and a Sentinel adds a word to that.
+    let has_server_too = |kind: &HelperKind| {
+        let word = |place: usize| container.words.get(place).map_or("", String::as_str);
+        (0..container.words.len()).any(|place| {
+            server.programs.contains(&word(place))
+                && word(place + 1).contains(':')
+                && !kind.words.contains(&word(place + 2))
+        })
+    };
+    runs_it
+        && helper_kind(server, container)
+            .is_none_or(|kind| !kind.is_same_program || has_server_too(kind))
 }
 
 /// The only database whose containers are not just the helpers of another one.
@@ -215,6 +226,11 @@ mod tests {
                 "a redis-server\ns redis-server [sentinel]",
                 "redis://p-a=10.0.0.1:6379",
                 &["p-s=10.0.0.2:26379"],
+            ),
+            (
+                "a redis-server *:26379 [sentinel] redis-server *:6379",
+                "redis://p-a=10.0.0.1:6379",
+                &["p-a=10.0.0.1:26379"],
             ),
             ("a patroni postgres\ndcs etcd", "postgresql://p-a=10.0.0.1:5432", &["p-dcs=10.0.0.2"]),
             ("a patroni postgres etcd", "postgresql://p-a=10.0.0.1:5432", &["p-a=10.0.0.1"]),
