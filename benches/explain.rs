@@ -65,13 +65,26 @@ fn explain(c: &mut Criterion) {
 /// The path and the text of a file of a repository in which every tenth folder has a cluster.
 fn file(number: usize) -> (String, String) {
     let (folder, place) = (number / 10, number % 10);
-    let object = format!("apiVersion: v1\nkind: Service\nmetadata:\n  name: s{number}\nspec:\n  ports: [{{ port: 80 }}]\n---\n");
+    let object = format!(
+        "apiVersion: v1\nkind: Service\nmetadata:\n  name: s{number}\nspec:\n  ports: [{{ port: 80 }}]\n---\n"
+    );
     let (name, text) = match (folder % 10, place) {
-        (0, 0) => ("cluster.yaml", include_str!("../examples/repository/main/kafka/cluster.yaml").to_owned()),
-        (0, 1) => ("orders.yaml", include_str!("../examples/repository/pull-request/kafka/orders.yaml").to_owned()),
-        (_, 2) => ("application.yml", include_str!("../examples/repository/main/shop/application.yml").to_owned()),
+        (0, 0) => (
+            "cluster.yaml",
+            include_str!("../examples/repository/main/kafka/cluster.yaml").to_owned(),
+        ),
+        (0, 1) => (
+            "orders.yaml",
+            include_str!("../examples/repository/pull-request/kafka/orders.yaml").to_owned(),
+        ),
+        (_, 2) => (
+            "application.yml",
+            include_str!("../examples/repository/main/shop/application.yml").to_owned(),
+        ),
         (_, 0..5) => ("objects.yaml", object.repeat(20)),
-        (_, 5) => ("main.tf", "resource \"aws_s3_bucket\" \"b\" {\n  bucket = \"b\"\n}\n".repeat(40)),
+        (_, 5) => {
+            ("main.tf", "resource \"aws_s3_bucket\" \"b\" {\n  bucket = \"b\"\n}\n".repeat(40))
+        }
         (_, 6) => ("index.js", "const answer = client.get('key');\n".repeat(200)),
         _ => ("Main.java", "class Main {}\n".repeat(400)),
     };
@@ -87,10 +100,15 @@ fn repository(c: &mut Criterion) {
     }
     let mut group = c.benchmark_group("repository of 10,000 files");
     group.sample_size(10);
-    for (name, program, arguments) in [("explain", env!("CARGO_BIN_EXE_quorate"), "explain --from ."), ("grep", "grep", "-ri galera .")] {
+    for (name, program, arguments) in [
+        ("explain", env!("CARGO_BIN_EXE_quorate"), "explain --from ."),
+        ("grep", "grep", "-ri galera ."),
+    ] {
         let mut command = Command::new(program);
         command.args(arguments.split(' ')).current_dir(dir.path()).stdout(Stdio::null());
-        group.bench_function(name, |b| b.iter(|| assert_eq!(command.status().expect("it starts").code(), Some(1))));
+        group.bench_function(name, |b| {
+            b.iter(|| assert_eq!(command.status().expect("it starts").code(), Some(1)))
+        });
     }
     group.finish();
 }

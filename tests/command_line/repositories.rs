@@ -10,7 +10,8 @@ use super::{Shell, project};
 fn with_files(files: &[(&str, &str)]) -> Shell {
     let shell = Shell::new();
     for (path, text) in files {
-        fs::create_dir_all(shell.path(path).parent().expect("it has a folder")).expect("it is writable");
+        fs::create_dir_all(shell.path(path).parent().expect("it has a folder"))
+            .expect("it is writable");
         shell.write(path, text);
     }
     shell
@@ -18,7 +19,11 @@ fn with_files(files: &[(&str, &str)]) -> Shell {
 
 /// The open findings that are no advice, as `RULE PATH:LINE`.
 fn open(report: &Value) -> Vec<String> {
-    let all = report["findings"].as_array().expect("a list").iter().filter(|it| it["state"] == "open" && it["level"] != "advice");
+    let all = report["findings"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .filter(|it| it["state"] == "open" && it["level"] != "advice");
     all.map(|it| format!("{} {}:{}", it["rule"], it["path"], it["line"]).replace('"', "")).collect()
 }
 
@@ -31,7 +36,8 @@ fn msk(brokers: usize, replicas: usize, least: usize) -> String {
 }
 
 fn etcd(members: usize) -> String {
-    let list: Vec<String> = (1..=members).map(|number| format!("e{number}=http://e{number}:2380")).collect();
+    let list: Vec<String> =
+        (1..=members).map(|number| format!("e{number}=http://e{number}:2380")).collect();
     (1..=members).fold("services:\n".to_owned(), |mut text, number| {
         let command = format!("etcd --name e{number} --initial-cluster {}", list.join(","));
         let _ = writeln!(text, "  e{number}:\n    image: etcd\n    command: {command}\n    environment: {{ ROOT_PASSWORD: hunter2 }}");
@@ -41,16 +47,26 @@ fn etcd(members: usize) -> String {
 
 #[test]
 fn a_topic_fails_exactly_if_one_broker_can_stop_it_or_hold_its_only_copy() {
-    for (replicas, least) in (1..=3).flat_map(|replicas| (1..=replicas).map(move |least| (replicas, least))) {
+    for (replicas, least) in
+        (1..=3).flat_map(|replicas| (1..=replicas).map(move |least| (replicas, least)))
+    {
         let shell = with_files(&[("infra/kafka.tf", &msk(3, replicas, least))]);
         let report = shell.quorate("explain --from . --json").json();
         let about = |rule: &str| {
             let all = report["findings"].as_array().expect("a list").iter();
-            all.filter(|it| it["rule"] == rule && it["datasets"] == json!(["orders"])).map(|it| it["line"].clone()).next()
+            all.filter(|it| it["rule"] == rule && it["datasets"] == json!(["orders"]))
+                .map(|it| it["line"].clone())
+                .next()
         };
         assert_eq!(about("failures").is_some(), replicas == least, "{report:#}");
         assert_eq!(about("durability").is_some(), least == 1, "{report:#}");
-        assert!([about("failures"), about("durability")].iter().flatten().all(|line| *line == 6 || *line == 7), "{report:#}");
+        assert!(
+            [about("failures"), about("durability")]
+                .iter()
+                .flatten()
+                .all(|line| *line == 6 || *line == 7),
+            "{report:#}"
+        );
     }
 }
 
@@ -60,36 +76,53 @@ fn a_pull_request_is_blamed_at_its_line_in_every_format() {
     std::os::unix::fs::symlink(project("examples/repository"), shell.path("r")).expect("a link");
     shell.quorate("explain --from r/main").ends(0);
     let called = shell.quorate("explain --from r/pull-request --against r/main --annotations --sarif q.sarif --markdown q.md").ends(1);
-    assert!(called.out.contains("\n::error file=r/pull-request/kafka/orders.yaml,line=11,title=Quorate%3A failures::"), "{}", called.out);
+    assert!(
+        called.out.contains(
+            "\n::error file=r/pull-request/kafka/orders.yaml,line=11,title=Quorate%3A failures::"
+        ),
+        "{}",
+        called.out
+    );
     let sarif = shell.json("q.sarif");
     let place = json!({ "artifactLocation": { "uri": "r/pull-request/kafka/orders.yaml" }, "region": { "startLine": 11 } });
     assert_eq!(sarif["runs"][0]["results"][0]["locations"][0]["physicalLocation"], place);
-    assert!(fs::read_to_string(shell.path("q.md")).expect("it is there").contains("orders.yaml:11"));
+    assert!(
+        fs::read_to_string(shell.path("q.md")).expect("it is there").contains("orders.yaml:11")
+    );
     shell.quorate("explain --from r/pull-request --against r/pull-request").ends(0);
 }
 
 #[test]
 fn against_a_base_only_what_is_worse_fails() {
     for (before, after) in (1..=5).flat_map(|before| (1..=5).map(move |after| (before, after))) {
-        let shell = with_files(&[("base/compose.yaml", &etcd(before)), ("compose.yaml", &etcd(after))]);
+        let shell =
+            with_files(&[("base/compose.yaml", &etcd(before)), ("compose.yaml", &etcd(after))]);
         let report = shell.quorate("explain --from . --against base --json").json();
         let has = |rule: &str| open(&report).iter().any(|it| it.starts_with(rule));
         assert_eq!(has("failures"), before >= 3 && after < 3, "{before} to {after}: {report:#}");
         assert!(before != after || open(&report).is_empty(), "{report:#}");
-        assert!(before < 2 || after < before + 2 || has("unsafe-change"), "{before} to {after}: {report:#}");
+        assert!(
+            before < 2 || after < before + 2 || has("unsafe-change"),
+            "{before} to {after}: {report:#}"
+        );
     }
 }
 
 #[test]
 fn an_accepted_finding_needs_a_reason_and_covers_no_other() {
     let shell = with_files(&[("a/compose.yaml", &etcd(2)), ("b/compose.yaml", &etcd(2))]);
-    let accept = |entry: &str| shell.write(".quorate-accepted.toml", format!("[[accept]]\n{entry}"));
+    let accept =
+        |entry: &str| shell.write(".quorate-accepted.toml", format!("[[accept]]\n{entry}"));
     accept("path = 'a'\nrule = 'failures'\nreason = 'staging'");
     let report = shell.quorate("explain --from . --json").ends(1).json();
     assert!(open(&report).iter().all(|it| it.contains("b/compose.yaml")), "{report:#}");
     accept("path = '.'\nrule = 'failures'\nreason = 'staging'");
-    assert!(shell.quorate("explain --from .").ends(0).out.contains("apart from 2 accepted findings"));
-    for wrong in ["path = 'a'", "path = 'a'\nreason = ' '", "path = 'a'\nrule = 'failure'\nreason = 'x'"] {
+    assert!(
+        shell.quorate("explain --from .").ends(0).out.contains("apart from 2 accepted findings")
+    );
+    for wrong in
+        ["path = 'a'", "path = 'a'\nreason = ' '", "path = 'a'\nrule = 'failure'\nreason = 'x'"]
+    {
         accept(wrong);
         shell.quorate("explain --from .").ends(254);
     }
@@ -105,8 +138,14 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
     for (name, text) in [
         ("kafka/values.yaml", "replicaCount: 2\npassword: hunter2\n"),
         ("broken.yaml", "services:\n  db:\n    image: etcd\n   password: hunter2: [\n"),
-        ("kafka.tf", "resource \"aws_msk_cluster\" \"main\" {\n  number_of_broker_nodes = var.hunter2\n}\n"),
-        ("operator.yaml", "apiVersion: redis.example/v1\nkind: RedisFailover\nmetadata: { name: cache }\n"),
+        (
+            "kafka.tf",
+            "resource \"aws_msk_cluster\" \"main\" {\n  number_of_broker_nodes = var.hunter2\n}\n",
+        ),
+        (
+            "operator.yaml",
+            "apiVersion: redis.example/v1\nkind: RedisFailover\nmetadata: { name: cache }\n",
+        ),
         ("bomb.yaml", &bomb),
         ("deep.yaml", &deep),
     ] {
@@ -123,7 +162,9 @@ fn the_risks_of_pods_follow_from_their_rules() {
                          [{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: etcd } } }] } }";
     for choice in 0..16 {
         let [is_apart, is_kept, is_strict, is_large] = [1, 2, 4, 8].map(|bit| choice & bit != 0);
-        let members: Vec<String> = (0..if is_large { 5 } else { 3 }).map(|number| format!("etcd-{number}=http://etcd-{number}.etcd:2380")).collect();
+        let members: Vec<String> = (0..if is_large { 5 } else { 3 })
+            .map(|number| format!("etcd-{number}=http://etcd-{number}.etcd:2380"))
+            .collect();
         let text = format!(
             "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: etcd }}\nspec:\n  replicas: {}\n  serviceName: etcd\n  template:\n    \
              metadata: {{ labels: {{ app: etcd }} }}\n    spec:\n      {}\n      volumes: [{{ name: data, {} }}]\n      containers:\n      \
@@ -138,19 +179,31 @@ fn the_risks_of_pods_follow_from_their_rules() {
         );
         let shell = with_files(&[("etcd.yaml", &text)]);
         let found = open(&shell.quorate("explain --from . --json").json());
-        let expected = [("one-machine", !is_apart), ("ephemeral", !is_kept), ("evictions", !is_strict && !is_large)];
+        let expected = [
+            ("one-machine", !is_apart),
+            ("ephemeral", !is_kept),
+            ("evictions", !is_strict && !is_large),
+        ];
         for (rule, is_expected) in expected {
-            assert_eq!(found.iter().any(|it| it.starts_with(rule)), is_expected, "{rule} in {found:?} for\n{text}");
+            assert_eq!(
+                found.iter().any(|it| it.starts_with(rule)),
+                is_expected,
+                "{rule} in {found:?} for\n{text}"
+            );
         }
         // The gate for one file agrees.
-        shell.quorate("explain --from etcd.yaml --failures 1").ends(expected.iter().any(|(_, is_expected)| *is_expected).into());
+        shell
+            .quorate("explain --from etcd.yaml --failures 1")
+            .ends(expected.iter().any(|(_, is_expected)| *is_expected).into());
     }
 }
 
 #[test]
 fn an_option_about_one_cluster_needs_its_name_if_there_are_several() {
     let shell = with_files(&[("compose.yaml", &etcd(3)), ("kafka.tf", &msk(3, 3, 2))]);
-    assert!(shell.quorate("explain --from . --svg q.svg").ends(254).err.contains("expected --cluster"));
+    assert!(
+        shell.quorate("explain --from . --svg q.svg").ends(254).err.contains("expected --cluster")
+    );
     shell.quorate("explain --from . --cluster compose.yaml --svg q.svg --down e1").ends(0);
     let svg = fs::read_to_string(shell.path("q.svg")).expect("it is there");
     assert_eq!((svg.matches("data-name=").count(), svg.matches("replica down").count()), (3, 1));

@@ -147,7 +147,9 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
             }
             return Cluster::new(&found.name, &found.place, deployment);
         }
-        if let Ok(it) = &mut deployment && found.processes[0].image.contains("scylla") {
+        if let Ok(it) = &mut deployment
+            && found.processes[0].image.contains("scylla")
+        {
             "scylla".clone_into(&mut it.system);
         }
         Cluster::of_processes(repository, &found.processes, deployment)
@@ -195,9 +197,15 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
                 .unwrap_or_default()
         };
         // Each of these images ignores the names of the others.
-        let variable = |names: &[&str]| match process.image.trim_start_matches("docker.io/").trim_start_matches("library/") {
+        let variable = |names: &[&str]| match process
+            .image
+            .trim_start_matches("docker.io/")
+            .trim_start_matches("library/")
+        {
             "cassandra" => process.variable(names[0]),
-            _ if process.is_of_bitnami() => process.variable(&names[0].replace("_DC", "_DATACENTER")),
+            _ if process.is_of_bitnami() => {
+                process.variable(&names[0].replace("_DC", "_DATACENTER"))
+            }
             _ => process.any_variable(names),
         };
         let snitch = process
@@ -220,10 +228,7 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
         let centre =
             place(centre, "the data centre", if is_placed { "dc1" } else { "datacenter1" })?;
         let rack = place(
-            process
-                .option("rack")
-                .or(variable(&["CASSANDRA_RACK", "RACK"]))
-                .or(in_file("rack")),
+            process.option("rack").or(variable(&["CASSANDRA_RACK", "RACK"])).or(in_file("rack")),
             "the rack",
             "rack1",
         )?;
@@ -243,15 +248,27 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
         }
     }
     let has_seeds = |it: &Process| {
-        let mut texts = it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file));
+        let mut texts =
+            it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file));
         seeds(it).exists() || texts.any(|text| text.text().to_ascii_lowercase().contains("seeds"))
     };
     let is_seed = |it: &Process| {
-        let names = |other: &Process| seeds(other).text().split(',').any(|seed| it.is_at(host(seed)) || seed.starts_with(|it: char| it == '$' || it.is_ascii_digit()));
-        it.instances.len() == 1 && servers.iter().any(|other| names(other) || has_seeds(other) && !seeds(other).exists())
+        let names = |other: &Process| {
+            seeds(other).text().split(',').any(|seed| {
+                it.is_at(host(seed))
+                    || seed.starts_with(|it: char| it == '$' || it.is_ascii_digit())
+            })
+        };
+        it.instances.len() == 1
+            && servers
+                .iter()
+                .any(|other| names(other) || has_seeds(other) && !seeds(other).exists())
     };
-    if let Some(alone) = servers.iter().find(|it| nodes.len() > 1 && !has_seeds(it) && !is_seed(it)) {
-        return Err(alone.place.wrong("this server names no seeds and is none, so it runs alone; expected CASSANDRA_SEEDS"));
+    if let Some(alone) = servers.iter().find(|it| nodes.len() > 1 && !has_seeds(it) && !is_seed(it))
+    {
+        return Err(alone.place.wrong(
+            "this server names no seeds and is none, so it runs alone; expected CASSANDRA_SEEDS",
+        ));
     }
     Ok((nodes, settings))
 }
@@ -316,9 +333,16 @@ fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<N
         return Err(spec.get("stopped").wrong("this data centre is stopped"));
     }
     // A rack only fails by itself if its pods are tied to some machines.
-    let is_tied = |rack: &Tree| ["nodeAffinityLabels", "zone", "affinity"].iter().any(|name| rack.get(name).exists());
-    let racks = Some(spec.get("racks").or(shared.get("racks"))).filter(|it| it.items().iter().all(is_tied)).unwrap_or_default();
-    let has_budget = !centre.at("metadata.annotations").get("cassandra.datastax.com/disable-pdb-creation").is("true");
+    let is_tied = |rack: &Tree| {
+        ["nodeAffinityLabels", "zone", "affinity"].iter().any(|name| rack.get(name).exists())
+    };
+    let racks = Some(spec.get("racks").or(shared.get("racks")))
+        .filter(|it| it.items().iter().all(is_tied))
+        .unwrap_or_default();
+    let has_budget = !centre
+        .at("metadata.annotations")
+        .get("cassandra.datastax.com/disable-pdb-creation")
+        .is("true");
     let node = |number: usize| {
         let rack =
             racks.items().get(number % racks.items().len().max(1)).map(|rack| rack.get("name"));

@@ -18,12 +18,25 @@ fn is_server(process: &Process) -> bool {
 }
 
 fn setting(process: &Process, name: &str) -> Tree {
-    let given = |name: &str| process.option(name).or(process.variable(&format!("ETCD_{}", name.to_ascii_uppercase().replace('-', "_"))));
+    let given = |name: &str| {
+        process
+            .option(name)
+            .or(process.variable(&format!("ETCD_{}", name.to_ascii_uppercase().replace('-', "_"))))
+    };
     let named = given("config-file");
     // Bitnami's image passes a file with this name. With a file, etcd ignores all options and variables.
-    let is_used = |(path, _): &&(String, Tree)| named.is(path) || named.exists() && path.contains("etcd") || process.is_of_bitnami() && path.ends_with("/etcd.yaml");
-    let Some((_, file)) = process.files.iter().find(is_used).filter(|_| name != "config-file") else { return given(name) };
-    let values = file.lines().filter_map(|line| Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim())));
+    let is_used = |(path, _): &&(String, Tree)| {
+        named.is(path)
+            || named.exists() && path.contains("etcd")
+            || process.is_of_bitnami() && path.ends_with("/etcd.yaml")
+    };
+    let Some((_, file)) = process.files.iter().find(is_used).filter(|_| name != "config-file")
+    else {
+        return given(name);
+    };
+    let values = file.lines().filter_map(|line| {
+        Some(line.with_text(line.text().strip_prefix(name)?.strip_prefix(':')?.trim()))
+    });
     values.last().unwrap_or_else(|| process.variable(""))
 }
 

@@ -42,7 +42,9 @@ fn is_acks(name: &str) -> bool {
 
 /// The start of the settings of an outgoing channel of Quarkus, if this is one of them.
 fn channel<'a>(name: &'a str, value: &Tree) -> Option<&'a str> {
-    let start = name.strip_suffix("topic").or(name.strip_suffix("connector").filter(|_| value.is("smallrye-kafka")));
+    let start = name
+        .strip_suffix("topic")
+        .or(name.strip_suffix("connector").filter(|_| value.is("smallrye-kafka")));
     start.filter(|_| name.contains("mp.messaging.outgoing."))
 }
 
@@ -66,7 +68,9 @@ fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Res
     for (name, value) in settings {
         let has_acks = |start: &str| {
             let covers = |other: &str| other.starts_with(start) || !other.contains(".outgoing.");
-            settings.iter().any(|(other, own)| own.path == value.path && is_acks(other) && covers(other))
+            settings
+                .iter()
+                .any(|(other, own)| own.path == value.path && is_acks(other) && covers(other))
         };
         // Unlike Kafka's own client, Quarkus has this default.
         if channel(name, value).is_some_and(|start| !has_acks(start)) {

@@ -49,7 +49,8 @@ fn add_clients(deployment: &mut Deployment, urls: &[&(String, Tree)]) -> Result<
             all.extend(value.map(|value| (values.iter().position(|it| *it == value), value, url)));
         }
         let is_stronger = |value: &str| {
-            ["true", "2", "3", "4", "5", "6", "7", "majority", "snapshot", "linearizable"].contains(&value)
+            ["true", "2", "3", "4", "5", "6", "7", "majority", "snapshot", "linearizable"]
+                .contains(&value)
                 && all.len() < urls.len()
         };
         let Some((_, value, url)) =
@@ -115,7 +116,8 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     groups
         .iter()
         .map(|servers| {
-            let deployment = deployment(repository, servers).map(|it| with_default_concern(it, servers));
+            let deployment =
+                deployment(repository, servers).map(|it| with_default_concern(it, servers));
             Cluster::of_processes(repository, servers, deployment)
         })
         .collect()
@@ -124,7 +126,9 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
 /// Sets the default write concern, where the images have another one than the rule assumes.
 fn with_default_concern(mut deployment: Deployment, servers: &[&Process]) -> Deployment {
     let is_set = deployment.topology.nodes.len() > 1;
-    if let Some(old) = servers.iter().find(|it| is_set && it.major_version.is_some_and(|major| major < 5)) {
+    if let Some(old) =
+        servers.iter().find(|it| is_set && it.major_version.is_some_and(|major| major < 5))
+    {
         deployment.datasets[0].set("w", 1, old.place.origin());
         deployment.notes.push("Before version 5.0, the default write concern is w=1.".to_owned());
     } else if servers[0].is_of_bitnami() && deployment.topology.has(Role::Arbiter) {

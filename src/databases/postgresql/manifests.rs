@@ -48,7 +48,8 @@ fn add_parameters(dataset: &mut Dataset, parameters: &[Tree]) -> Result<(), Stri
     for (name, values) in
         [("synchronous_commit", &modes[..]), ("fsync", &["on", "off", "true", "false"])]
     {
-        let given = parameters.iter().map(|all| all.get(name)).find(Tree::exists).unwrap_or_default();
+        let given =
+            parameters.iter().map(|all| all.get(name)).find(Tree::exists).unwrap_or_default();
         if let Some(value) = given.choice(name, values)? {
             dataset.set(name, value, given.origin());
         }
@@ -87,9 +88,15 @@ fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
         dataset.set_origin("any-standby", Origin::VendorDefault);
     }
     add_parameters(dataset, &[spec.at("postgresql.parameters")])?;
-    if let Some(name) = ["maxStandbyNamesFromCluster", "standbyNamesPre", "standbyNamesPost"].iter().find(|it| synchronous.get(it).exists()) {
+    if let Some(name) = ["maxStandbyNamesFromCluster", "standbyNamesPre", "standbyNamesPost"]
+        .iter()
+        .find(|it| synchronous.get(it).exists())
+    {
         let remedy = format!("{name} is not read, so describe the cluster as TOML");
-        deployment.knowledge.unknowns.push(Unknown::opaque("any of its standbys, and no other, confirms commits", remedy));
+        deployment
+            .knowledge
+            .unknowns
+            .push(Unknown::opaque("any of its standbys, and no other, confirms commits", remedy));
     }
     let (affinity, mut pods) = (spec.get("affinity"), Pods::new(names, &spec, &Tree::default()));
     let apart = match affinity.get("enablePodAntiAffinity").truth("enablePodAntiAffinity")? {

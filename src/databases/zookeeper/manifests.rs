@@ -27,10 +27,17 @@ fn listed(process: &Process) -> Result<Vec<Tree>, String> {
     let files = process.files_named(|name| {
         name.starts_with("zoo") && (name.contains(".cfg") || name.ends_with(".properties"))
     })?;
-    let is_weighted = |(name, _): &(String, Tree)| name.starts_with("group.") || name.starts_with("weight.");
-    let weights = files.iter().flat_map(|file| file.properties()).find(is_weighted).map(|(_, value)| value);
-    if let Some(place) = weights.or(Some(process.any_variable(&["ZOOKEEPER_GROUPS", "ZOOKEEPER_WEIGHTS"])).filter(Tree::exists)) {
-        return Err(place.wrong("groups and weights are not read in containers; expected zoo.cfg alone"));
+    let is_weighted =
+        |(name, _): &(String, Tree)| name.starts_with("group.") || name.starts_with("weight.");
+    let weights =
+        files.iter().flat_map(|file| file.properties()).find(is_weighted).map(|(_, value)| value);
+    if let Some(place) = weights
+        .or(Some(process.any_variable(&["ZOOKEEPER_GROUPS", "ZOOKEEPER_WEIGHTS"]))
+            .filter(Tree::exists))
+    {
+        return Err(
+            place.wrong("groups and weights are not read in containers; expected zoo.cfg alone")
+        );
     }
     let in_files = files
         .into_iter()

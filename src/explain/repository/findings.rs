@@ -121,14 +121,23 @@ impl Lint<'_> {
                 .find(|it| it.name == *name);
             let origin = dataset.map(|it| it.origins.replicas.clone()).unwrap_or_default();
             let problem = problem.trim_start_matches(&format!("{}: ", deployment.system));
-            let text = format!("it cannot be served: {}", problem.split("; expected more with").next().unwrap_or(problem));
+            let text = format!(
+                "it cannot be served: {}",
+                problem.split("; expected more with").next().unwrap_or(problem)
+            );
             judged.add((Level::Error, "invalid"), &origin, text, String::new()).datasets =
                 dataset.map(named).unwrap_or_default();
         }
         // One node is only the least that such files allow, so nothing is held against it.
-        let size = System::named(&deployment.system).and_then(|system| deployment.unknown_replicas(system));
+        let size = System::named(&deployment.system)
+            .and_then(|system| deployment.unknown_replicas(system));
         if let Some(size) = size.filter(|_| deployment.topology.members("").len() == 1) {
-            judged.add((Level::Unknown, "unknown"), &Origin::Assumed, "it is unknown how many nodes the cluster has".to_owned(), size.remedy);
+            judged.add(
+                (Level::Unknown, "unknown"),
+                &Origin::Assumed,
+                "it is unknown how many nodes the cluster has".to_owned(),
+                size.remedy,
+            );
             return;
         }
         for group in &review.groups {
@@ -237,8 +246,12 @@ impl Lint<'_> {
         let Some((conclusion, system)) = conclusion.zip(System::named(&deployment.system)) else {
             return judged.add_unread("there is no rule for this cluster");
         };
-        judged.examined.assumed =
-            conclusion.assumed().iter().filter(|it| !matches!(it.otherwise, Otherwise::Down(_))).map(|it| it.assumed.clone()).collect();
+        judged.examined.assumed = conclusion
+            .assumed()
+            .iter()
+            .filter(|it| !matches!(it.otherwise, Otherwise::Down(_)))
+            .map(|it| it.assumed.clone())
+            .collect();
         let open = match conclusion.outcome() {
             Outcome::Passed(_) => Vec::new(),
             Outcome::Inconclusive(open) => open.clone(),

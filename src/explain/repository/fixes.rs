@@ -218,11 +218,12 @@ impl Lint<'_> {
             let is_better = unmet
                 .iter()
                 .all(|it| it.requirement != requirement && missed.contains(&it.requirement));
-            let keeps_guarantee = !edits.iter().any(|edit| matches!(edit, Edit::Set(..))) || answer
-                .guarantee
-                .promise
-                .condition
-                .implies(group.answer.guarantee.promise.condition);
+            let keeps_guarantee = !edits.iter().any(|edit| matches!(edit, Edit::Set(..)))
+                || answer
+                    .guarantee
+                    .promise
+                    .condition
+                    .implies(group.answer.guarantee.promise.condition);
             let keeps_writes = !answer.loses_writes() || group.answer.loses_writes();
             (is_better && keeps_guarantee && keeps_writes).then_some(Fix { edits, text })
         };

@@ -6,9 +6,18 @@ use super::*;
 
 const FILES: [(&str, &str); 4] = [
     ("cluster.yaml", include_str!("../../../../examples/repository/main/kafka/cluster.yaml")),
-    ("compose.yaml", "services:\n  a: &a\n    image: zookeeper\n    environment:\n      ZOO_SERVERS: server.1=a:1:2 server.2=b:1:2\n      X: ${Y:-z}\n  b:\n    <<: *a\n"),
-    ("main.tf", "variable \"n\" { default = 3 }\nlocals { m = var.n }\nresource \"aws_msk_cluster\" \"k\" {\n  number_of_broker_nodes = local.m\n}\n"),
-    ("patroni.yml", "scope: a\nname: b\nbootstrap:\n  dcs:\n    synchronous_mode: true\npostgresql:\n  listen: 0.0.0.0:5432\n"),
+    (
+        "compose.yaml",
+        "services:\n  a: &a\n    image: zookeeper\n    environment:\n      ZOO_SERVERS: server.1=a:1:2 server.2=b:1:2\n      X: ${Y:-z}\n  b:\n    <<: *a\n",
+    ),
+    (
+        "main.tf",
+        "variable \"n\" { default = 3 }\nlocals { m = var.n }\nresource \"aws_msk_cluster\" \"k\" {\n  number_of_broker_nodes = local.m\n}\n",
+    ),
+    (
+        "patroni.yml",
+        "scope: a\nname: b\nbootstrap:\n  dcs:\n    synchronous_mode: true\npostgresql:\n  listen: 0.0.0.0:5432\n",
+    ),
 ];
 
 fn of(path: &str, text: &str) -> Survey {
@@ -18,7 +27,10 @@ fn of(path: &str, text: &str) -> Survey {
 fn json() -> impl Strategy<Value = Json> {
     "[ -~]{1,8}".prop_map(Json::from).prop_recursive(4, 24, 4, |inner| {
         let mapping = proptest::collection::btree_map("[a-z]{1,4}", inner.clone(), 1..4);
-        prop_oneof![proptest::collection::vec(inner, 1..4).prop_map(Json::from), mapping.prop_map(|all| all.into_iter().collect())]
+        prop_oneof![
+            proptest::collection::vec(inner, 1..4).prop_map(Json::from),
+            mapping.prop_map(|all| all.into_iter().collect())
+        ]
     })
 }
 
@@ -34,7 +46,10 @@ fn back(tree: &Tree) -> Json {
 fn each_sample_is_one_cluster() {
     for (path, text) in FILES {
         let Survey { clusters, skipped } = of(path, text);
-        assert!(matches!(&clusters[..], [one] if one.deployment.is_ok()) && skipped.is_empty(), "{clusters:?} {skipped:?}");
+        assert!(
+            matches!(&clusters[..], [one] if one.deployment.is_ok()) && skipped.is_empty(),
+            "{clusters:?} {skipped:?}"
+        );
     }
 }
 

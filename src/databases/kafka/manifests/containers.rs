@@ -47,7 +47,9 @@ fn settings(process: &Process) -> Result<Vec<(String, Tree)>, String> {
     };
     let mut all: Vec<(String, Tree)> =
         process.files_named(is_own)?.into_iter().flat_map(Tree::properties).collect();
-    if process.is_of_bitnami() && process.files.iter().any(|(path, _)| path.ends_with("kafka/config/server.properties")) {
+    if process.is_of_bitnami()
+        && process.files.iter().any(|(path, _)| path.ends_with("kafka/config/server.properties"))
+    {
         // The image then ignores its variables.
         return Ok(all);
     }
@@ -209,7 +211,8 @@ fn unknown_voters(nodes: &[Node], servers: &[&Process]) -> Option<Unknown> {
             || setting(it, "controller.quorum.auto.join.enable").is("true")
     };
     let remedy = "list them in controller.quorum.voters, or as the initial controllers";
-    (controllers > 1 && !servers.iter().any(is_settled)).then(|| Unknown::opaque("all controllers vote", remedy))
+    (controllers > 1 && !servers.iter().any(is_settled))
+        .then(|| Unknown::opaque("all controllers vote", remedy))
 }
 
 /// Lets the list of voters decide which nodes are controllers, unless a script makes it.

@@ -151,12 +151,16 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
             .unknowns
             .push(internal::unseen_controllers("add the KafkaNodePool of the controllers"));
     }
-    let replaces_template = |it: &&&Tree| it.at("spec.template").exists() && !it.at("spec.template.pod").exists();
+    let replaces_template =
+        |it: &&&Tree| it.at("spec.template").exists() && !it.at("spec.template.pod").exists();
     if let Some(pool) = parts.iter().find(replaces_template)
         && kafka.at("template.pod").exists()
         && !resource.get("apiVersion").is("kafka.strimzi.io/v1")
     {
-        let assumed = format!("the pool {} inherits template.pod, which needs Strimzi 0.49", pool.at("metadata.name").text());
+        let assumed = format!(
+            "the pool {} inherits template.pod, which needs Strimzi 0.49",
+            pool.at("metadata.name").text()
+        );
         deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "repeat it in the pool"));
     }
     add_risks(&mut deployment, &pools.iter().map(|(_, pods)| pods).collect::<Vec<_>>());

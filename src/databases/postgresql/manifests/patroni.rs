@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::super::patroni::{LENIENT, SETTING, add_unknown_candidates, add_unknown_mode, add_unknown_store};
+use super::super::patroni::{
+    LENIENT, SETTING, add_unknown_candidates, add_unknown_mode, add_unknown_store,
+};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
 use crate::databases::etcd::members_at;
 use crate::databases::manifests::process::{Process, grouped, host};
@@ -109,7 +111,10 @@ fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, S
     for name in ["no-failover", "any-standby"] {
         dataset.set_origin(name, Origin::VendorDefault);
     }
-    super::add_parameters(dataset, &[configuration, &dynamic].map(|it| it.at("postgresql.parameters")))?;
+    super::add_parameters(
+        dataset,
+        &[configuration, &dynamic].map(|it| it.at("postgresql.parameters")),
+    )?;
     if configuration.exists() {
         let assumed = "nobody has changed bootstrap.dcs since the first start";
         deployment
@@ -123,7 +128,8 @@ fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, S
 /// Whether the tags of a member keep it from being a synchronous standby.
 fn is_never_synchronous(configuration: &Tree) -> bool {
     let tags = configuration.get("tags");
-    tags.get("nosync").truth("nosync") == Ok(Some(true)) || tags.get("sync_priority").text().parse().is_ok_and(|it: i64| it <= 0)
+    tags.get("nosync").truth("nosync") == Ok(Some(true))
+        || tags.get("sync_priority").text().parse().is_ok_and(|it: i64| it <= 0)
 }
 
 fn member(name: &str, configuration: &Tree, origin: Origin) -> Result<Node, String> {
@@ -197,9 +203,9 @@ fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
         nodes
             .extend(voters?.into_iter().map(|node| Node { roles: vec![Role::Controller], ..node }));
         let mut deployment = with_settings(nodes, &first)?;
-        let is_in_kubernetes =
-            servers[0].variables.iter().any(|(name, _)| name.starts_with("PATRONI_KUBERNETES") || name == "DCS_ENABLE_KUBERNETES_API")
-                || first.get("kubernetes").exists();
+        let is_in_kubernetes = servers[0].variables.iter().any(|(name, _)| {
+            name.starts_with("PATRONI_KUBERNETES") || name == "DCS_ENABLE_KUBERNETES_API"
+        }) || first.get("kubernetes").exists();
         if servers.iter().any(|it| configuration(it).is_ok_and(|own| is_never_synchronous(&own))) {
             add_unknown_candidates(&mut deployment.knowledge);
         }

@@ -52,7 +52,11 @@ fn framed(kind: &str, name: &str, nodes: &[usize], inside: Part) -> Part {
     if name.is_empty() {
         return inside;
     }
-    let label = if name.starts_with(kind) { name_within(name, NAME_MAX) } else { format!("{kind} {}", name_within(name, NAME_MAX)) };
+    let label = if name.starts_with(kind) {
+        name_within(name, NAME_MAX)
+    } else {
+        format!("{kind} {}", name_within(name, NAME_MAX))
+    };
     let size = (
         inside.size.0.max(LETTER * label.chars().count() as f64) + 2.0 * GAP,
         inside.size.1 + HEAD + GAP,
@@ -82,7 +86,11 @@ fn grouped<'t>(
 }
 
 fn roles(node: &Node) -> String {
-    node.roles.iter().map(|role| if *role == Role::Voter { "replica" } else { role.name() }).collect::<Vec<_>>().join(" + ")
+    node.roles
+        .iter()
+        .map(|role| if *role == Role::Voter { "replica" } else { role.name() })
+        .collect::<Vec<_>>()
+        .join(" + ")
 }
 
 /// All nodes. `letters` has the marks of each.
