@@ -107,7 +107,7 @@ fn repository(c: &mut Criterion) {
         let mut command = Command::new(program);
         command.args(arguments.split(' ')).current_dir(dir.path()).stdout(Stdio::null());
         group.bench_function(name, |b| {
-            b.iter(|| assert_eq!(command.status().expect("it starts").code(), Some(1)))
+            b.iter(|| assert_eq!(command.status().expect("it starts").code(), Some(1)));
         });
     }
     group.finish();

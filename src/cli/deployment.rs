@@ -105,15 +105,23 @@ impl QuestionArgs {
         all.into_iter().find(|(_, is_given)| *is_given).map(|(name, _)| name)
     }
 
-    /// Judges all clusters after `--from`. Unless the user says otherwise, each must survive one failure.
+    /// The same for a repository, whose clusters must survive one failure unless the user asks something else.
+    pub(super) fn as_gate(&self) -> Self {
+        let mut gate = self.clone();
+        if !self.restart && self.change.is_empty() {
+            gate.requirements.failures.get_or_insert(1);
+        }
+        gate
+    }
+
+    /// Judges all clusters after `--from`.
     pub(super) fn lint(
         &self,
         database: &DatabaseArgs,
         nemesis: &[String],
         output: OutputArgs,
     ) -> Result<Exit> {
-        let mut requirements = self.requirements.of_theory();
-        requirements.failures = self.requirements.failures.unwrap_or(1);
+        let requirements = self.as_gate().requirements.of_theory();
         let question = self.requirements.question(&Deployment::default(), nemesis)?;
         let shown = Shown { output, is_detailed: self.details, markdown: self.markdown.as_deref() };
         self.repository.lint(

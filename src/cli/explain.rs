@@ -661,6 +661,9 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
                 output: args.output,
                 model: &|config| of_model(args, &deployment, config),
             };
+            if args.database.folder()?.is_some() {
+                return args.questions.as_gate().answer(&deployment, &circumstances);
+            }
             return args.questions.answer(&deployment, &circumstances);
         }
         Configured::Workload(workload) => {

@@ -147,6 +147,8 @@ pub(crate) struct Knowledge {
     /// Whether each host counts as a rack, because nodes share hosts and no racks are known.
     pub(crate) hosts_are_racks: bool,
     pub(crate) risks: Vec<Risk>,
+    /// By the name of a rule, its fix in the words of an operator that hides the database's own settings.
+    pub(crate) fixes: BTreeMap<&'static str, &'static str>,
 }
 
 impl Knowledge {

@@ -104,6 +104,8 @@ impl fmt::Display for Location {
 pub(crate) struct Located {
     /// The port of each node inside its container.
     pub(crate) ports: BTreeMap<String, u16>,
+    /// The address at which the other containers knew each node when it was found.
+    pub(crate) ips: BTreeMap<String, String>,
     pub(crate) commands: BTreeMap<&'static str, String>,
     /// Whether clients use ports that accept connections even while their node is down.
     pub(crate) is_forwarded: bool,

@@ -238,6 +238,7 @@ mod tests {
         existing.commands =
             ["kill", "start", "delete"].map(|name| (name, "found".to_owned())).into();
         let located = Located {
+            ips: std::collections::BTreeMap::new(),
             ports: [("etcd-0".to_owned(), 2379)].into(),
             commands: existing.commands.clone(),
             is_forwarded: true,

@@ -204,8 +204,10 @@ fn an_option_about_one_cluster_needs_its_name_if_there_are_several() {
     assert!(
         shell.quorate("explain --from . --svg q.svg").ends(254).err.contains("expected --cluster")
     );
-    shell.quorate("explain --from . --cluster compose.yaml --svg q.svg --down e1").ends(0);
+    shell.quorate("explain --from . --cluster compose.yaml --svg q.svg --down e1").ends(1);
     let svg = fs::read_to_string(shell.path("q.svg")).expect("it is there");
     assert_eq!((svg.matches("data-name=").count(), svg.matches("replica down").count()), (3, 1));
+    // No option turns the gate off.
+    shell.quorate("explain --from . --cluster kafka.tf --min-insync 3").ends(1);
     shell.quorate("explain --from . --restart --sarif q.sarif").ends(254);
 }

@@ -1,5 +1,8 @@
 """`--compose` on Kafka and MongoDB, laid out as their makers document it. `tests/systems` has etcd and Sentinel."""
 
+import json
+import time
+
 import pytest
 from containers import Containers, program, python_with
 from hosts import installed
@@ -49,6 +52,24 @@ def kafka(number: int, roles: str, voters: list[str]) -> dict:
     return {name: service | {"environment": variables | {"CLUSTER_ID": "q1Sh-9_ISia_zwGINzRvyQ"}}}
 
 
+def assert_file_and_cluster_agree(host: Containers) -> None:
+    """`explain --from` reads in the file what `explain --compose` finds in the project that runs."""
+
+    def answer(option: str) -> object:
+        called = host.quorate("explain", option, "compose.yaml", "--json")
+        print(called.err)
+        if called.code != 0:
+            return called.err
+        found = json.loads(called.out)
+        return len(found["members"]), found["survives"], found["promise"]["condition"]
+
+    host.compose("up", "-d")
+    of_file, deadline = answer("--from"), time.monotonic() + 120
+    while (of_cluster := answer("--compose")) != of_file and time.monotonic() < deadline:
+        time.sleep(2)
+    assert isinstance(of_file, tuple) and of_file == of_cluster
+
+
 @pytest.mark.parametrize("layout", ["combined", "isolated"])
 def test_kafka_replaces_its_leader_and_keeps_its_guarantee(layout: str) -> None:
     with Containers() as host:
@@ -65,6 +86,7 @@ def test_kafka_replaces_its_leader_and_keeps_its_guarantee(layout: str) -> None:
         assert run.code == 0 and run.verdict["leader"]["changes"] > 0, run
         assert ("also cut off from demo_controller-4" in run.text) == (layout == "isolated"), run
         assert not host.containers()
+        assert_file_and_cluster_agree(host)
 
 
 def test_mongodb_replaces_its_primary_and_keeps_its_writes() -> None:
@@ -85,3 +107,4 @@ def test_mongodb_replaces_its_primary_and_keeps_its_writes() -> None:
         run = host.judged(*FAULTS, "--expect", "durable")
         assert run.code == 0 and run.verdict["leader"]["changes"] > 0, run
         assert not host.containers()
+        assert_file_and_cluster_agree(host)

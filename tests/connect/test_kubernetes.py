@@ -244,6 +244,7 @@ def test_a_sentinel_is_lost_together_with_its_pod(cluster: Kubernetes) -> None:
         question = ["explain", "--kubernetes", "shop/redis", "--context", "tester", "--may-lose-writes"]
         for down, code in [("redis-0", 0), ("redis-0,redis-1", 1)]:
             called = cluster.quorate(*question, "--failures", "0", "--down", down)
+            print(called)
             assert called.code == code and "sidecar" not in called.text and "on 6 nodes" not in called.text, called
     finally:
         cluster.kubectl("delete", "-f", "-", stdin=SIDECARS)

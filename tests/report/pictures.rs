@@ -34,9 +34,11 @@ fn commands(text: &str, block: usize) -> &str {
     block.split("```").next().expect("a closing fence")
 }
 
-/// Runs a code block in a shell, with the workloads in the current directory and quorate in PATH.
+/// Runs a code block in a shell, with the workloads and examples in the current directory and quorate in PATH.
 fn perform(reports: &Reports, block: usize) {
-    symlink(super::project("workloads"), reports.path("workloads")).expect("a link");
+    for folder in ["workloads", "examples"] {
+        symlink(super::project(folder), reports.path(folder)).expect("a link");
+    }
     let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().expect("a directory");
     let path = format!("{}:{}", program.display(), env::var("PATH").expect("there is a PATH"));
     let mut shell = Command::new("sh");

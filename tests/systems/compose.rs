@@ -69,8 +69,10 @@ fn a_project_that_is_up_stays_up_and_its_nodes_are_followed_to_new_addresses() {
         format!("{RUN} --nemesis partition,kill --helper-image localhost/db --time-limit 90s");
     until_shown(|| docker.call(&run).shows(0));
     assert_eq!((containers(&docker), docker.faulty()), (3, String::new()));
-    docker.call("./quorate explain --compose compose.yaml --failures 1").ends(0);
-    docker.call("./quorate explain --compose compose.yaml --failures 2").ends(1);
+    for option in ["--compose", "--from"] {
+        docker.call(&format!("./quorate explain {option} compose.yaml --failures 1")).ends(0);
+        docker.call(&format!("./quorate explain {option} compose.yaml --failures 2")).ends(1);
+    }
     // Containers that were only stopped have the user's data.
     docker.run("docker compose -f compose.yaml stop");
     docker.call(&format!("{RUN} --time-limit 3s")).ends(0);

@@ -1,6 +1,6 @@
 //! Cassandra in a repository: containers, the resources of K8ssandra, and the consistency levels of drivers.
 
-use crate::cluster::{Deployment, Source, Unknown};
+use crate::cluster::{Deployment, Otherwise, Source, Unknown};
 use crate::databases::files::file::File;
 use crate::databases::manifests::pods::{Apart, Pods, add_risks, evictions};
 use crate::databases::manifests::process::{Process, grouped, host};
@@ -179,6 +179,12 @@ fn deployment(nodes: Vec<Node>, files: &[Tree]) -> Result<Deployment, String> {
     }
     let is_open = |unknown: &Unknown| !unknown.assumed.starts_with("no login needs");
     deployment.knowledge.unknowns.retain(is_open);
+    // Most drivers default to LOCAL_ONE, so no pass may rest on the QUORUM that an answer assumes.
+    let remedy = "add the configuration of the driver, or use --read and --write";
+    let unknown = |option| {
+        Unknown::new(format!("clients {option} at QUORUM"), remedy, Otherwise::Setting(option))
+    };
+    deployment.knowledge.unknowns.extend(["read", "write"].map(unknown));
     Ok(deployment)
 }
 

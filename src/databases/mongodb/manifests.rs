@@ -250,6 +250,17 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
             name.split('.').next() == Some(own)
                 || process.instances.len() == 1 && process.is_at(&name)
         });
+        // A script may start the server of a service that shows none.
+        let is_other = |it: &Process| {
+            it.scope == servers[0].scope && it.instances.len() == 1 && it.is_at(&name)
+        };
+        if own.is_none()
+            && repository.processes.iter().any(is_other)
+            && !servers.iter().any(|it| is_other(it))
+        {
+            node.name = name;
+            continue;
+        }
         match own.or((!free.is_empty()).then_some(0)) {
             Some(place) => node.name.clone_from(free.remove(place).1),
             None => (node.is_down, node.origins.state) = (true, node.origins.member.clone()),

@@ -108,5 +108,13 @@ fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
     pods.place = affinity.get("enablePodAntiAffinity").or(affinity);
     pods.budget = (spec.get("enablePDB").truth("enablePDB")? != Some(false)).then_some((1, count));
     add_risks(&mut deployment, &[&pods]);
+    let apart =
+        "set spec.affinity.enablePodAntiAffinity to true, and podAntiAffinityType to required";
+    deployment.knowledge.fixes.extend([
+        ("durability", "set spec.postgresql.synchronous to method any, number 1 and dataDurability required, with 3 instances or more"),
+        ("one-machine", apart),
+        ("preferred-affinity", apart),
+        ("no-budget", "set spec.enablePDB to true"),
+    ]);
     Ok(deployment)
 }

@@ -4,7 +4,7 @@ use super::live::shards;
 use crate::cluster::setup::{Peer, View};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
 use crate::databases::manifests::process::{Process, grouped, words};
-use crate::databases::manifests::repository::{Repository, extension};
+use crate::databases::manifests::repository::{Repository, extension, nearest};
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, NodeOrigins, Origin, Role};
@@ -104,9 +104,27 @@ fn is_redis(process: &Process) -> bool {
         || process.has_image(&images) && !is_tool
 }
 
+/// The processes that reach each other. Pods that are all Sentinels join the nearest pods that are all servers.
+fn scopes(repository: &Repository) -> Vec<Vec<&Process>> {
+    let all = grouped(repository.processes.iter().filter(|it| is_redis(it)), |_| String::new());
+    let are_all = |scope: &[&Process], is_sentinel| {
+        scope.iter().all(|it| it.pods.is_some() && Redis::of(it).is_sentinel() == is_sentinel)
+    };
+    let (watchers, mut all): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|scope| are_all(scope, true));
+    for sentinels in watchers {
+        let unwatched = all.iter().enumerate().filter(|(_, scope)| are_all(scope, false));
+        match nearest(&sentinels[0].place.path, unwatched, |(_, scope)| &scope[0].place.path)[..] {
+            [(place, _)] => all[place].extend(sentinels),
+            _ => all.push(sentinels),
+        }
+    }
+    all
+}
+
 fn in_containers(repository: &Repository) -> Vec<Cluster> {
     let mut clusters = Vec::new();
-    for scope in grouped(repository.processes.iter().filter(|it| is_redis(it)), |_| String::new()) {
+    for scope in scopes(repository) {
         let all: Vec<Redis<'_>> = scope.into_iter().map(Redis::of).collect();
         let is_sharded = |it: &&Redis<'_>| {
             it.after("cluster-enabled", 1).is("yes") || it.process.has_image(&["redis-cluster"])
@@ -140,7 +158,7 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
         }
         if let Some(stray) = all.iter().find(|it| !leads(it) && primary_of(it).is_none()) {
             let why = stray.process.place.wrong(format!(
-                "it is unknown which server {} follows; expected the name of a service",
+                "it is unknown which server {} follows or monitors; expected the name of a service that runs no Sentinel",
                 stray.process.name
             ));
             clusters.push(Cluster::of_processes(repository, &[stray.process], Err(why)));
@@ -149,8 +167,8 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
     clusters
 }
 
-/// The cluster of a primary, which is the first member.
-fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
+/// The nodes of these members, of which the first is the primary.
+fn nodes(members: &[&Redis<'_>]) -> Result<Vec<Node>, String> {
     let (first, mut nodes) = (members[0], Vec::<Node>::new());
     if first.process.instances.len() > 1
         && !first.primary().exists()
@@ -183,7 +201,12 @@ fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
             }
         }
     }
-    let mut deployment = described("redis", nodes);
+    Ok(nodes)
+}
+
+/// The cluster of a primary, which is the first member.
+fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
+    let mut deployment = described("redis", nodes(members)?);
     let (sentinels, servers): (Vec<&Redis<'_>>, Vec<_>) =
         members.iter().partition(|it| it.is_sentinel());
     let dataset = &mut deployment.datasets[0];
@@ -249,7 +272,7 @@ fn deployment(members: &[&Redis<'_>]) -> Result<Deployment, String> {
             dataset.set_origin("no-failover", origin);
         }
         None => {
-            dataset.set("no-failover", "on", first.process.place.origin());
+            dataset.set("no-failover", "on", members[0].process.place.origin());
             dataset.set_origin("quorum", Origin::VendorDefault);
         }
     }

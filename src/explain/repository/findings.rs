@@ -7,7 +7,7 @@ use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Unknown};
 use crate::databases::manifests::Cluster;
 use crate::databases::settings::System;
 use crate::explain::{Asked, Group, Options, Outcome, Requirement, Review, Severity, Unmet};
-use crate::model::topology::Origin;
+use crate::model::topology::{Origin, Role, some_of};
 
 /// A cluster with its findings, each about one dataset at most.
 #[derive(Debug)]
@@ -157,6 +157,7 @@ impl Lint<'_> {
                     Level::Advice
                 };
                 let (rule, fix) = exposure.rule_and_fix();
+                let fix = deployment.knowledge.fixes.get(rule).map_or(fix, |own| (*own).to_owned());
                 let origin = &exposure.risk.origin;
                 // It is the fault of the pods, so the worst dataset speaks for all.
                 let is_known = |it: &Finding| {
@@ -177,6 +178,18 @@ impl Lint<'_> {
                     String::new(),
                 );
             }
+        }
+        let controllers = deployment.topology.such(|node| node.is(Role::Controller));
+        if let ([first] | [first, _], true) =
+            (&controllers[..], judged.findings.iter().all(|it| it.rule != "failures"))
+        {
+            let text = "while one controller is down, no leader can be replaced".to_owned();
+            judged.add(
+                (Level::Advice, "setting"),
+                &deployment.topology.nodes[*first].origins.member,
+                text,
+                "run 3 controllers".to_owned(),
+            );
         }
         self.add_unknowns(judged, deployment, review);
     }
@@ -205,17 +218,30 @@ impl Lint<'_> {
             _ => group.weaknesses.iter().filter(|it| it.severity.stops()).count(),
         };
         let kind = (Level::Error, rule(unmet.requirement));
+        let absent: Vec<&str> = deployment
+            .topology
+            .nodes
+            .iter()
+            .filter(|node| node.is_down)
+            .map(|node| &*node.name)
+            .collect();
+        let remedy = match (deployment.knowledge.fixes.get(kind.1), &fix, unmet.requirement) {
+            (_, _, Requirement::Failures) if !absent.is_empty() => {
+                format!("run every member that is listed, also {}", some_of(&absent))
+            }
+            (Some(own), ..) => (*own).to_owned(),
+            (_, Some(fix), _) => fix.to_string(),
+            (.., Requirement::Durability) => {
+                "no one or two changes prevent it; --may-lose-writes accepts it".to_owned()
+            }
+            _ => String::new(),
+        };
         for dataset in &datasets {
             let origin = fix.as_ref().map_or_else(
                 || dataset.origins.replicas.clone(),
                 |fix| fix.origin(deployment, dataset),
             );
-            let finding = judged.add(
-                kind,
-                &origin,
-                unmet.why.clone(),
-                fix.as_ref().map(ToString::to_string).unwrap_or_default(),
-            );
+            let finding = judged.add(kind, &origin, unmet.why.clone(), remedy.clone());
             (finding.datasets, finding.gravity) = (named(dataset), gravity);
         }
         if datasets.is_empty() {
@@ -223,19 +249,51 @@ impl Lint<'_> {
         }
     }
 
-    /// Each requirement that is missed, with its dataset.
-    fn misses(self, deployment: &Deployment) -> BTreeSet<(Requirement, String)> {
-        let groups =
-            deployment.survey(self.question).map(|review| review.groups).unwrap_or_default();
-        let of_group = |group: &Group| {
-            let (unmet, datasets) =
-                (deployment.unmet_by_rule(group, self.requirements), deployment.datasets_of(group));
-            datasets
-                .iter()
-                .flat_map(|dataset| unmet.iter().map(|it| (it.requirement, dataset.name.clone())))
-                .collect::<Vec<_>>()
-        };
-        groups.iter().flat_map(of_group).collect()
+    /// Each requirement that is missed, with its dataset; `None` if the database has no such cluster.
+    fn misses(self, deployment: &Deployment) -> Option<BTreeSet<(&'static str, Vec<String>)>> {
+        let (review, mut all) = (deployment.survey(self.question).ok()?, BTreeSet::new());
+        for group in &review.groups {
+            for unmet in deployment.unmet_by_rule(group, self.requirements) {
+                all.extend(
+                    deployment
+                        .datasets_of(group)
+                        .into_iter()
+                        .map(|it| (rule(unmet.requirement), named(it))),
+                );
+            }
+        }
+        all.extend(review.invalid.into_iter().map(|(name, _)| ("invalid", vec![name])));
+        Some(all)
+    }
+
+    /// The open facts that matter to a cluster which fails as things are assumed. A finding that rests on one is withdrawn.
+    /// The user may accept the others, so whatever else may be missed must still keep the gate from passing.
+    fn doubts(
+        self,
+        judged: &mut Judged,
+        deployment: &Deployment,
+        system: &'static System,
+    ) -> Vec<Unknown> {
+        let known = self.misses(deployment).unwrap_or_default();
+        let mut all = deployment.unknowns(system);
+        all.retain(|unknown| {
+            let others = (unknown.blocks != Blocks::Nothing)
+                .then(|| deployment.alternatives(system, &unknown.otherwise));
+            let Some(Some(others)) = others else { return others.is_some() };
+            let is_valid = |misses: &BTreeSet<_>| {
+                misses.difference(&known).all(|(rule, _)| *rule != "invalid")
+            };
+            let others: Vec<_> =
+                others.iter().filter_map(|other| self.misses(other)).filter(is_valid).collect();
+            let is_guess = matches!(unknown.otherwise, Otherwise::Setting(_) | Otherwise::Replicas);
+            for (rule, datasets) in
+                others.iter().filter(|_| is_guess).flat_map(|other| known.difference(other))
+            {
+                judged.findings.retain(|it| (it.rule, &it.datasets) != (*rule, datasets));
+            }
+            others.iter().any(|other| *other != known)
+        });
+        all
     }
 
     fn add_unknowns(self, judged: &mut Judged, deployment: &Deployment, review: &Review) {
@@ -255,21 +313,7 @@ impl Lint<'_> {
         let open = match conclusion.outcome() {
             Outcome::Passed(_) => Vec::new(),
             Outcome::Inconclusive(open) => open.clone(),
-            // The user may accept what is missed. What else may be missed must then still keep the gate from passing.
-            Outcome::Failed(_) => {
-                let known = self.misses(deployment);
-                let may_add = |unknown: &Unknown| {
-                    let others = deployment.alternatives(system, &unknown.otherwise);
-                    others.is_none_or(|others| {
-                        others.iter().any(|other| !self.misses(other).is_subset(&known))
-                    })
-                };
-                deployment
-                    .unknowns(system)
-                    .into_iter()
-                    .filter(|it| it.blocks != Blocks::Nothing && may_add(it))
-                    .collect()
-            }
+            Outcome::Failed(_) => self.doubts(judged, deployment, system),
         };
         for Unknown { assumed, remedy, .. } in open {
             judged.add(

@@ -6,12 +6,13 @@ use std::fmt;
 use super::Lint;
 use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::settings::{System, Value};
-use crate::explain::{Group, Requirement};
+use crate::explain::{Answer, Group, Requirement};
 use crate::model::topology::{Node, Origin, Placement, Role};
 use crate::support::wording::counted;
 
 /// Larger clusters get no further nodes or replicas.
 const GROWTH_MAX: usize = 4;
+const TRIES_MAX: usize = 600;
 
 #[derive(Debug, Clone)]
 enum Edit {
@@ -182,7 +183,7 @@ fn settings(deployment: &Deployment) -> Vec<Edit> {
 }
 
 impl Lint<'_> {
-    /// A change with which a dataset meets a requirement, and still all that it meets now. No setting weakens its guarantee.
+    /// A change with which a dataset meets all requirements, or else this one and all that it meets now. No setting weakens its guarantee.
     pub(super) fn fix(
         self,
         deployment: &Deployment,
@@ -208,24 +209,32 @@ impl Lint<'_> {
                 edits.iter().map(|edit| edit.apply(system, &mut other)).collect();
             Some((other, texts?.join(", and ")))
         };
-        let tried = |edits: Vec<Edit>| {
-            let (other, text) = edited(&edits)?;
+        let answer = |edits: &[Edit]| {
+            let (other, text) = edited(edits)?;
             let config = other.config(&other.datasets[0]).ok()?;
-            let answer =
-                other.answer(&other.datasets[0], &config.choice().ok()?, self.question).ok()?;
-            let mut unmet = self.requirements.unmet(&answer);
+            Some((
+                other.answer(&other.datasets[0], &config.choice().ok()?, self.question).ok()?,
+                text,
+            ))
+        };
+        // The fix, and whether it leaves nothing missed.
+        let tried = |edits: Vec<Edit>| {
+            let (after, text) = answer(&edits)?;
+            let mut unmet = self.requirements.unmet(&after);
             unmet.retain(|it| !group.is_only_needed || it.requirement < Requirement::Durability);
             let is_better = unmet
                 .iter()
                 .all(|it| it.requirement != requirement && missed.contains(&it.requirement));
-            let keeps_guarantee = !edits.iter().any(|edit| matches!(edit, Edit::Set(..)))
-                || answer
-                    .guarantee
-                    .promise
-                    .condition
-                    .implies(group.answer.guarantee.promise.condition);
-            let keeps_writes = !answer.loses_writes() || group.answer.loses_writes();
-            (is_better && keeps_guarantee && keeps_writes).then_some(Fix { edits, text })
+            if !is_better || after.loses_writes() && !group.answer.loses_writes() {
+                return None;
+            }
+            let sizes: Vec<Edit> =
+                edits.iter().filter(|edit| !matches!(edit, Edit::Set(..))).cloned().collect();
+            let keeps = |before: &Answer| {
+                after.guarantee.promise.condition.implies(before.guarantee.promise.condition)
+            };
+            (keeps(&group.answer) || keeps(&answer(&sizes)?.0))
+                .then_some((Fix { edits, text }, unmet.is_empty()))
         };
         let [replicas, separate] = sizes(system, &start);
         let both = separate
@@ -246,7 +255,16 @@ impl Lint<'_> {
                 (&one_setting, &grown)
             };
         let pairs =
-            one_setting.iter().chain(grown.iter().take(2 * GROWTH_MAX + 2)).flat_map(with_settings);
-        first.iter().chain(second).cloned().chain(pairs).find_map(tried)
+            grown.iter().take(2 * GROWTH_MAX + 2).chain(&one_setting).flat_map(with_settings);
+        let mut partial = None;
+        for (fix, is_whole) in
+            first.iter().chain(second).cloned().chain(pairs).take(TRIES_MAX).filter_map(tried)
+        {
+            if is_whole {
+                return Some(fix);
+            }
+            partial.get_or_insert(fix);
+        }
+        partial
     }
 }

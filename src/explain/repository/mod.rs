@@ -120,6 +120,8 @@ impl Lint<'_> {
                     (is_used[place], finding.state) = (true, State::Accepted(reason.to_owned()));
                 }
             }
+            let notes = judged.deployment.iter().flat_map(|deployment| &deployment.notes);
+            report.notes.extend(notes.map(|note| format!("{}: {note}", cluster.name)));
             report.findings.extend(judged.findings);
             report.clusters.push(judged.examined);
         }

@@ -130,7 +130,7 @@ impl Linted<'_> {
                     LISTED_MAX,
                 ),
             ),
-            ("notes", notes.clone()),
+            ("notes", cut(notes.clone(), LISTED_MAX)),
         ]
     }
 

@@ -209,7 +209,15 @@ impl Project<'_> {
         if !source.starts_with(['.', '/', '~', '$']) {
             return Vec::new();
         }
-        let path = beside(&volume.path, &source);
+        // An absolute path is one on its author's machine, and may end in a file of this repository.
+        let ends = source
+            .match_indices('/')
+            .filter(|_| !source.starts_with('.'))
+            .map(|(at, _)| beside(&volume.path, &source[at + 1..]));
+        let known = ends
+            .filter(|_| source.contains('.'))
+            .find(|path| self.repository.texts().any(|(own, _)| own == path));
+        let path = known.unwrap_or_else(|| beside(&volume.path, &source));
         let inside = self.repository.files_in(&path);
         if inside.is_empty() {
             return vec![(

@@ -1,5 +1,7 @@
 //! The containers of StatefulSets and Deployments, as processes.
 
+use std::path::Path;
+
 use super::pods::Pods;
 use super::process::{Process, words};
 use super::repository::{Repository, folder};
@@ -49,13 +51,14 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
             problem: size.clone().err().or(missing).or(budget.clone().err()),
             pods: Some(Pods {
                 budget: budget.clone().ok().flatten(),
-                forgets: reader.forgets(object),
                 ..Pods::new(instances.clone(), &spec, &labels)
             }),
             variables,
             ..Process::default()
         };
         process.set_image(&container.get("image"));
+        let forgets = reader.forgets(object, &data_directory(&process));
+        process.pods.iter_mut().for_each(|pods| pods.forgets.clone_from(&forgets));
         process
     };
     spec.get("containers").items().iter().map(process).collect()
@@ -169,7 +172,7 @@ impl Container<'_> {
     }
 
     /// The place that shows that its data ends with its pod, if it does.
-    fn forgets(&self, object: &Tree) -> Option<Tree> {
+    fn forgets(&self, object: &Tree, directory: &Tree) -> Option<Tree> {
         let (mounts, claims) =
             (self.own.get("volumeMounts"), object.at("spec.volumeClaimTemplates"));
         let lasts = |mount: &Tree| {
@@ -196,6 +199,42 @@ impl Container<'_> {
         let has_data =
             |volume: &Tree| ["data", "datadir"].iter().any(|name| volume.get("name").is(name));
         let place = empty.last().map_or_else(|| self.own.clone(), |volume| volume.get("emptyDir"));
-        (!mounts.items().iter().any(lasts) || empty.iter().any(has_data)).then_some(place)
+        if !mounts.items().iter().any(lasts) || empty.iter().any(has_data) {
+            return Some(place);
+        }
+        let holds_it =
+            |mount: &&Tree| Path::new(directory.text()).starts_with(mount.get("mountPath").text());
+        let innermost = mounts
+            .items()
+            .iter()
+            .filter(holds_it)
+            .max_by_key(|mount| mount.get("mountPath").text().len());
+        (directory.exists() && !innermost.is_some_and(lasts)).then(|| directory.clone())
     }
+}
+
+/// The directory in which a server keeps its data, if its command or its variables show that.
+fn data_directory(process: &Process) -> Tree {
+    let variables = [
+        "ETCD_DATA_DIR",
+        "KAFKA_LOG_DIRS",
+        "KAFKA_CFG_LOG_DIRS",
+        "ZOO_DATA_DIR",
+        "PGDATA",
+        "PATRONI_POSTGRESQL_DATA_DIR",
+    ];
+    let given = process
+        .option("data-dir")
+        .or(process.option("dbpath"))
+        .or(process.any_variable(&variables));
+    if !given.exists()
+        && process.has_image(&["etcd"])
+        && !process.is_of_bitnami()
+        && process.files.is_empty()
+    {
+        // The default of etcd is in the working directory, which is the root in its images.
+        return process.place.with_text("/default.etcd");
+    }
+    let first = given.text().split(',').next().unwrap_or_default();
+    if first.starts_with('/') { given.with_text(first) } else { Tree::default() }
 }

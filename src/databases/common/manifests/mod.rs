@@ -124,8 +124,10 @@ impl Cluster {
         };
         if let Ok(deployment) = &mut deployment {
             let members = deployment.topology.nodes.iter().filter(|node| node.is_member()).count();
-            is_single =
-                members == 1 && (pods.is_empty() || !first.place.get("kind").is("StatefulSet"));
+            // Beside several controllers, one server is meant to be part of a cluster.
+            is_single = members == 1
+                && deployment.topology.nodes.len() <= 2
+                && (pods.is_empty() || !first.place.get("kind").is("StatefulSet"));
             if !pods.is_empty() {
                 pods::add_risks(deployment, &pods);
             } else if members > 1 {

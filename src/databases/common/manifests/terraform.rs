@@ -117,7 +117,10 @@ pub(super) fn resources(sources: &[Source<'_>], is_wanted: impl Fn(&str) -> bool
         };
         scope.each = None;
         scope.uses_variables.set(false);
-        if !is_wanted(&kind) || value(&scope, "count").is("0") {
+        // The module that a path names may be outside the repository, but its inputs tell what it creates.
+        let is_local =
+            kind.starts_with('.') && block.body.get_attribute("number_of_broker_nodes").is_some();
+        if !(is_wanted(&kind) || is_local) || value(&scope, "count").is("0") {
             continue;
         }
         let over = value(&scope, "for_each");

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::process::Process;
 use super::repository::{Repository, beside, extension, file_name, folder};
 use super::tree::Tree;
 use super::{Cluster, names_database};
@@ -152,6 +153,26 @@ pub(super) fn all(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
         ));
     }
     all.extend(kustomizations(repository, found));
+    let is_tool = |image: &str| {
+        ["exporter", "operator", "connect", "proxy", "-ui"].iter().any(|word| image.contains(word))
+    };
+    let is_found = |it: &Process| {
+        found.iter().any(|cluster| *cluster.path == *it.place.path)
+            || repository.is_used(&it.place.path)
+    };
+    for process in repository
+        .processes
+        .iter()
+        .filter(|it| it.place.get("kind").is("StatefulSet") && it.instances.len() > 1)
+    {
+        if is_named(&process.image) && !is_tool(&process.image) && !is_found(process) {
+            let why = format!(
+                "it is unknown how the image {} forms a cluster; expected a deployment as TOML that describes it",
+                process.image
+            );
+            all.push(unread(&process.place, &process.name, &why));
+        }
+    }
     all
 }
 

@@ -101,6 +101,8 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
                     ScalarStyle::Literal => Kind::Block(text.into()),
                     _ => Kind::Text(text.into()),
                 };
+                // The text of a block begins below its sign.
+                let line = line + usize::from(style == ScalarStyle::Literal);
                 (Tree { path: Arc::clone(&path), line, kind }, size, anchor)
             }
             Event::Alias(anchor) => {

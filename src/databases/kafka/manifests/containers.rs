@@ -102,7 +102,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
         hosts.sort();
         // Each of these servers is its own controller.
         let is_alone =
-            hosts.iter().all(|it| crate::cluster::is_loopback(it)) && process.pods.is_none();
+            hosts.len() == 1 && crate::cluster::is_loopback(&hosts[0]) && process.pods.is_none();
         (if is_alone { process.name.clone() } else { hosts.remove(0) })
             + list.text().split_once('/').map_or("", |(_, root)| root)
     };

@@ -51,6 +51,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     let is_cluster = |it: &&Resource| {
         it.kind == "aws_msk_cluster"
             || it.kind.contains("msk") && it.kind.contains('/') && !it.kind.starts_with('.')
+            || it.kind.starts_with('.') && it.body.get("number_of_broker_nodes").exists()
     };
     let all: Vec<&Resource> = repository.resources.iter().filter(is_cluster).collect();
     let (mut own, mut orphans) =
@@ -160,7 +161,7 @@ fn msk(
     topics: &[Topic],
 ) -> Result<Deployment, String> {
     let body = &cluster.body;
-    if cluster.kind.contains('/') && !cluster.kind.ends_with(MODULE) {
+    if cluster.kind.contains(['/', '.']) && !cluster.kind.ends_with(MODULE) {
         return Err(
             body.wrong(format!("this module is not read; expected aws_msk_cluster, or {MODULE}"))
         );

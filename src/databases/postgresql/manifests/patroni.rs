@@ -115,6 +115,11 @@ fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, S
         dataset,
         &[configuration, &dynamic].map(|it| it.at("postgresql.parameters")),
     )?;
+    if dataset.settings.iter().all(|(name, _)| name != "fsync" && name != "synchronous_commit") {
+        let fix =
+            "set synchronous_mode and synchronous_mode_strict to true, with 3 members or more";
+        deployment.knowledge.fixes.insert("durability", fix);
+    }
     if configuration.exists() {
         let assumed = "nobody has changed bootstrap.dcs since the first start";
         deployment

@@ -44,6 +44,8 @@ struct Asked {
     /// `None` if its host has no IP address.
     at: Option<SocketAddr>,
     view: io::Result<View>,
+    /// Its address and its port among containers, where this machine may use others.
+    inside: Option<(String, u16)>,
 }
 
 struct Search<'a> {
@@ -119,7 +121,13 @@ impl Asked {
         let port = self.at.map(|at| at.port()).or(self.address.port);
         let is_host = self.address.host == peer.host
             || self.at.is_some_and(|at| peer.host.parse() == Ok(at.ip()));
+        let is_inside = |(ip, port): &(String, u16)| {
+            let is_named = peer.host.split('.').next() == Some(&self.address.name);
+            (is_named || !ip.is_empty() && peer.host == *ip)
+                && peer.port.is_none_or(|it| it == *port)
+        };
         is_host && (peer.port.is_none() || peer.port == port)
+            || self.inside.as_ref().is_some_and(is_inside)
     }
 }
 
@@ -159,11 +167,17 @@ impl Search<'_> {
                 "no answer after {ANSWER:?}; it may be paused, require TLS, or be another product"
             )))
         };
-        let asked = pending.into_iter().map(|(address, answer)| match answer {
-            Ok((at, view)) => {
-                Asked { address, at: Some(at), view: view.recv().unwrap_or_else(late) }
+        let located = self.existing.system.setup().located.as_ref();
+        let asked = pending.into_iter().map(|(address, answer)| {
+            let inside = located.and_then(|it| {
+                Some((it.ips.get(&address.name)?.clone(), *it.ports.get(&address.name)?))
+            });
+            match answer {
+                Ok((at, view)) => {
+                    Asked { address, at: Some(at), view: view.recv().unwrap_or_else(late), inside }
+                }
+                Err(error) => Asked { address, at: None, view: Err(error), inside },
             }
-            Err(error) => Asked { address, at: None, view: Err(error) },
         });
         Ok(asked.collect())
     }
@@ -188,7 +202,7 @@ impl Search<'_> {
             if has_failed || !errors().any(is_starting) {
                 let place =
                     self.asked.iter().position(|asked| asked.view.as_ref().is_err_and(is_final));
-                let Asked { address, at, view } = self.asked.swap_remove(place.unwrap_or(0));
+                let Asked { address, at, view, .. } = self.asked.swap_remove(place.unwrap_or(0));
                 let (at, error) = (
                     at.map_or(address.host, |at| at.to_string()),
                     view.expect_err("it has failed"),
@@ -257,6 +271,7 @@ impl Search<'_> {
                 let unasked = |address| Asked {
                     address,
                     at: None,
+                    inside: None,
                     view: Err(io::Error::other("it is none of the pods that run")),
                 };
                 self.asked.extend(new.into_iter().map(unasked));

@@ -51,11 +51,11 @@ impl Search<'_> {
 
 impl Found {
     fn new(
-        recognise::Recognised { existing, helpers, ports, .. }: recognise::Recognised,
+        recognise::Recognised { existing, helpers, ports, ips, .. }: recognise::Recognised,
         is_forwarded: bool,
         started: impl Debug + Send + 'static,
     ) -> Self {
-        let located = Located { ports, commands: existing.commands.clone(), is_forwarded };
+        let located = Located { ports, ips, commands: existing.commands.clone(), is_forwarded };
         Self { existing, helpers, located, _started: Box::new(started) }
     }
 }

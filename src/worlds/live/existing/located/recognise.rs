@@ -43,6 +43,7 @@ pub(super) struct Recognised {
     pub(super) helpers: Vec<Helper>,
     /// The port of each node inside its container.
     pub(super) ports: BTreeMap<String, u16>,
+    pub(super) ips: BTreeMap<String, String>,
     /// Whether clients use the containers' own addresses, which change.
     pub(super) is_direct: bool,
 }
@@ -174,7 +175,9 @@ pub(super) fn recognise(
         Some(Helper { name: container.name.clone(), host, port: kind.port.map(|_| port) })
     });
     let ports = nodes.iter().map(|(container, port)| (container.name.clone(), *port)).collect();
-    Ok(Recognised { helpers: helpers.collect(), existing, ports, is_direct })
+    let ips =
+        nodes.iter().map(|(container, _)| (container.name.clone(), container.ip.clone())).collect();
+    Ok(Recognised { helpers: helpers.collect(), existing, ports, ips, is_direct })
 }
 
 #[cfg(test)]
