@@ -34,7 +34,11 @@ impl Deployment {
                 if let Placement::Listed(sets) = layout.narrowed()
                     && dataset.name == worst
                 {
-                    replicas = sets.into_iter().flat_map(|set| set.replicas).collect();
+                    replicas = sets
+                        .into_iter()
+                        .flat_map(|set| set.replicas)
+                        .filter(|node| self.topology.nodes[*node].has_data())
+                        .collect();
                 }
                 layout.all_rules(question.clients_in.as_deref())
             })?;

@@ -90,7 +90,12 @@ impl Deployment {
             let left = self.with_layout(dataset, choice, |layout| {
                 layout.service(question.clients_in.as_deref(), &is_down)
             })?;
-            let stopped = operations(now.reads && !left.reads, now.writes && !left.writes);
+            // Pods of different kinds may always share a machine. That is no further weakness if one alone stops the dataset.
+            let kinds: std::collections::BTreeSet<_> =
+                nodes.iter().filter(|node| is_hit(node)).map(|node| &node.roles).collect();
+            let is_told = spare == 0 && kinds.len() == risk.nodes.len();
+            let stopped = operations(now.reads && !left.reads, now.writes && !left.writes)
+                .filter(|_| !is_told);
             let has_state = nodes
                 .iter()
                 .any(|node| is_hit(node) && !node.roles.iter().all(|role| *role == Role::Sentinel));

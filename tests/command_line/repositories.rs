@@ -157,6 +157,24 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
 }
 
 #[test]
+fn servers_in_an_unknown_image_never_pass_unnoticed() {
+    for name in ["kafka", "zookeeper", "etcd", "cassandra", "mongo", "redis", "patroni"] {
+        for (service, how) in [
+            (name, "build: ./x".to_owned()),
+            ("db", format!("image: acme/{name}-server")),
+            ("db", format!("build: .\n    volumes: ['./c:/{name}.yml']")),
+        ] {
+            let services: Vec<String> =
+                (1..=2).map(|number| format!("  {service}{number}:\n    {how}\n")).collect();
+            let text = etcd(3) + &services.concat();
+            let report =
+                with_files(&[("compose.yaml", &text)]).quorate("explain --from . --json").json();
+            assert_eq!(open(&report), ["unread compose.yaml:14"], "{text}");
+        }
+    }
+}
+
+#[test]
 fn the_risks_of_pods_follow_from_their_rules() {
     const APART: &str = "affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: \
                          [{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: etcd } } }] } }";

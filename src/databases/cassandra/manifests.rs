@@ -11,6 +11,7 @@ use crate::model::topology::{Node, Origin};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["cassandra", "k8ssandra", "scylla", "datastax", "keyspace"],
+    unread: &["ScyllaCluster"],
     clusters,
     is_of_client: |name, _| {
         is_level(name)
@@ -144,6 +145,11 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         if found.processes.is_empty() {
             if let Ok(it) = &mut deployment {
                 add_risks(it, &found.pods.iter().collect::<Vec<_>>());
+                it.knowledge.fixes.extend([
+                    ("one-machine", "remove softPodAntiAffinity or allowMultipleNodesPerWorker"),
+                    ("one-zone", "give each rack the nodeAffinityLabels of a zone"),
+                ]);
+                it.notes.push("Racks only count if each is tied to some machines.".to_owned());
             }
             return Cluster::new(&found.name, &found.place, deployment);
         }

@@ -10,8 +10,12 @@ use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, Origin, Role};
 
-pub(super) const MANIFESTS: Manifests =
-    Manifests { words: &["min_size", "pri-aff", "rule_id"], clusters, ..Manifests::BASE };
+pub(super) const MANIFESTS: Manifests = Manifests {
+    words: &["min_size", "pri-aff", "rule_id"],
+    unread: &["CephCluster"],
+    clusters,
+    ..Manifests::BASE
+};
 
 const DOMAIN: &str = "crush-failure-domain";
 

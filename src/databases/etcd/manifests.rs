@@ -7,7 +7,8 @@ use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::Node;
 
-pub(super) const MANIFESTS: Manifests = Manifests { words: &["etcd"], clusters, ..Manifests::BASE };
+pub(super) const MANIFESTS: Manifests =
+    Manifests { words: &["etcd"], unread: &["EtcdCluster"], clusters, ..Manifests::BASE };
 
 fn is_server(process: &Process) -> bool {
     let has_option = ["listen-client-urls", "initial-cluster", "config-file"]
@@ -15,6 +16,10 @@ fn is_server(process: &Process) -> bool {
         .any(|name| setting(process, name).exists());
     process.has_image(&["etcd", "etcd-amd64"]) && (has_option || !process.runs(&["etcdctl"]))
         || process.runs(&["etcd"]) && has_option
+        || format!("{} {}", process.name, process.image).contains("etcd")
+            && setting(process, "initial-cluster").exists()
+            && setting(process, "name").exists()
+            && !process.runs(&["etcdctl"])
 }
 
 fn setting(process: &Process, name: &str) -> Tree {

@@ -16,6 +16,13 @@ use crate::model::topology::{Node, Origin, Placement, Spread};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["kafka", "msk", "bootstrap.servers"],
+    unread: &[
+        "KafkaCluster",
+        "KRaftController",
+        "aiven_kafka",
+        "aws_msk_serverless_cluster",
+        "google_managed_kafka_cluster",
+    ],
     clusters: |repository| {
         [containers::clusters, strimzi::clusters, terraform::clusters]
             .iter()

@@ -9,6 +9,13 @@ use crate::model::topology::{Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["mongo", "rs.initiate"],
+    unread: &[
+        "MongoDB",
+        "MongoDBCommunity",
+        "PerconaServerMongoDB",
+        "mongodbatlas_cluster",
+        "mongodbatlas_advanced_cluster",
+    ],
     clusters,
     is_of_client: |_, value| {
         value.text().starts_with("mongodb://") || value.text().starts_with("mongodb+srv://")
@@ -120,7 +127,28 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
                 deployment(repository, servers).map(|it| with_default_concern(it, servers));
             Cluster::of_processes(repository, servers, deployment)
         })
+        .chain(lone_routers(repository))
         .collect()
+}
+
+/// The clients of a sharded cluster also need a router, though they may bring their own.
+fn lone_routers(repository: &Repository) -> Vec<Cluster> {
+    let is_router = |it: &&Process| {
+        it.runs(&["mongos"])
+            || it.option("configdb").exists()
+            || it.variable("MONGODB_SHARDING_MODE").is("mongos")
+    };
+    let why =
+        "losing this mongos stops all clients, unless they have another; expected a second one";
+    let cluster = |all: Vec<&Process>| match all[..] {
+        [only] if only.instances.len() == 1 => {
+            Some(Cluster::new(&only.name, &only.place, Err(only.place.wrong(why))))
+        }
+        _ => None,
+    };
+    let routers =
+        repository.processes.iter().filter(is_router).inspect(|it| repository.mark_process(it));
+    grouped(routers, |_| String::new()).into_iter().filter_map(cluster).collect()
 }
 
 /// Sets the default write concern, where the images have another one than the rule assumes.
@@ -258,6 +286,11 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
             && repository.processes.iter().any(is_other)
             && !servers.iter().any(|it| is_other(it))
         {
+            repository
+                .processes
+                .iter()
+                .filter(|it| is_other(it))
+                .for_each(|it| repository.mark_process(it));
             node.name = name;
             continue;
         }

@@ -11,6 +11,7 @@ use crate::model::topology::{Node, Origin};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["postgres", "patroni", "spilo", "synchronous_mode", "+ cluster:"],
+    unread: &["PerconaPGCluster", "PostgresCluster", "postgresql"],
     clusters,
     ..Manifests::BASE
 };

@@ -11,6 +11,13 @@ use crate::model::topology::{Node, NodeOrigins, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["redis", "valkey", "myself,"],
+    unread: &[
+        "RedisCluster",
+        "RedisFailover",
+        "RedisReplication",
+        "RedisSentinel",
+        "google_redis_cluster",
+    ],
     clusters: |repository| {
         in_containers(repository).into_iter().chain(of_lists(repository)).collect()
     },
@@ -21,6 +28,8 @@ pub(super) const MANIFESTS: Manifests = Manifests {
 struct Redis<'a> {
     process: &'a Process,
     words: Vec<Tree>,
+    /// Whether it is the server in a container that also runs a Sentinel.
+    is_beside_sentinel: bool,
 }
 
 impl<'a> Redis<'a> {
@@ -48,7 +57,28 @@ impl<'a> Redis<'a> {
             "REDIS_ARGS",
             "VALKEY_EXTRA_FLAGS",
         ])]);
-        Self { process, words: all.flat_map(|text| words(&text)).collect() }
+        Self {
+            process,
+            words: all.flat_map(|text| words(&text)).collect(),
+            is_beside_sentinel: false,
+        }
+    }
+
+    /// What a container runs: one of the two, or both if its command starts one in the background.
+    fn all_of(process: &'a Process) -> Vec<Self> {
+        let count = |names: &[&str]| {
+            process.words.iter().filter(|word| names.iter().any(|name| word.is(name))).count()
+        };
+        let forks = process
+            .scripts
+            .iter()
+            .flat_map(Tree::each)
+            .any(|script| script.text().split_whitespace().any(|word| word == "&"));
+        let has_both = forks
+            && Self::of(process).is_sentinel()
+            && count(&["redis-server", "valkey-server"]) > count(&["--sentinel"]);
+        let server = has_both.then(|| Self { is_beside_sentinel: true, ..Self::of(process) });
+        server.into_iter().chain([Self::of(process)]).collect()
     }
 
     /// The word that stands `distance` after the last one with this name.
@@ -72,6 +102,9 @@ impl<'a> Redis<'a> {
 
     fn is_sentinel(&self) -> bool {
         let process = self.process;
+        if self.is_beside_sentinel {
+            return false;
+        }
         process.image.contains("sentinel")
             || process.runs(&["--sentinel", "redis-sentinel", "valkey-sentinel"])
             || process.name.contains("sentinel") && self.after("monitor", 2).exists()
@@ -125,7 +158,7 @@ fn scopes(repository: &Repository) -> Vec<Vec<&Process>> {
 fn in_containers(repository: &Repository) -> Vec<Cluster> {
     let mut clusters = Vec::new();
     for scope in scopes(repository) {
-        let all: Vec<Redis<'_>> = scope.into_iter().map(Redis::of).collect();
+        let all: Vec<Redis<'_>> = scope.into_iter().flat_map(Redis::all_of).collect();
         let is_sharded = |it: &&Redis<'_>| {
             it.after("cluster-enabled", 1).is("yes") || it.process.has_image(&["redis-cluster"])
         };
@@ -154,11 +187,23 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
                 all.iter().copied().filter(|it| !leads(it) && primary_of(it) == Some(place));
             let members: Vec<&Redis<'_>> = [*primary].into_iter().chain(others).collect();
             let processes: Vec<&Process> = members.iter().map(|it| it.process).collect();
-            clusters.push(Cluster::of_processes(repository, &processes, deployment(&members)));
+            let is_unread = |it: &&Process| {
+                it.scope == primary.process.scope
+                    && it.name.contains("sentinel")
+                    && it.image.is_empty()
+                    && !is_redis(it)
+            };
+            let why = "it is unknown what this Sentinel monitors, since its image is built here; expected its sentinel.conf in a mount";
+            let deployment = repository
+                .processes
+                .iter()
+                .find(is_unread)
+                .map_or_else(|| deployment(&members), |it| Err(it.place.wrong(why)));
+            clusters.push(Cluster::of_processes(repository, &processes, deployment));
         }
         if let Some(stray) = all.iter().find(|it| !leads(it) && primary_of(it).is_none()) {
             let why = stray.process.place.wrong(format!(
-                "it is unknown which server {} follows or monitors; expected the name of a service that runs no Sentinel",
+                "it is unknown which server {} follows or monitors; expected the name of a service",
                 stray.process.name
             ));
             clusters.push(Cluster::of_processes(repository, &[stray.process], Err(why)));

@@ -6,8 +6,12 @@ use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::{Node, Role};
 
-pub(super) const MANIFESTS: Manifests =
-    Manifests { words: &["zookeeper", "zoo_servers"], clusters, ..Manifests::BASE };
+pub(super) const MANIFESTS: Manifests = Manifests {
+    words: &["zookeeper", "zoo_servers"],
+    unread: &["ZookeeperCluster", "Zookeeper"],
+    clusters,
+    ..Manifests::BASE
+};
 
 const LISTS: [&str; 2] = ["ZOO_SERVERS", "ZOOKEEPER_SERVERS"];
 
@@ -66,7 +70,11 @@ fn ensembles(repository: &Repository) -> Vec<Vec<&Process>> {
             .flatten()
     {
         let names = |one: &Process, other: &Process| {
-            listed(one).unwrap_or_default().iter().any(|entry| other.is_at(host(entry.text())))
+            let [own, others] = [one, other].map(|it| listed(it).unwrap_or_default());
+            // On one host, only their ports tell ensembles apart.
+            let is_apart =
+                other.shares_host && !own.iter().map(Tree::text).eq(others.iter().map(Tree::text));
+            !is_apart && own.iter().any(|entry| other.is_at(host(entry.text())))
         };
         let is_peer = |other: &&Process| {
             other.scope == process.scope && (names(process, other) || names(other, process))
@@ -129,7 +137,14 @@ pub(crate) fn ensemble_at<'a>(
         if client.pods.is_some() { it[0].pods.is_some() } else { it[0].scope == client.scope }
     });
     let is_named = |ensemble: &Vec<&Process>| {
-        addresses.split(',').any(|address| ensemble.iter().any(|it| it.is_at(host(address))))
+        let has_port = |it: &Process, address: &str| {
+            !it.shares_host
+                || address
+                    .contains(it.any_variable(&["ZOOKEEPER_CLIENT_PORT", "ZOO_PORT_NUMBER"]).text())
+        };
+        addresses.split(',').any(|address| {
+            ensemble.iter().any(|it| it.is_at(host(address)) && has_port(it, address))
+        })
     };
     // An address that is a variable or that of the engine's host leads to the only one there is.
     let is_sole = all.len() == 1 && all[0][0].scope == client.scope;

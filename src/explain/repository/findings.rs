@@ -29,7 +29,7 @@ impl Judged {
     ) -> &mut Finding {
         let Examined { name, path, line, .. } = &self.examined;
         let (path, line) = match origin {
-            Origin::File { path, line } => (path.clone(), *line),
+            Origin::File { path, line } if !path.is_empty() => (path.clone(), *line),
             _ => (path.clone(), *line),
         };
         let (cluster, datasets, state) = (name.clone(), Vec::new(), State::Open);
@@ -232,7 +232,7 @@ impl Lint<'_> {
             (Some(own), ..) => (*own).to_owned(),
             (_, Some(fix), _) => fix.to_string(),
             (.., Requirement::Durability) => {
-                "no one or two changes prevent it; --may-lose-writes accepts it".to_owned()
+                "no small change prevents it; --cluster shows the remedies, and --may-lose-writes accepts it".to_owned()
             }
             _ => String::new(),
         };

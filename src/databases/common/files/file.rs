@@ -119,7 +119,7 @@ pub(crate) fn property(line: &str) -> Option<(&str, &str)> {
 }
 
 /// A text without the sequences that set colours in a terminal.
-pub(super) fn without_colours(text: &str) -> String {
+pub(crate) fn without_colours(text: &str) -> String {
     let mut parts = text.split("\u{1b}[");
     let first = parts.next().unwrap_or_default();
     let rest = parts.map(|part| {

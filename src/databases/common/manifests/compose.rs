@@ -152,6 +152,7 @@ impl Project<'_> {
             layers.iter().flat_map(|layer| layer.get(name).each().to_vec()).collect::<Vec<_>>()
         };
         process.set_image(&get("image"));
+        process.shares_host = get("network_mode").is("host");
         process.scripts = vec![get("entrypoint"), get("command")];
         process.words = process.scripts.iter().flat_map(words).collect();
         process.scripts.push(get("healthcheck.test"));

@@ -1,4 +1,4 @@
-//! The containers of StatefulSets and Deployments, as processes.
+//! The containers of StatefulSets, Deployments and other pods, as processes.
 
 use std::path::Path;
 
@@ -8,12 +8,14 @@ use super::repository::{Repository, folder};
 use super::tree::{Kind, Tree, last};
 
 pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> {
-    if !["StatefulSet", "Deployment", "Job"].contains(&object.get("kind").text()) {
+    if !["StatefulSet", "Deployment", "ReplicaSet", "ReplicationController", "Job", "Pod"]
+        .contains(&object.get("kind").text())
+    {
         return Vec::new();
     }
     let (name, template, count) = (
         object.at("metadata.name").text().to_owned(),
-        object.at("spec.template"),
+        object.at("spec.template").or(object.clone()),
         object.at("spec.replicas"),
     );
     let size = count.count("the number of replicas");

@@ -38,6 +38,8 @@ pub(crate) type Store<'a> = (Vec<&'a Process>, Result<Vec<Node>, String>);
 pub(crate) struct Manifests {
     /// Words in lower case. Each file that concerns the database has one, or its path does.
     pub(crate) words: &'static [&'static str],
+    /// The resources of operators and of Terraform that are such a cluster, but that `clusters` does not read.
+    pub(crate) unread: &'static [&'static str],
     pub(crate) clusters: fn(&Repository) -> Vec<Cluster>,
     /// Whether a setting is one of its clients that matters.
     pub(crate) is_of_client: fn(&str, &Tree) -> bool,
@@ -48,6 +50,7 @@ pub(crate) struct Manifests {
 impl Manifests {
     pub(crate) const BASE: Self = Self {
         words: &[],
+        unread: &[],
         clusters: |_| Vec::new(),
         is_of_client: |_, _| false,
         add_clients: |_, _| Ok(()),
@@ -83,7 +86,13 @@ pub(crate) fn may_describe(path: &str) -> bool {
         "txt",
         "out",
     ];
-    EXTENSIONS.contains(&extension(path)) || file_name(path).starts_with(".env")
+    // A copy for one node, or a template, has a further ending.
+    let is_variant = file_name(path)
+        .split('.')
+        .rev()
+        .skip(1)
+        .any(|part| ["conf", "cfg", "properties", "yml", "yaml"].contains(&part));
+    EXTENSIONS.contains(&extension(path)) || is_variant || file_name(path).starts_with(".env")
 }
 
 #[derive(Debug, Clone)]

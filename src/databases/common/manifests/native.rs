@@ -23,6 +23,18 @@ fn is_named_like(path: &str, text: &str) -> bool {
     }
 }
 
+/// The folder of the cluster that a file belongs to. Each node may have a folder of its own below that.
+fn home(path: &str) -> &str {
+    let name = file_name(folder(path)).to_ascii_lowercase();
+    let has_role = ["master", "primary", "replica", "slave", "standby", "sentinel"]
+        .iter()
+        .any(|role| name.contains(role));
+    let is_numbered = name.ends_with(|it: char| it.is_ascii_digit())
+        && (super::names_database(&name)
+            || ["node", "zk", "zoo", "broker"].iter().any(|it| name.starts_with(it)));
+    if has_role || is_numbered { folder(folder(path)) } else { folder(path) }
+}
+
 /// The same error without the text of the line, which may have a secret.
 pub(crate) fn without_quote(error: &str) -> String {
     match error.split_once("found `").zip(error.rsplit_once("`; expected")) {
@@ -72,7 +84,7 @@ pub(super) fn clusters(
     {
         if let Some(system) = files::system_of(path, text) {
             groups
-                .entry((folder(path), system))
+                .entry((home(path), system))
                 .or_default()
                 .push((path.to_owned(), text.to_owned()));
         }

@@ -17,6 +17,8 @@ pub(crate) struct Process {
     pub(crate) count: Tree,
     /// The other host names that lead to it.
     pub(crate) aliases: Vec<String>,
+    /// Whether it is in the network of its host, where `localhost` leads to its neighbours, too.
+    pub(crate) shares_host: bool,
     /// In lower case, and without its tag.
     pub(crate) image: String,
     /// The number with which that tag begins.
@@ -126,9 +128,10 @@ impl Process {
     pub(crate) fn is_at(&self, host: &str) -> bool {
         let first = host.split('.').next().unwrap_or(host);
         let names = [&self.name].into_iter().chain(&self.aliases).chain(&self.instances);
-        names
-            .into_iter()
-            .any(|name| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(first))
+        self.shares_host && crate::cluster::is_loopback(host)
+            || names
+                .into_iter()
+                .any(|name| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(first))
     }
 
     /// A voter for each instance.

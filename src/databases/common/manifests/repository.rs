@@ -9,6 +9,7 @@ use super::process::Process;
 use super::terraform::{self, Resource, Source};
 use super::tree::Tree;
 use super::{compose, kubernetes, settings, yaml};
+use crate::databases::files::file::without_colours;
 
 /// Larger files are data, not configuration.
 pub(crate) const BYTES_MAX: u64 = 4 << 20;
@@ -32,6 +33,8 @@ pub(crate) struct Repository {
     /// Why files could not be parsed, by path.
     pub(super) broken: BTreeMap<String, String>,
     used: RefCell<BTreeSet<String>>,
+    /// The processes that are part of any cluster, by their scope and name.
+    taken: RefCell<BTreeSet<(String, String)>>,
     /// The processes that are part of the cluster of another database, by their scope and name.
     claimed: RefCell<BTreeSet<(String, String)>>,
 }
@@ -94,7 +97,13 @@ fn is_yaml(path: &str, text: &str, is_listed: bool) -> bool {
 }
 
 impl Repository {
-    pub(super) fn new(texts: BTreeMap<String, String>, is_listed: bool) -> Self {
+    pub(super) fn new(mut texts: BTreeMap<String, String>, is_listed: bool) -> Self {
+        // The output of a tool may have been copied from a terminal or a web page.
+        for (_, text) in
+            texts.iter_mut().filter(|(path, _)| ["txt", "out", ""].contains(&extension(path)))
+        {
+            *text = without_colours(text).replace('\u{a0}', " ");
+        }
         let parsed = texts.par_iter().filter_map(|(path, text)| {
             let lower = format!("{path}\n{text}").to_ascii_lowercase();
             let is_relevant = super::names_database(&lower);
@@ -129,6 +138,7 @@ impl Repository {
             }
             all.relevant.extend(is_relevant.then_some(path));
         }
+        all.remove_patches();
         // An override is part of the file that it is named after.
         let is_override = |it: &Tree| it.path.contains(".override.") && !is_listed;
         let of_projects = projects
@@ -161,6 +171,21 @@ impl Repository {
             projects.push(document);
         } else {
             self.documents.push(document);
+        }
+    }
+
+    /// A patch of Kustomize looks like an object, but is only a part of one.
+    fn remove_patches(&mut self) {
+        let overlays = self
+            .objects("Kustomization")
+            .chain(&self.documents)
+            .filter(|it| file_name(&it.path).starts_with("kustomization."));
+        let lists: Vec<Tree> =
+            overlays.flat_map(|it| [it.get("patches"), it.get("patchesStrategicMerge")]).collect();
+        let path = |entry: &Tree| beside(&entry.path, entry.get("path").or(entry.clone()).text());
+        let patches: BTreeSet<String> = lists.iter().flat_map(Tree::items).map(path).collect();
+        for objects in self.objects.values_mut() {
+            objects.retain(|object| !patches.contains(&*object.path));
         }
     }
 
@@ -245,6 +270,7 @@ impl Repository {
 
     /// The same for all files that describe a process.
     pub(crate) fn mark_process(&self, process: &Process) {
+        self.taken.borrow_mut().insert((process.scope.clone(), process.name.clone()));
         let values = process.variables.iter().chain(&process.files).map(|(_, value)| value);
         let budget = process.pods.iter().flat_map(|pods| &pods.budget).map(|(_, place)| place);
         values
@@ -260,6 +286,10 @@ impl Repository {
 
     pub(crate) fn is_claimed(&self, process: &Process) -> bool {
         self.claimed.borrow().contains(&(process.scope.clone(), process.name.clone()))
+    }
+
+    pub(super) fn has_taken(&self, process: &Process) -> bool {
+        self.taken.borrow().contains(&(process.scope.clone(), process.name.clone()))
     }
 
     pub(crate) fn is_used(&self, path: &str) -> bool {

@@ -2,43 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::process::Process;
+use super::process::{Process, grouped};
 use super::repository::{Repository, beside, extension, file_name, folder};
 use super::tree::Tree;
 use super::{Cluster, names_database};
+use crate::databases::DATABASES;
 
 pub(super) const HELM: &str = "the values and templates of a Helm chart are not read; expected it rendered, as in \
                                `helm template CHART -f VALUES | quorate explain --from -`";
 
-/// Resources of operators and of Terraform that are clusters of databases with a rule.
-const KINDS: [&str; 26] = [
-    "EtcdCluster",
-    "InnoDBCluster",
-    "KafkaCluster",
-    "MongoDB",
-    "MongoDBCommunity",
-    "PerconaPGCluster",
-    "PerconaServerMongoDB",
-    "PerconaXtraDBCluster",
-    "PostgresCluster",
-    "RabbitmqCluster",
-    "RedisCluster",
-    "RedisFailover",
-    "RedisReplication",
-    "RedisSentinel",
-    "ScyllaCluster",
-    "ZookeeperCluster",
-    "postgresql",
-    "CephCluster",
-    "KRaftController",
-    "Zookeeper",
-    "aiven_kafka",
-    "aws_msk_serverless_cluster",
-    "google_managed_kafka_cluster",
-    "google_redis_cluster",
-    "mongodbatlas_cluster",
-    "mongodbatlas_advanced_cluster",
-];
+/// The kinds of clusters whose databases have a rule, but no manifests.
+const KINDS: [&str; 3] = ["InnoDBCluster", "PerconaXtraDBCluster", "RabbitmqCluster"];
 
 fn unread(place: &Tree, name: &str, why: &str) -> Cluster {
     Cluster::new(name, place, Err(place.wrong(why)))
@@ -137,43 +111,124 @@ pub(super) fn all(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
                 .any(|it| chart.text().contains(it))
     };
     all.extend(releases.filter(is_database).map(|chart| unread(&chart, "release", HELM)));
-    let objects = KINDS.iter().flat_map(|kind| {
-        repository.objects(kind).map(|it| (*kind, it.at("metadata.name").text().to_owned(), it))
+    all.extend(resources(repository));
+    all.extend(kustomizations(repository, found));
+    all.extend(look_alikes(repository));
+    all
+}
+
+fn resources(repository: &Repository) -> Vec<Cluster> {
+    let kinds: Vec<&str> = DATABASES
+        .iter()
+        .filter_map(|it| it.manifests)
+        .flat_map(|it| it.unread)
+        .chain(&KINDS)
+        .copied()
+        .collect();
+    let objects = kinds.iter().flat_map(|kind| repository.objects(kind));
+    let objects = objects.map(|it| {
+        (
+            format!("{} of {}", it.get("kind").text(), it.get("apiVersion").text()),
+            it.at("metadata.name").text().to_owned(),
+            it,
+        )
     });
     let resources = repository
         .resources
         .iter()
-        .filter(|it| KINDS.contains(&&*it.kind))
-        .map(|it| (&*it.kind, it.name.clone(), &it.body));
-    for (kind, name, place) in objects.chain(resources) {
-        all.push(unread(
-            place,
-            &name,
-            &format!("a {kind} is not read; expected a deployment as TOML that describes it"),
-        ));
-    }
-    all.extend(kustomizations(repository, found));
-    let is_tool = |image: &str| {
-        ["exporter", "operator", "connect", "proxy", "-ui"].iter().any(|word| image.contains(word))
+        .filter(|it| kinds.contains(&&*it.kind))
+        .map(|it| (it.kind.clone(), it.name.clone(), &it.body));
+    let why = |kind: String| {
+        format!("the resource {kind} is not read; expected a deployment as TOML that describes it")
     };
-    let is_found = |it: &Process| {
-        found.iter().any(|cluster| *cluster.path == *it.place.path)
-            || repository.is_used(&it.place.path)
+    let has_servers = |it: &&Tree| {
+        repository.relevant.contains(&*it.path)
+            && it.get("objects").items().iter().any(|it| it.get("kind").is("StatefulSet"))
     };
-    for process in repository
+    let why_not = "a Template of OpenShift is not read; expected it rendered, as in `oc process -f FILE -o yaml | quorate explain --from -`";
+    let templates = repository
+        .objects("Template")
+        .filter(has_servers)
+        .map(|it| unread(it, "template", why_not));
+    objects
+        .chain(resources)
+        .map(|(kind, name, place)| unread(place, &name, &why(kind)))
+        .chain(templates)
+        .collect()
+}
+
+/// The word by which a process that no reader has taken seems to be a server of a database.
+fn resemblance(process: &Process) -> Option<&'static str> {
+    const TOOLS: [&str; 8] =
+        ["exporter", "operator", "connect", "proxy", "-ui", "init", "setup", "client"];
+    let (image, name) = (file_name(&process.image), process.name.to_ascii_lowercase());
+    let parts = |text: &str| {
+        text.split(|it: char| !it.is_ascii_alphabetic())
+            .filter(|it| !it.is_empty())
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
+    let is_only = |text: &str, word: &str| {
+        let neutral = [
+            "server",
+            "cluster",
+            "node",
+            "db",
+            "broker",
+            "master",
+            "replica",
+            "slave",
+            "sentinel",
+            "primary",
+            "secondary",
+        ];
+        let parts = parts(text);
+        parts.iter().any(|it| it.starts_with(word))
+            && parts
+                .iter()
+                .all(|it| it.starts_with(word) || neutral.contains(&&**it) || it.len() == 1)
+    };
+    let fits = |word: &&str| {
+        // The readers know the usual image, and have found that it runs a tool here.
+        !image.starts_with(*word)
+            && process
+                .files
+                .iter()
+                .any(|(path, _)| file_name(path).starts_with(&format!("{word}.y")))
+            || image != *word && (is_only(image, word) || is_only(&name, word))
+            || image == *word && process.place.get("kind").is("StatefulSet")
+    };
+    let mut words = DATABASES.iter().filter_map(|it| it.manifests).flat_map(|it| it.words).copied();
+    // Several servers of plain PostgreSQL are rarely one cluster.
+    words
+        .find(|word| *word != "postgres" && fits(word))
+        .filter(|_| !TOOLS.iter().any(|tool| image.contains(tool) || name.contains(tool)))
+}
+
+/// Several processes that seem to be servers of one database, but that are in no cluster.
+fn look_alikes(repository: &Repository) -> Vec<Cluster> {
+    let left = repository
         .processes
         .iter()
-        .filter(|it| it.place.get("kind").is("StatefulSet") && it.instances.len() > 1)
-    {
-        if is_named(&process.image) && !is_tool(&process.image) && !is_found(process) {
-            let why = format!(
-                "it is unknown how the image {} forms a cluster; expected a deployment as TOML that describes it",
-                process.image
-            );
-            all.push(unread(&process.place, &process.name, &why));
-        }
-    }
-    all
+        .filter(|it| !repository.has_taken(it) && resemblance(it).is_some());
+    let groups = grouped(left, |it| resemblance(it).unwrap_or_default().to_owned());
+    let cluster = |all: Vec<&Process>| {
+        let (first, word) = (all[0], resemblance(all[0]).unwrap_or_default());
+        let image = if first.image.is_empty() {
+            "an image that is built here".to_owned()
+        } else {
+            format!("the image {}", first.image)
+        };
+        let why = format!(
+            "this seems to run {word}, but it is unknown how {image} forms a cluster; expected a deployment as TOML that describes it"
+        );
+        unread(&first.place, &first.name, &why)
+    };
+    groups
+        .into_iter()
+        .filter(|all| all.iter().map(|it| it.instances.len()).sum::<usize>() > 1)
+        .map(cluster)
+        .collect()
 }
 
 /// The overlays that change the objects of a cluster.

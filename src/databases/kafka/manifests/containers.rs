@@ -89,6 +89,7 @@ fn is_server(process: &Process) -> bool {
     process.runs(&STARTS)
         || !is_tool
             && !creates
+            && !process.runs(&["zookeeper-server-start.sh", "zookeeper-server-start"])
             && (has_role() || process.has_image(&IMAGES) && process.has_usual_command())
 }
 
@@ -100,6 +101,9 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             .or(setting(process, "zookeeper.connect"));
         let mut hosts: Vec<String> = list.text().split(',').map(|it| host(it).to_owned()).collect();
         hosts.sort();
+        if process.shares_host {
+            return list.text().split(',').min().unwrap_or_default().to_owned();
+        }
         // Each of these servers is its own controller.
         let is_alone =
             hosts.len() == 1 && crate::cluster::is_loopback(&hosts[0]) && process.pods.is_none();

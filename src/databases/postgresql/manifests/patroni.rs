@@ -119,6 +119,10 @@ fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, S
         let fix =
             "set synchronous_mode and synchronous_mode_strict to true, with 3 members or more";
         deployment.knowledge.fixes.insert("durability", fix);
+        deployment
+            .knowledge
+            .fixes
+            .insert("failures", "run 3 members or more, and 3 of etcd or Consul");
     }
     if configuration.exists() {
         let assumed = "nobody has changed bootstrap.dcs since the first start";

@@ -104,7 +104,7 @@ pub(super) fn cluster(
         .iter()
         .map(|node| node.name.chars().count().min(NAME_MAX).max(roles(node).len()))
         .max();
-    let size = ((LETTER * longest.unwrap_or(0) as f64 + 24.0).max(92.0), NODE_HEIGHT);
+    let size = ((1.2 * LETTER * longest.unwrap_or(0) as f64 + 16.0).max(92.0), NODE_HEIGHT);
     let node = |index: &usize| {
         let node = &topology.nodes[*index];
         let content = html! {
