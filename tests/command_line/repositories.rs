@@ -175,6 +175,24 @@ fn servers_in_an_unknown_image_never_pass_unnoticed() {
 }
 
 #[test]
+fn an_overlay_that_changes_a_cluster_is_unknown_through_any_chain_of_bases() {
+    let cluster = fs::read_to_string(project("examples/repository/main/kafka/cluster.yaml"))
+        .expect("it is there");
+    for (key, base) in
+        [("resources", "../base/c.yaml"), ("resources", "../base"), ("bases", "../middle")]
+    {
+        let overlay = format!("{key}: [{base}]\npatches: [{{ path: p.json }}]\n");
+        let middle = ("middle/kustomization.yaml", "resources: [../base]\n");
+        let shell =
+            with_files(&[("base/c.yaml", &cluster), middle, ("top/kustomization.yaml", &overlay)]);
+        assert_eq!(
+            open(&shell.quorate("explain --from . --json").ends(2).json()),
+            ["unread top/kustomization.yaml:1"]
+        );
+    }
+}
+
+#[test]
 fn the_risks_of_pods_follow_from_their_rules() {
     const APART: &str = "affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: \
                          [{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: etcd } } }] } }";

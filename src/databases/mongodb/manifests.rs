@@ -222,7 +222,14 @@ fn initiated(repository: &Repository, servers: &[&Process]) -> Option<Result<Dep
     } else {
         config.text()
     };
-    Some(native::read(&[(config.path.to_string(), text.to_owned())]))
+    let unknown = |why: String| {
+        if why.contains("found nothing that is known") {
+            script.wrong("this script computes the members of the set; expected them written out in rs.initiate")
+        } else {
+            why
+        }
+    };
+    Some(native::read(&[(config.path.to_string(), text.to_owned())]).map_err(unknown))
 }
 
 fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deployment, String> {

@@ -4,7 +4,7 @@ use super::live::shards;
 use crate::cluster::setup::{Peer, View};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
 use crate::databases::manifests::process::{Process, grouped, words};
-use crate::databases::manifests::repository::{Repository, extension, nearest};
+use crate::databases::manifests::repository::{Repository, extension, file_name, nearest};
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, NodeOrigins, Origin, Role};
@@ -132,7 +132,14 @@ fn is_redis(process: &Process) -> bool {
         "valkey-sentinel",
         "redis-cluster",
     ];
-    let is_tool = process.runs(&["redis-cli", "valkey-cli", "redis-benchmark"]);
+    let only_asks = |(path, file): &(String, Tree)| {
+        let has = |words: &[&str]| words.iter().any(|word| file.text().contains(word));
+        process.runs(&[file_name(path)])
+            && has(&["redis-cli", "valkey-cli"])
+            && !has(&["-server", "-sentinel ", "run.sh"])
+    };
+    let is_tool = process.runs(&["redis-cli", "valkey-cli", "redis-benchmark"])
+        || process.files.iter().any(only_asks);
     process.runs(&["redis-server", "redis-sentinel", "valkey-server", "valkey-sentinel"])
         || process.has_image(&images) && !is_tool
 }
@@ -190,10 +197,12 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
             let is_unread = |it: &&Process| {
                 it.scope == primary.process.scope
                     && it.name.contains("sentinel")
-                    && it.image.is_empty()
+                    && !["exporter", "app", "client", "proxy", "watcher"]
+                        .iter()
+                        .any(|tool| it.name.contains(tool) || it.image.contains(tool))
                     && !is_redis(it)
             };
-            let why = "it is unknown what this Sentinel monitors, since its image is built here; expected its sentinel.conf in a mount";
+            let why = "it is unknown what this Sentinel monitors, since its image is unknown; expected redis-sentinel in its command, and its file in a mount";
             let deployment = repository
                 .processes
                 .iter()

@@ -84,7 +84,29 @@ fn ensembles(repository: &Repository) -> Vec<Vec<&Process>> {
             None => all.push(vec![process]),
         }
     }
-    all
+    // Servers with one list also belong together if it names them in another way, or if each has a file of its own.
+    let list = |servers: &[&Process]| {
+        listed(servers[0])
+            .unwrap_or_default()
+            .iter()
+            .map(|it| it.text().to_owned())
+            .collect::<Vec<_>>()
+    };
+    let size = |servers: &[&Process]| servers.iter().map(|it| it.instances.len()).sum::<usize>();
+    let mut joined = Vec::<Vec<&Process>>::new();
+    for part in all {
+        let own = list(&part);
+        let is_other = |it: &Process| it.scope == part[0].scope || it.name != part[0].name;
+        match joined.iter_mut().find(|it| {
+            size(it) + size(&part) <= own.len()
+                && list(it) == own
+                && it.iter().all(|it| is_other(it))
+        }) {
+            Some(ensemble) => ensemble.extend(part),
+            None => joined.push(part),
+        }
+    }
+    joined
 }
 
 fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Examined, Finding, Level, Lint, State};
-use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Unknown};
+use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Replication, Source, Unknown};
 use crate::databases::manifests::Cluster;
 use crate::databases::settings::System;
 use crate::explain::{Asked, Group, Options, Outcome, Requirement, Review, Severity, Unmet};
@@ -132,11 +132,27 @@ impl Lint<'_> {
         let size = System::named(&deployment.system)
             .and_then(|system| deployment.unknown_replicas(system));
         if let Some(size) = size.filter(|_| deployment.topology.members("").len() == 1) {
+            self.add_losses_at_any_size(judged, deployment);
             judged.add(
                 (Level::Unknown, "unknown"),
                 &Origin::Assumed,
                 "it is unknown how many nodes the cluster has".to_owned(),
                 size.remedy,
+            );
+            return;
+        }
+        // Each host may have a file of its own, in another place.
+        let nodes = &deployment.topology.nodes;
+        if deployment.knowledge.source == Source::Configuration
+            && 2 * nodes.iter().filter(|node| node.is_down).count() > nodes.len()
+        {
+            let (text, fix) =
+                ("it is unknown whether the other members run", "add the files that define them");
+            judged.add(
+                (Level::Unknown, "unknown"),
+                &Origin::Assumed,
+                text.to_owned(),
+                fix.to_owned(),
             );
             return;
         }
@@ -192,6 +208,38 @@ impl Lint<'_> {
             );
         }
         self.add_unknowns(judged, deployment, review);
+    }
+
+    /// Adds it if a cluster of unknown size loses writes with three nodes and with five, too.
+    fn add_losses_at_any_size(self, judged: &mut Judged, deployment: &Deployment) {
+        let loses_writes = |size: u16| {
+            let mut larger = deployment.clone();
+            larger.grow(&[(String::new(), size)]);
+            (larger.datasets[0].replicas, larger.datasets[0].placement) =
+                (Replication::new(size.into()).ok(), None);
+            let misses = |it: &Deployment| {
+                self.misses(it).is_some_and(|all| all.iter().any(|(rule, _)| *rule == "durability"))
+            };
+            let is_guess = |it: &Unknown| {
+                it.blocks != Blocks::Nothing && matches!(it.otherwise, Otherwise::Setting(_))
+            };
+            misses(&larger)
+                && System::named(&larger.system).is_some_and(|system| {
+                    system.is_sized_in_nodes() && !larger.unknowns(system).iter().any(is_guess)
+                })
+        };
+        if [3, 5].into_iter().all(loses_writes) {
+            let (text, fix) = (
+                "acknowledged writes can be lost, also with more nodes",
+                deployment.knowledge.fixes.get("durability"),
+            );
+            judged.add(
+                (Level::Error, "durability"),
+                &Origin::Assumed,
+                text.to_owned(),
+                fix.copied().unwrap_or_default().to_owned(),
+            );
+        }
     }
 
     fn add_unmet(self, judged: &mut Judged, deployment: &Deployment, group: &Group, unmet: &Unmet) {

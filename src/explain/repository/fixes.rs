@@ -146,9 +146,11 @@ fn sizes(system: &System, deployment: &Deployment) -> [Vec<Edit>; 2] {
             .ok()
         }
     };
+    // Two replicas can either survive a failure or keep two copies, so the next fix would ask for a third.
+    let least = if replicas.total() == 1 { 2 } else { 1 };
     let nodes = (1..=GROWTH_MAX).map(Edit::Nodes).filter(|_| !system.is_sized_in_nodes());
     let of_replicas =
-        nodes.chain((1..=GROWTH_MAX as u16).filter_map(larger).map(Edit::Replicas)).collect();
+        nodes.chain((least..=GROWTH_MAX as u16).filter_map(larger).map(Edit::Replicas)).collect();
     let of_role = |role: &Role| {
         let (role, known) = (*role, deployment.topology.such(|node| node.is(*role)).len());
         (known + 1..=known + GROWTH_MAX)

@@ -61,6 +61,9 @@ pub(super) fn templates<'a>(
             })
         };
         (is_named(path)
+            || text.lines().any(|line| {
+                ["image:", "- name:"].iter().any(|it| line.trim().starts_with(it)) && is_named(line)
+            })
             || text.contains("apiVersion: postgresql.cnpg")
             || text.contains("strimzi.io"))
             && text.lines().any(is_cluster)
@@ -182,11 +185,9 @@ fn resemblance(process: &Process) -> Option<&'static str> {
             "primary",
             "secondary",
         ];
-        let parts = parts(text);
-        parts.iter().any(|it| it.starts_with(word))
-            && parts
-                .iter()
-                .all(|it| it.starts_with(word) || neutral.contains(&&**it) || it.len() == 1)
+        let (parts, is_word) = (parts(text), |it: &String| it.trim_end_matches("db") == word);
+        parts.iter().any(is_word)
+            && parts.iter().all(|it| is_word(it) || neutral.contains(&&**it) || it.len() == 1)
     };
     let fits = |word: &&str| {
         // The readers know the usual image, and have found that it runs a tool here.
@@ -250,7 +251,9 @@ fn kustomizations(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
             }
         }
         changing.iter().any(|name| overlay.get(name).exists())
-            && found.iter().any(|cluster| paths.contains(&cluster.path))
+            && found.iter().any(|cluster| {
+                paths.contains(&cluster.path) || paths.contains(folder(&cluster.path))
+            })
     };
     let why = "Kustomize changes a cluster here; expected it rendered, as in `kubectl kustomize FOLDER | quorate explain --from -`";
     all.iter().filter(changes).map(|overlay| unread(overlay, "overlay", why)).collect()

@@ -133,15 +133,14 @@ fn configuration(
         repository.resources.iter().filter(is_beside),
         cluster.body.at("configuration_info.arn").or(cluster.body.get("configuration_arn")),
     );
-    let found =
-        if named.exists() {
-            let found = beside.find(|it| named.is(&format!("{}.{}", it.kind, it.name)));
-            Some(found.ok_or_else(|| {
-                named.wrong("the configuration of this cluster is not in its module")
+    let found = if named.exists() {
+        let found = beside.find(|it| named.is(&format!("{}.{}", it.kind, it.name)));
+        Some(found.ok_or_else(|| {
+                named.wrong("it is unknown which configuration this cluster has; expected configuration_info to name an aws_msk_configuration of its module")
             })?)
-        } else {
-            beside.find(|it| it.name == cluster.name)
-        };
+    } else {
+        beside.find(|it| it.name == cluster.name)
+    };
     let text = found.map_or_else(
         || cluster.body.get("configuration_server_properties"),
         |it| it.body.get("server_properties"),
