@@ -31,7 +31,7 @@ fn open(report: &Value) -> Vec<String> {
 fn msk(brokers: usize, replicas: usize, least: usize) -> String {
     format!(
         "resource \"aws_msk_cluster\" \"main\" {{\n  number_of_broker_nodes = {brokers}\n}}\nresource \"kafka_topic\" \"orders\" {{\n  \
-         name = \"orders\"\n  replication_factor = {replicas}\n  config = {{ \"min.insync.replicas\" = \"{least}\" }}\n}}\n"
+         name = \"orders\"\n  replication_factor = {replicas}\n  config = {{ \"min.insync.replicas\" = \"{least}\", \"unclean.leader.election.enable\" = \"false\" }}\n}}\n"
     )
 }
 
