@@ -50,7 +50,7 @@ fn output(command: &str, dir: &Path) -> String {
 /// Runs the commands of a page, compares their output, and returns their number.
 fn check(page: &Path) -> usize {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    for name in ["workloads", "histories", "tests"] {
+    for name in ["workloads", "histories", "tests", "examples"] {
         symlink(root().join(name), dir.path().join(name)).expect("a link");
     }
     let text = fs::read_to_string(page).expect("it is readable");

@@ -18,7 +18,7 @@ const CLUSTERS: [&str; 9] = [
     "kafka --nodes 6 --racks 3 --rf 3 --min-insync 2 --controllers 3",
     "kafka --nodes 4 --rf 2 --node n1:role=voter+controller --node n2:role=voter+controller --node n3:role=voter+controller",
     "mongodb --rf 5 --node n5:role=arbiter --zone east=n1,n2",
-    "postgresql --rf 3 --set synchronous_mode_strict=true --controllers 3",
+    "postgresql --rf 3 --set patroni=synchronous_mode_strict --controllers 3",
     "redis --rf 3 --sentinels 3",
     "etcd --rf 5 --racks 3 --down n2",
     "ceph --nodes 7 --racks 3 --rf 3 --monitors 3",
