@@ -146,6 +146,15 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
             "operator.yaml",
             "apiVersion: redis.example/v1\nkind: RedisFailover\nmetadata: { name: cache }\n",
         ),
+        ("other.yaml", "apiVersion: platform.example/v1\nkind: Kafka\nmetadata: { name: k }\n"),
+        (
+            "built.yaml",
+            "services:\n  a: &a\n    build: .\n    environment: [CASSANDRA_SEEDS=a, CASSANDRA_DC=d]\n  b: *a\n",
+        ),
+        (
+            "one-host.yaml",
+            "services:\n  a: &a\n    image: zookeeper\n    environment:\n      ZOO_SERVERS: 192.0.2.1:1:2 192.0.2.1:3:4 192.0.2.1:5:6\n  b: *a\n  c: *a\n",
+        ),
         ("bomb.yaml", &bomb),
         ("deep.yaml", &deep),
     ] {

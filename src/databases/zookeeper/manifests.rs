@@ -1,5 +1,8 @@
 //! ZooKeeper in the official image, and in those of Bitnami and Confluent.
 
+use std::net::IpAddr;
+
+use crate::cluster::Unknown;
 use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, nearest};
 use crate::databases::manifests::tree::Tree;
@@ -182,10 +185,22 @@ pub(crate) fn ensemble_at<'a>(
     Some((servers, nodes))
 }
 
+/// Containers count as machines of their own, but not if their list gives them all the address of one real machine.
+fn shared_address(servers: &[&Process]) -> Option<Unknown> {
+    let list = listed(servers[0]).ok().filter(|list| list.len() > 1)?;
+    let first = host(list[0].text());
+    let is_real = first.parse::<IpAddr>().is_ok_and(|ip| !ip.is_loopback() && !ip.is_unspecified());
+    let assumed =
+        format!("the servers run on machines of their own, though all are listed at {first}");
+    (is_real && list.iter().all(|entry| host(entry.text()) == first))
+        .then(|| Unknown::opaque(assumed, "give each server another machine"))
+}
+
 fn clusters(repository: &Repository) -> Vec<Cluster> {
     let cluster = |servers: Vec<&Process>| {
         let deployment = nodes(&servers).map(|nodes| {
             let mut deployment = described("zookeeper", nodes);
+            deployment.knowledge.unknowns.extend(shared_address(&servers));
             let texts = servers.iter().flat_map(|it| {
                 it.variables.iter().chain(&it.files).map(|(_, value)| value).chain(&it.scripts)
             });

@@ -131,7 +131,16 @@ impl Lint<'_> {
         // One node is only the least that such files allow, so nothing is held against it.
         let size = System::named(&deployment.system)
             .and_then(|system| deployment.unknown_replicas(system));
-        if let Some(size) = size.filter(|_| deployment.topology.members("").len() == 1) {
+        let is_counted = System::named(&deployment.system)
+            .is_some_and(|system| !system.is_sized_in_nodes())
+            && deployment
+                .topology
+                .nodes
+                .iter()
+                .all(|node| matches!(node.origins.member, Origin::File { .. }));
+        if let Some(size) =
+            size.filter(|_| deployment.topology.members("").len() == 1 && !is_counted)
+        {
             self.add_losses_at_any_size(judged, deployment);
             judged.add(
                 (Level::Unknown, "unknown"),

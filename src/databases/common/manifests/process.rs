@@ -61,7 +61,7 @@ impl Process {
         let end = name.rfind('/').map_or(0, |slash| slash + 1);
         name[..name[end..].find(':').map_or(name.len(), |colon| end + colon)]
             .clone_into(&mut self.image);
-        let tag = name[self.image.len()..].trim_start_matches([':', 'v']);
+        let tag = name[self.image.len()..].trim_start_matches(':');
         self.major_version = tag.split(['.', '-']).next().and_then(|number| number.parse().ok());
     }
 

@@ -160,6 +160,22 @@ fn resources(repository: &Repository) -> Vec<Cluster> {
         .collect()
 }
 
+/// Whether a variable has the name of a database, and is one that its clients do not need.
+fn is_of_server(variable: &str, word: &str) -> bool {
+    const ENDS: [&str; 8] = [
+        "SEEDS",
+        "CLUSTER_NAME",
+        "SNITCH",
+        "_DC",
+        "_RACK",
+        "CLIENT_PORT",
+        "TICK_TIME",
+        "NUM_TOKENS",
+    ];
+    variable.to_ascii_lowercase().starts_with(word)
+        && ENDS.iter().any(|end| variable.ends_with(end))
+}
+
 /// The word by which a process that no reader has taken seems to be a server of a database.
 fn resemblance(process: &Process) -> Option<&'static str> {
     const TOOLS: [&str; 8] =
@@ -197,6 +213,8 @@ fn resemblance(process: &Process) -> Option<&'static str> {
                 .iter()
                 .any(|(path, _)| file_name(path).starts_with(&format!("{word}.y")))
             || image != *word && (is_only(image, word) || is_only(&name, word))
+            || image.is_empty()
+                && process.variables.iter().filter(|(name, _)| is_of_server(name, word)).count() > 1
             || image == *word && process.place.get("kind").is("StatefulSet")
     };
     let mut words = DATABASES.iter().filter_map(|it| it.manifests).flat_map(|it| it.words).copied();

@@ -67,7 +67,11 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             without_cluster(&parts),
         )
     });
-    whole.chain(partial).collect()
+    let why = "this resource Kafka is not Strimzi's, and is not read; expected a deployment as TOML that describes it";
+    let others = repository.objects("Kafka").filter(|it| !is_of_strimzi(it));
+    let others =
+        others.map(|it| Cluster::new(it.at("metadata.name").text(), it, Err(it.wrong(why))));
+    whole.chain(partial).chain(others).collect()
 }
 
 fn topics(parts: &[&Tree]) -> Vec<Topic> {
