@@ -128,41 +128,7 @@ impl Lint<'_> {
             judged.add((Level::Error, "invalid"), &origin, text, String::new()).datasets =
                 dataset.map(named).unwrap_or_default();
         }
-        // One node is only the least that such files allow, so nothing is held against it.
-        let size = System::named(&deployment.system)
-            .and_then(|system| deployment.unknown_replicas(system));
-        let is_counted = System::named(&deployment.system)
-            .is_some_and(|system| !system.is_sized_in_nodes())
-            && deployment
-                .topology
-                .nodes
-                .iter()
-                .all(|node| matches!(node.origins.member, Origin::File { .. }));
-        if let Some(size) =
-            size.filter(|_| deployment.topology.members("").len() == 1 && !is_counted)
-        {
-            self.add_losses_at_any_size(judged, deployment);
-            judged.add(
-                (Level::Unknown, "unknown"),
-                &Origin::Assumed,
-                "it is unknown how many nodes the cluster has".to_owned(),
-                size.remedy,
-            );
-            return;
-        }
-        // Each host may have a file of its own, in another place.
-        let nodes = &deployment.topology.nodes;
-        if deployment.knowledge.source == Source::Configuration
-            && 2 * nodes.iter().filter(|node| node.is_down).count() > nodes.len()
-        {
-            let (text, fix) =
-                ("it is unknown whether the other members run", "add the files that define them");
-            judged.add(
-                (Level::Unknown, "unknown"),
-                &Origin::Assumed,
-                text.to_owned(),
-                fix.to_owned(),
-            );
+        if self.add_missing_nodes(judged, deployment) {
             return;
         }
         for group in &review.groups {
@@ -217,6 +183,48 @@ impl Lint<'_> {
             );
         }
         self.add_unknowns(judged, deployment, review);
+    }
+
+    /// Adds it if the files lack too many nodes for a verdict, and returns whether they do.
+    fn add_missing_nodes(self, judged: &mut Judged, deployment: &Deployment) -> bool {
+        // One node is only the least that such files allow, so nothing is held against it.
+        let size = System::named(&deployment.system)
+            .and_then(|system| deployment.unknown_replicas(system));
+        let is_counted = System::named(&deployment.system)
+            .is_some_and(|system| !system.is_sized_in_nodes())
+            && deployment
+                .topology
+                .nodes
+                .iter()
+                .all(|node| matches!(node.origins.member, Origin::File { .. }));
+        if let Some(size) =
+            size.filter(|_| deployment.topology.members("").len() == 1 && !is_counted)
+        {
+            self.add_losses_at_any_size(judged, deployment);
+            judged.add(
+                (Level::Unknown, "unknown"),
+                &Origin::Assumed,
+                "it is unknown how many nodes the cluster has".to_owned(),
+                size.remedy,
+            );
+            return true;
+        }
+        // Each host may have a file of its own, in another place.
+        let nodes = &deployment.topology.nodes;
+        if deployment.knowledge.source == Source::Configuration
+            && 2 * nodes.iter().filter(|node| node.is_down).count() > nodes.len()
+        {
+            let (text, fix) =
+                ("it is unknown whether the other members run", "add the files that define them");
+            judged.add(
+                (Level::Unknown, "unknown"),
+                &Origin::Assumed,
+                text.to_owned(),
+                fix.to_owned(),
+            );
+            return true;
+        }
+        false
     }
 
     /// Adds it if a cluster of unknown size loses writes with three nodes and with five, too.
