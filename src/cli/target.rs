@@ -213,6 +213,32 @@ impl TargetArgs {
         path.map_or_else(|| Ok(if is_real { File::default() } else { File::standard() }), load)
     }
 
+    /// Adds the options that only a real system has.
+    fn set_up_system(&self, file: &mut File, has_system: bool) -> Result<()> {
+        file.set_of_system(
+            "program",
+            "--program",
+            self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
+        );
+        file.set_of_system("client", "--client", self.client.clone());
+        file.set_of_system("promise", "--condition", self.condition.clone().filter(|_| has_system));
+        self.tls.set_up(file);
+        if self.max_downtime.is_some() && !has_system {
+            bail!(
+                "--max-downtime applies to a cluster that already runs; expected --connect, --compose or --kubernetes"
+            );
+        }
+        file.set_of_system("max_downtime", "--max-downtime", self.max_downtime.map(exact_duration));
+        self.containers.set_up(file, &[], (self.start_timeout, self.dry_run))?;
+        if let Some(version) = &self.upgrade_to {
+            if !has_system {
+                bail!("--upgrade-to needs a real system; expected --system as well");
+            }
+            file.upgrade_to(version);
+        }
+        Ok(())
+    }
+
     /// The workload of a file, or the default one, with these options and `more`. A cluster that already runs is
     /// discovered, unless this is a dry run.
     pub(super) fn resolve(
@@ -254,27 +280,7 @@ impl TargetArgs {
             expect: self.expect.clone(),
             ..self.cluster.overrides(is_deployment)?
         });
-        file.set_of_system(
-            "program",
-            "--program",
-            self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
-        );
-        file.set_of_system("client", "--client", self.client.clone());
-        file.set_of_system("promise", "--condition", self.condition.clone().filter(|_| has_system));
-        self.tls.set_up(&mut file);
-        if self.max_downtime.is_some() && !has_system {
-            bail!(
-                "--max-downtime applies to a cluster that already runs; expected --connect, --compose or --kubernetes"
-            );
-        }
-        file.set_of_system("max_downtime", "--max-downtime", self.max_downtime.map(exact_duration));
-        self.containers.set_up(&mut file, &[], (self.start_timeout, self.dry_run))?;
-        if let Some(version) = &self.upgrade_to {
-            if !has_system {
-                bail!("--upgrade-to needs a real system; expected --system as well");
-            }
-            file.upgrade_to(version);
-        }
+        self.set_up_system(&mut file, has_system)?;
         if starts_deployment {
             self.database.start(self.cluster.counts(), &mut file)?;
         }

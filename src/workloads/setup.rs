@@ -148,6 +148,18 @@ pub(super) fn read(
         };
         setup.replicas.sort();
     }
+    read_settings(file, system, existing, setup)?;
+    servers::read(file, system, setup)
+}
+
+/// Adds the settings of the file and of the URL to a setup.
+fn read_settings(
+    file: &File,
+    system: &dyn System,
+    existing: Option<&Existing>,
+    setup: &mut Setup,
+) -> Result<(), WorkloadError> {
+    let (source, name) = (&file.source, system.facts().name);
     let in_url = existing.into_iter().flat_map(Existing::settings);
     let in_url = in_url.filter(|(name, _)| !matches!(*name, "read" | "write"));
     let mut given: Vec<_> =
@@ -201,7 +213,7 @@ pub(super) fn read(
         };
         setup.settings.insert(setting.name.to_owned(), setting.parse(&value).map_err(wrong)?);
     }
-    servers::read(file, system, setup)
+    Ok(())
 }
 
 pub(super) fn text(value: &toml::Value) -> String {

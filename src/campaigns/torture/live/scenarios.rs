@@ -361,26 +361,7 @@ impl Scenario {
                 (stage.workload.config.n >= 3).then_some(vec![outage, leaders])?
             }
             Self::Relapse => stage.relapse()?,
-            Self::PowerFailures => {
-                let any = some(&[One, Leader, Majority, All], rng);
-                // Any node that keeps its power can repair the others.
-                let targets = if stage.round % 4 == 1 { &[All][..] } else { &any };
-                let failures = FaultSchedule { value: 1, ..crash(targets, (400, 100))? };
-                // On a slow disk, much is on its way when the power fails.
-                let faults = match stage
-                    .slow_disks(&[All], (600, 1400))
-                    .filter(|_| stage.round.is_multiple_of(2))
-                {
-                    Some(slow) => {
-                        vec![slow, directed(failures, |it| it.after = Some(After::Start))]
-                    }
-                    None => vec![failures],
-                };
-                // A node that never waits for its disk may find its file torn, and is right to refuse it.
-                let defers_writes =
-                    (stage.internals.defers_writes)(stage.workload.system?.system.setup());
-                (stage.machine.has_own_disks && !defers_writes).then_some(faults)?
-            }
+            Self::PowerFailures => power_failures(stage, rng)?,
             Self::CatchUp => {
                 let isolation =
                     stage.fault(&FaultKind::ISOLATE_UNTIL_SNAPSHOT, &[One], (500, 60_000))?;
@@ -416,6 +397,25 @@ impl Scenario {
             }
         })
     }
+}
+
+fn power_failures(stage: &Stage<'_>, rng: &mut Rng) -> Option<Vec<FaultSchedule>> {
+    let any = some(&[One, Leader, Majority, All], rng);
+    // Any node that keeps its power can repair the others.
+    let targets = if stage.round % 4 == 1 { &[All][..] } else { &any };
+    let failures =
+        FaultSchedule { value: 1, ..stage.fault(&FaultKind::CRASH, targets, (400, 100))? };
+    // On a slow disk, much is on its way when the power fails.
+    let faults =
+        match stage.slow_disks(&[All], (600, 1400)).filter(|_| stage.round.is_multiple_of(2)) {
+            Some(slow) => {
+                vec![slow, directed(failures, |it| it.after = Some(After::Start))]
+            }
+            None => vec![failures],
+        };
+    // A node that never waits for its disk may find its file torn, and is right to refuse it.
+    let defers_writes = (stage.internals.defers_writes)(stage.workload.system?.system.setup());
+    (stage.machine.has_own_disks && !defers_writes).then_some(faults)
 }
 
 fn mixed(stage: &Stage<'_>, rng: &mut Rng) -> Vec<FaultSchedule> {

@@ -128,6 +128,29 @@ impl Search<'_> {
             .collect()
     }
 
+    /// The members with data that are not tested, each with the reason.
+    fn left_out(
+        &self,
+        merged: &View,
+        places: &[Option<usize>],
+        tested: &[usize],
+    ) -> Vec<(String, String)> {
+        let left_out = merged.members.iter().zip(places).filter_map(|(peer, place)| {
+            let why = match place.map(|place| (place, &self.asked[place])) {
+                Some((place, _)) if tested.contains(&place) => return None,
+                _ if !peer.node.has_data() => return None,
+                _ if peer.node.is_down => "down".to_owned(),
+                None => "its address is unknown".to_owned(),
+                Some((_, Asked { view: Ok(_), .. })) => "not in the URL".to_owned(),
+                Some((_, Asked { view: Err(error), address, .. })) => {
+                    format!("at {}: {error}", address.host)
+                }
+            };
+            Some((peer.node.name.clone(), why))
+        });
+        left_out.collect()
+    }
+
     /// The cluster with the nodes to test.
     pub(super) fn conclude(
         &self,
@@ -179,25 +202,12 @@ impl Search<'_> {
             )));
         }
         tested.truncate(NODE_COUNT_MAX);
-        let left_out = merged.members.iter().zip(&places).filter_map(|(peer, place)| {
-            let why = match place.map(|place| (place, &self.asked[place])) {
-                Some((place, _)) if tested.contains(&place) => return None,
-                _ if !peer.node.has_data() => return None,
-                _ if peer.node.is_down => "down".to_owned(),
-                None => "its address is unknown".to_owned(),
-                Some((_, Asked { view: Ok(_), .. })) => "not in the URL".to_owned(),
-                Some((_, Asked { view: Err(error), address, .. })) => {
-                    format!("at {}: {error}", address.host)
-                }
-            };
-            Some((peer.node.name.clone(), why))
-        });
+        let left_out = self.left_out(&merged, &places, &tested);
         let views = self.asked.iter().enumerate();
         let views =
             views.filter_map(|(place, asked)| Some((node_at(place).name, asked.view()?.clone())));
         let nodes: Vec<Node> = tested.iter().map(|place| node_at(*place)).collect();
-        let mut discovered =
-            Discovered { left_out: left_out.collect(), views: views.collect(), merged };
+        let mut discovered = Discovered { left_out, views: views.collect(), merged };
         note_versions(&mut discovered);
         self.data.conclude(&mut discovered).map_err(refused)?;
         let addresses = tested.iter().zip(&nodes);
