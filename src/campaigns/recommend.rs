@@ -18,6 +18,7 @@ use crate::model::promise::{Condition, Hazards, Promise, Survived};
 use crate::model::protocol::{Configuration, Durability};
 use crate::model::topology::Domain;
 use crate::runs::judge::Judgement;
+use crate::support::statistics::Estimate;
 use crate::support::time::Nanos;
 
 /// What settings must achieve.
@@ -275,8 +276,16 @@ pub fn rank(
         let is_slow = |time: Option<Nanos>| {
             requirements.latency.is_some_and(|limit| time.is_none_or(|time| time > limit))
         };
-        let is_stale =
-            requirements.staleness.is_some_and(|limit| staleness.is_none_or(|share| share > limit));
+        // As in `compare`, a limit is only met by the upper bound.
+        let most = |share: f64| match stats {
+            Some(stats) if !is_fresh && !before_0_2() => {
+                Estimate::share(stats.ages.count(), stats.reads.count()).high.max(share)
+            }
+            _ => share,
+        };
+        let is_stale = requirements
+            .staleness
+            .is_some_and(|limit| staleness.is_none_or(|share| most(share) > limit));
         let mut missed = candidate.missed.clone();
         // Then theory is wrong, or the model of the system.
         if cells().any(|cell| cell.measured.judgement == Some(Judgement::Broken)) {

@@ -167,7 +167,7 @@ impl QuestionArgs {
         }
         let clients_in = self.requirements.clients_in.as_deref();
         for one in rank(&candidates, &plan, &comparison, &all, clients_in) {
-            let missed = unmet_in_simulation(&one, &candidates[one.candidate]);
+            let missed = unmet_in_simulation(&one, &candidates[one.candidate], &all);
             unmet[places[one.candidate]].extend(missed);
         }
         Ok(true)

@@ -76,7 +76,12 @@ pub(crate) fn percent_in_table(share: f64) -> String {
 /// A share that the user has chosen, as an option would spell it: `90%` or `0.5%`.
 pub(crate) fn percent_as_option(share: f64) -> String {
     let percent = 100.0 * share;
-    let decimals = usize::from(percent.fract() != 0.0);
+    let decimals = match percent {
+        _ if percent.fract() == 0.0 => 0,
+        ..0.005 => 4,
+        ..0.05 => 2,
+        _ => 1,
+    };
     format!("{percent:.decimals$}%")
 }
 

@@ -367,3 +367,35 @@ fn a_running_cluster_is_not_loaded_unasked() {
         assert!(called.err.contains(expected), "{options}: {}", called.err);
     }
 }
+
+#[test]
+fn a_run_without_successful_writes_neither_replaces_a_baseline_nor_serves_as_one() {
+    let shell = Shell::new();
+    let call = "compare --like cassandra --read ONE,QUORUM --conditions healthy --rounds 3";
+    shell.quorate(&format!("{call} --save base.json")).ends(0);
+    let good = shell.json("base.json");
+    for starved in ["--service-time 2ms", "--ops 3"] {
+        shell.quorate(&format!("{call} {starved} --save base.json")).ends(2);
+        assert_eq!(shell.json("base.json"), good, "{starved}");
+    }
+    shell.quorate(&format!("{call} --service-time 2ms --save starved.json")).ends(2);
+    let gated = shell.quorate(&format!("{call} --baseline starved.json --max-rounds 3")).ends(2);
+    assert!(gated.out.contains("the baseline has no p"), "{}", gated.out);
+}
+
+#[test]
+fn limits_on_latency_and_stale_reads_mean_the_same_in_all_three_commands() {
+    let shell = Shell::new();
+    for (required, code) in [
+        ("--max-stale 0", 1),
+        ("--max-stale 0.5", 0),
+        ("--max-latency 1us", 1),
+        ("--max-latency 1s", 0),
+    ] {
+        let asked =
+            format!("mongodb --read local --write majority --consistency eventual {required}");
+        for command in ["explain", "recommend", &format!("compare {SHORT} --rate 500 --like")] {
+            shell.quorate(&format!("{command} {asked}")).ends(code);
+        }
+    }
+}

@@ -59,6 +59,14 @@ pub(crate) struct Figures {
     pub(crate) echoes: Vec<f64>,
 }
 
+impl Figures {
+    /// A latency that these figures have and the old ones lack, because no such operation had succeeded.
+    pub(crate) fn latency_missing_in(&self, old: &Self) -> Option<Figure> {
+        let has = |figures: &Self, figure: Figure| !figures.rounds[figure as usize].is_empty();
+        Figure::ALL.into_iter().find(|it| it.is_latency() && has(self, *it) && !has(old, *it))
+    }
+}
+
 /// A point of a baseline.
 #[derive(Debug, Clone)]
 pub(crate) struct Earlier {

@@ -117,6 +117,10 @@ impl Point {
             _ if plan.row(self.row).guarantee(self.scenario) <= Condition::WrittenValues => {
                 Standing::NothingGuaranteed
             }
+            // The checked history also has the operations before the measured ones.
+            Conclusion::Pass(_) if self.measured.latency().is_none() => {
+                Standing::Inconclusive("no measured operation succeeded".to_owned())
+            }
             Conclusion::Pass(_) => Standing::Kept,
             Conclusion::Undecided(why) => Standing::Inconclusive(why.to_owned()),
             Conclusion::Inconclusive(gap) => Standing::Inconclusive(gap.to_string()),

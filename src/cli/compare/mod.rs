@@ -29,6 +29,7 @@ use super::run::this_program;
 use super::workloads::load;
 use super::{Exit, find_named, print, reach};
 use crate::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
+use crate::campaigns::recommend::Missed;
 use crate::cluster::Deployment;
 use crate::compat::release::before_0_2;
 use crate::explain::Question;
@@ -266,6 +267,10 @@ impl CompareArgs {
             self.safety.demands(&plan.usual_requirements()),
             self.save.is_some() && !plan.is_paced,
         );
+        // Alone, --max-latency only looks for the highest rate, and scripts rely on its exit code.
+        if plan.objective.is_some() && !plan.demands.stated.is_empty() {
+            plan.demands.stated.push(Missed::Latency);
+        }
         // Without the rule of its database, a verdict on a real cluster would be a guess.
         let is_unknown =
             plan.is_real() && !self.dry_run && plan.rows.iter().any(|row| row.answer.is_none());

@@ -165,7 +165,8 @@ fn saved_as(path: &Path, baseline: Option<&Path>, compared: Compared<'_>) -> Pat
     let is_incomplete = results.is_interrupted
         || is_baseline && compared.regressions.is_some_and(|it| it.lacks_rows)
         || results.failure.is_some()
-        || results.points.iter().all(|point| point.measured.latency().is_none());
+        || results.points.iter().all(|point| point.measured.latency().is_none())
+        || compared.has_tested_too_little();
     let (suffix, what) = if !path.is_file() {
         return path.to_owned();
     } else if is_incomplete {

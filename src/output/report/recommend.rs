@@ -11,7 +11,7 @@ use crate::model::topology::Domain;
 use crate::runs::judge::Headline;
 use crate::support::escape::shell_word;
 use crate::support::time::{Nanos, show_duration};
-use crate::support::wording::{millis, percent_as_option, percentile};
+use crate::support::wording::{millis, percent_as_option, percent_in_table, percentile};
 
 /// The width of the column with settings.
 const NAME: usize = 31;
@@ -63,11 +63,19 @@ pub(crate) fn measured_requirements(requirements: &Requirements) -> Vec<String> 
 }
 
 /// The requirements that settings have missed in a simulation.
-pub(crate) fn unmet_in_simulation(one: &Ranked, candidate: &Candidate) -> Vec<Unmet> {
+pub(crate) fn unmet_in_simulation(
+    one: &Ranked,
+    candidate: &Candidate,
+    requirements: &Requirements,
+) -> Vec<Unmet> {
     let unmet = |missed: &Missed| {
         let (requirement, why) = match missed {
-            Missed::Latency => (Requirement::Latency, instead(*missed, one, candidate)),
-            Missed::Staleness => (Requirement::Staleness, instead(*missed, one, candidate)),
+            Missed::Latency => {
+                (Requirement::Latency, instead(*missed, one, candidate, requirements))
+            }
+            Missed::Staleness => {
+                (Requirement::Staleness, instead(*missed, one, candidate, requirements))
+            }
             _ => (Requirement::Consistency, "the guarantee was violated".to_owned()),
         };
         Unmet { requirement, why: format!("in the simulation, {why}") }
@@ -179,7 +187,10 @@ impl Recommendation<'_> {
             let names = names.join(" and ");
             if relaxed.iter().all(|(other, _)| *other != names) {
                 let candidate = &self.candidates[one.candidate];
-                let instead = one.missed.iter().map(|missed| instead(*missed, one, candidate));
+                let instead = one
+                    .missed
+                    .iter()
+                    .map(|missed| instead(*missed, one, candidate, self.requirements));
                 let instead: Vec<String> = instead.collect();
                 relaxed.push((names, format!("{} ({})", named(candidate), instead.join("; "))));
             }
@@ -275,7 +286,12 @@ fn named(candidate: &Candidate) -> &str {
 }
 
 /// What settings give instead of a requirement that they miss.
-fn instead(missed: Missed, one: &Ranked, candidate: &Candidate) -> String {
+fn instead(
+    missed: Missed,
+    one: &Ranked,
+    candidate: &Candidate,
+    requirements: &Requirements,
+) -> String {
     match missed {
         Missed::Consistency
             if candidate.promise.condition == crate::model::promise::Condition::Linearizable =>
@@ -294,9 +310,11 @@ fn instead(missed: Missed, one: &Ranked, candidate: &Candidate) -> String {
             )
         }
         Missed::Staleness => {
+            let is_near = one.staleness.is_some_and(|share| requirements.staleness >= Some(share));
+            let doubt = if is_near { ", which is within the noise of the limit" } else { "" };
             format!(
-                "{} of reads are stale",
-                one.staleness.map_or("-".to_owned(), percent_as_option)
+                "{} of reads are stale{doubt}",
+                one.staleness.map_or("-".to_owned(), percent_in_table)
             )
         }
     }

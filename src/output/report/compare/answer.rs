@@ -4,7 +4,7 @@ use quorate_checker::Conclusion;
 
 use super::names::database;
 use super::{Compared, percentile, rate};
-use crate::campaigns::compare::{Capacity, ClientStats, Scenario, Standing, Times};
+use crate::campaigns::compare::{Capacity, ClientStats, Point, Scenario, Standing, Times};
 use crate::output::report::counted;
 use crate::runs::judge::{Headline, NO_FAULTS};
 use crate::support::time::show_duration;
@@ -80,6 +80,15 @@ impl Compared<'_> {
             return only_timed();
         }
         self.kept()
+    }
+
+    /// Whether operations of some kind never succeeded, or too few did for a verdict on some row.
+    pub(crate) fn has_tested_too_little(&self) -> bool {
+        let is_open = |point: &Point| {
+            let standing = self.standing(&self.results.of(point.row, point.scenario));
+            matches!(standing, Standing::Inconclusive(_)) && self.row(point).has_writes()
+        };
+        self.untested().is_some() || self.results.points.iter().any(is_open)
     }
 
     /// How many configurations kept their guarantees.

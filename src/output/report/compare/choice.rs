@@ -38,8 +38,11 @@ impl Choice<'_> {
         let row = &plan.rows[first.row];
         let is_accepted =
             plan.demands.stated.contains(&Missed::Consistency) || database(row).is_some();
-        (self.unmet().is_none() && (is_accepted || row.is_strong(first.entry.safety.condition)))
-            .then_some(first)
+        let is_too_slow = first.entry.missed.contains(&Missed::Latency);
+        (self.unmet().is_none()
+            && !is_too_slow
+            && (is_accepted || row.is_strong(first.entry.safety.condition)))
+        .then_some(first)
     }
 
     pub(super) fn row(&self) -> Option<usize> {
@@ -88,7 +91,9 @@ impl Choice<'_> {
         );
         let Some(best) = self.best() else {
             let none = "use none of these: with each, reads can miss acknowledged writes. R + W > N prevents that";
-            let is_weak = self.ranking.len() > 1 && self.unmet().is_none();
+            let is_too_slow = |it: &Placed| it.entry.missed.contains(&Missed::Latency);
+            let is_weak =
+                self.ranking.len() > 1 && self.unmet().is_none() && !is_too_slow(&self.ranking[0]);
             return [
                 is_weak.then(|| ("advice", none.to_owned())),
                 (!plan.demands.stated.is_empty()).then_some(wanted),
@@ -192,7 +197,7 @@ impl Choice<'_> {
                 wait(first)
             ),
             Loss::Tied if ours.condition < theirs.condition => format!(
-                "it is not measurably faster, and only guarantees {}",
+                "it is not measurably faster, and its guarantee is weaker: {}",
                 ours.condition.name()
             ),
             Loss::Tied if ours.is_durable != theirs.is_durable && theirs.is_durable => {
@@ -219,7 +224,8 @@ impl Choice<'_> {
                 "the simulator cannot tell it from the recommended row".to_owned()
             }
             Loss::Tied if entry.changes > first.changes => {
-                "it is as good within the noise, but not the default".to_owned()
+                "it is as good within the noise, but changes more of the database's defaults"
+                    .to_owned()
             }
             Loss::Tied => "it is as good within the noise".to_owned(),
         })

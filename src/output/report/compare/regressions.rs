@@ -71,12 +71,15 @@ fn change(figure: Figure, change: f64) -> String {
 }
 
 /// Why the figure that has risen the most is undecided, as a clause.
-fn undecided(points: &[Gated]) -> Option<String> {
+fn undecided(points: &[Gated], has_baseline: bool) -> Option<String> {
     let all =
         points.iter().flat_map(|point| point.checks.iter().map(move |check| (&point.name, check)));
     let open = all.filter(|(_, check)| check.outcome == Outcome::Undecided);
     let (name, check) =
         open.max_by(|one, other| one.1.change.value.total_cmp(&other.1.change.value))?;
+    // A baseline gets no further rounds, so its own noise stays.
+    let helps =
+        if has_baseline { "save the baseline with more --rounds" } else { "try more --rounds" };
     let why = match check {
         Check { is_thin: true, .. } => format!(
             "that only fails with {P99_OPERATIONS} such operations in each round (see --ops or --duration)"
@@ -86,7 +89,9 @@ fn undecided(points: &[Gated]) -> Option<String> {
                 .to_owned()
         }
         _ if check.change.high.is_finite() => {
-            "the rounds differ too much to tell whether that is within the tolerance".to_owned()
+            format!(
+                "the rounds differ so much that a rise beyond the tolerance is not ruled out; {helps}"
+            )
         }
         _ => "a gate needs two rounds on both sides".to_owned(),
     };
@@ -139,7 +144,7 @@ impl Regressions {
                 all.add_highest_rate(compared, baseline, (row, *scenario));
             }
         }
-        all.undecided = all.undecided.or_else(|| undecided(&all.points));
+        all.undecided = all.undecided.or_else(|| undecided(&all.points, baseline.is_some()));
         if all.points.is_empty() {
             all.undecided
                 .get_or_insert(format!("no figure could be compared with {}", all.against));
@@ -173,6 +178,11 @@ impl Regressions {
             }
             return;
         };
+        if let Some(figure) = new.latency_missing_in(&old).filter(|_| !is_sweep) {
+            let (against, figure) = (&self.against, figure.name());
+            self.undecided
+                .get_or_insert(format!("{against} has no {figure} for {name}, {condition}"));
+        }
         let regression = |figure, before, now| Regression {
             name: name.clone(),
             condition,
@@ -329,8 +339,13 @@ impl Regressions {
             (counted(self.points.len() as u64, "row"), percent_as_option(self.tolerance));
         let has_thin =
             self.points.iter().flat_map(|it| &it.checks).any(|it| it.outcome == Outcome::NotGated);
-        let thin = if has_thin { "; too few operations to gate every p99" } else { "" };
-        format!("{found} in {rows}, against {} with a tolerance of {tolerance}{thin}", self.against)
+        let thin = if has_thin { "; a p99 of too few operations was not gated" } else { "" };
+        let gone =
+            if self.lacks_rows { "; some rows of the baseline were not measured" } else { "" };
+        format!(
+            "{found} in {rows}, against {} with a tolerance of {tolerance}{thin}{gone}",
+            self.against
+        )
     }
 
     /// The regressions that the table of figures lacks, and notes on it.
@@ -350,7 +365,7 @@ impl Regressions {
     pub(super) fn text(&self) -> String {
         let line = |[figure, old, new, change, bounds, detectable, outcome]: [&str; 7]| {
             format!(
-                "  {figure:<13}{old:>10}{new:>10}{change:>7}{bounds:>16}{detectable:>11}  {outcome}"
+                "  {figure:<13}{old:>10}{new:>10}{change:>7} {bounds:>15}{detectable:>11}  {outcome}"
             )
             .trim_end()
             .to_owned()
