@@ -16,6 +16,13 @@ fn between<'a>(text: &'a str, before: &str, after: char) -> BTreeSet<&'a str> {
     text.split(before).skip(1).filter_map(|rest| rest.split(after).next()).collect()
 }
 
+/// The built-in workloads that the commands of a page run, without their folder.
+fn workloads_run_by(page: &str) -> BTreeSet<&str> {
+    let ends_name = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
+    let commands = page.split("quorate run systems/").skip(1);
+    commands.filter_map(|rest| rest.split(ends_name).next()).collect()
+}
+
 fn names(dir: &Path, extension: &str) -> BTreeSet<String> {
     let entries = fs::read_dir(dir).expect("it is there").flatten().map(|entry| entry.path());
     let of = entries.filter(|path| path.extension().is_some_and(|found| found == extension));
@@ -37,7 +44,7 @@ fn each_system_has_a_page_with_its_workloads_and_a_picture() {
         for mode in choices.flatten().map(|mode| mode.name) {
             assert!(page.contains(&format!("`{mode}`")), "{name}: what is {mode}?");
         }
-        let workloads = between(&page, "workloads/systems/", '.');
+        let workloads = workloads_run_by(&page);
         assert!(!workloads.is_empty(), "{name}: no workload");
         for workload in workloads {
             let path = format!("workloads/systems/{workload}.toml");
