@@ -37,13 +37,20 @@ fn comparisons_fit_the_page_and_no_labels_overlap() {
             let call = format!("compare {options} {common} --html {}", page.display());
             // So few operations may not test every configuration, but they fill the page.
             assert!(matches!(reports.quorate(&call), 0 | 2), "{call}");
-            for width in [1280, 800] {
+            for width in [1280, 800, 400] {
                 let look = LOOKS[0].of_width(width);
                 browser.look(look);
                 browser.visit(&format!("file://{}", page.display()));
                 browser.screenshot(&album().join(format!("compare-{name}-{width}.png")));
                 fits(browser, name, look);
                 assert_eq!(browser.value(HIDDEN), json!([]), "{name}, {width}");
+                let is_shown = |css: &str| {
+                    browser.value(&format!("document.querySelector('{css}').checkVisibility()"))
+                };
+                assert_eq!(
+                    [".overview", ".cards"].map(is_shown),
+                    [width > 900, width <= 900].map(|it| json!(it))
+                );
             }
         }
     });

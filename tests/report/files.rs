@@ -16,8 +16,10 @@ fn regenerating_a_report_gives_the_same_file() {
     {
         let svg = fs::read_to_string(run.join(format!("plots/{plot}.svg"))).expect(plot);
         assert!(svg.starts_with("<svg "), "{plot}: {svg}");
-        // It has a title and a blue line.
-        assert!(svg.contains("<text ") && svg.contains("#1468ad"), "{plot}: {svg}");
+        // Blue stands for operations that succeeded, and orange for unknown outcomes.
+        let has_outcomes = !["concurrency", "messages", "bytes"].contains(&plot);
+        assert!(svg.contains("<text ") && svg.contains("#1468ad") == has_outcomes, "{plot}: {svg}");
+        assert!(has_outcomes || !svg.contains("#eda64b"), "{plot}: {svg}");
     }
     let made = fs::read_to_string(&page).expect("there is a report");
     // The page contains the path of the run as given on the command line.
@@ -43,8 +45,9 @@ fn every_plot_is_also_saved_as_png() {
         assert_eq!((frame.width, frame.height), (960, 320));
         // Only the title is in the top rows.
         let has_title = pixels[..3 * 960 * 32].iter().any(|brightness| *brightness < 64);
-        let has_blue = pixels.chunks(3).any(|pixel| pixel == [0x14, 0x68, 0xad]);
-        assert!(has_title && has_blue, "{}", plot.display());
+        let blue_or_green: [&[u8]; 2] = [&[0x14, 0x68, 0xad], &[0x0b, 0x7f, 0x63]];
+        let has_data = pixels.chunks(3).any(|pixel| blue_or_green.contains(&pixel));
+        assert!(has_title && has_data, "{}", plot.display());
     }
 }
 
@@ -66,6 +69,7 @@ fn pictures_and_pages_show_hostile_names_as_text() {
     roxmltree::Document::parse(&read("c.svg")).expect("it is well-formed");
     let page = read("c.html");
     assert!(page.contains("<td>in &lt;b&gt;&amp;nbsp;]]&gt;'\\u{1b}\\u{ffff}</td>"), "{page}");
+    assert!(page.contains("All figures are simulated.") && !page.contains("Staleness against"));
     assert!(!page.contains("<b>") && !page.contains('\u{1b}'), "{page}");
 }
 

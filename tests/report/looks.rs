@@ -43,6 +43,16 @@ fn a_valid_report_starts_with_the_guarantee() {
         assert!(browser.text(".facts").contains("R + W = 2 + 2 = 4 > N = 3"));
         assert_eq!(browser.value("document.querySelector('#counterexample')"), json!(null));
         assert_eq!(browser.value("document.querySelectorAll('.plot svg').length"), json!(7));
+        assert_eq!(browser.text(".title .nodes"), "Simulated");
+        for legend in ["#timeline .legend", "#plot-quantiles .legend"] {
+            let legend = browser.text(legend);
+            assert!(
+                legend.contains("fault: partition") && legend.contains("fault: crash"),
+                "{legend}"
+            );
+        }
+        let tints = "new Set([...document.querySelectorAll('.strip')].map(it => getComputedStyle(it).fill)).size";
+        assert_eq!(browser.value(tints), json!(2));
     });
 }
 
@@ -60,6 +70,16 @@ fn an_invalid_report_shows_a_counterexample() {
         let named = story.matches(" be process ").count();
         let bars = browser.value("document.querySelectorAll('.picture .bar').length");
         assert_eq!(bars, json!(named), "{story}");
+        // All have succeeded, so they have the colour of ok, and differ in their outlines.
+        let different = |property: &str| {
+            let all = "[...document.querySelectorAll('.bar rect, .spacetime .operation rect')]";
+            browser
+                .value(&format!("new Set({all}.map(it => getComputedStyle(it).{property})).size"))
+        };
+        assert_eq!(["fill", "stroke"].map(different), [json!(1), json!(2)]);
+        // The first view leaves out the pause of 200 ms before the final reads.
+        browser.until("document.querySelector('#lanes').dataset.to < 2e8");
+        assert!(browser.text("#timeline").contains("The final reads follow a pause of 200 ms."));
     });
 }
 

@@ -14,6 +14,8 @@ fn the_timeline_zooms_and_moves() {
         browser.open(&reports.valid());
         browser.until(&format!("{FROM} === 0 && {TO} > 0"));
         let whole = browser.value(TO).as_f64().expect("a number");
+        let names = browser.value("document.querySelector('#lanes').dataset.names");
+        assert_eq!(names.as_str().expect("a text").matches("process ").count(), 10, "{names}");
         browser.click("#zoom-in");
         browser.until(&format!("{TO} - {FROM} === {whole} / 2 && {FROM} === {whole} / 4"));
         browser.click("#later");

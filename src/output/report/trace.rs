@@ -60,6 +60,8 @@ pub struct Trace {
     pub(crate) origin: Option<String>,
     /// Clock offsets of the nodes.
     pub(super) clocks: Clocks,
+    /// The time in which the clients waited for the cluster to settle, before their final reads.
+    pub(super) pause: Option<[i64; 2]>,
     /// Whether times are in nanoseconds. If some event has no time, they are positions of events.
     pub has_times: bool,
     /// The time of the last event.
@@ -109,6 +111,8 @@ struct Moment {
 pub(crate) struct Builder {
     trace: Trace,
     position: u32,
+    /// The time of the latest event of a client.
+    last_of_client: Option<i64>,
     /// Positions of the completions; `None` for pending operations.
     ends: Vec<Option<u32>>,
     open: BTreeMap<u32, usize>,
@@ -135,6 +139,12 @@ impl Builder {
         let time = event.time.unwrap_or(0);
         self.trace.end = self.trace.end.max(time);
         let now = Moment { position: self.position, time };
+        if event.process != Process::Nemesis {
+            self.last_of_client = Some(time);
+        } else if event.f == "settled" {
+            self.trace.pause =
+                self.last_of_client.filter(|last| *last < time).map(|last| [last, time]);
+        }
         match (event.process, event.kind) {
             (Process::Nemesis, _) => {
                 self.faults.push(event, now.position, now.time);
@@ -272,7 +282,7 @@ impl Builder {
     pub(crate) fn finish(self) -> Trace {
         let mut trace = self.trace;
         if !trace.has_times {
-            trace.end = i64::from(self.position);
+            (trace.end, trace.pause) = (i64::from(self.position), None);
             for (operation, end) in trace.operations.iter_mut().zip(self.ends) {
                 operation.from = i64::from(operation.call);
                 operation.to = end.map(i64::from);

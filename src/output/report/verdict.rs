@@ -11,6 +11,7 @@ use serde_json::{Value as Json, json};
 
 use super::tested::Tested;
 use super::trace::Trace;
+use crate::databases::MODELLED_SYSTEMS;
 use crate::model::protocol::{Object, Setting};
 use crate::output::report::earlier::json::in_verdict;
 use crate::runs::judge::{
@@ -316,10 +317,23 @@ impl VerdictFile {
         let Some(Subject::Cluster { protocol, n, r, w, .. }) = &self.subject else {
             return String::new();
         };
+        let seed = self.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
+        if let Some(database) = Self::modelled_database(&self.workload) {
+            return format!("model of {database}{seed}");
+        }
         let sizes = [("R", *r), ("W", *w)].into_iter();
         let sizes = sizes.filter_map(|(name, size)| Some(format!(", {name} = {}", size?)));
-        let seed = self.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
         format!("{protocol}, N = {n}{}{seed}", sizes.collect::<String>())
+    }
+
+    /// The database that a workload with this name models. A stored run only records it in names such as
+    /// `cassandra RF 3 ONE/ONE` or `etcd 3 nodes`, which campaigns write with hyphens.
+    pub(crate) fn modelled_database(workload: &str) -> Option<&'static str> {
+        MODELLED_SYSTEMS.iter().map(|system| system.name).find(|name| {
+            let words: Vec<&str> =
+                workload.strip_prefix(name).unwrap_or_default().split([' ', '-']).collect();
+            matches!(words[..], ["", "RF" | "rf", _, ..] | ["", _, "node" | "nodes", ..])
+        })
     }
 
     /// Adds the evidence of a violation that the check of the history does not show, such as a crash. Its first line is

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use super::address_of;
 use super::index::Entry;
-use super::page::{Page, badge, headline, way_back};
+use super::page::{Page, badge, headline, legend, way_back};
 use crate::output::report::{VerdictFile, counted, fit};
 use crate::runs::judge::Outcomes;
 use crate::runs::timing::Quantiles;
@@ -24,8 +24,10 @@ pub(super) fn page(left: &Entry, right: &Entry) -> Page {
                     tr { th { "verdict" } @for entry in both { td { (badge(&entry.state)) } } }
                     tr { th { "headline" } @for entry in both { td { (headline(entry)) } } }
                     tr { th { "configuration" } @for entry in both { td { (fit(&entry.configuration)) } } }
+                    tr { th { "nodes" } @for entry in both { td { (entry.nodes) } } }
                 }
             }
+            (legend())
         }
         section { h2 { "Different settings" } (differences(left, right)) }
         @if let Some(results) = known {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use quorate_checker::Verdict;
 
-use crate::output::report::{VerdictFile, configuration};
+use crate::output::report::{Contexts, VerdictFile, configuration, title};
 use crate::runs::judge::Mark;
 use crate::runs::store::{RunDir, RunInfo, Status};
 use crate::workloads::{File as WorkloadFile, Workload};
@@ -35,6 +35,8 @@ pub(super) struct Entry {
     pub(super) title: String,
     /// A short description of the cluster.
     pub(super) configuration: String,
+    /// Whether it was simulated, or else on which nodes it ran; empty if that is unknown.
+    pub(super) nodes: String,
 }
 
 /// The state of a run.
@@ -125,9 +127,21 @@ impl RunIndex {
             (_, Some(info)) => title_of(name, info),
             (_, None) => name.to_owned(),
         };
-        let configuration = workload.as_ref().map(|workload| configuration(&workload.config));
-        let configuration = configuration.unwrap_or_default();
-        Some(Entry { name: name.to_owned(), dir, state, info, workload, title, configuration })
+        let configuration = workload.as_ref().map(cluster_of).unwrap_or_default();
+        // This reads the workload again, which must not be a symbolic link.
+        let nodes =
+            self.plain_file(&[name, "workload.toml"]).and_then(|_| Contexts::nodes_in(dir.path()));
+        let nodes = nodes.unwrap_or_default();
+        Some(Entry {
+            name: name.to_owned(),
+            dir,
+            state,
+            info,
+            workload,
+            title,
+            configuration,
+            nodes,
+        })
     }
 
     fn state(&self, name: &str, info: &RunInfo) -> RunState {
@@ -204,6 +218,18 @@ impl Entry {
             RunState::Judged(result) => Some(result),
             _ => None,
         }
+    }
+}
+
+/// The cluster of a workload. That of a database is not named after the protocol that models it.
+fn cluster_of(workload: &Workload) -> String {
+    if workload.is_real() {
+        let title = title(workload);
+        title.strip_prefix(&format!("{}: ", workload.name)).unwrap_or(&title).to_owned()
+    } else if VerdictFile::modelled_database(&workload.name).is_some() {
+        workload.name.clone()
+    } else {
+        configuration(&workload.config)
     }
 }
 

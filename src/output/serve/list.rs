@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::index::Entry;
-use super::page::{Page, badge, headline};
+use super::page::{Page, badge, headline, legend};
 use super::{address_of, counted_by, encoded};
 use crate::output::report::fit;
 use crate::support::time::show_duration;
@@ -70,10 +70,11 @@ pub(super) fn page(entries: &[Entry], campaigns: &[String], filters: &Filters) -
             section {
                 form action="/compare" {
                     div.tools { button { "Compare two selected runs" } span.note { (wanted.len()) " runs" } }
+                    (legend())
                     table.runs {
                         thead { tr {
                             th {} th { "workload" } th { "configuration and faults" } th { "verdict" }
-                            th { "headline" } th { "world" } th.number { "events" } th.number { "duration" }
+                            th { "headline" } th { "nodes" } th.number { "events" } th.number { "duration" }
                             th { "started" }
                         } }
                         tbody { @for entry in shown { (row(entry)) } }
@@ -91,7 +92,8 @@ fn row(entry: &Entry) -> Markup {
     let info = entry.info.as_ref();
     let events = info.filter(|info| info.events > 0).map(|info| info.events.to_string());
     let took = entry.result().map(|result| result.duration_ns).filter(|took| *took > 0);
-    let is_repeated = entry.workload.as_ref().is_some_and(Workload::is_named_after_cluster);
+    let is_repeated = entry.configuration == entry.title
+        || entry.workload.as_ref().is_some_and(Workload::is_named_after_cluster);
     let faults = entry.workload.as_ref().map_or(String::new(), |workload| {
         let names: Vec<&str> = workload.nemesis.iter().map(|fault| fault.kind.name).collect();
         match (&workload.script, &names[..]) {
@@ -108,7 +110,7 @@ fn row(entry: &Entry) -> Markup {
             td { @if !is_repeated { div { (unbroken(&fit(&entry.configuration))) } } div.note { (faults) } }
             td { (badge(&entry.state)) }
             td { (headline(entry)) }
-            td { @if let Some(info) = info { (info.world.name()) } }
+            td.nodes { (entry.nodes) }
             td.number { (events.unwrap_or_default()) }
             td.number { (took.map(show_duration).unwrap_or_default()) }
             td.time { @if let Some(info) = info { (fit(&info.started).replace(['T', 'Z'], " ")) } }

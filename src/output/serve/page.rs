@@ -76,6 +76,16 @@ pub(super) fn badge(state: &RunState) -> Markup {
     html! { span class={ "badge " (mood) } { span aria-hidden="true" { (sign) } " " (state.name()) } }
 }
 
+/// What the colours of the badges mean.
+pub(super) fn legend() -> Markup {
+    let moods = [
+        ("good", "green", "The run passed."),
+        ("open", "amber", "The run has a violation that was expected, or has no verdict."),
+        ("bad", "red", "The run did not end as expected, or cannot be read."),
+    ];
+    html! { ul.legend { @for (mood, colour, text) in moods { li { span class={ "badge " (mood) } { (colour) } " " (text) } } } }
+}
+
 /// The headline of a checked run, without its sign.
 pub(super) fn headline(entry: &Entry) -> String {
     match &entry.state {

@@ -20,7 +20,7 @@ pub(super) fn page(entry: &Entry, files: &[(String, u64)]) -> Page {
         header {
             (way_back())
             h1 { (fit(&entry.title)) " " (badge(&entry.state)) }
-            p { (fit(&entry.configuration)) }
+            p { strong { (entry.nodes) } @if entry.configuration != entry.title { "\u{2003}" (fit(&entry.configuration)) } }
             p { (headline(entry)) }
             p.tools {
                 @if has("report.html") { a.button href={ (address) "/files/report.html" } { "Open the report" } }

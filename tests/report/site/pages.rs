@@ -28,6 +28,8 @@ fn runs_can_be_listed_and_filtered() {
         [&kept, &stale].map(|run| text.contains(&format!("name=\"run\" value=\"{run}\"")))
     };
     assert_eq!(listed("/"), [true, true]);
+    let list = site.get("/").text();
+    assert!(list.matches(">Simulated<").count() == 2 && list.contains("amber"), "{list}");
     assert_eq!(listed("/?verdict=valid"), [true, false]);
     assert_eq!(listed("/?verdict=invalid&workload=&configuration="), [false, true]);
     assert_eq!(listed("/?workload=stale-read"), [false, true]);
@@ -168,6 +170,10 @@ fn an_archive_shows_its_trend_and_links_each_finding_to_its_counterexample() {
     let page = fs::read_to_string(reports.path("store/nights/index.html")).expect("it is written");
     assert!(site.get("/campaigns/nights").text() == page && own.get("/").text() == page);
     assert!(page.contains("&lt;b&gt;") && !page.contains("<b>"));
+    assert!(page.contains("All runs were simulated.") && !page.contains(" ms to "), "{page}");
+    assert_eq!(reports.quorate("report night-3 -o one.html"), 0);
+    let one = fs::read_to_string(reports.path("one.html")).expect("it is written");
+    assert!(one.contains("<th>seen</th>") && !one.contains("latest night"), "{one}");
     in_browser(|browser| {
         for look in LOOKS {
             browser.look(look);

@@ -12,47 +12,60 @@ pub(crate) enum Colour {
     Text,
     Muted,
     Grid,
-    /// The shade over the time of a fault.
+    /// Partitions.
     Fault,
-    /// Operations that failed.
-    Fail,
-    /// Operations whose outcome is unknown, and whatever else stands out.
-    Info,
-    /// The colours of series that have no meaning of their own.
-    Blue,
+    /// Operations that succeeded, in three shades.
     Sky,
+    Blue,
+    Navy,
+    /// Operations that failed, in two shades.
+    Fail,
+    DeepFail,
+    /// Operations whose outcome is unknown, in two shades.
+    Info,
+    DeepInfo,
+    /// The colours that have no meaning of their own.
     Green,
     Purple,
     Olive,
     Grey,
+    Violet,
+    Rose,
+    Lime,
 }
 
 impl Colour {
-    pub(super) const ALL: [Self; 13] = {
-        use Colour::{Blue, Fail, Fault, Green, Grey, Grid, Info, Muted};
-        use Colour::{Olive, Purple, Sky, Surface, Text};
-        [Surface, Text, Muted, Grid, Fault, Fail, Info, Blue, Sky, Green, Purple, Olive, Grey]
+    pub(super) const ALL: [Self; 19] = {
+        use Colour::{Blue, DeepFail, DeepInfo, Fail, Fault, Green, Grey, Grid, Info, Lime, Muted};
+        use Colour::{Navy, Olive, Purple, Rose, Sky, Surface, Text, Violet};
+        [
+            Surface, Text, Muted, Grid, Fault, Sky, Blue, Navy, Fail, DeepFail, Info, DeepInfo,
+            Green, Purple, Olive, Grey, Violet, Rose, Lime,
+        ]
     };
-    const SERIES: [Self; 6] =
-        [Self::Blue, Self::Sky, Self::Green, Self::Purple, Self::Olive, Self::Grey];
     /// After this many series, their colours repeat.
-    pub(crate) const SERIES_COUNT: usize = Self::SERIES.len();
+    pub(crate) const SERIES_COUNT: usize = 6;
 
-    /// That of a series of a run. `place` counts the earlier series with the same outcome.
-    pub(crate) fn of_series(outcome: Option<Outcome>, place: usize) -> Self {
-        match outcome {
-            Some(Outcome::Ok) | None => Self::SERIES[place % Self::SERIES_COUNT],
-            Some(Outcome::Info) => Self::Info,
-            Some(Outcome::Fail) => Self::Fail,
-        }
+    /// That of operations with an outcome. The hue tells the outcome, and the shade tells functions apart.
+    pub(crate) fn of_outcome(outcome: Outcome, shade: Option<usize>) -> Self {
+        let (usual, shades) = match outcome {
+            Outcome::Ok => (Self::Blue, [Self::Sky, Self::Blue, Self::Navy]),
+            Outcome::Fail => (Self::Fail, [Self::Fail, Self::DeepFail, Self::Text]),
+            Outcome::Info => (Self::Info, [Self::Info, Self::DeepInfo, Self::Olive]),
+        };
+        shade.map_or(usual, |shade| shades[shade % shades.len()])
     }
 
-    /// That of a configuration in a comparison. No outcome is shown there, so orange can replace the second blue.
+    /// That of a series of a run that shows no outcome, such as a node. It is never blue, grey or orange.
+    pub(crate) fn of_series(place: usize) -> Self {
+        let all = [Self::Green, Self::Purple, Self::Olive, Self::Violet, Self::Lime, Self::Rose];
+        all[place % Self::SERIES_COUNT]
+    }
+
+    /// That of a configuration in a comparison, which shows no outcomes.
     pub(crate) fn of_configuration(row: usize) -> Self {
-        match Self::of_series(None, row) {
-            Self::Sky => Self::Info,
-            colour => colour,
-        }
+        let all = [Self::Blue, Self::Info, Self::Green, Self::Purple, Self::Olive, Self::Grey];
+        all[row % Self::SERIES_COUNT]
     }
 
     /// The name of its variable in the theme.
@@ -71,6 +84,12 @@ impl Colour {
             Self::Purple => "line-4",
             Self::Olive => "line-5",
             Self::Grey => "line-6",
+            Self::Violet => "line-7",
+            Self::Rose => "line-8",
+            Self::Lime => "line-9",
+            Self::Navy => "ok-3",
+            Self::DeepFail => "fail-2",
+            Self::DeepInfo => "info-2",
         }
     }
 
@@ -89,6 +108,15 @@ impl Colour {
             THEME.split(&start).nth(place + 1).expect("the theme defines every colour twice");
         &rest[.."#rrggbb".len()]
     }
+}
+
+/// A place in a palette for each of some different names. The `usual` names have theirs in every run. Other names take
+/// the places after these, and then those of the usual names that are absent.
+pub(crate) fn places(names: &[&str], usual: &[&str], count: usize) -> Vec<usize> {
+    let vacant = (0..usual.len()).filter(|place| !names.contains(&usual[*place]));
+    let mut free = (usual.len()..count).chain(vacant).chain((0..count).cycle());
+    let place = |name: &&str| usual.iter().position(|it| it == name).or_else(|| free.next());
+    names.iter().filter_map(place).collect()
 }
 
 /// The style sheet that darkens the shapes in some markup.

@@ -11,7 +11,7 @@ mod shape;
 pub(super) mod svg;
 
 pub(super) use axis::{Axis, Scale, tick_label};
-pub(super) use colour::{Colour, THEME, dark_style};
+pub(super) use colour::{Colour, THEME, dark_style, places};
 pub(super) use shape::{Anchor, Shape};
 
 /// Pixels from the left and from the top, or a width and a height.

@@ -31,8 +31,8 @@ pub(super) struct Chart {
     y: Axis,
     title: String,
     parts: Vec<Markup>,
-    /// The middles of its labels.
-    labels: Vec<Xy>,
+    /// The point that each row's number belongs to.
+    ends: Vec<(usize, Xy)>,
 }
 
 impl Chart {
@@ -49,7 +49,7 @@ impl Chart {
             @for shape in y.upright(Self::ACROSS) { (shape) }
             @for shape in x.across(x_name, [top, bottom]) { (shape) }
         };
-        Self { x, y, title: title.to_owned(), parts: vec![frame], labels: Vec::new() }
+        Self { x, y, title: title.to_owned(), parts: vec![frame], ends: Vec::new() }
     }
 
     pub(super) fn at(&self, (x, y): (f64, f64)) -> Xy {
@@ -65,9 +65,8 @@ impl Chart {
     /// Adds the marks of a configuration, and its number beside the last of its points.
     pub(super) fn add(&mut self, row: usize, name: &str, marks: &Markup, last: Option<(f64, f64)>) {
         self.parts.push(inked(row, name, marks));
-        if let Some(last) = last {
-            self.label(self.at(last), row);
-        }
+        let end = last.map(|last| (row, self.at(last)));
+        self.ends.extend(end);
     }
 
     pub(super) fn curve(&self, points: impl Iterator<Item = (f64, f64)>) -> Markup {
@@ -82,35 +81,70 @@ impl Chart {
         html! { @if estimate.half_width().is_finite() { (path("bar", &steps)) } }
     }
 
-    /// Puts the number of a row at the nearest free place beside a point, if there is one, with a line in its colour.
-    fn label(&mut self, (x, y): Xy, row: usize) {
-        // Curves come from the left, so that side is the last choice.
-        let sides: [&[(f64, f64)]; 2] =
-            [&[(0.8, -1.0), (1.3, 0.0), (0.8, 1.0)], &[(-0.8, -1.0), (-0.8, 1.0)]];
-        let rings = sides.into_iter().flat_map(|ways| {
-            (1..=5).flat_map(move |ring| ways.iter().map(move |way| (f64::from(ring), *way)))
-        });
-        let mut places = rings
-            .map(|(ring, (right, down))| (ring, (x + 14.0 * ring * right, y + 14.0 * ring * down)));
-        let is_free = |(_, (x, y)): &(f64, (f64, f64))| {
-            (Self::ACROSS[0] + 10.0..Self::SIZE.0 - 12.0).contains(x)
-                && (Self::UP[1] - 2.0..Self::UP[0] - 6.0).contains(y)
-                && self
-                    .labels
-                    .iter()
-                    .all(|other| (other.0 - x).abs() > 22.0 || (other.1 - y).abs() > 15.0)
-        };
-        let Some((ring, place)) = places.find(is_free) else { return };
-        self.labels.push(place);
-        // The line ends before the number.
-        let share = 1.0 - 0.5 / ring;
-        let end = (x + share * (place.0 - x), y + share * (place.1 - y));
-        self.parts.push(inked(row, "", &line("lead", (x, y), end)));
-        self.parts.push(text("middle small", (place.0, place.1 + 4.0), &(row + 1).to_string()));
-    }
-
     pub(super) fn finish(self) -> Markup {
-        let content = html! { @for part in &self.parts { (part) } };
+        let number = |row: usize, Leader { from, to }: Leader| {
+            let marks = html! { (line("lead", from, to)) (text("number", (to.0 + 2.0, to.1 + 4.0), &(row + 1).to_string())) };
+            inked(row, "", &marks)
+        };
+        let content = html! {
+            @for part in &self.parts { (part) }
+            @for (row, leader) in leaders(&self.ends) { (number(row, leader)) }
+        };
         Picture { class: "chart", label: self.title, size: Self::SIZE, content }.element()
+    }
+}
+
+/// The line from a point to the left edge of its number.
+#[derive(Debug, Clone, Copy)]
+struct Leader {
+    from: Xy,
+    to: Xy,
+}
+
+/// Leaders to free places right of the points, none of which cross. A point without a free place gets none.
+fn leaders(ends: &[(usize, Xy)]) -> Vec<(usize, Leader)> {
+    const NUMBER: Xy = (22.0, 16.0);
+    let mut all: Vec<(usize, Leader)> = Vec::new();
+    for (row, from) in ends.iter().copied() {
+        let steps = (0..16).flat_map(|step| [-step, step]);
+        let mut places = steps.map(|step| (from.0 + 13.0, from.1 + f64::from(step) * NUMBER.1));
+        let is_free = |(x, y): &Xy| {
+            let is_apart =
+                |to: Xy| (to.0 - x).abs() >= NUMBER.0 || (to.1 - y).abs() > NUMBER.1 - 0.5;
+            (Chart::UP[1] - 2.0..Chart::UP[0] - 6.0).contains(y)
+                && all.iter().all(|(_, other)| is_apart(other.to))
+        };
+        let place = places.find(is_free);
+        all.extend(place.map(|to| (row, Leader { from, to })));
+    }
+    // Two leaders that cross get shorter if they swap their places, so this ends, and without crossings.
+    let length = |from: Xy, to: Xy| libm::hypot(to.0 - from.0, to.1 - from.1);
+    let mut has_swapped = true;
+    while std::mem::take(&mut has_swapped) {
+        for one in 0..all.len() {
+            for other in 0..one {
+                let (a, b) = (all[one].1, all[other].1);
+                if length(a.from, b.to) + length(b.from, a.to)
+                    < length(a.from, a.to) + length(b.from, b.to) - 1e-9
+                {
+                    (all[one].1.to, all[other].1.to, has_swapped) = (b.to, a.to, true);
+                }
+            }
+        }
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_in_the_order_of_their_lines() {
+        let heights = [150.0, 149.0, 152.0, 148.5, 151.0];
+        let ends: Vec<(usize, Xy)> = heights.map(|y| (500.0, y)).into_iter().enumerate().collect();
+        let mut all = leaders(&ends);
+        all.sort_by(|(_, one), (_, other)| one.to.1.total_cmp(&other.to.1));
+        assert_eq!(all.iter().map(|(row, _)| *row).collect::<Vec<_>>(), [3, 1, 0, 4, 2]);
     }
 }

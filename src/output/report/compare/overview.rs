@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::answer::Of;
 use super::chart::{bar_across, dot, inked};
+use super::choice::Choice;
 use super::plots::{FUNCTIONS, in_millis, quantile};
 use super::{Compared, percent_in_table, shown};
 use crate::campaigns::compare::{Point, Scenario};
@@ -12,6 +13,7 @@ use crate::output::report::chart::svg::{Picture, cross, rect, text};
 use crate::output::report::chart::{Axis, LETTER, name_within};
 
 const LINE: f64 = 30.0;
+const LOSS_LINE: f64 = 17.0;
 const PANEL: f64 = 190.0;
 const GAP: f64 = 34.0;
 const NAME_MOST: usize = 44;
@@ -23,6 +25,14 @@ const COLUMNS: [([&str; 2], f64); 5] = [
     (["Writes are", "durable"], 196.0),
     (["", "Guarantee"], 288.0),
 ];
+
+/// A row, and why it is not recommended, as a clause.
+pub(super) type Loss = (usize, String);
+
+fn loss_of(point: &Point, losses: &[Loss]) -> Option<String> {
+    let (_, why) = losses.iter().find(|(row, _)| *row == point.row)?;
+    Some(format!("Not recommended: {why}."))
+}
 
 /// The median and the 99th percentile of some operations, above and below a height, and the predicted median.
 fn latencies(axis: &Axis, point: &Point, times: Of, y: f64) -> Markup {
@@ -72,44 +82,97 @@ impl Compared<'_> {
             .collect()
     }
 
-    pub(super) fn overview(&self, scenario: Scenario, chosen: Option<usize>) -> Picture {
+    /// What stands in the [`COLUMNS`].
+    fn cells(&self, point: &Point, choice: &Choice<'_>) -> [String; 5] {
+        let (row, seen) = (self.row(point), &point.measured.all);
+        let safety = choice
+            .of(point.row)
+            .map(|placed| placed.entry.safety)
+            .or_else(|| row.answer.as_deref().map(Safety::of));
+        let share =
+            |share: Option<f64>| shown(share.filter(|_| row.untimed.is_none()), percent_in_table);
+        [
+            share(seen.availability().map(|ok| 1.0 - ok.value)),
+            share(seen.stale().map(|stale| stale.value)),
+            safety.map_or_else(|| row.failures(), |it| it.failures).to_string(),
+            safety.map_or("-", |it| if it.is_durable { "yes" } else { "no" }).to_owned(),
+            row.guarantee(point.scenario).name().to_owned(),
+        ]
+    }
+
+    /// The axis that the latencies of all these points share.
+    fn latency_axis(&self, points: &[&Point]) -> Axis {
+        let timed = self.timed(points.to_vec()).into_iter();
+        let all = timed.flat_map(|point| point.measured.all.percentiles()).flatten();
+        Axis::suiting(&all.map(|time| in_millis(time).value).collect::<Vec<_>>())
+    }
+
+    /// The overview for a narrow screen: a small chart and the same figures for each row.
+    pub(super) fn cards(
+        &self,
+        scenario: Scenario,
+        chosen: Option<usize>,
+        losses: &[Loss],
+    ) -> Markup {
+        let (points, choice) = (self.results.first(scenario), self.choice());
+        let axis = self.latency_axis(&points).placed([58.0, 304.0]);
+        let chart = |point: &Point| {
+            let content = html! {
+                @for shape in axis.across("latency, ms", [0.0, 2.0 * LINE]) { (shape) }
+                @for ((title, times), y) in FUNCTIONS.into_iter().zip([0.5 * LINE, 1.5 * LINE]) {
+                    (text("", (0.0, y + 4.0), title))
+                    (inked(point.row, &self.name(point.row), &latencies(&axis, point, times, y)))
+                }
+            };
+            let label = "Latency of reads and writes".to_owned();
+            Picture { class: "card", label, size: (320.0, 2.0 * LINE + 42.0), content }.element()
+        };
+        html! {
+            ul.cards {
+                li.note { @for caption in self.captions(&points, chosen) { p { (caption) } } }
+                @for point in &points {
+                    li class=[(chosen == Some(point.row)).then_some("chosen")] {
+                        p { strong { (point.row + 1) "\u{2002}" (self.name(point.row)) } }
+                        @if self.row(point).untimed.is_some() { p.note { "The latency is not modelled." } } @else { (chart(point)) }
+                        p { @for (cell, (title, _)) in self.cells(point, &choice).iter().zip(COLUMNS) { (title.join(" ").trim()) ": " (cell) ". " } }
+                        @if let Some(why) = loss_of(point, losses) { p.note { (why) } }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Each of the `losses` stands below its row.
+    pub(super) fn overview(
+        &self,
+        scenario: Scenario,
+        chosen: Option<usize>,
+        losses: &[Loss],
+    ) -> Picture {
         let (points, choice) = (self.results.first(scenario), self.choice());
         let names: Vec<String> = points.iter().map(|point| self.name(point.row)).collect();
         let name =
             |point: &Point| format!("{}  {}", point.row + 1, self.short_name(point.row, &names));
-        let cells = |point: &Point| {
-            let (row, seen) = (self.row(point), &point.measured.all);
-            let safety = choice
-                .of(point.row)
-                .map(|placed| placed.entry.safety)
-                .or_else(|| row.answer.as_deref().map(Safety::of));
-            let share = |share: Option<f64>| {
-                shown(share.filter(|_| row.untimed.is_none()), percent_in_table)
-            };
-            [
-                share(seen.availability().map(|ok| 1.0 - ok.value)),
-                share(seen.stale().map(|stale| stale.value)),
-                safety.map_or_else(|| row.failures(), |it| it.failures).to_string(),
-                safety.map_or("-", |it| if it.is_durable { "yes" } else { "no" }).to_owned(),
-                row.guarantee(scenario).name().to_owned(),
-            ]
-        };
+        let cells = |point: &Point| self.cells(point, &choice);
         let widest = |letters: &dyn Fn(&Point) -> usize| {
             points.iter().map(|point| letters(point)).max().unwrap_or(0) as f64 * LETTER
         };
         let left = (widest(&|point| name(point).chars().count()) * 1.15 + 28.0).round();
         let right = left + 2.0 * (PANEL + GAP);
-        let (top, bottom) = (46.0, 46.0 + LINE * points.len() as f64);
+        let height_of = |points: &[&Point]| -> f64 {
+            points
+                .iter()
+                .map(|point| LINE + loss_of(point, losses).map_or(0.0, |_| LOSS_LINE))
+                .sum()
+        };
+        let (top, bottom) = (46.0, 46.0 + height_of(&points));
         let captions = self.captions(&points, chosen);
         let width = right + COLUMNS[4].1 + 16.0 + widest(&|point| cells(point)[4].len().max(11));
+        let width = width
+            .max(24.0 + 0.85 * widest(&|point| loss_of(point, losses).map_or(0, |why| why.len())));
         let size = (width.round(), bottom + 46.0 + 20.0 * captions.len() as f64);
-        let all = self
-            .timed(points.clone())
-            .into_iter()
-            .flat_map(|point| point.measured.all.percentiles())
-            .flatten();
-        let axis = Axis::suiting(&all.map(|time| in_millis(time).value).collect::<Vec<_>>());
-        let middle = |place: usize| top + LINE * (place as f64 + 0.5);
+        let axis = self.latency_axis(&points);
+        let middle = |place: usize| top + height_of(&points[..place]) + LINE / 2.0;
         let content = html! {
             @if let Some(place) = points.iter().position(|point| Some(point.row) == chosen) {
                 (rect("chosen", (0.0, middle(place) - LINE / 2.0), (size.0, LINE), 0))
@@ -133,6 +196,7 @@ impl Compared<'_> {
                 @let y = middle(place) + 4.0;
                 @let weight = if Some(point.row) == chosen { "strong" } else { "" };
                 (text(weight, (6.0, y), &name(point)))
+                @if let Some(why) = loss_of(point, losses) { (text("soft lost", (18.0, y + LOSS_LINE + 3.0), &why)) }
                 @for (cell, (_, x)) in cells(point).iter().zip(COLUMNS) { (text(weight, (right + x, y), cell)) }
             }
             @for (place, caption) in captions.iter().enumerate() {

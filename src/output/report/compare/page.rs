@@ -6,12 +6,15 @@ use maud::{Markup, html};
 use super::chart::inked;
 use super::heat::{LEGEND, METRICS};
 use super::names::{row_name, troubles};
+use super::overview::Loss;
 use super::regressions::Gated;
 use super::{
     Compared, Provenance, Regressions, margin, millis_in_table, percent_in_table, rate, shown,
 };
 use crate::campaigns::compare::{ClientStats, Point, Scenario};
+use crate::campaigns::recommend::{Candidate, Missed, Ranked};
 use crate::campaigns::statistics::Estimate;
+use crate::model::promise::Condition;
 use crate::output::report::chart::dark_style;
 use crate::output::report::chart::svg::{Picture, path};
 use crate::output::report::{Head, STYLE};
@@ -27,6 +30,7 @@ pub(crate) struct Answer {
     body: Markup,
     /// The row that is marked in the charts.
     chosen: Option<usize>,
+    losses: Vec<Loss>,
 }
 
 impl Answer {
@@ -41,7 +45,46 @@ impl Answer {
             }
         }
         let title = title.split_whitespace().collect::<Vec<_>>().join(" ");
-        Self { title, body: definitions(&entries), chosen }
+        Self { title, body: definitions(&entries), chosen, losses: Vec::new() }
+    }
+
+    /// The same with the reason why each other candidate of a recommendation lost.
+    #[cfg_attr(not(test), expect(dead_code, reason = "`recommend` does not call it yet"))]
+    pub(crate) fn with_losses(self, ranked: &[Ranked], candidates: &[Candidate]) -> Self {
+        let best = ranked.iter().find(|one| Some(one.candidate) == self.chosen);
+        let others = ranked.iter().filter(|one| Some(one.candidate) != self.chosen);
+        let losses = others.map(|one| (one.candidate, loss(one, &candidates[one.candidate], best)));
+        Self { losses: losses.collect(), ..self }
+    }
+}
+
+/// Why a candidate is not the best one, as a clause.
+fn loss(one: &Ranked, candidate: &Candidate, best: Option<&Ranked>) -> String {
+    let condition = candidate.promise.condition;
+    let clause = |missed: &Missed| match missed {
+        Missed::Consistency if !candidate.missed.contains(missed) => {
+            "it violated its guarantee in the simulation".to_owned()
+        }
+        Missed::Consistency if condition == Condition::Linearizable => {
+            "it is only linearizable with perfect clocks".to_owned()
+        }
+        Missed::Consistency => format!("its guarantee is too weak ({})", condition.name()),
+        Missed::Durability => "it can lose acknowledged writes".to_owned(),
+        Missed::Failures => "it survives too few failures".to_owned(),
+        Missed::DataCentre => "it stops if a data centre is lost".to_owned(),
+        Missed::Latency => "its latency exceeds the limit".to_owned(),
+        Missed::Staleness => "its stale reads may exceed the limit".to_owned(),
+    };
+    if !one.missed.is_empty() {
+        return one.missed.iter().map(clause).collect::<Vec<_>>().join(", and ");
+    }
+    match one.mean.zip(best.and_then(|best| best.mean)).filter(|_| candidate.untimed().is_none()) {
+        None => "its speed is unknown".to_owned(),
+        Some((own, best)) => format!(
+            "it meets the requirements, but is not measurably faster (a mean of {} ms, against {} ms)",
+            millis_in_table(own),
+            millis_in_table(best)
+        ),
     }
 }
 
@@ -69,11 +112,11 @@ fn gate(regressions: &Regressions) -> Markup {
 impl Compared<'_> {
     /// `answer` replaces the headline and the recommendation.
     pub(crate) fn page(&self, answer: Option<Answer>) -> String {
-        let Answer { title, body, chosen } = answer.unwrap_or_else(|| self.answer());
+        let Answer { title, body, chosen, losses } = answer.unwrap_or_else(|| self.answer());
         let body = html! {
             main {
-                header { h1 { (title) } (body) (definitions(&self.facts_of_page())) }
-                @for scenario in &self.plan.scenarios { "\n" (self.section_of_page(*scenario, chosen)) }
+                header { h1 { (title) } p.source { (self.source()) } (body) (definitions(&self.facts_of_page())) }
+                @for scenario in &self.plan.scenarios { "\n" (self.section_of_page(*scenario, chosen, &losses)) }
             }
         };
         let style = [STYLE, OWN_STYLE, &dark_style(&body.0)].concat();
@@ -100,7 +143,19 @@ impl Compared<'_> {
             }
             @if let Some(regressions) = self.regressions { (gate(regressions)) }
         };
-        Answer { title: title.to_owned(), body, chosen }
+        let choice = self.choice();
+        let losses = (0..self.plan.rows.len()).filter_map(|row| Some((row, choice.lost(row)?)));
+        Answer { title: title.to_owned(), body, chosen, losses: losses.collect() }
+    }
+
+    fn source(&self) -> &'static str {
+        if self.plan.is_simulated() {
+            "All figures are simulated. No real database was measured."
+        } else if self.is_predicted() {
+            "The figures were measured on real nodes. The predictions are simulated."
+        } else {
+            "All figures were measured on real nodes."
+        }
     }
 
     /// How it was measured, and when, with what and where.
@@ -118,8 +173,15 @@ impl Compared<'_> {
         facts
     }
 
-    fn section_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> Markup {
-        let (mut groups, choice) = (self.groups(), self.choice());
+    fn section_of_page(
+        &self,
+        scenario: Scenario,
+        chosen: Option<usize>,
+        losses: &[Loss],
+    ) -> Markup {
+        // The ranking quotes the figures of the first condition.
+        let losses = if scenario == self.plan.scenarios[0] { losses } else { &[] };
+        let mut groups = self.groups();
         groups.retain(|group| group.is_counted && group.rows.len() > 1);
         html! {
             section {
@@ -130,10 +192,8 @@ impl Compared<'_> {
                     ul { @for (row, rate) in capacities { li { (self.name(row)) ": " (rate) } } }
                     p.note { "Charts without an axis for throughput show the lowest rate." }
                 }
-                div.wide { (self.overview(scenario, chosen).element()) }
-                @if scenario == self.plan.scenarios[0] && chosen.is_some() && chosen == choice.row() {
-                    ul.note { @for row in 0..self.plan.rows.len() { @if let Some(why) = choice.lost(row) { li { (self.name(row)) " is not recommended: " (why) "." } } } }
-                }
+                div.wide { (self.overview(scenario, chosen, losses).element()) }
+                (self.cards(scenario, chosen, losses))
                 @if let Some(ties) = self.ties(scenario) { p.note { (ties) } }
                 ul.keys { @for row in 0..self.plan.rows.len() { (self.key(row)) } }
                 div.maps {
@@ -175,7 +235,7 @@ impl Compared<'_> {
                     tr {
                         th { "offered" } th { "achieved" }
                         @for _ in ["reads", "writes"] { th { "p50" } th { "p99" } th { "p99.9" } }
-                        th { "share" } th { "by, ms" }
+                        th { "share" } th { "age, ms" }
                     }
                 }
                 @for group in self.groups() {
@@ -237,5 +297,52 @@ fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark:
             td { (remark) }
         }
         "\n"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaigns::recommend::{Requirements, candidates};
+    use crate::databases::settings::DatabaseConfig;
+    use crate::model::promise::Hazards;
+
+    #[test]
+    fn each_other_candidate_has_a_reason() {
+        let config = DatabaseConfig {
+            system: "cassandra".to_owned(),
+            replicas: "3".parse().unwrap(),
+            settings: Vec::new(),
+        };
+        let requirements = Requirements {
+            condition: Condition::Linearizable,
+            durability: true,
+            failures: 1,
+            data_centre: false,
+            latency: None,
+            quantile: 0.99,
+            staleness: None,
+            reads: 0.5,
+        };
+        let all = candidates(&config, &requirements, Hazards::default(), None).unwrap();
+        let place = |name: &str| all.iter().position(|it| it.settings == name).expect(name);
+        let ranked = ["SERIAL/SERIAL", "QUORUM/QUORUM", "ONE/QUORUM"].map(place).map(|candidate| {
+            let missed = all[candidate].missed.clone();
+            Ranked {
+                candidate,
+                reads: None,
+                writes: None,
+                mean: Some(1e6),
+                staleness: None,
+                missed,
+            }
+        });
+        let answer = Answer::of_text("", Some(ranked[0].candidate)).with_losses(&ranked, &all);
+        let reasons: Vec<&str> = answer.losses.iter().map(|(_, why)| why.as_str()).collect();
+        let expected = [
+            "it is only linearizable with perfect clocks",
+            "its guarantee is too weak (eventual consistency)",
+        ];
+        assert_eq!(reasons, expected);
     }
 }

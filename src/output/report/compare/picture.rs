@@ -26,7 +26,7 @@ impl Compared<'_> {
                     if groups.len() == 1 { format!("{}; ", group.name) } else { String::new() };
                 rows.push((
                     format!("{name}{}: {}", scenario.name(), self.condition(*scenario)),
-                    vec![self.overview(*scenario, chosen)],
+                    vec![self.overview(*scenario, chosen, &[])],
                 ));
             }
         }

@@ -123,7 +123,7 @@ impl Compared<'_> {
         FUNCTIONS.into_iter().map(chart).collect()
     }
 
-    /// Stale reads against the latency of an operation; `None` if staleness cannot be determined.
+    /// Stale reads against the latency of an operation; `None` unless some read is known to be stale.
     pub(super) fn staleness_chart(
         &self,
         scenario: Scenario,
@@ -165,6 +165,6 @@ impl Compared<'_> {
             };
             chart.add(point.row, &self.name(point.row), &marks, Some((wait.value, stale.value)));
         }
-        (!points.is_empty()).then(|| chart.finish())
+        points.iter().any(|(_, (_, stale))| stale.value > 0.0).then(|| chart.finish())
     }
 }

@@ -1,6 +1,7 @@
 //! What happened in a real cluster around a counterexample: the faults, the leaders, and the lines and messages of those
 //! moments. All of it comes from the files of the run.
 
+mod nodes;
 mod page;
 mod select;
 #[cfg(test)]
@@ -38,12 +39,14 @@ const AFTERMATH: Nanos = 10 * SECOND;
 const LEADERS_MAX: usize = 10_000;
 const BODY_CHARS_MAX: usize = 500;
 
-/// The contexts of a run; empty unless it has a merged log.
+/// The contexts of a run. It has none unless it has a merged log.
 #[derive(Debug, Default)]
 pub(crate) struct Contexts {
     all: Vec<Context>,
     /// The names of its logs, and the paths by which the page links to them.
     links: Vec<(String, String)>,
+    /// Whether the run was simulated, or else on which nodes it ran.
+    pub(super) nodes: Option<String>,
 }
 
 #[derive(Debug)]
@@ -74,6 +77,7 @@ pub(super) struct Cited {
     /// When its client stopped waiting.
     pub(super) to: Nanos,
     pub(super) is_answered: bool,
+    pub(super) has_failed: bool,
     key: String,
     /// The value that it wrote or returned.
     value: Option<String>,
@@ -99,8 +103,9 @@ impl Contexts {
         certificate: &Certificate,
         trace: &Trace,
     ) -> Self {
+        let nodes = nodes::of_directory(dir, trace.node_names());
         if !dir.join(MERGED_LOG).is_file() {
-            return Self::default();
+            return Self { nodes, ..Self::default() };
         }
         let violations = result.violations.iter().take(CONTEXTS_MAX).enumerate();
         let mut all: Vec<Context> = violations
@@ -121,7 +126,7 @@ impl Contexts {
         if !all.is_empty() {
             fill(&mut all, dir, trace);
         }
-        Self { all, links: links(dir, base) }
+        Self { all, links: links(dir, base), nodes }
     }
 
     /// The first counterexample with its nodes, leaders and faults, for the terminal; empty if there is none.
@@ -142,10 +147,6 @@ impl Contexts {
         }
         out
     }
-
-    pub(crate) fn has_counterexample_or_gap(&self) -> bool {
-        !self.all.is_empty()
-    }
 }
 
 impl Cited {
@@ -163,6 +164,7 @@ impl Cited {
             from: op.from.max(0) as Nanos,
             to: op.to.unwrap_or(trace.end).max(op.from).max(0) as Nanos,
             is_answered: op.outcome != Outcome::Info,
+            has_failed: op.outcome == Outcome::Fail,
             key: text(op.key).cloned().unwrap_or_default(),
             value: text(op.leaves)
                 .or(text(op.answered))

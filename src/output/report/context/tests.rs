@@ -25,6 +25,7 @@ fn a_rare_line_and_a_line_with_the_value_are_found_wherever_they_are_among_many(
             from: 10 * SECOND,
             to: 10 * SECOND + MILLISECOND,
             is_answered: true,
+            has_failed: false,
             key: "0".to_owned(),
             value: Some("654321".to_owned()),
         };

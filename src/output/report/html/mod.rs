@@ -18,12 +18,12 @@ use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Valu
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
-use super::faults::FaultSpan;
+use super::faults::{FaultSpan, kinds};
 use super::plots::{epoch, plots};
 use super::trace::{NONE, Operation, Trace, fit, fit_lines};
 use super::verdict::VerdictFile;
 use super::{Contexts, Head};
-use crate::worlds::TrafficTimeline;
+use crate::worlds::{TrafficTimeline, WorldKind};
 use column::column;
 use proofs::{Proofs, cited};
 use sample::{OPERATIONS_MAX, Sample};
@@ -92,7 +92,9 @@ pub fn page(subject: &Subject) -> String {
 
 /// The same, with what happened in a real cluster around its counterexamples.
 pub(crate) fn page_with(subject: &Subject, contexts: &Contexts) -> String {
-    let document = inside_script(&document(subject, OPERATIONS_MAX).to_string());
+    let mut document = document(subject, OPERATIONS_MAX);
+    document["nodes"] = json!(contexts.nodes.as_deref().or_else(|| nodes_by_origin(subject)));
+    let document = inside_script(&document.to_string());
     let body = html! {
         a.skip href="#timeline" { "Skip to the timeline" }
         main #report {
@@ -108,6 +110,16 @@ pub(crate) fn page_with(subject: &Subject, contexts: &Contexts) -> String {
         script { (PreEscaped(SCRIPT)) }
     };
     Head { title: "Quorate report", style: STYLE, policy: Some(&policy()) }.page(&body)
+}
+
+/// What can be said about the nodes without the directory of a run.
+fn nodes_by_origin(subject: &Subject) -> Option<&'static str> {
+    subject.origin.iter().find_map(|(name, text)| match *name {
+        "world" if text == WorldKind::Sim.name() => Some("Simulated"),
+        "world" => Some("Real nodes"),
+        "history" => Some("Recorded history"),
+        _ => None,
+    })
 }
 
 /// Escapes JSON so that it cannot close its `script` element. The escaped characters only occur in strings.
@@ -181,6 +193,8 @@ fn document(subject: &Subject, limit: usize) -> Json {
         },
         "proofs": proofs,
         "faults": trace.faults.iter().enumerate().map(|(place, span)| fault(span, trace.fault_targets.get(place), epoch(trace))).collect::<Vec<_>>(),
+        "fault_kinds": kinds(&trace.faults).iter().map(|(kind, colour)| json!({ "kind": kind, "colour": colour.name() })).collect::<Vec<_>>(),
+        "pause": trace.pause.map(|pause| pause.map(|time| time.saturating_sub(epoch(trace)))),
         "plots": plots(trace, traffic_timeline.as_ref()).iter().map(|plot| plot.json(epoch(trace))).collect::<Vec<_>>(),
     });
     if !result.fault_costs.is_empty() {

@@ -120,3 +120,15 @@ fn only_settings_of_the_protocol_are_shown() {
     assert_eq!(document["cluster"], "raft, N = 3, seed 7");
     assert_eq!(document["result"]["promise"]["name"], "linearizability");
 }
+
+#[test]
+fn a_simulated_database_is_not_named_after_the_protocol_of_its_model() {
+    let cluster = |workload: &str| {
+        let cluster = json!({ "protocol": "lww", "n": 3, "durability": "sync" });
+        let result = json!({ "workload": workload, "cluster": cluster, "seed": 1 });
+        serde_json::from_value::<VerdictFile>(result).unwrap().cluster()
+    };
+    assert_eq!(cluster("cassandra RF 3 ONE/ONE"), "model of cassandra, seed 1");
+    assert_eq!(cluster("cassandra-rf-3-one-one"), "model of cassandra, seed 1");
+    assert_eq!(cluster("cassandra-like"), "lww, N = 3, seed 1");
+}

@@ -1,12 +1,14 @@
 //! The trend as one picture: a column for each night, and a row for each measure and finding.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 
-use super::page::tone;
+use super::page::{Allowed, tone};
 use super::{runs, sighting};
 use crate::campaigns::nightly::{Night, Status};
 use crate::campaigns::torture::grouped;
-use crate::output::report::chart::name_within;
+use crate::output::report::trace::fit;
 
 /// The picture has the latest nights, and the first findings.
 const NIGHTS_MAX: usize = 90;
@@ -19,7 +21,30 @@ const BARS: usize = 64;
 const COLUMN_MAX: usize = 72;
 /// The width of a date.
 const DATE: usize = 48;
-const LABEL_CHARS_MAX: usize = 53;
+const LABEL_CHARS_MAX: usize = 50;
+/// The height of each further line of a label.
+const LINE: usize = 16;
+
+/// An identifier in lines that fit beside the columns. They break after its dots, if that is enough.
+fn lines_of(id: &str) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for part in fit(id).split_inclusive('.') {
+        for piece in part.chars().collect::<Vec<_>>().chunks(LABEL_CHARS_MAX) {
+            match lines
+                .last_mut()
+                .filter(|line| line.chars().count() + piece.len() <= LABEL_CHARS_MAX)
+            {
+                Some(line) => line.extend(piece),
+                None => lines.push(piece.iter().collect()),
+            }
+        }
+    }
+    lines
+}
+
+fn label(class: &str, middle: usize, id: &str) -> Markup {
+    html! { @for (place, line) in lines_of(id).iter().enumerate() { text class=(class) x="0" y=(middle + 4 + place * LINE) { (line) } } }
+}
 
 /// Nights, in columns of this width.
 struct Columns<'a> {
@@ -62,9 +87,8 @@ impl Columns<'_> {
     /// The nights that saw a finding.
     fn finding(&self, top: usize, id: &str) -> Markup {
         let (middle, radius) = (top + ROW / 2, (self.width / 2).saturating_sub(1).min(7));
-        let label = name_within(id, LABEL_CHARS_MAX);
         html! {
-            a href={ "#" (id) } { text.link x="0" y=(middle + 4) { (label) } }
+            a href={ "#" (id) } { (label("link", middle, id)) }
             line.level x1=(LABELS) x2=(LABELS + self.nights.len() * self.width) y1=(middle) y2=(middle) {}
             @for (left, night) in self.each() {
                 @if let Some(finding) = night.findings.iter().find(|it| it.id == id && it.signature.is_some()) {
@@ -79,9 +103,24 @@ impl Columns<'_> {
             }
         }
     }
+
+    /// The nights that saw an anomaly which the guarantee allows.
+    fn allowed(&self, top: usize, id: &str, allowed: Allowed<'_>) -> Markup {
+        let (middle, reach) = (top + ROW / 2, (self.width / 2).saturating_sub(1).min(7));
+        html! {
+            (label("tick", middle, id))
+            line.level x1=(LABELS) x2=(LABELS + self.nights.len() * self.width) y1=(middle) y2=(middle) {}
+            @for (left, night) in self.each() {
+                @if let Some(count) = allowed(night).get(id) {
+                    @let diamond = format!("M{} {}l{reach} {reach}-{reach} {reach}-{reach}-{reach}Z", left + self.width / 2, middle - reach);
+                    path.allowed d=(diamond) { title { (night.about.day()) ": allowed by the guarantee, in " (runs(*count)) } }
+                }
+            }
+        }
+    }
 }
 
-pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
+pub(super) fn chart(nights: &[Night], ids: &[&str], allowed: Allowed<'_>) -> Markup {
     let nights = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let ids = &ids[..ids.len().min(FINDINGS_MAX)];
     let columns = Columns {
@@ -90,7 +129,19 @@ pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
     };
     let (width, every) = (columns.width, DATE.div_ceil(columns.width));
     let findings = 2 * ROW + 2 * BARS + ROW / 2;
-    let (right, height) = (LABELS + nights.len() * width + DATE / 2, findings + ids.len() * ROW);
+    let anomalies: BTreeSet<String> =
+        nights.iter().flat_map(|night| allowed(night).into_keys()).collect();
+    let anomalies = anomalies.iter().take(FINDINGS_MAX).map(|id| (id.as_str(), false));
+    let (right, mut height, mut rows) =
+        (LABELS + nights.len() * width + DATE / 2, findings, Vec::new());
+    for (id, is_finding) in ids.iter().map(|id| (*id, true)).chain(anomalies) {
+        rows.push(if is_finding {
+            columns.finding(height, id)
+        } else {
+            columns.allowed(height, id, allowed)
+        });
+        height += ROW + LINE * lines_of(id).len().saturating_sub(1);
+    }
     html! {
         svg.trend viewBox={ "0 0 " (right) " " (height) } width=(right) height=(height) role="group" aria-label="Results, runs, coverage and findings of each night" {
             text x="0" y=(ROW + 17) { "result" }
@@ -108,7 +159,19 @@ pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
             }
             (columns.bars(2 * ROW, "runs", Night::runs, Night::inconclusive))
             (columns.bars(2 * ROW + BARS, "behaviours covered", |night| night.covered, |_| 0))
-            @for (place, id) in ids.iter().enumerate() { (columns.finding(findings + place * ROW, id)) }
+            @for row in rows { (row) }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_identifier_is_wrapped_and_stays_whole() {
+        let id = "cassandra-rf-3-one-quorum.lost-write.after-clock-skew";
+        assert_eq!(lines_of(id), ["cassandra-rf-3-one-quorum.lost-write.", "after-clock-skew"]);
+        assert_eq!(lines_of(&"x".repeat(120)).concat(), "x".repeat(120));
     }
 }

@@ -1,5 +1,6 @@
 //! Campaigns as a self-contained page without scripts: the latest night, the trend, and each counterexample.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -48,8 +49,16 @@ struct Row<'a> {
     seen: Option<Sightings<'a>>,
 }
 
+/// Gives the anomalies of a night that its guarantees allow: the number of runs with each `workload.anomaly`.
+pub(super) type Allowed<'a> = &'a dyn Fn(&Night) -> BTreeMap<String, u64>;
+
 /// `report` gives the link to the report of a finding, if it has one.
 pub(crate) fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> String {
+    // The summary of a night does not record these anomalies.
+    page(trend, report, &|_| BTreeMap::new())
+}
+
+fn page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>, allowed: Allowed<'_>) -> String {
     let Trend { nights, saved } = trend;
     let Some(last) = nights.last() else {
         return document("nights", &html! { header { h1 { "No nights yet" } } });
@@ -66,19 +75,22 @@ pub(crate) fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>)
     let sighted = || rows.iter().filter(|row| row.seen.is_some());
     let ids: Vec<&str> = sighted().map(|row| row.finding.id.as_str()).collect();
     let body = html! {
-        (header(last))
-        @if !rows.is_empty() { section { h2 { "Findings" } (findings(&rows)) } }
+        (header(last, &source(nights), &allowed(last)))
+        @if !rows.is_empty() { section { h2 { "Findings" } (findings(&rows, nights.len() > 1)) } }
         @if nights.len() > 1 {
             section id="trend" {
                 h2 { "Trend" }
-                div.wide { (chart(nights, &ids)) }
+                div.wide { (chart(nights, &ids, allowed)) }
                 ul.legend {
                     @for (class, text) in [("all", "runs, behaviours"), ("part", "inconclusive runs"), ("failing", "fails the night"), ("known", "known"), ("unseen", "not seen")] {
                         li { span class={ "swatch " (class) } {} (text) }
                     }
+                    @if nights.iter().any(|night| !allowed(night).is_empty()) {
+                        li { span.swatch.allowed {} "anomaly that the guarantee allows" }
+                    }
                 }
             }
-            section { h2 { "Nights" } (table(nights)) }
+            section { h2 { "Nights" } (table(nights, allowed)) }
         }
         @for row in sighted() { (details(row.finding, saved.get(&row.finding.id), report(&row.finding.id))) }
     };
@@ -114,11 +126,36 @@ fn software(night: &Night) -> String {
     fit(&all.join(", "))
 }
 
-fn header(night: &Night) -> Markup {
+/// Whether the runs were simulated. Only real nodes have software; empty if no night could be read.
+fn source(nights: &[Night]) -> String {
+    let all = nights.iter().flat_map(|night| &night.workloads).filter(|it| it.name != "(unknown)");
+    let (real, simulated): (Vec<_>, Vec<_>) = all.partition(|it| it.software.is_some());
+    match (&real[..], &simulated[..]) {
+        ([], []) => String::new(),
+        ([], _) => "All runs were simulated.".to_owned(),
+        (_, []) => "All runs were on real nodes.".to_owned(),
+        _ => {
+            let names: BTreeSet<&str> = real.iter().map(|it| it.name.as_str()).collect();
+            let names = fit_line(&Vec::from_iter(names).join(", "));
+            format!(
+                "These workloads ran on real nodes: {names}. The other workloads were simulated."
+            )
+        }
+    }
+}
+
+/// Anomalies that the guarantee allows, each with its number of runs.
+fn anomalies(allowed: &BTreeMap<String, u64>) -> String {
+    let all = allowed.iter().map(|(id, count)| format!("{} in {}", fit(id), runs(*count)));
+    all.collect::<Vec<_>>().join(", ")
+}
+
+fn header(night: &Night, source: &str, allowed: &BTreeMap<String, u64>) -> Markup {
     let Night { headline, about, workloads, regressions, missing, covered, .. } = night;
     html! {
         header class=(tone(headline)) {
             h1 { (fit_line(&headline.to_string())) }
+            p.source { (source) }
             dl {
                 dt { "started" } dd { (time(&about.started)) " UTC"
                     @if about.seconds > 0.0 { ", and ran for " (show_duration((about.seconds * SECOND as f64) as u64)) } }
@@ -129,6 +166,7 @@ fn header(night: &Night) -> Markup {
                     @if let Some(software) = &workload.software { " (" (fit(short(software))) ")" }
                     ": " (runs(workload.runs)) ", " (grouped(workload.inconclusive)) " inconclusive"
                 } } }
+                @if !allowed.is_empty() { dt { "found" } dd { (anomalies(allowed)) ". The guarantee allows these anomalies." } }
                 dt { "coverage" } dd { (grouped(*covered)) " behaviours" }
                 @if !regressions.is_empty() { dt { "regressions" } dd { @for test in regressions { p {
                     (test.headline.mark.sign()) " " (fit(&test.id)) ": " (fit(&test.headline.text))
@@ -139,7 +177,8 @@ fn header(night: &Night) -> Markup {
     }
 }
 
-fn findings(rows: &[Row]) -> Markup {
+/// A single campaign has no other nights to compare with.
+fn findings(rows: &[Row], has_nights: bool) -> Markup {
     let badge = |row: &Row| match row.finding.status {
         _ if !row.is_current => ("plain", "not tested"),
         Status::NotSeen => ("plain", Status::NotSeen.name()),
@@ -147,15 +186,17 @@ fn findings(rows: &[Row]) -> Markup {
     };
     html! {
         div.wide { table {
-            thead { tr { th { "status" } th { "finding" } th { "latest night" } th { "first seen" } th { "last seen" } th { "accepted" } } }
+            thead { tr { th { "status" } th { "finding" } @if has_nights { th { "latest night" } th { "first seen" } th { "last seen" } } @else { th { "seen" } } th { "accepted" } } }
             tbody { @for row in rows {
                 @let (Row { finding, seen, .. }, (class, status)) = (row, badge(row));
                 tr {
                     td { span class={ "badge " (class) } { (status) } }
                     td { @if seen.is_some() { a href={ "#" (finding.id) } { (fit(&finding.id)) } } @else { (fit(&finding.id)) } }
                     td { @if row.is_current { (sighting(finding)) } }
-                    td { @if let Some(seen) = seen { (when(seen.first)) } }
-                    td { @if let Some(seen) = seen { (when(seen.last)) } }
+                    @if has_nights {
+                        td { @if let Some(seen) = seen { (when(seen.first)) } }
+                        td { @if let Some(seen) = seen { (when(seen.last)) } }
+                    }
                     td { (acceptance(finding).unwrap_or_default()) }
                 }
             } }
@@ -163,7 +204,7 @@ fn findings(rows: &[Row]) -> Markup {
     }
 }
 
-fn table(nights: &[Night]) -> Markup {
+fn table(nights: &[Night], allowed: Allowed<'_>) -> Markup {
     let has_software = nights.iter().any(|night| !software(night).is_empty());
     html! {
         div.wide { table {
@@ -173,13 +214,37 @@ fn table(nights: &[Night]) -> Markup {
             } }
             tbody { @for night in nights.iter().rev() { tr {
                 td { (when(night)) }
-                td class={ "result " (tone(&night.headline)) } { (fit(&night.headline.to_string())) }
+                td class={ "result " (tone(&night.headline)) } {
+                    (fit(&night.headline.to_string()))
+                    @let allowed = allowed(night);
+                    @if !allowed.is_empty() { div.note { "Found, but allowed by the guarantee: " (anomalies(&allowed)) } }
+                }
                 @for number in [night.runs(), night.inconclusive(), night.covered] { td.number { (grouped(number)) } }
                 @if has_software { td.whole { (software(night)) } }
                 td.whole { (fit(&night.about.quorate)) }
             } } }
         } }
     }
+}
+
+/// A counterexample without the times of its operations. The clock of a script only counts its steps, so they mean nothing.
+fn without_times(counterexample: &str) -> String {
+    let line = |line: &str| {
+        let introduces = line.starts_with("Let ") || line.starts_with("and ");
+        let (text, end) = line.split_at(line.trim_end_matches([',', '.']).len());
+        match (text.rsplit_once(", from "), text.rsplit_once(", called at ")) {
+            (Some((operation, span)), _) if introduces && span.ends_with(" ms") => {
+                format!("{operation}{end}")
+            }
+            (_, Some((operation, span)))
+                if introduces && span.ends_with(" ms and never returned") =>
+            {
+                format!("{operation}, which never returned{end}")
+            }
+            _ => line.to_owned(),
+        }
+    };
+    counterexample.lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// The counterexample of a finding, and how to reproduce it.
@@ -194,8 +259,10 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
             h2 { (fit(&finding.id)) }
             @if let Some(href) = report { p { a href=(href) { "The report, with the faults, the leaders and the logs of those moments" } } }
             @if let Some(saved) = saved {
-                pre tabindex="0" { (fit_lines(&saved.finding.counterexample)) }
-                @if let Some(picture) = picture(saved) {
+                @let (text, picture) = (&saved.finding.counterexample, picture(saved));
+                // Only scripts have a picture.
+                pre tabindex="0" { (fit_lines(&if picture.is_some() { without_times(text) } else { text.clone() })) }
+                @if let Some(picture) = picture {
                     div.wide { img src={ "data:image/svg+xml;base64," (picture) } alt="The messages between the nodes over time"; }
                 }
                 p { "Test it with " code { "quorate regress findings/" (fit(&finding.id)) ".toml" } "." }
@@ -207,5 +274,52 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
                 details { summary { "Its entry for the file of known findings" } pre { (known_entry(finding)) } }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn night(day: u32, software: Option<&str>) -> Night {
+        let headline =
+            json!({ "mark": "holds", "text": "As expected in 4 runs", "as_expected": true });
+        let night = json!({
+            "version": 2, "headline": headline, "was_killed": false, "covered": 9, "findings": [], "regressions": [],
+            "about": { "version": 1, "started": format!("2026-11-0{day}T02:00:00Z"), "label": "", "quorate": "", "seconds": 1, "stores": [] },
+            "workloads": [{ "name": "w", "software": software, "runs": 4, "inconclusive": 0, "failed": 0, "headline": headline }],
+        });
+        serde_json::from_value(night).unwrap()
+    }
+
+    #[test]
+    fn a_page_says_whether_its_runs_were_simulated() {
+        assert_eq!(source(&[night(1, None)]), "All runs were simulated.");
+        assert_eq!(source(&[night(1, Some("3.4"))]), "All runs were on real nodes.");
+    }
+
+    #[test]
+    fn an_allowed_anomaly_marks_its_night() {
+        let trend = Trend { nights: vec![night(1, None), night(2, None)], saved: BTreeMap::new() };
+        let allowed = |night: &Night| {
+            (night.about.day() == "2026-11-01")
+                .then(|| ("w.stale-read".to_owned(), 3))
+                .into_iter()
+                .collect()
+        };
+        let page = page(&trend, &|_| None, &allowed);
+        assert_eq!(page.matches("<path class=\"allowed\"").count(), 1, "{page}");
+        assert!(page.contains("allowed by the guarantee: w.stale-read in 3 runs"), "{page}");
+    }
+
+    #[test]
+    fn the_steps_of_a_script_have_no_times() {
+        let text = "Let A be process 0's cas from 1 to 2, called at 0.001 ms and never returned,\n\
+                    and B be process 1's read of 2, from 0.003 ms to 0.003 ms.\nA contradiction.";
+        let expected = "Let A be process 0's cas from 1 to 2, which never returned,\n\
+                        and B be process 1's read of 2.\nA contradiction.";
+        assert_eq!(without_times(text), expected);
     }
 }

@@ -1,6 +1,7 @@
 //! Plots of a run over time: latency, throughput, availability, concurrency, clock offsets and traffic. The page and
 //! the files show the same data.
 
+mod pen;
 mod picture;
 mod series;
 mod traffic;
@@ -10,6 +11,7 @@ use serde_json::{Value as Json, json};
 
 use super::trace::Trace;
 use crate::worlds::TrafficTimeline;
+use pen::Pen;
 use series::{Buckets, clocks, concurrency, latencies};
 
 /// Maximum number of points in a series of dots.
@@ -77,7 +79,7 @@ pub struct Plot {
 impl Plot {
     /// The plot in the page's JSON document, with times relative to `epoch`.
     pub(super) fn json(&self, epoch: i64) -> Json {
-        let series = |(number, series): (usize, &Series)| {
+        let series = |(series, pen): (&Series, Pen)| {
             let times: Vec<i64> =
                 series.points.iter().map(|(time, _)| time.saturating_sub(epoch)).collect();
             let values: Vec<Option<f64>> =
@@ -87,7 +89,8 @@ impl Plot {
                 "outcome": series.outcome.map(Outcome::name),
                 "line": series.is_line,
                 "stands_out": series.stands_out,
-                "colour": self.colour(number).name(),
+                "colour": pen.colour.name(),
+                "width": pen.width,
                 "times": times,
                 "values": values,
             })
@@ -101,7 +104,7 @@ impl Plot {
             "unit": self.unit.name(),
             "range": axis.range.map(position),
             "levels": levels.collect::<Vec<_>>(),
-            "series": self.series.iter().enumerate().map(series).collect::<Vec<_>>(),
+            "series": self.series.iter().zip(self.pens()).map(series).collect::<Vec<_>>(),
         })
     }
 }

@@ -2,11 +2,12 @@
 
 use maud::html;
 
-use super::{AxisUnit, Plot, epoch};
+use super::{AxisUnit, Pen, Plot, epoch};
 use crate::output::report::chart::svg::Picture;
 use crate::output::report::chart::{
     Anchor, Axis, Colour, LETTER, Scale, Shape, Xy, name_within, tick_label,
 };
+use crate::output::report::faults::kinds;
 use crate::output::report::trace::Trace;
 use crate::support::escape;
 use crate::support::time::{SECOND, show_duration};
@@ -21,6 +22,11 @@ const BOTTOM: f64 = 274.0;
 const NAME_LENGTHS: (usize, usize) = (17, 40);
 const LEGEND_LINE: f64 = 17.0;
 const LEGEND_LINES_MAX: usize = 16;
+/// Each kind of fault has a strip above the data, since overlapping shades mix. Further kinds share the last strip.
+const STRIP: f64 = 6.0;
+const STRIPS_MAX: usize = 7;
+/// The label of the pause, which would look like an outage, and a shorter one.
+const PAUSE: [&str; 2] = ["pause before the final reads", "no load"];
 
 /// The error if a plot cannot be drawn.
 #[derive(Debug, thiserror::Error)]
@@ -49,9 +55,11 @@ impl Plot {
     }
 
     fn shapes(&self, trace: &Trace) -> Vec<Shape> {
-        let (right, legend) = self.legend();
+        let (pens, kinds) = (self.pens(), kinds(&trace.faults));
+        let (right, legend) = self.legend(&pens, &kinds);
+        let top = TOP + STRIP * kinds.len().min(STRIPS_MAX) as f64;
         let (x, x_name) = time_axis(trace);
-        let (x, y) = (x.placed([LEFT, right]), self.axis().placed([BOTTOM, TOP]));
+        let (x, y) = (x.placed([LEFT, right]), self.axis().placed([BOTTOM, top]));
         let epoch = epoch(trace);
         let across = |time: i64| x.at(time.saturating_sub(epoch) as f64);
         let mut shapes = vec![Shape::Text {
@@ -64,23 +72,35 @@ impl Plot {
         shapes.extend(y.upright([LEFT, right]));
         // Grid lines for the time would look like short faults, so there are only ticks.
         shapes.extend(x.across(x_name, [BOTTOM - 4.0, BOTTOM]));
-        shapes.extend(trace.faults.iter().map(|span| Shape::Rectangle {
-            corner: (across(span.from), TOP),
-            size: ((across(span.to) - across(span.from)).max(1.0), BOTTOM - TOP),
-            colour: Colour::Fault,
-            opacity: 0.16,
-        }));
+        for span in &trace.faults {
+            let Some(row) = kinds.iter().position(|(kind, _)| *kind == span.kind) else { continue };
+            let (left, width) = (across(span.from), (across(span.to) - across(span.from)).max(1.0));
+            let strip = TOP + STRIP * row.min(STRIPS_MAX - 1) as f64;
+            let parts = [(top, BOTTOM - top, 0.16), (strip, STRIP - 2.0, 1.0)];
+            shapes.extend(parts.map(|(y, height, opacity)| Shape::Rectangle {
+                corner: (left, y),
+                size: (width, height),
+                colour: kinds[row].1,
+                opacity,
+            }));
+        }
+        if let Some([from, to]) = trace.pause.map(|pause| pause.map(across))
+            && let Some(label) = PAUSE.iter().find(|it| to - from > it.len() as f64 * LETTER)
+        {
+            shapes.push(Shape::note((from.midpoint(to), top + 15.0), Anchor::Middle, label));
+        }
         let places = |points: &[(i64, Option<f64>)]| -> Vec<Xy> {
             points
                 .iter()
                 .filter_map(|(time, value)| Some((across(*time), y.at((*value)?))))
                 .collect()
         };
-        for (number, series) in self.series.iter().enumerate() {
-            let colour = self.colour(number);
+        let mut all: Vec<_> = self.series.iter().zip(pens).collect();
+        all.sort_by(|(_, one), (_, other)| other.width.total_cmp(&one.width));
+        for (series, Pen { colour, width }) in all {
             if series.is_line {
                 let pieces = series.points.split(|(_, value)| value.is_none());
-                let line = |piece| Shape::Line { points: places(piece), width: 1.8, colour };
+                let line = |piece| Shape::Line { points: places(piece), width, colour };
                 shapes.extend(pieces.filter(|piece| !piece.is_empty()).map(line));
             } else {
                 let centres = places(&series.points);
@@ -91,38 +111,31 @@ impl Plot {
         shapes
     }
 
-    /// The right edge of the data, and the legend beside it.
-    fn legend(&self) -> (f64, Vec<Shape>) {
-        let (least, most) = NAME_LENGTHS;
-        let is_cut = self.series.len() > LEGEND_LINES_MAX;
-        let names: Vec<String> = (self.series.iter())
-            .take(LEGEND_LINES_MAX - usize::from(is_cut))
-            .map(|series| name_within(&escape::line(&series.name), most))
-            .collect();
-        let longest = names.iter().map(|name| name.chars().count()).fold(least, usize::max);
+    /// The right edge of the data, and the legend beside it: first the series, and then the kinds of faults.
+    fn legend(&self, pens: &[Pen], kinds: &[(&str, Colour)]) -> (f64, Vec<Shape>) {
+        let sample = |pen: &Pen, is_line| {
+            (pen.colour, if is_line { (14.0, pen.width.round()) } else { (5.0, 5.0) })
+        };
+        let series = self.series.iter().zip(pens);
+        let series = series.map(|(series, pen)| (series.name.clone(), sample(pen, series.is_line)));
+        let faults =
+            kinds.iter().map(|(kind, colour)| (format!("fault: {kind}"), (*colour, (14.0, 10.0))));
+        let mut lines = legend_lines(series.collect(), LEGEND_LINES_MAX);
+        lines.extend(legend_lines(faults.collect(), STRIPS_MAX));
+        let longest =
+            lines.iter().map(|(name, _)| name.chars().count()).fold(NAME_LENGTHS.0, usize::max);
         let left = (SIZE.0 - longest as f64 * LETTER).floor();
-        let baseline = |line: usize| TOP + 10.0 + LEGEND_LINE * line as f64;
+        let spacing = LEGEND_LINE.min((SIZE.1 - TOP) / (lines.len() + 1) as f64);
         let mut shapes = Vec::new();
-        for (line, name) in names.iter().enumerate() {
-            let (corner, colour) = ((left - 18.0, baseline(line) - 7.0), self.colour(line));
-            shapes.push(Shape::Rectangle { corner, size: (12.0, 6.0), colour, opacity: 1.0 });
-            shapes.push(Shape::note((left, baseline(line)), Anchor::Start, name));
-        }
-        if is_cut {
-            let more = format!("and {} more", self.series.len() - names.len());
-            shapes.push(Shape::note((left, baseline(names.len())), Anchor::Start, &more));
+        for (line, (name, sample)) in lines.iter().enumerate() {
+            let baseline = (TOP + 10.0 + spacing * line as f64).round();
+            shapes.extend(sample.map(|(colour, size)| {
+                let corner = (left - 13.0 - size.0 / 2.0, (baseline - 4.0 - size.1 / 2.0).floor());
+                Shape::Rectangle { corner, size, colour, opacity: 1.0 }
+            }));
+            shapes.push(Shape::note((left, baseline), Anchor::Start, name));
         }
         (left - 34.0, shapes)
-    }
-
-    /// The colour of the series with this index, in files and in the page.
-    pub(super) fn colour(&self, number: usize) -> Colour {
-        let series = &self.series[number];
-        if series.stands_out && series.outcome.is_none() {
-            return Colour::Info;
-        }
-        let alike = self.series[..number].iter().filter(|other| other.outcome == series.outcome);
-        Colour::of_series(series.outcome, alike.count())
     }
 
     /// The vertical axis, in files and in the page.
@@ -139,6 +152,20 @@ impl Plot {
         };
         axis.labelled(&|value| self.unit.label(value))
     }
+}
+
+/// The colour and the size of the mark beside a name in the legend.
+type Sample = (Colour, Xy);
+
+/// At most this many lines. The last one counts the entries that do not fit.
+fn legend_lines(entries: Vec<(String, Sample)>, most: usize) -> Vec<(String, Option<Sample>)> {
+    let shown = if entries.len() > most { most - 1 } else { entries.len() };
+    let more =
+        (shown < entries.len()).then(|| (format!("and {} more", entries.len() - shown), None));
+    let line = |(name, sample): (String, Sample)| {
+        (name_within(&escape::line(&name), NAME_LENGTHS.1), Some(sample))
+    };
+    entries.into_iter().take(shown).map(line).chain(more).collect()
 }
 
 /// The horizontal axis, which counts from the epoch of the trace, and its name.

@@ -86,18 +86,19 @@ impl Buckets {
 /// Latencies of completed operations: a sample for each outcome, and for each function and outcome the median and, for
 /// ok, the 99th percentile.
 pub(super) fn latencies(trace: &Trace, buckets: &Buckets) -> (Vec<Series>, Vec<Series>) {
-    let mut by_outcome: BTreeMap<usize, Vec<(i64, i64)>> = BTreeMap::new();
+    let mut by_outcome: BTreeMap<usize, Vec<&Operation>> = BTreeMap::new();
     let mut by_kind: BTreeMap<(u32, usize), Vec<Vec<i64>>> = BTreeMap::new();
     for operation in &trace.operations {
         let Some(latency) = latency(operation) else { continue };
         let outcome =
             OUTCOMES.iter().position(|outcome| *outcome == operation.outcome).unwrap_or(0);
-        by_outcome.entry(outcome).or_default().push((operation.from, latency));
+        by_outcome.entry(outcome).or_default().push(operation);
         let kind = by_kind.entry((operation.function, outcome)).or_default();
         kind.resize(BUCKET_COUNT as usize, Vec::new());
         kind[buckets.place(operation.from)].push(latency);
     }
-    let points = by_outcome.into_iter().map(|(outcome, all)| sampled(OUTCOMES[outcome], &all));
+    let points =
+        by_outcome.into_iter().flat_map(|(outcome, all)| sampled(trace, OUTCOMES[outcome], &all));
     let points = points.collect();
     let mut quantiles = Vec::new();
     for ((function, outcome), mut latencies) in by_kind {
@@ -123,20 +124,31 @@ fn latency(operation: &Operation) -> Option<i64> {
     Some(operation.to?.saturating_sub(operation.from).max(1))
 }
 
-/// Dots for all latencies, or for a sample drawn with a fixed seed if there are too many.
-fn sampled(outcome: Outcome, all: &[(i64, i64)]) -> Series {
+/// Dots for all latencies, or for a sample drawn with a fixed seed if there are too many. Operations that did not
+/// succeed have a series for each function, since a fault often stops only the reads or only the writes.
+fn sampled(trace: &Trace, outcome: Outcome, all: &[&Operation]) -> Vec<Series> {
     let mut rng = Seed(0).fork("latencies");
     let mut drawn = index::sample(&mut rng, all.len(), all.len().min(POINTS_MAX)).into_vec();
     drawn.sort_unstable();
-    let point = |number: usize| (all[number].0, Some(all[number].1 as f64));
-    let points = drawn.into_iter().map(point).collect();
-    Series {
-        name: outcome.name().to_owned(),
+    let mut by_name: BTreeMap<String, Vec<(i64, Option<f64>)>> = BTreeMap::new();
+    for operation in drawn.into_iter().map(|number| all[number]) {
+        let name = match outcome {
+            Outcome::Ok => outcome.name().to_owned(),
+            _ => format!("{} {}", trace.functions[operation.function as usize], outcome.name()),
+        };
+        by_name
+            .entry(name)
+            .or_default()
+            .push((operation.from, latency(operation).map(|ns| ns as f64)));
+    }
+    let series = |(name, points)| Series {
+        name,
         outcome: Some(outcome),
         is_line: false,
         stands_out: false,
         points,
-    }
+    };
+    by_name.into_iter().map(series).collect()
 }
 
 /// The maximum number of concurrent operations in each bucket.

@@ -40,7 +40,7 @@ fn figures_are_those_of_the_history() {
         .iter()
         .map(|series| (series.name.as_str(), values(series)))
         .collect();
-    assert_eq!(latencies, [("ok", vec![1e9, 1e9]), ("fail", vec![5e8])]);
+    assert_eq!(latencies, [("ok", vec![1e9, 1e9]), ("write fail", vec![5e8])]);
     assert_eq!(values(&named(&plots, "availability").series[0]), [1.0, 0.0]);
     let under_way = values(&named(&plots, "concurrency").series[0]);
     assert_eq!((under_way[0], under_way[40], under_way[100]), (2.0, 2.0, 1.0));
@@ -80,6 +80,7 @@ fn files_are_pictures_with_faults_shaded() {
         assert!(svg.starts_with("<svg ") && svg.trim_end().ends_with("</svg>"), "{svg}");
         assert!(svg.contains(plot.title), "{svg}");
         assert!(svg.contains("opacity=\"0.16\""), "{}: no shade", plot.name);
+        assert!(texts(&svg).contains(&"fault: pause".to_owned()), "{}: no legend", plot.name);
     }
 }
 
@@ -139,7 +140,22 @@ fn the_page_gets_the_axis_and_the_colours_of_the_files() {
     assert_eq!(json["levels"], json!([[0.0, "1ns"], [1.0, "10ns"], [2.0, "100ns"], [3.0, "1us"]]));
     assert_eq!(json["range"], json!([0.0, 3.0]));
     let colours: Vec<&Json> = (0..5).map(|number| &json["series"][number]["colour"]).collect();
-    assert_eq!(colours, ["line-1", "fail", "line-2", "info", "info"]);
+    assert_eq!(colours, ["line-1", "fail", "line-1", "info", "text"]);
+}
+
+#[test]
+fn the_hue_is_the_outcome_and_the_shade_is_the_function() {
+    let pens = |series: &[(&str, Option<Outcome>)]| -> Vec<(&str, f64)> {
+        let series = series.iter().map(|(name, outcome)| series_of(name, *outcome)).collect();
+        let pens = plot_of(AxisUnit::Nanos, series).pens();
+        pens.iter().map(|pen| (pen.colour.name(), pen.width)).collect()
+    };
+    let (ok, fail) = (Some(Outcome::Ok), Some(Outcome::Fail));
+    let failed = pens(&[("write fail, p50", fail), ("read fail, p50", fail)]);
+    assert_eq!(failed, [("fail-2", 1.6), ("fail", 3.6)]);
+    let succeeded = pens(&[("read ok, p50", ok), ("read ok, p99", ok), ("cas ok, p50", ok)]);
+    assert_eq!(succeeded, [("line-2", 1.8), ("line-2", 0.9), ("ok-3", 1.8)]);
+    assert_eq!(pens(&[("n1", None), ("n2", None)]), [("line-3", 1.8), ("line-4", 1.8)]);
 }
 
 fn sent(traffic_timeline: &TrafficTimeline) -> Vec<(String, Vec<f64>)> {

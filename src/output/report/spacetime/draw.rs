@@ -1,12 +1,14 @@
 //! Draws a scene as SVG.
 
 use maud::{Markup, html};
+use quorate_checker::{EventKind, Outcome};
 
+use super::labels::{Area, Obstacles};
 use super::layout::{CHARACTER, FAULT_HEIGHT, LEFT, Layout, label_width};
 use super::line::Line;
 use super::scene::{Band, Outage, OutageKind, Scene};
 use super::{duration, letter};
-use crate::model::client::Action;
+use crate::model::client::{Action, classify};
 use crate::model::protocol::{NodeId, Value};
 use crate::output::report::chart::Xy;
 use crate::output::report::chart::svg::{Picture, cross, line, moved, rect, text};
@@ -20,7 +22,7 @@ const HALF_BAND: f64 = 9.0;
 /// The share of its line after which a lost message ends.
 const LOST_AFTER: f64 = 0.62;
 /// The number of value colors; they repeat after that.
-const COLOR_COUNT: usize = 6;
+const COLOR_COUNT: usize = 5;
 /// Height of the two lines above the picture.
 const HEADING: f64 = 56.0;
 const HEADING_CHARACTER: f64 = 9.6;
@@ -28,17 +30,24 @@ const HEADING_CHARACTER: f64 = 9.6;
 const LOST_WIDTH: f64 = 40.0;
 /// Maximum width of the line of a message that never arrived.
 const UNDER_WAY_WIDTH: f64 = 110.0;
+/// The width of a section of a report, and that of a saved plot.
+const PAGE_WIDTH: f64 = 1150.0;
+const FILE_WIDTH: f64 = 960.0;
+/// Width of a character in the kind of a message.
+const SMALL_CHARACTER: f64 = 6.7;
 
 /// An SVG element without a style.
 pub(super) fn element(scene: &Scene<'_>) -> Markup {
-    let layout = Layout::new(scene);
+    let layout = Layout::new(scene, PAGE_WIDTH);
     let parts = Parts { scene, layout: &layout, values: values(scene) }.draw();
-    picture(scene, (layout.width, layout.height), parts).xml_element()
+    // A wider diagram scrolls, since it would be illegible if it shrank with the window.
+    let class = if layout.width > PAGE_WIDTH { "spacetime" } else { "spacetime stretched" };
+    Picture { class, ..picture(scene, (layout.width, layout.height), parts) }.xml_element()
 }
 
 /// An SVG file with its style, below two lines of text.
 pub(super) fn file(scene: &Scene<'_>, style: &str, title: &str, about: &str) -> String {
-    let layout = Layout::new(scene);
+    let layout = Layout::new(scene, FILE_WIDTH);
     let parts = Parts { scene, layout: &layout, values: values(scene) }.draw();
     let width = layout.width.max(title.chars().count() as f64 * HEADING_CHARACTER + 16.0);
     let height = layout.height + HEADING;
@@ -80,7 +89,7 @@ struct Parts<'s, 'a> {
 impl Parts<'_, '_> {
     /// Draws all parts, from back to front.
     fn draw(&self) -> Markup {
-        let scene = self.scene;
+        let (scene, mut obstacles) = (self.scene, self.obstacles());
         html! {
             (self.lanes())
             @for (row, (what, from, to)) in scene.faults.iter().enumerate() {
@@ -90,13 +99,54 @@ impl Parts<'_, '_> {
             @for (from, to, count) in &scene.skipped { (self.skipped(*from, *to, *count)) "\n" }
             @for outage in &scene.outages { (self.outage(outage)) "\n" }
             @for (index, (place, message)) in scene.messages.iter().enumerate() {
-                (self.message(*place, message, scene.bodies.get(index).copied())) "\n"
+                (self.message(*place, message, scene.bodies.get(index).copied(), &mut obstacles)) "\n"
             }
             @for (place, asked) in scene.operations.iter().enumerate() {
                 (self.operation(place, asked)) "\n"
             }
             (self.clocks())
             (self.axis())
+        }
+    }
+
+    /// Everything but the labels of messages.
+    fn obstacles(&self) -> Obstacles {
+        let (scene, layout) = (self.scene, self.layout);
+        let messages = scene.messages.iter().map(|(_, message)| self.visible_line(message));
+        let requests = scene.operations.iter().flat_map(|asked| self.request_and_response(asked));
+        let (mut shapes, mut texts) = (Vec::new(), Vec::new());
+        let room = |text: &str| (text.chars().count() as f64 * CHARACTER + 6.0, 2.0 * HALF_BAND);
+        for band in &scene.bands {
+            let corner = (self.x(band.from), layout.node(band.node) - HALF_BAND);
+            shapes.push(Area::at(corner, (self.x(band.to) - corner.0, 2.0 * HALF_BAND)));
+            texts.push(Area::at(corner, room(&band.value.to_string())));
+        }
+        for outage in &scene.outages {
+            let corner = (self.x(outage.from), layout.node(outage.node) - HALF_BAND - 24.0);
+            texts.push(Area::at(corner, room(self.outage_words(outage).1)));
+        }
+        for (at, node, offset) in &scene.clocks {
+            texts.push(Area::at(
+                (self.x(*at), layout.node(*node) + 10.0),
+                room(&Scene::clock(*offset)),
+            ));
+        }
+        for (from, to, _) in &scene.skipped {
+            let left = self.x(*from).midpoint(self.x(*to)) - 36.0;
+            texts.extend(
+                [layout.node(0) - 26.0, layout.bottom() - 16.0]
+                    .map(|top| Area::at((left, top), (72.0, 16.0))),
+            );
+        }
+        for (_, message) in scene.messages.iter().filter(|(_, message)| is_lost(message)) {
+            let (x, y) = self.visible_line(message).to;
+            texts.push(Area::at((x - 6.0, y - 6.0), (12.0, 12.0)));
+        }
+        Obstacles {
+            lines: messages.chain(requests).collect(),
+            shapes,
+            texts,
+            edges: [LEFT - 20.0, layout.width],
         }
     }
 
@@ -124,8 +174,10 @@ impl Parts<'_, '_> {
 
     fn fault(&self, row: usize, what: &str, from: Nanos, to: Nanos) -> Markup {
         let (x, width, y) = (self.x(from), self.x(to) - self.x(from), Layout::fault(row));
+        let kinds = ["partition", "slow-links", "crash", "pause"];
+        let kind = kinds.into_iter().find(|kind| what.replace(' ', "-").starts_with(kind));
         html! {
-            g.fault {
+            g class={ "fault" @if let Some(kind) = kind { " " (kind) } } {
                 title { (fit(what)) }
                 (rect("shade", (x, y), (width, self.layout.bottom() - y), 0))
                 (rect("name", (x, y), (width, FAULT_HEIGHT - 3.0), 0))
@@ -148,17 +200,23 @@ impl Parts<'_, '_> {
         }
     }
 
+    /// What happened to the node, and as much of that as fits.
+    fn outage_words(&self, outage: &Outage) -> (&'static str, &'static str) {
+        let what = match outage.kind {
+            OutageKind::Crashed => "crashed",
+            OutageKind::LostPower => "crashed, lost unsynced writes",
+            OutageKind::Wiped => "wiped",
+            OutageKind::Paused => "paused",
+        };
+        let fits = self.x(outage.to) - self.x(outage.from) > what.len() as f64 * CHARACTER;
+        (what, if fits { what } else { what.split(',').next().unwrap_or(what) })
+    }
+
     fn outage(&self, outage: &Outage) -> Markup {
         let y = self.layout.node(outage.node) - HALF_BAND - 8.0;
         let (x, width) = (self.x(outage.from), self.x(outage.to) - self.x(outage.from));
-        let (class, what) = match outage.kind {
-            OutageKind::Crashed => ("outage down", "crashed"),
-            OutageKind::LostPower => ("outage down", "crashed, lost unsynced writes"),
-            OutageKind::Wiped => ("outage down", "wiped"),
-            OutageKind::Paused => ("outage paused", "paused"),
-        };
-        let fits = width > what.len() as f64 * CHARACTER;
-        let word = if fits { what } else { what.split(',').next().unwrap_or(what) };
+        let class = if outage.kind == OutageKind::Paused { "outage paused" } else { "outage down" };
+        let (what, word) = self.outage_words(outage);
         html! {
             g class=(class) {
                 title { (self.name(outage.node)) " " (what) }
@@ -183,7 +241,8 @@ impl Parts<'_, '_> {
         }
     }
 
-    fn message(&self, served: Option<usize>, message: &MessageSpan, body: Option<&str>) -> Markup {
+    /// The line of a message. It ends early if the message did not arrive.
+    fn visible_line(&self, message: &MessageSpan) -> Line {
         let (from, to) = (self.layout.node(message.from), self.layout.node(message.to));
         let (start, end) = edges(from, to);
         let sent = self.x(message.sent);
@@ -193,6 +252,17 @@ impl Parts<'_, '_> {
             None => self.layout.right().min(sent + UNDER_WAY_WIDTH),
         };
         let line = Line { from: (sent, start), to: (ended, end) };
+        if arrives(message) { line } else { Line { to: line.at(LOST_AFTER), ..line } }
+    }
+
+    fn message(
+        &self,
+        served: Option<usize>,
+        message: &MessageSpan,
+        body: Option<&str>,
+        obstacles: &mut Obstacles,
+    ) -> Markup {
+        let line = self.visible_line(message);
         let fate = match message.ended.map(|(_, ending)| ending) {
             Some(Ending::Arrived) => "delivered",
             Some(Ending::Lost(LossReason::Cut)) => "cut off",
@@ -200,8 +270,7 @@ impl Parts<'_, '_> {
             Some(Ending::Lost(LossReason::Down)) => "node down",
             None => "in flight",
         };
-        let arrives = matches!(message.ended, Some((_, Ending::Arrived)));
-        let is_lost = matches!(message.ended, Some((_, Ending::Lost(_))));
+        let is_lost = is_lost(message);
         let kind = served.map_or("other", |place| function(self.scene.operations[place]));
         html! {
             g.message.(kind).gone[is_lost]."under-way"[message.ended.is_none()] data-op=[served] {
@@ -210,14 +279,14 @@ impl Parts<'_, '_> {
                     (message.kind) " from " (self.name(message.from)) " to " (self.name(message.to)) ": " (fate)
                     @if let Some(body) = body { "\n" (fit_line(body)) }
                 }
-                @if arrives { (line.arrow()) } @else { (line.up_to(LOST_AFTER)) }
+                @if arrives(message) { (line.arrow()) } @else { (line.plain()) }
                 @if is_lost {
-                    @let (x, y) = line.at(LOST_AFTER);
-                    (cross((x, y), 5.0))
-                    (text("", (x + 8.0, y + 4.0), fate))
+                    @let (x, y) = obstacles.at_end(line, fate.len() as f64 * CHARACTER);
+                    (cross(line.to, 5.0))
+                    (text("", (x, y + 4.0), fate))
                 } @else if self.is_first_of_kind(message) {
-                    @let (x, y) = line.at(if arrives { 0.5 } else { LOST_AFTER / 2.0 });
-                    (text("kind", (x + 5.0, y + 3.0), message.kind))
+                    @let (x, y) = obstacles.beside(line, message.kind.chars().count() as f64 * SMALL_CHARACTER);
+                    (text("kind", (x, y + 3.5), message.kind))
                 }
             }
         }
@@ -232,26 +301,38 @@ impl Parts<'_, '_> {
         first.is_some_and(|first| first.to == message.to)
     }
 
+    /// The left and the right end of an operation.
+    fn ends(&self, asked: &OperationSpan) -> (f64, f64) {
+        (
+            self.x(asked.begun),
+            asked.ended.as_ref().map_or(self.layout.right(), |(at, _)| self.x(*at)),
+        )
+    }
+
+    fn request_and_response(&self, asked: &OperationSpan) -> Vec<Line> {
+        let (from, to) = self.ends(asked);
+        let (client, node) = (
+            self.layout.process(asked.process) + HALF_BAR,
+            self.layout.node(asked.node) - HALF_BAND,
+        );
+        let request = asked.arrived.map(|at| Line { from: (from, client), to: (self.x(at), node) });
+        let answered = asked.answered.filter(|_| is_answered(asked));
+        let response = answered.map(|at| Line { from: (self.x(at), node), to: (to, client) });
+        request.into_iter().chain(response).collect()
+    }
+
     fn operation(&self, place: usize, asked: &OperationSpan) -> Markup {
-        let lane = self.layout.process(asked.process);
-        let from = self.x(asked.begun);
-        let to = asked.ended.as_ref().map_or(self.layout.right(), |(at, _)| self.x(*at));
-        let is_open = !asked.ended.as_ref().is_some_and(|(_, response)| response.is_of_node());
+        let (lane, (from, to)) = (self.layout.process(asked.process), self.ends(asked));
         let (kind, label) =
             (function(asked), format!("{}: {}", letter(place), self.scene.labels[place]));
-        let (start, end) = (lane + HALF_BAR, self.layout.node(asked.node) - HALF_BAND);
         let width = if to > from { to - from } else { label_width(self.scene, place) };
+        let radius = if kind == "reads" { HALF_BAR as u8 } else { 0 };
         html! {
-            g.operation.(kind).unanswered[is_open] data-op=(place) tabindex="0" {
+            g.operation.(kind).(outcome(asked).name()).unanswered[!is_answered(asked)] data-op=(place) tabindex="0" {
                 title { (label) " on process " (asked.process) ", sent to " (self.name(asked.node)) }
-                @if let Some(arrived) = asked.arrived {
-                    (Line { from: (from, start), to: (self.x(arrived), end) }.arrow())
-                }
-                @if let (Some(answered), false) = (asked.answered, is_open) {
-                    (Line { from: (self.x(answered), end), to: (to, start) }.arrow())
-                }
-                (rect("", (from, lane - HALF_BAR), (width, 2.0 * HALF_BAR), 4))
-                (text("", (from + 8.0, lane + 5.0), &label))
+                @for line in self.request_and_response(asked) { (line.arrow()) }
+                (rect("", (from, lane - HALF_BAR), (width, 2.0 * HALF_BAR), radius))
+                (text("", (from + 11.0, lane + 5.0), &label))
             }
         }
     }
@@ -288,6 +369,26 @@ impl Parts<'_, '_> {
             labels.push(text("soft", (x, y), &time));
         }
         html! { @for label in labels { (label) "\n" } }
+    }
+}
+
+fn arrives(message: &MessageSpan) -> bool {
+    matches!(message.ended, Some((_, Ending::Arrived)))
+}
+
+fn is_lost(message: &MessageSpan) -> bool {
+    matches!(message.ended, Some((_, Ending::Lost(_))))
+}
+
+fn is_answered(asked: &OperationSpan) -> bool {
+    asked.ended.as_ref().is_some_and(|(_, response)| response.is_of_node())
+}
+
+fn outcome(asked: &OperationSpan) -> Outcome {
+    match asked.ended.as_ref().map(|(_, response)| classify(&asked.operation, response).kind) {
+        Some(EventKind::Ok) => Outcome::Ok,
+        Some(EventKind::Fail) => Outcome::Fail,
+        _ => Outcome::Info,
     }
 }
 

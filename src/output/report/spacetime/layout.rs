@@ -16,7 +16,7 @@ const RIGHT: f64 = 60.0;
 pub(super) const CHARACTER: f64 = 7.7;
 pub(super) const FAULT_HEIGHT: f64 = 20.0;
 const CLIENT_HEIGHT: f64 = 38.0;
-const NODE_HEIGHT: f64 = 70.0;
+const NODE_HEIGHT: f64 = 80.0;
 /// Space between clients and nodes, for requests and responses.
 const BETWEEN: f64 = 22.0;
 const AXIS: f64 = 24.0;
@@ -35,7 +35,8 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn new(scene: &Scene<'_>) -> Self {
+    /// A diagram that needs less than `width` is stretched to it.
+    pub(super) fn new(scene: &Scene<'_>, width: f64) -> Self {
         let mut processes: Vec<u32> = Vec::new();
         for asked in &scene.operations {
             if !processes.contains(&asked.process) {
@@ -43,12 +44,18 @@ impl Layout {
             }
         }
         processes.sort_unstable();
-        let (columns, end) = columns(scene);
+        let (mut columns, end) = columns(scene);
+        // The label of an operation that took no time may follow the last moment.
+        let last = columns.values().next_back().copied().unwrap_or(LEFT);
+        let stretch = 1.0 + (width - RIGHT - end).max(0.0) / (last - LEFT).max(1.0);
+        for x in columns.values_mut() {
+            *x = LEFT + (*x - LEFT) * stretch;
+        }
         let mut layout = Self {
             columns,
             processes,
             fault_rows: scene.faults.len(),
-            width: end + RIGHT,
+            width: width.max(end + RIGHT),
             height: 0.0,
         };
         layout.height = layout.node(scene.names.len() as NodeId) - NODE_HEIGHT / 2.0 + AXIS;
@@ -96,7 +103,7 @@ impl Layout {
 /// The minimum width of an operation's bar, for its label.
 pub(super) fn label_width(scene: &Scene<'_>, place: usize) -> f64 {
     let characters = letter(place).len() + 2 + scene.labels[place].chars().count();
-    characters as f64 * CHARACTER + 16.0
+    characters as f64 * CHARACTER + 22.0
 }
 
 /// The horizontal position of each moment, and the end of the last. Distances grow with the logarithm of the time, and

@@ -18,13 +18,20 @@ impl Line {
         (between(self.from.0, self.to.0), between(self.from.1, self.to.1))
     }
 
-    /// This share of it, without a head.
-    pub(super) fn up_to(self, share: f64) -> Markup {
-        line("", self.from, self.at(share))
+    /// The unit vector at a right angle to it.
+    pub(super) fn normal(self) -> Xy {
+        let (dx, dy) = (self.to.0 - self.from.0, self.to.1 - self.from.1);
+        let length = libm::sqrt(dx * dx + dy * dy).max(1e-6);
+        (dy / length, -dx / length)
+    }
+
+    /// Without a head.
+    pub(super) fn plain(self) -> Markup {
+        line("", self.from, self.to)
     }
 
     pub(super) fn arrow(self) -> Markup {
-        const HEAD: f64 = 7.0;
+        const HEAD: f64 = 8.0;
         let (dx, dy) = (self.to.0 - self.from.0, self.to.1 - self.from.1);
         let length = libm::sqrt(dx * dx + dy * dy).max(1e-6);
         let (ux, uy) = (dx / length * HEAD, dy / length * HEAD);

@@ -75,6 +75,11 @@ pub(in crate::output::report) fn of_logged_messages(
 /// The label comes from the history, so the action and the response only choose the colour and the outline.
 fn operation(op: &Cited, node: NodeId) -> OperationSpan {
     let action = if op.is_read { Action::Read } else { Action::Write(0) };
+    let response = match (op.is_answered, op.has_failed) {
+        (false, _) => Response::TimedOut,
+        (true, false) => Response::Written,
+        (true, true) => Response::Unavailable,
+    };
     OperationSpan {
         process: op.process,
         node,
@@ -82,6 +87,6 @@ fn operation(op: &Cited, node: NodeId) -> OperationSpan {
         begun: op.from,
         arrived: Some(op.from),
         answered: op.is_answered.then_some(op.to),
-        ended: Some((op.to, if op.is_answered { Response::Written } else { Response::TimedOut })),
+        ended: Some((op.to, response)),
     }
 }

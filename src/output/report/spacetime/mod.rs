@@ -3,6 +3,7 @@
 
 mod behind;
 mod draw;
+mod labels;
 mod layout;
 mod line;
 mod logged;

@@ -55,6 +55,10 @@ fn a_script_is_drawn_with_what_was_lost_and_what_nodes_hold() {
     );
     assert!(svg.contains(">clock +2s</text>"), "{svg}");
     assert!(svg.contains("stale-read on key 0: "), "{svg}");
+    for class in ["operation writes ok", "operation reads ok"] {
+        assert!(svg.contains(&format!("class=\"{class}\"")), "the colour is the outcome: {svg}");
+    }
+    assert!(svg.contains("viewBox=\"0 0 960 "), "it is stretched: {svg}");
     assert!(!svg.contains("<a>"), "names are text: {svg}");
 }
 

@@ -47,19 +47,32 @@ function drawCounterexample(report, ops, cited) {
   );
   const shapes = all.map((bar) => {
     const [from, to] = [columns.get(bar.from), columns.get(bar.to)];
-    const [x, y] = [from + 10, top(bar) + BAR.height / 2 + 5];
+    const [x, y] = [from + 12, top(bar) + BAR.height / 2 + 5];
     const time = `${bar.label}, from ${showTime(report, bar.from)}${bar.to === Infinity ? ", outcome unknown" : ` to ${showTime(report, bar.to)}`}`;
     return svg(
       "g",
-      { class: `bar ${ops.functionOf(bar.op) === "read" ? "reads" : "writes"}${bar.to === Infinity ? " open" : ""}`, "data-op": bar.place, tabindex: 0 },
+      { class: `bar ${ops.isRead(bar.op) ? "reads" : "writes"} ${ops.outcomeOf(bar.op)}${bar.to === Infinity ? " open" : ""}`, "data-op": bar.place, tabindex: 0 },
       svg("title", {}, time),
-      svg("rect", { x: from, y: top(bar), width: to - from, height: BAR.height, rx: 4 }),
+      svg("rect", { x: from, y: top(bar), width: to - from, height: BAR.height, rx: ops.isRead(bar.op) ? BAR.height / 2 : 0 }),
       svg("text", { x, y }, shortLabel(bar)),
     );
   });
   const title = `${counted(all.length, "operation")} over time: ${all.map((bar) => bar.label).join(", ")}`;
   const attributes = { viewBox: `0 0 ${width} ${height}`, width, height, role: "img", "aria-label": title };
   return svg("svg", attributes, ...names, ...shapes);
+}
+
+/** What the outline and the colour of these bars mean. */
+function renderBarLegend(ops, cited) {
+  const others = [...new Set(cited.filter((op) => !ops.isRead(op)).map(ops.functionOf))];
+  const outcomes = OUTCOMES.filter((outcome) => cited.some((op) => ops.outcomeOf(op) === outcome));
+  return element(
+    "ul",
+    { class: "legend" },
+    cited.some(ops.isRead) ? legendItem("reads", "read") : null,
+    others.length ? legendItem("writes", others.join(", ")) : null,
+    ...outcomes.map((outcome) => legendItem(outcome, OUTCOME_TEXTS[outcome])),
+  );
 }
 
 /** A violation with its picture and argument. */
@@ -74,6 +87,7 @@ function renderStory(report, ops, proofs, violation, index) {
     {},
     element("p", { class: "meaning" }, violation.title),
     element("div", { class: "beside" }, picture, element("figcaption", {}, element("ol", { class: "story" }, ...story))),
+    renderBarLegend(ops, cited),
     element("p", { class: "note" }, "Invocations and completions are in their real order, but the time axis is not to scale."),
     renderSpaceTime(violation.proof),
     copyOf(`context-${index}`),

@@ -50,6 +50,7 @@ function readOperations(report) {
     processOf: (op) => operations.processes[columns.process[op]][0],
     nodeOf: (op) => operations.nodes?.[columns.node[op]] ?? "",
     functionOf: (op) => operations.functions[columns.function[op]],
+    isRead: (op) => operations.functions[columns.function[op]] === "read",
     outcomeOf: (op) => OUTCOMES[columns.outcome[op]],
     endOf: (op) => (columns.duration[op] === MISSING ? end : columns.from[op] + columns.duration[op]),
   };

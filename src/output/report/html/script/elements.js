@@ -36,6 +36,13 @@ function table(caption, head, rows) {
   );
 }
 
+/** An entry of a legend. */
+const legendItem = (style, text) => element("li", {}, element("span", { class: `swatch ${style}` }), text);
+
+const OUTCOME_TEXTS = { ok: "ok: succeeded", fail: "fail: did not take effect", info: "info: outcome unknown" };
+
+const faultItems = (report) => report.fault_kinds.map(({ kind, colour }) => legendItem(`tint-${colour}`, `fault: ${kind}`));
+
 const counted = (count, thing) => `${count.toLocaleString("en")} ${thing}${count === 1 ? "" : "s"}`;
 
 /** Three significant digits, without trailing zeros. */

@@ -21,10 +21,10 @@ function firstEndingFrom(ops, lane, time) {
 }
 
 /** The colors of the page, for the canvas. */
-function readColors() {
+function readColors({ fault_kinds: kinds }) {
   const style = getComputedStyle(document.documentElement);
   const color = (name) => style.getPropertyValue(`--${name}`).trim();
-  const names = ["ok", "fail", "info", "text", "muted", "line", "fault", "mark", "select", "surface", "on-bar"];
+  const names = ["ok", "fail", "info", "text", "muted", "line", "mark", "select", "surface", "on-bar", ...kinds.map(({ colour }) => colour)];
   return Object.fromEntries(names.map((name) => [name, color(name)]));
 }
 
@@ -46,17 +46,48 @@ function drawLane(context, scene, lane, top, height) {
     context.globalAlpha = alpha;
     context.fillStyle = fill;
     context.fillRect(left, top, width > 3 ? width - 1 : width, height);
+    if (scene.isUnderlined(op)) {
+      context.fillStyle = colors.text;
+      context.fillRect(left, top + height * 0.84, width > 3 ? width - 1 : width, height * 0.16);
+    }
     if (width > 34 && height >= 12) drawLabel(context, scene, op, left, width, top + height / 2);
   }
   context.globalAlpha = 1;
 }
 
-function drawLabel(context, { ops, colors, width: canvasWidth }, op, left, width, middle) {
-  const start = Math.max(left, 0) + 4;
+function drawLabel(context, { ops, colors, gutter, width: canvasWidth }, op, left, width, middle) {
+  const start = Math.max(left, gutter) + 4;
   const room = Math.min(left + width, canvasWidth) - start - 3;
   const letters = Math.floor(room / 6.4);
   if (letters < 3) return;
   const text = describe(ops, op);
   context.fillStyle = colors["on-bar"];
   context.fillText(text.length > letters ? `${text.slice(0, letters - 1)}…` : text, start, middle);
+}
+
+/** The name of a lane: the first of its processes in the view, and its node if the lane has only one. */
+function laneName({ ops, lanes, nodes, view }, i, isShort) {
+  const lane = lanes[i];
+  if (!lane.length) return "";
+  const [first, last] = [view.from, view.to].map((time) => lane[Math.min(firstEndingFrom(ops, lane, time), lane.length - 1)]);
+  const more = ops.processOf(last) !== ops.processOf(first) && ops.from[last] <= view.to ? "+" : "";
+  return nameOfProcess(`${ops.processOf(first)}${more}`, nodes[i], isShort);
+}
+
+const nameOfProcess = (process, node, isShort) => (isShort ? `p${process} ${node}`.trim() : `process ${process}${node && ` on ${node}`}`);
+
+/** The node of each lane; empty unless its operations agree on one. */
+function nodesOfLanes(ops, lanes) {
+  return lanes.map((all) => (all.length && all.every((op) => ops.nodeOf(op) === ops.nodeOf(all[0])) ? ops.nodeOf(all[0]) : ""));
+}
+
+/** The functions other than reads that have failed. The timeline underlines these failures. */
+function failedChanges(ops) {
+  const names = new Set();
+  let hasReads = false;
+  for (let op = 0; op < ops.count; op++) {
+    if (ops.isRead(op)) hasReads = true;
+    else if (ops.outcomeOf(op) === "fail") names.add(ops.functionOf(op));
+  }
+  return hasReads ? [...names] : [];
 }

@@ -9,6 +9,7 @@ function renderTimeline(timeline, stepper) {
     element("div", { class: "bar-of-tools" }, renderTimelineTools(timeline), renderSearch(timeline), renderStepper(stepper)),
     timeline.frame,
     renderLegend(timeline),
+    renderTimelineNote(timeline),
     stepper.detail,
   );
 }

@@ -11,7 +11,8 @@ function renderSpaceTime(proof) {
     template.content.cloneNode(true),
   );
   const note =
-    "Arrows are messages; a cross marks a lost one. The lane of a replica shows the value it holds. " +
+    "Arrows are messages. The messages of a read are green, with a hollow head. The messages of a write are purple, with a filled head. " +
+    "Faint arrows belong to other operations. A cross marks a lost message. The lane of a replica shows the value it holds. " +
     "Point at an operation to highlight its messages; click to keep them highlighted.";
   return element("figure", { class: "behind" }, element("h3", {}, "Messages between replicas"), picture, element("p", { class: "note" }, note));
 }

@@ -5,6 +5,10 @@ const LANE_HEIGHT_MIN = 4;
 const LANES_HEIGHT = 420;
 const AXIS_HEIGHT = 22;
 const FAULT_HEIGHT = 14;
+/** The width of a character. */
+const LETTER_WIDTH = 6.7;
+/** A narrower timeline has short names. */
+const NARROW = 600;
 /** The shortest view, in nanoseconds or events. */
 const SPAN_MIN = 8;
 
@@ -16,11 +20,14 @@ function createTimeline(report, ops, proofs, places) {
   const bars = [...report.faults, ...costBars(report)];
   const kinds = [...new Set(bars.map((bar) => bar.kind))];
   const span = Math.max(report.end, 1);
+  const lanes = fillLanes(ops);
   const timeline = {
     report, ops, proofs, places, canvas, tip, frame, bars, kinds,
-    lanes: fillLanes(ops),
+    lanes,
+    nodes: nodesOfLanes(ops, lanes),
+    underlined: failedChanges(ops),
     colors: null,
-    view: { from: 0, to: span },
+    view: { from: 0, to: isPauseLong(report) ? report.pause[0] * 1.2 : span },
     whole: { from: 0, to: span },
     chosen: MISSING,
     hovered: MISSING,
@@ -30,11 +37,23 @@ function createTimeline(report, ops, proofs, places) {
     drawing: 0,
   };
   const theme = matchMedia("(prefers-color-scheme: dark)");
-  theme.addEventListener("change", () => { timeline.colors = readColors(); redraw(timeline); });
+  theme.addEventListener("change", () => { timeline.colors = readColors(report); redraw(timeline); });
   new ResizeObserver(() => redraw(timeline)).observe(frame);
   listenToPointer(timeline);
   listenToKeys(timeline);
   return timeline;
+}
+
+/** Whether the pause before the final reads would take a third of the timeline. Then the first view ends in it. */
+const isPauseLong = ({ pause, end }) => pause !== null && pause[0] > SPAN_MIN && pause[1] - pause[0] > end / 3;
+
+/** The width of the names left of the lanes. It does not depend on the view, so that the lanes stay in place. */
+function gutterWidth(timeline, width) {
+  const { report, nodes, kinds } = timeline;
+  const longest = (texts) => texts.reduce((most, text) => (text.length > most.length ? text : most), "");
+  timeline.longestProcess ??= longest(report.operations.processes.map(([process]) => `${process}+`));
+  const name = nameOfProcess(timeline.longestProcess, longest(nodes), width < NARROW);
+  return Math.round(Math.min(longest([name, ...kinds]).length * LETTER_WIDTH + 10, width * 0.3));
 }
 
 const timelineLabel = (ops) =>
@@ -48,9 +67,11 @@ function layout(timeline) {
   const lane = Math.round(Math.min(Math.max(room, LANE_HEIGHT_MIN), LANE_HEIGHT_MAX));
   const top = kinds.length * FAULT_HEIGHT + (kinds.length ? 4 : 0);
   const height = top + ops.laneCount * lane + AXIS_HEIGHT;
-  const scale = (time) => ((time - view.from) / (view.to - view.from)) * width;
-  const timeAt = (x) => view.from + (x / width) * (view.to - view.from);
-  return { width, height, lane, top, scale, timeAt, bottom: height - AXIS_HEIGHT };
+  const gutter = gutterWidth(timeline, width);
+  const shareAt = (x) => (x - gutter) / (width - gutter);
+  const scale = (time) => gutter + ((time - view.from) / (view.to - view.from)) * (width - gutter);
+  const timeAt = (x) => view.from + shareAt(x) * (view.to - view.from);
+  return { gutter, shareAt, width, height, lane, top, scale, timeAt, bottom: height - AXIS_HEIGHT };
 }
 
 function redraw(timeline) {
@@ -72,14 +93,16 @@ function draw(timeline) {
   context.scale(ratio, ratio);
   context.font = "11px ui-monospace, SFMono-Regular, Menlo, Consolas, monospace";
   context.textBaseline = "middle";
-  timeline.colors ??= readColors();
-  const scene = { ...place, ops, view: timeline.view, colors: timeline.colors, look: look(timeline) };
+  timeline.colors ??= readColors(timeline.report);
+  const isUnderlined = (op) => timeline.underlined.length > 0 && ops.outcomeOf(op) === "fail" && !ops.isRead(op);
+  const scene = { ...place, ops, isUnderlined, view: timeline.view, colors: timeline.colors, look: look(timeline) };
   drawFaults(context, timeline, place);
   const gap = place.lane > 8 ? 3 : 1;
   lanes.forEach((lane, i) => drawLane(context, scene, lane, place.top + i * place.lane + gap, place.lane - gap));
   drawAxis(context, timeline, place);
-  drawNodes(context, timeline, place);
+  drawPause(context, timeline, place);
   drawMarks(context, timeline, place);
+  canvas.dataset.names = drawNames(context, timeline, place).join(", ");
   canvas.dataset.from = timeline.view.from;
   canvas.dataset.to = timeline.view.to;
 }
@@ -94,58 +117,67 @@ function look({ colors, ops, found, proof, proofs, places }) {
   };
 }
 
-function drawFaults(context, { bars, kinds, colors }, { scale, bottom, top, width }) {
+function drawFaults(context, { report, bars, kinds, colors }, { scale, bottom, top, width, gutter }) {
+  const tints = new Map(report.fault_kinds.map(({ kind, colour }) => [kind, colors[colour]]));
   for (const fault of bars) {
-    context.fillStyle = fault.isCost ? colors.mark : colors.fault;
+    context.fillStyle = fault.isCost ? colors.text : tints.get(fault.kind);
     const [left, right] = [scale(fault.from), scale(fault.to)];
     if (right < 0 || left > width) continue;
     const row = kinds.indexOf(fault.kind) * FAULT_HEIGHT;
     context.globalAlpha = 0.16;
     if (!fault.isCost) context.fillRect(left, top, Math.max(right - left, 1), bottom - top);
-    context.globalAlpha = 0.75;
-    context.fillRect(left, row + 2, Math.max(right - left, 2), FAULT_HEIGHT - 4);
+    context.globalAlpha = 1;
+    context.fillRect(left, row + 1, Math.max(right - left, 2), FAULT_HEIGHT - 1);
   }
   context.globalAlpha = 1;
   context.fillStyle = colors.surface;
   for (const { from, to, kind, targets } of bars) {
-    const left = Math.max(scale(from), context.measureText(kind).width + 8) + 3;
+    const left = Math.max(scale(from), gutter) + 3;
     const fits = targets && left + context.measureText(targets).width < Math.min(scale(to), width);
     if (fits) context.fillText(targets, left, kinds.indexOf(kind) * FAULT_HEIGHT + FAULT_HEIGHT / 2 + 1);
   }
-  kinds.forEach((kind, row) => {
-    context.fillStyle = colors.surface;
-    context.globalAlpha = 0.85;
-    context.fillRect(0, row * FAULT_HEIGHT, context.measureText(kind).width + 8, FAULT_HEIGHT);
-    context.globalAlpha = 1;
-    context.fillStyle = colors.text;
-    context.fillText(kind, 4, row * FAULT_HEIGHT + FAULT_HEIGHT / 2 + 1);
-  });
 }
 
-/** Names the node of each lane, if there is room and its operations agree on it. */
-function drawNodes(context, timeline, { top, lane }) {
-  const { ops, lanes, colors } = timeline;
-  timeline.nodes ??= lanes.map((all) => (all.length && all.every((op) => ops.nodeOf(op) === ops.nodeOf(all[0])) ? ops.nodeOf(all[0]) : ""));
-  timeline.nodes.forEach((node, i) => {
-    if (!node || lane < 10) return;
-    context.fillStyle = colors.surface;
-    context.fillRect(0, top + i * lane + 1, context.measureText(node).width + 8, lane);
-    context.fillStyle = colors.text;
-    context.fillText(node, 4, top + (i + 0.5) * lane + 2);
-  });
+/** Names the kinds of faults and the lanes, and returns the names of the lanes. Of thin lanes, only some have room. */
+function drawNames(context, timeline, { top, lane, gutter, width, height }) {
+  const { kinds, lanes, colors } = timeline;
+  context.fillStyle = colors.surface;
+  context.fillRect(0, 0, gutter, height);
+  context.fillStyle = colors.text;
+  const letters = Math.round((gutter - 10) / LETTER_WIDTH);
+  const write = (text, y) => context.fillText(text.length > letters ? `${text.slice(0, letters - 1)}…` : text, 4, y);
+  kinds.forEach((kind, row) => write(kind, (row + 0.5) * FAULT_HEIGHT + 1));
+  const names = [];
+  for (let i = 0; i < lanes.length; i += Math.ceil(11 / lane)) {
+    names.push(laneName(timeline, i, width < NARROW));
+    write(names.at(-1), top + Math.max((i + 0.5) * lane + 2, 6));
+  }
+  return names;
 }
 
-function drawAxis(context, { report, view, colors }, { scale, width, bottom }) {
+/** Says why the lanes are empty before the final reads, if there is room. */
+function drawPause(context, { report, colors }, { scale, top, bottom, gutter, width }) {
+  if (!report.pause) return;
+  const [left, right] = [Math.max(scale(report.pause[0]), gutter), Math.min(scale(report.pause[1]), width)];
+  const lines = [`pause of ${showDuration(report.pause[1] - report.pause[0])}`, "before the", "final reads"];
+  if (right - left < lines[0].length * LETTER_WIDTH + 8) return;
+  context.fillStyle = colors.muted;
+  context.textAlign = "center";
+  lines.forEach((line, i) => context.fillText(line, (left + right) / 2, (top + bottom) / 2 + (i - 1) * 14));
+  context.textAlign = "left";
+}
+
+function drawAxis(context, { report, view, colors }, { scale, width, bottom, gutter }) {
   context.strokeStyle = colors.line;
   context.fillStyle = colors.muted;
   context.textAlign = "center";
-  for (const tick of ticks(view.from, view.to, width / 130)) {
+  for (const tick of ticks(view.from, view.to, (width - gutter) / 110)) {
     const x = Math.round(scale(tick)) + 0.5;
     context.beginPath();
     context.moveTo(x, 0);
     context.lineTo(x, bottom + 4);
     context.stroke();
-    if (x > 34 && x < width - 34) context.fillText(axisTime(report, view, tick), x, bottom + 13);
+    if (x > gutter + 34 && x < width - 34) context.fillText(axisTime(report, view, tick), x, bottom + 13);
   }
   context.textAlign = "left";
 }
@@ -177,9 +209,9 @@ function drawMarks(context, timeline, { scale, top, lane }) {
 /** The operation at this point of the canvas. */
 function operationAt(timeline, x, y) {
   const { ops, lanes } = timeline;
-  const { top, lane, timeAt } = layout(timeline);
+  const { top, lane, timeAt, gutter } = layout(timeline);
   const row = lanes[Math.floor((y - top) / lane)];
-  if (!row) return MISSING;
+  if (!row || x < gutter) return MISSING;
   const tolerance = timeAt(3) - timeAt(0);
   const first = firstEndingFrom(ops, row, timeAt(x) - tolerance);
   return first < row.length && ops.from[row[first]] <= timeAt(x) + tolerance ? row[first] : MISSING;
@@ -241,11 +273,10 @@ function hideTip(timeline) {
 function sentences(timeline, op) {
   const { report, ops } = timeline;
   const key = ops.key[op] === MISSING ? "" : ` on key ${ops.text(ops.key[op])}`;
-  const outcomes = { ok: "ok: succeeded", fail: "fail: did not take effect", info: "info: outcome unknown" };
   const took = ops.duration[op] === MISSING ? "no response" : `took ${showSpan(report, ops.duration[op])}`;
   return [
     `${describe(ops, op)}${key}`,
-    `process ${ops.processOf(op)}${ops.nodeOf(op) && ` on ${ops.nodeOf(op)}`}, ${outcomes[ops.outcomeOf(op)]}`,
+    `process ${ops.processOf(op)}${ops.nodeOf(op) && ` on ${ops.nodeOf(op)}`}, ${OUTCOME_TEXTS[ops.outcomeOf(op)]}`,
     `from ${showTime(report, ops.from[op])}, ${took}`,
     possibleValues(timeline, op),
   ].filter(Boolean);
@@ -279,7 +310,7 @@ function listenToPointer(timeline) {
     pointers.set(event.pointerId, event.offsetX);
     moved += Math.abs(dx);
     if (pointers.size === 2) pinch(timeline, before, [...pointers.values()]);
-    else if (moved > 4) move(timeline, -dx / canvas.clientWidth);
+    else if (moved > 4) move(timeline, -dx / (canvas.clientWidth - layout(timeline).gutter));
   });
   const release = (event) => {
     const wasDown = pointers.delete(event.pointerId);
@@ -289,7 +320,7 @@ function listenToPointer(timeline) {
   };
   for (const name of ["pointerup", "pointercancel"]) canvas.addEventListener(name, release);
   canvas.addEventListener("pointerleave", () => { hideTip(timeline); redraw(timeline); });
-  canvas.addEventListener("dblclick", (event) => zoom(timeline, 1 / 3, event.offsetX / canvas.clientWidth));
+  canvas.addEventListener("dblclick", (event) => zoom(timeline, 1 / 3, layout(timeline).shareAt(event.offsetX)));
   canvas.addEventListener("wheel", (event) => turnWheel(timeline, event), { passive: false });
 }
 
@@ -306,14 +337,14 @@ function hover(timeline, event) {
 function pinch(timeline, before, after) {
   const apart = (xs) => Math.max(Math.abs(xs[0] - xs[1]), 1);
   const middle = (after[0] + after[1]) / 2;
-  zoom(timeline, apart(before) / apart(after), middle / timeline.canvas.clientWidth);
+  zoom(timeline, apart(before) / apart(after), layout(timeline).shareAt(middle));
 }
 
 /** Zooms with Ctrl or ⌘, and pans sideways; otherwise the page scrolls as usual. */
 function turnWheel(timeline, event) {
   const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY) || event.shiftKey;
   if (event.ctrlKey || event.metaKey) {
-    zoom(timeline, Math.exp(Math.sign(event.deltaY) * 0.25), event.offsetX / timeline.canvas.clientWidth);
+    zoom(timeline, Math.exp(Math.sign(event.deltaY) * 0.25), layout(timeline).shareAt(event.offsetX));
   } else if (isSideways) {
     move(timeline, (event.deltaX || event.deltaY) / timeline.canvas.clientWidth);
   } else return;
@@ -355,9 +386,20 @@ function renderTimelineTools(timeline) {
   );
 }
 
-function renderLegend(timeline) {
-  const item = (name, text) => element("li", {}, element("span", { class: `swatch ${name}` }), text);
-  const items = [item("ok", "ok: succeeded"), item("fail", "fail: did not take effect"), item("info", "info: outcome unknown")];
-  if (timeline.kinds.length) items.push(item("fault", "fault"));
-  return element("ul", { class: "legend" }, ...items);
+function renderLegend({ report, underlined }) {
+  const items = OUTCOMES.map((outcome) => legendItem(outcome, OUTCOME_TEXTS[outcome]));
+  if (underlined.length) items.splice(2, 0, legendItem("fail underlined", `failed ${underlined.join(" or ")}`));
+  return element("ul", { class: "legend" }, ...items, ...faultItems(report));
+}
+
+/** What the picture does not say by itself. */
+function renderTimelineNote({ report, ops }) {
+  const sentences = ["Each lane is a client process."];
+  if (report.operations.processes.length > ops.laneCount) {
+    sentences.push("After an unknown outcome, a new process takes over the lane. A + after the name marks such a lane.");
+  }
+  if (isPauseLong(report)) {
+    sentences.push(`The final reads follow a pause of ${showDuration(report.pause[1] - report.pause[0])}. Choose All to see them.`);
+  }
+  return element("p", { class: "note" }, sentences.join(" "));
 }

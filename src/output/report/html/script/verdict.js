@@ -24,10 +24,11 @@ function verdictSentence({ verdict, evidence, violations, violation_count: broke
 function renderVerdict(report) {
   const { result } = report;
   const { headline } = result;
+  const nodes = report.nodes && element("span", { class: "nodes" }, report.nodes);
   return element(
     "header",
     { id: "verdict", class: mood(headline) },
-    element("p", { class: "title" }, element("strong", {}, report.title), report.cluster),
+    element("p", { class: "title" }, element("strong", {}, report.title), nodes, report.cluster),
     element(
       "h1",
       {},
