@@ -158,13 +158,19 @@ def measure(quorate: str, version: str, tries: range, time_limit: str, folder: P
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("quorate", help="the program")
+    parser.add_argument("quorate", nargs="?", help="the program")
     parser.add_argument("versions", nargs="*", metavar="NAME@VERSION")
     parser.add_argument("--tries", type=int, default=3, help="campaigns on each version with a bug (default: 3)")
     parser.add_argument("--time-limit", default="10m", help="of each campaign (default: 10m)")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="an empty folder for the stores of the campaigns")
+    parser.add_argument("--list", action="store_true", help="only print the versions")
     args = parser.parse_args()
     every = [bug.affected for bug in BUGS] + [bug.fixed for bug in BUGS if bug.fixed] + CURRENT
+    if args.list:
+        print(*dict.fromkeys(every), sep="\n")
+        return
+    if not args.quorate:
+        parser.error("expected the program")
     with tempfile.TemporaryDirectory() as temporary:
         folder = args.keep or Path(temporary)
         folder.mkdir(parents=True, exist_ok=True)
