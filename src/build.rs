@@ -1,11 +1,10 @@
-//! The build script: finds the commit for `--version`, and lists the files of `workloads/` to build them in.
+//! The build script: finds the commit for `--version`, and lists the files of `workloads/` and `examples/` to build them in.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
-    println!("cargo::rerun-if-changed=workloads");
     println!("cargo::rerun-if-env-changed=QUORATE_COMMIT");
     // A container is built from a copy of the source, without its repository.
     let given = env::var("QUORATE_COMMIT").ok().filter(|commit| !commit.is_empty());
@@ -22,15 +21,24 @@ fn main() -> io::Result<()> {
     let commit: String = commit.as_deref().unwrap_or("unknown").chars().take(7).collect();
     println!("cargo::rustc-env=QUORATE_COMMIT={commit}");
 
+    build_in("workloads", &["toml", "py", "yaml", "md"], &out)?;
+    let extensions =
+        ["toml", "py", "yaml", "yml", "txt", "cql", "cfg", "jsonl", "go", "mod", "sum"];
+    build_in("examples", &extensions, &out)
+}
+
+/// Writes the table of the files in a folder that have these extensions.
+fn build_in(folder: &str, extensions: &[&str], out: &Path) -> io::Result<()> {
+    println!("cargo::rerun-if-changed={folder}");
     let mut files = Vec::new();
-    list(Path::new("workloads"), &mut files)?;
+    list(Path::new(folder), extensions, &mut files)?;
     files.sort();
     let rows = files.iter().map(|path| {
         format!(
             "({path:?}, include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/\", {path:?}))),\n"
         )
     });
-    fs::write(out.join("workloads.rs"), format!("&[\n{}]\n", rows.collect::<String>()))
+    fs::write(out.join(format!("{folder}.rs")), format!("&[\n{}]\n", rows.collect::<String>()))
 }
 
 /// The commit that `cargo package` has recorded.
@@ -61,14 +69,13 @@ fn git(arguments: &[&str]) -> Option<String> {
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Collects the workloads in a directory, and the files that they need.
-fn list(dir: &Path, files: &mut Vec<String>) -> io::Result<()> {
+fn list(dir: &Path, extensions: &[&str], files: &mut Vec<String>) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let path = entry?.path();
         let extension = path.extension().and_then(|extension| extension.to_str());
         if path.is_dir() {
-            list(&path, files)?;
-        } else if matches!(extension, Some("toml" | "py" | "yaml" | "md")) {
+            list(&path, extensions, files)?;
+        } else if extension.is_some_and(|it| extensions.contains(&it)) {
             files.push(path.to_string_lossy().into_owned());
         }
     }

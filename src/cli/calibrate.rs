@@ -40,8 +40,7 @@ const STANDARD: &[(&str, &str)] = &[
 const EXAMPLES: &str = "Examples:
   quorate calibrate
       measure how likely a run of each standard workload is to catch each bug
-  quorate calibrate workloads/protocols/raft-*.toml --runs 500 \\
-    --save calibration.json
+  quorate calibrate raft-log raft-lease --runs 500 --save calibration.json
       calibrate some workloads, and save the result for quorate torture
       --calibration calibration.json
   quorate calibrate --mutants no-write-back,ack-before-sync --json
@@ -71,7 +70,7 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]
     ops: Option<u64>,
     /// Seed of the first run; later runs count up from it.
-    #[arg(long, value_name = "SEED", default_value = "1")]
+    #[arg(long = "seed", alias = "seed-from", value_name = "SEED", default_value = "1")]
     seed_from: Seed,
     /// Save the result for `quorate torture --calibration`.
     #[arg(long, value_name = "FILE")]
@@ -82,7 +81,7 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = bug)]
     bugs: Vec<String>,
     /// Duration of each run (default: 1m).
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
     /// Number of parallel runs of real nodes (default: 1).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u16..=1024))]
@@ -114,7 +113,7 @@ impl CalibrateArgs {
         ];
         let real = [
             ("--bugs", !self.bugs.is_empty()),
-            ("--run-time", self.run_time.is_some()),
+            ("--duration", self.run_time.is_some()),
             ("--jobs", self.jobs.is_some()),
             ("--store", self.store.is_some()),
         ];

@@ -20,7 +20,7 @@ use super::budget::BudgetArgs;
 use super::client_logs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
 use super::interrupt::{Interrupt, while_reading};
-use super::output::OutputArgs;
+use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::source::{Loaded, load};
@@ -43,7 +43,7 @@ const EXAMPLES: &str = "Examples:
   quorate check etcd_000.log --failed-cas mismatch
       an etcd log as Porcupine reads it: a failed compare-and-set implies that
       the value was different
-  quorate check history.jsonl --condition causal
+  quorate check history.jsonl --consistency causal
       check for causal consistency instead of linearizability
   quorate check history.jsonl --certificate proof.json && quorate verify \\
     history.jsonl proof.json
@@ -67,7 +67,13 @@ pub(super) struct CheckArgs {
     #[command(flatten)]
     pub(super) reading: ReadingArgs,
     /// Consistency model or isolation level to check.
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(
+        long = "consistency",
+        alias = "condition",
+        value_name = "MODEL",
+        value_enum,
+        default_value_t
+    )]
     condition: ConditionArg,
     #[command(flatten)]
     budget: BudgetArgs,
@@ -84,6 +90,8 @@ pub(super) struct CheckArgs {
     /// Check each file by itself, even if the files look like the logs of one run's clients.
     #[arg(long)]
     separately: bool,
+    #[command(flatten)]
+    ci: CiArgs,
     #[command(flatten)]
     pub(super) output: OutputArgs,
     /// Write the proof to this file; requires a single history.
@@ -230,9 +238,15 @@ impl Results {
             && !args.separately
             && args.files.iter().all(|path| super::input::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
-        let text =
-            || summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
-        args.output.print(|| self.documents, text)?;
+        let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
+        // A file that cannot be read must not leave a report that passes.
+        let is_clear = |it: &Headline| unreadable == 0 || it.exit_code() != 0;
+        let judged = headline
+            .clone()
+            .filter(is_clear)
+            .unwrap_or_else(|| Headline::inconclusive("a history cannot be read"));
+        args.ci.write_result(("check", "histories"), &judged, || text.clone())?;
+        args.output.print(|| self.documents, || text)?;
         Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
             Some(Exit::NotAsExpected) => Exit::NotAsExpected,
             _ if unreadable > 0 => Exit::BadInput,
@@ -358,7 +372,7 @@ struct Found {
     json: Value,
 }
 
-/// Checks the isolation level of `--condition`; `None` if it names a consistency model.
+/// Checks the isolation level of `--consistency`; `None` if it names a consistency model.
 fn on_isolation(
     args: &CheckArgs,
     path: &Path,
@@ -400,7 +414,7 @@ fn isolation<'r>(
     recorded.isolation(budget)
 }
 
-/// Checks linearizability or the object's equivalent; with `--condition all`, also all other conditions.
+/// Checks linearizability or the object's equivalent; with `--consistency all`, also all other conditions.
 fn all_conditions(
     args: &CheckArgs,
     recorded: &LoadedHistory,
@@ -565,7 +579,7 @@ fn left_undecided(undecided: &[&KeyResult]) -> String {
     let count = counted(undecided.len() as u64, "key");
     let listed = and_more(listed.join(", "), undecided.len() - listed.len());
     let text = format!(
-        "Also undecided: {count} ({listed}). --condition all continues after the first violation."
+        "Also undecided: {count} ({listed}). --consistency all continues after the first violation."
     );
     format!("\n{}", wrap(&text, 0, 2))
 }

@@ -1,4 +1,4 @@
-//! `quorate check --condition`: checks a single consistency model or isolation level.
+//! `quorate check --consistency`: checks a single consistency model or isolation level.
 
 use std::fmt::Write as _;
 use std::slice;

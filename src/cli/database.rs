@@ -23,13 +23,13 @@ use crate::workloads::{File, Target};
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
 pub(super) struct DatabaseArgs {
-    /// Replication factor, in total or per data centre, such as dc1=3,dc2=3 (default: 3).
+    /// Replication factor, in total or per data centre, such as dc1=3,dc2=3 (default: the number of nodes if that is given, and otherwise 3).
     #[arg(long, value_name = "N")]
-    rf: Option<Replication>,
-    /// Consistency level, mode or quorum size of reads, such as ONE, serializable or 2.
+    pub(super) rf: Option<Replication>,
+    /// Consistency level or mode of reads, such as ONE or serializable.
     #[arg(long, value_name = "LEVEL")]
     pub(super) read: Option<String>,
-    /// Consistency level, mode or quorum size of writes, such as QUORUM or all.
+    /// Consistency level or mode of writes, such as QUORUM or all.
     #[arg(long, value_name = "LEVEL", allow_negative_numbers = true)]
     pub(super) write: Option<String>,
     /// Number of primaries that must answer a read (Riak).
@@ -44,7 +44,7 @@ pub(super) struct DatabaseArgs {
     /// Features to enable, such as allow-mult or unclean.
     #[arg(long, value_name = "FLAGS", value_delimiter = ',')]
     with: Vec<String>,
-    /// Any setting by its native name, such as min.insync.replicas=2; may be repeated.
+    /// Any setting by its native name, such as min.insync.replicas=2; may be repeated. --min-insync-replicas 2 is the same.
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
     /// A directory, or files: Compose, Kubernetes, Terraform, a deployment as TOML, a database's configuration, or the
@@ -225,6 +225,25 @@ impl DatabaseArgs {
             && self.checkout()?.has_several())
     }
 
+    /// These options for a cluster of a directory.
+    pub(super) fn of_cluster(self, folder: &Path, name: String) -> Self {
+        Self { from: vec![folder.to_owned()], cluster: Some(name), ..self }
+    }
+
+    pub(super) fn without_levels(&self) -> Self {
+        Self { read: None, write: None, ..self.clone() }
+    }
+
+    /// These options, and the settings of a workload's table `[like]` that they do not replace.
+    pub(super) fn after(&self, config: &DatabaseConfig) -> Self {
+        let (system, given) = (System::named(&config.system), self.of("").settings);
+        let is_kept = |old: &&(String, String)| {
+            !given.iter().any(|new| system.is_some_and(|it| it.is_same_setting(old, new)))
+        };
+        let set = config.settings.iter().filter(is_kept).chain(&self.set).cloned().collect();
+        Self { rf: self.rf.clone().or(Some(config.replicas.clone())), set, ..self.clone() }
+    }
+
     /// The first option that is about one cluster.
     pub(super) fn about_one(&self) -> Option<&'static str> {
         Self { from: Vec::new(), ..self.clone() }.given()
@@ -243,6 +262,9 @@ impl DatabaseArgs {
         counts: Vec<String>,
         file: &mut File,
     ) -> Result<Option<Modelled>> {
+        if let Some(config) = file.database().cloned().filter(|_| !self.is_named(like)) {
+            return self.after(&config).simulate(Some(&config.system), counts, file);
+        }
         if !self.is_named(like) {
             return self.refuse().map(|()| None);
         }
@@ -310,7 +332,9 @@ impl DatabaseArgs {
         match self.given() {
             None => Ok(()),
             Some(name) => {
-                bail!("{name} is a setting of a database; expected --like SYSTEM as well")
+                bail!(
+                    "{name} is a setting of a database; expected --like SYSTEM as well, such as --like cassandra"
+                )
             }
         }
     }
@@ -353,8 +377,7 @@ impl DatabaseArgs {
         }
         file.set_of_system("rf", "--rf", self.rf.as_ref().map(ToString::to_string));
         file.set_of_system("node", "--node", Some(self.node.clone()).filter(|all| !all.is_empty()));
-        let without_levels = Self { read: None, write: None, ..self.clone() };
-        let settings = without_levels.of("").settings.into_iter();
+        let settings = self.without_levels().of("").settings.into_iter();
         let settings: toml::Table = settings.map(|(name, value)| (name, value.into())).collect();
         let option = match (&self.set[..], &self.with[..]) {
             ([], []) => "--min-insync",

@@ -16,7 +16,7 @@ use crate::cluster::Deployment;
 use crate::databases::settings::DatabaseConfig;
 use crate::explain::{Asked, Lint, Question, Review, Unmet};
 use crate::output::report::{
-    Drawn, Explained, measured_requirements, required, unmet_in_simulation,
+    Drawn, Explained, measured_requirements, required, result_junit, unmet_in_simulation,
 };
 
 /// The questions about a database beyond what holds.
@@ -29,12 +29,15 @@ pub(super) struct QuestionArgs {
     /// 1 if it takes several steps, guarantees less, or adds a weakness.
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, conflicts_with = "restart")]
     change: Vec<(String, String)>,
-    /// Show all datasets, names and zones, where each fact comes from, and the load and strategy of quorums.
+    /// Also show the sources, all datasets, names and zones, where each fact comes from, and the load and strategy of quorums.
     #[arg(long)]
     pub(super) details: bool,
     /// Append a page for a design review to this file; without one, print it instead of the text.
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
     markdown: Option<PathBuf>,
+    /// Also write the result as JUnit XML.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
     /// Write a page with a picture of the cluster, on which a click takes nodes down.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -81,10 +84,11 @@ impl QuestionArgs {
             || !self.change.is_empty()
             || self.markdown.is_some()
             || self.html.is_some()
+            || self.junit.is_some()
             || self.requirements.is_given()
         {
             bail!(
-                "requirements, --restart, --change, --html and --markdown are about a database; expected its name, or --from"
+                "requirements, --restart, --change, --html, --junit and --markdown are about a database; expected its name, or --from"
             );
         }
         Ok(())
@@ -123,7 +127,12 @@ impl QuestionArgs {
     ) -> Result<Exit> {
         let requirements = self.as_gate().requirements.of_theory();
         let question = self.requirements.question(&Deployment::default(), nemesis)?;
-        let shown = Shown { output, is_detailed: self.details, markdown: self.markdown.as_deref() };
+        let shown = Shown {
+            output,
+            is_detailed: self.details,
+            markdown: self.markdown.as_deref(),
+            junit: self.junit.as_deref(),
+        };
         self.repository.lint(
             database.folder()?,
             || database.checkout(),
@@ -224,6 +233,16 @@ impl QuestionArgs {
         }
         if let Some(path) = self.markdown.as_ref().filter(|_| !is_page) {
             append_file(path, &explained.markdown())?;
+        }
+        if let Some(path) = &self.junit {
+            write_file(
+                path,
+                &result_junit(
+                    ("explain", &deployment.system),
+                    explained.verdict().as_ref(),
+                    &explained.text(),
+                ),
+            )?;
         }
         self.draw(&explained, &question, circumstances.svg)?;
         let text = || if is_page { explained.markdown() } else { explained.text() + &figures };

@@ -28,16 +28,19 @@ use crate::model::quorum::{
 };
 use crate::output::report::{
     drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
-    survival,
+    quorum_headline, survival,
 };
 use crate::support::time::{Nanos, parse_duration};
 use crate::workloads::{BuiltIn, File, Overrides, Target, Workload};
 use crate::worlds::live::{Members, discover};
 
 const EXAMPLES: &str = "Examples:
-  quorate explain --from examples/repository/main
-      the lines of a repository with which one failed node stops a cluster or
-      loses data
+  quorate explain cassandra --nodes 12 --racks 3 --rf 3 --read ONE
+      what these settings guarantee, and which failures stop the cluster
+  quorate explain kafka --acks all --min-insync-replicas 2 --failures 1
+      a gate: exits with 1 if one failed node stops Kafka or loses data
+  quorate explain --from .
+      the same for the Compose, Kubernetes and Terraform files of a repository
   quorate explain cassandra --nodes 12 --racks 3 --rf 3 --html cluster.html
       a picture of the cluster, on which a click takes nodes down
   quorate explain cassandra --rf 3 --read ONE --write QUORUM \\
@@ -55,7 +58,7 @@ const EXAMPLES: &str = "Examples:
       a page for a design review
   quorate explain cassandra --rf 3 --change rf=5
       whether a change is safe, and the steps that make it so
-  quorate explain workloads/first-steps/new-old-inversion.toml
+  quorate explain new-old-inversion
       what the cluster of a workload guarantees, and figures of its quorums
   quorate explain --n 5 --r 2 --w 4
       any two of five nodes are a read quorum, any four a write quorum
@@ -81,8 +84,8 @@ weighted K of (…) can be nested.";
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", all_settings()))]
 pub(super) struct ExplainArgs {
-    /// A workload file, a deployment, or a database such as cassandra, mongodb, postgresql, etcd, redis or kafka.
-    #[arg(conflicts_with = "search")]
+    /// A database such as cassandra, mongodb, postgres, etcd, redis or kafka; or a directory, a deployment or a workload.
+    #[arg(value_name = "DATABASE|FILE", conflicts_with = "search")]
     configuration: Option<String>,
     /// Ask a cluster that runs for its members, their state and its settings, such as etcd://HOST. Changes nothing there.
     #[arg(long, value_name = "URL", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
@@ -233,8 +236,8 @@ impl SystemArgs {
                 return self.thresholds(n);
             }
             bail!(
-                "no quorums given; expected --n with --r and --w or --f, --reads, --quorums or --search; or a database \
-                 such as cassandra; see --help"
+                "no quorums given; expected a database as in `quorate explain cassandra --rf 3`, files as in `quorate explain \
+                 --from .`, or sizes as in `quorate explain --n 5 --r 3 --w 3`; see --help"
             );
         };
         let system = if self.nodes.is_empty() {
@@ -447,7 +450,11 @@ impl SearchArgs {
         let Some(best) = best else {
             bail!("none of the {tried} quorum systems tried is within these limits");
         };
-        let all = if complete { "all that exist" } else { "not exhaustive; see --max-tried" };
+        let all = if complete {
+            "all expressions in which each node occurs once"
+        } else {
+            "not exhaustive; see --max-tried"
+        };
         Ok((best.system, format!("the best of {tried} quorum systems ({all})\n")))
     }
 }
@@ -525,7 +532,7 @@ impl ExplainArgs {
             }
             if self.database.is_any() {
                 bail!(
-                    "--read, --write and similar options are settings of a database; expected its name"
+                    "--read, --write and similar options are settings of a database; expected its name, as in `quorate explain cassandra`"
                 );
             }
             if self.nemesis.is_some() {
@@ -538,6 +545,9 @@ impl ExplainArgs {
             path.exists() || name.contains(['/', '.']) || !BuiltIn::named(name).is_empty();
         if System::named(name).is_some() || !is_file {
             return self.deployment(Some(name), &self.database);
+        }
+        if let Some(config) = Self::simulated_database(path) {
+            return self.deployment(Some(&config.system), &self.database.after(&config));
         }
         if path.is_file() && crate::support::text::read(path).is_ok_and(|text| is_deployment(&text))
         {
@@ -558,6 +568,14 @@ impl ExplainArgs {
         }
         file.apply_overrides(Overrides { n, ..Overrides::default() });
         Ok(Configured::Database(self.started(name, &file.resolve_to_run()?)?.into()))
+    }
+
+    /// The database in the table `[like]` of a workload file.
+    fn simulated_database(path: &Path) -> Option<DatabaseConfig> {
+        // A pipe can only be read once, and other files are parsed later, with their warnings.
+        let text = path.is_file().then(|| crate::support::text::read(path).ok())??;
+        text.parse::<toml::Table>().ok()?.get("like")?;
+        File::parse(path, &text).ok()?.database().cloned()
     }
 
     /// The cluster that Quorate starts for a workload with the table `system`.
@@ -681,7 +699,10 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
             args.questions.refuse()?;
             let given = args.search.search.is_empty().then(|| args.system.resolve()).transpose()?;
             analyse(args, given, None, |explanation| {
-                (explained(explanation), explained_json(explanation))
+                (
+                    quorum_headline(explanation) + &explained(explanation),
+                    explained_json(explanation),
+                )
             })?
         }
     };

@@ -51,7 +51,7 @@ pub(super) fn prepare(
     let (jobs, mut names) =
         (jobs.map_or_else(|| usual_jobs(workloads), usize::from), BTreeSet::new());
     if run_time == Some(0) {
-        bail!("--run-time is 0; expected a duration such as 30s");
+        bail!("--duration is 0; expected a duration such as 30s");
     }
     for workload in workloads {
         let name = &workload.name;

@@ -29,11 +29,12 @@ const EXAMPLES: &str = "Examples:
   quorate measure --connect etcd://10.0.0.1,10.0.0.2,10.0.0.3
       the latencies of each node, as seen from this machine
   quorate measure --connect cassandra://a1,a2,a3,b1,b2,b3 \\
-    --zone dc1=a1,a2,a3 --zone dc2=b1,b2,b3 --from dc1 --save network.csv
+    --zone dc1=a1,a2,a3 --zone dc2=b1,b2,b3 --clients-in dc1 \\
+    --save network.csv
       from a machine in dc1; adds to a file that `quorate recommend --latencies`
-      and `quorate compare --latencies` read. Repeat this in dc2, with --from dc2
+      and `quorate compare --latencies` read. Repeat this in dc2
   quorate measure --connect cassandra://10.0.0.1 --save-model nodes.json
-      calibrates the simulator, for `quorate compare --like cassandra --model`
+      calibrates the simulator, for `quorate compare cassandra --node-model`
 
 Like `quorate run --connect`, this creates test data of its own, and removes it.";
 
@@ -55,7 +56,7 @@ pub(super) struct MeasureArgs {
     #[arg(long, value_name = "NAME=NODES")]
     zone: Vec<String>,
     /// The zone of this machine (default: the first).
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "clients-in", alias = "from", value_name = "NAME")]
     from: Option<String>,
     /// Number of reads and of writes through each node.
     #[arg(long, value_name = "COUNT", default_value_t = 100, value_parser = number_in(1_u32..=100_000))]
@@ -63,7 +64,7 @@ pub(super) struct MeasureArgs {
     /// Add the round-trip times to this CSV file.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
-    /// Also fit the times of simulated nodes to this cluster, and write them to this file for `quorate compare --model`.
+    /// Also fit the times of simulated nodes to this cluster, and write them to this file for `quorate compare --node-model`.
     #[arg(long, value_name = "FILE")]
     save_model: Option<PathBuf>,
     #[command(flatten)]
@@ -125,7 +126,7 @@ impl MeasureArgs {
         };
         let from = self.from.clone().unwrap_or(first.unwrap_or(HERE).to_owned());
         if !zones.contains(&from) {
-            bail!("--from {from}: expected one of the zones");
+            bail!("--clients-in {from}: expected one of the zones");
         }
         // The file is read again, so an apostrophe would change the name.
         if let Some(zone) =

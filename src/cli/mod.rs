@@ -19,6 +19,7 @@ mod explain;
 mod failure;
 mod failure_page;
 mod help;
+mod init;
 mod input;
 mod interrupt;
 mod latencies;
@@ -60,6 +61,7 @@ mod target;
 mod terminal;
 mod torture;
 mod verify;
+mod vocabulary;
 mod workloads;
 mod worlds;
 mod writable;
@@ -82,8 +84,8 @@ use crate::support::{escape, version};
 
 /// Does this quorum configuration really give the consistency it promises?
 ///
-/// Runs concurrent clients against a quorum-replicated register store while a nemesis injects faults,
-/// records every operation, and checks whether the history is linearizable.
+/// Clients read and write while Quorate cuts the network and kills nodes. Quorate then checks whether every read
+/// returned what your settings guarantee.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version = version::full(), after_help = EXIT_CODES)]
 struct Cli {
@@ -95,7 +97,10 @@ struct Cli {
     verbose: u8,
 }
 
-const EXIT_CODES: &str = "Exit codes:
+const EXIT_CODES: &str = "`quorate COMMAND -h` has examples and the usual options. To begin, try:
+  quorate explain cassandra --rf 3 --read ONE
+
+Exit codes:
   0    as expected
   1    a violation, or an unmet expectation
   2    inconclusive: no violation could have been observed, or out of budget
@@ -107,7 +112,7 @@ const COMPLETIONS_EXAMPLES: &str = "Examples:
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a workload and check its history.
+    /// Test a database once under faults, simulated or real.
     Run(run::RunArgs),
     /// Check recorded histories.
     Check(check::CheckArgs),
@@ -115,15 +120,15 @@ enum Command {
     Verify(verify::VerifyArgs),
     /// Convert a history to another format.
     Convert(convert::ConvertArgs),
-    /// Explain what a configuration guarantees, tolerates and costs.
+    /// Validate a configuration: what does it guarantee, and which failures stop it?
     Explain(explain::ExplainArgs),
     /// Explore every interleaving of a few operations.
     Prove(prove::ProveArgs),
-    /// Run thousands of seeds, each with different faults.
+    /// Run it every night: is anything worse than last night?
     Torture(torture::TortureArgs),
     /// Measure how likely runs are to catch injected bugs.
     Calibrate(calibrate::CalibrateArgs),
-    /// Compare the latency, availability and consistency of configurations.
+    /// Compare settings: what does each cost, and what does it risk?
     Compare(compare::CompareArgs),
     /// Recommend settings of a database that meet requirements.
     Recommend(recommend::RecommendArgs),
@@ -141,6 +146,8 @@ enum Command {
     Serve(serve::ServeArgs),
     /// Repeat a simulated run and compare the histories.
     Replay(replay::ReplayArgs),
+    /// Write a workload and a CI job for your database.
+    Init(init::InitArgs),
     /// Check what this machine supports, and clean up after killed runs.
     Doctor(doctor::DoctorArgs),
     /// List the real databases that can be tested.
@@ -207,14 +214,19 @@ pub fn main() -> ExitCode {
         return ExitCode::from(u8::from(print(&format!("quorate {}\n", version::full())).is_err()));
     }
     let matches = quick::matches(&arguments)
-        .map_or_else(|| help::command().try_get_matches_from(&arguments), Ok);
+        .map_or_else(|| vocabulary::parse(&help::command(), &arguments), Ok);
     let parsed = matches.and_then(|matches| {
         let cli = Cli::from_arg_matches(&matches)?;
         Ok((cli, matches))
     });
     let (cli, matches) = match parsed {
         Ok(parsed) => parsed,
-        Err(error) => return failure::of_arguments(&error),
+        Err(error) => {
+            return match help::short(&error, &arguments) {
+                Some(text) => ExitCode::from(u8::from(print(&text).is_err())),
+                None => failure::of_arguments(&error),
+            };
+        }
     };
     match &cli.command {
         Command::Node(_) => log_of_a_node(cli.verbose),
@@ -257,6 +269,7 @@ fn run_command(command: Command, matches: &ArgMatches) -> anyhow::Result<Exit> {
         Command::Report(args) => report::report(&args),
         Command::Serve(args) => serve::serve(&args),
         Command::Replay(args) => replay::replay(&args),
+        Command::Init(args) => init::init(&args),
         Command::Doctor(args) => doctor::doctor(&args),
         Command::Systems(args) => systems::systems(&args),
         Command::Workloads(args) => workloads::workloads(&args),

@@ -220,7 +220,7 @@ impl Reported {
             entry(
                 &mut text,
                 "note",
-                "the guarantee allows what was only \"found\"; --expect linearizable fails for it",
+                "These settings allow the anomalies that are marked \"found\", so they do not fail the campaign. To fail on them, add --expect linearizable.",
             );
         }
         let is_cut_short = |it: &OfWorkload| it.software.is_none() && 2 * it.failed > it.runs;
@@ -235,7 +235,7 @@ impl Reported {
             let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
             let is_long = time[1] >= Duration::from_secs(1);
             let more = if is_long {
-                format!(", the last {last} without a new behaviour")
+                format!("; in the last {last}, no new behaviour was seen")
             } else {
                 String::new()
             };

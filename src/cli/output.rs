@@ -9,6 +9,8 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{print, print_json};
+use crate::output::report::{result_junit, result_markdown};
+use crate::runs::judge::Headline;
 use crate::runs::store::replace;
 
 /// What is printed on standard output.
@@ -56,6 +58,24 @@ pub(super) struct CiArgs {
 }
 
 impl CiArgs {
+    /// Writes the requested files for a result that is one test, with the text of the terminal.
+    pub(super) fn write_result(
+        &self,
+        name: (&str, &str),
+        headline: &Headline,
+        text: impl FnOnce() -> String,
+    ) -> Result<()> {
+        if self.junit.is_none() && self.markdown.is_none() {
+            return Ok(());
+        }
+        let text = text();
+        self.write(&result_junit(name, Some(headline), &text), &result_markdown(headline, &text))
+    }
+
+    pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        self.junit.iter().chain(&self.markdown)
+    }
+
     /// Writes the requested files.
     pub(super) fn write(&self, junit: &str, markdown: &str) -> Result<()> {
         if let Some(path) = &self.junit {

@@ -11,7 +11,7 @@ use super::Exit;
 use super::database::DatabaseArgs;
 use super::interrupt::Interrupt;
 use super::number::number;
-use super::output::OutputArgs;
+use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::script::{Saved, save, script_text};
 use super::target::ClusterArgs;
@@ -28,7 +28,7 @@ use crate::workloads::{Expectation, File, Overrides, Workload, slug};
 const EXAMPLES: &str = "Examples:
   quorate prove
       the default: majority quorums, one writer and two readers
-  quorate prove workloads/first-steps/new-old-inversion.toml
+  quorate prove new-old-inversion
       the shortest interleaving that shows the anomaly, as a script
   quorate prove --n 3 --r 2 --w 2 --writers 2 --readers 1 --crashes 1
       with a crash that loses unsynced writes
@@ -42,7 +42,8 @@ message may be delayed forever.";
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ProveArgs {
-    /// Workload file, of which only the cluster and the expected outcome are used (default: majority quorums).
+    /// A database as for --like, or a workload, of which only the cluster and the expected outcome are used (default: majority quorums).
+    #[arg(value_name = "DATABASE|WORKLOAD")]
     workload: Option<PathBuf>,
 
     #[command(flatten)]
@@ -85,6 +86,8 @@ pub(super) struct ProveArgs {
     /// File for the counterexample, with its picture next to it as .svg (default: named after the workload).
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
+    #[command(flatten)]
+    ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
     /// Model a cluster of a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
@@ -176,7 +179,9 @@ pub(super) fn prove(args: &ProveArgs) -> Result<Exit> {
     let saved = saved(args, &proof.end)?;
     let headline = headline(&question, &proof);
     let json = || as_json(args, &question, &headline, &proof, saved.as_ref());
-    args.output.print(json, || as_text(args, &question, &headline, &proof, saved.as_ref()))?;
+    let text = || as_text(args, &question, &headline, &proof, saved.as_ref());
+    args.output.print(json, text)?;
+    args.ci.write_result(("prove", &question.workload.name), &headline, text)?;
     Ok(Exit::of_headline(&headline))
 }
 
@@ -274,7 +279,11 @@ fn as_text(
     let mut text = wrap(&headline.to_string(), 0, 2);
     text += &format!("\n{}: {}\n\n", workload.name, configuration(&workload.config));
     entry(&mut text, "bounds", &args.within(question));
-    entry(&mut text, "guaranteed", &format!("{}: {}", promise.condition.name(), promise.because));
+    entry(
+        &mut text,
+        "guaranteed",
+        &format!("{}, because {}", promise.condition.name(), promise.because),
+    );
     let counts = [
         counted(proof.states, "state"),
         counted(proof.transitions, "transition"),

@@ -3,17 +3,15 @@
 use clap::{Arg, ArgAction, ArgMatches, Args as _, Command};
 
 use super::names::lenient;
-use super::{check, convert, explain, node, run, supervise, verify};
+use super::{check, convert, node, supervise, verify};
 
 type AddOptions = fn(Command) -> Command;
 
-/// The commands that scripts and nodes start many times.
-const COMMANDS: [(&str, AddOptions); 7] = [
+/// The commands that scripts and nodes start many times. None names a cluster, so a valid line needs no translation.
+const COMMANDS: [(&str, AddOptions); 5] = [
     ("check", check::CheckArgs::augment_args),
     ("verify", verify::VerifyArgs::augment_args),
     ("convert", convert::ConvertArgs::augment_args),
-    ("explain", explain::ExplainArgs::augment_args),
-    ("run", run::RunArgs::augment_args),
     ("node", node::NodeArgs::augment_args),
     ("supervise", supervise::SuperviseArgs::augment_args),
 ];
@@ -40,8 +38,8 @@ mod tests {
     fn it_parses_as_the_whole_definition_does() {
         for (line, is_quick) in [
             ("check a.jsonl -vv --format EDN --json", true),
-            ("run --protocol LWW --nemesis partition,CRASH", true),
-            ("explain cassandra --rf 3", true),
+            ("verify a.jsonl proof.json", true),
+            ("explain cassandra --rf 3", false),
             ("convert a.jsonl b.edn", true),
             ("check --help", false),
             ("check --unheard-of", false),

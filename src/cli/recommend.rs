@@ -8,7 +8,7 @@ use clap::Args;
 use super::Exit;
 use super::database::{DatabaseArgs, all_settings};
 use super::interrupt::Interrupt;
-use super::output::{OutputArgs, write_file};
+use super::output::{CiArgs, OutputArgs, write_file};
 use super::requirements::{RequirementArgs, share, simulate};
 use crate::campaigns::compare::{Comparison, ComparisonPlan, FaultScenario};
 use crate::campaigns::recommend::{Candidate, Ranked, Requirements, candidates_of, rank};
@@ -53,6 +53,8 @@ pub(super) struct RecommendArgs {
     /// Also write an HTML page with the Pareto front and all measurements.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    #[command(flatten)]
+    ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
     /// Settings to keep; all others may vary.
@@ -153,9 +155,15 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         .map(|config| deployment.answer(dataset, &config.choice()?, &question))
         .transpose()
         .map_err(Error::msg)?;
+    let is_unmet = ranked.first().is_some_and(|best| !best.missed.is_empty());
+    let fixed =
+        args.database.of("").settings.into_iter().map(|(name, value)| format!("{name}={value}"));
+    let fixed = fixed.reduce(|all, next| format!("{all}, {next}")).map(|all| {
+        format!("The settings that you gave were kept: {all}. Leave one out to let it vary.")
+    });
     let background = Background {
         assumptions: answer.map(|answer| answer.guarantee.assumptions).unwrap_or_default(),
-        notes: deployment.notes.clone(),
+        notes: deployment.notes.iter().cloned().chain(fixed.filter(|_| is_unmet)).collect(),
         nemesis: args.nemesis.clone(),
         loses_rack: theory.zones.contains(&Domain::Rack),
     };
@@ -164,7 +172,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         let advice = advice.split("\n\n").take(2).collect::<Vec<_>>().join("\n\n");
         let chosen =
             ranked.first().filter(|best| best.missed.is_empty()).map(|best| best.candidate);
-        let answer = Some(PageAnswer::of_text(&advice, chosen));
+        let answer = Some(PageAnswer::of_text(&advice, chosen).with_losses(&ranked, &candidates));
         write_file(
             path,
             &Compared::with(&plan, &comparison, |compared| {
@@ -177,5 +185,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         || recommendation.json_with(&background),
         || recommendation.text_with(&background),
     )?;
-    Ok(Exit::of_headline(&recommendation.headline()))
+    let (headline, text) = (recommendation.headline(), || recommendation.text_with(&background));
+    args.ci.write_result(("recommend", &deployment.system), &headline, text)?;
+    Ok(Exit::of_headline(&headline))
 }

@@ -11,6 +11,7 @@ use quorate_checker::Cancel;
 use serde_json::json;
 
 use super::connect::discover_for_test;
+use super::database::DatabaseArgs;
 use super::interrupt::Interrupt;
 use super::locate::ContainerArgs;
 use super::nights::Nights;
@@ -34,6 +35,8 @@ const EXAMPLES: &str = "Examples:
       each finding with the cluster that its file describes
   quorate regress findings --against workload.toml
       the same with the cluster that this workload describes today
+  quorate regress findings --like cassandra --read QUORUM --write QUORUM
+      the same with other settings of a simulated database
 
 A test fails with its first run that fails. It passes after as many runs as
 would almost surely show the unchanged bug. Real nodes then have 8 runs with
@@ -52,6 +55,11 @@ pub(super) struct RegressArgs {
     /// several workloads.
     #[arg(long, value_name = "WORKLOAD")]
     against: Vec<PathBuf>,
+    /// Test a simulated database with these settings, instead of the cluster that the findings were saved with.
+    #[arg(long, value_name = "SYSTEM", conflicts_with = "against")]
+    like: Option<String>,
+    #[command(flatten)]
+    database: DatabaseArgs,
     /// Time limit; tests that it cuts short are inconclusive.
     #[arg(long = "time-limit", value_name = "TIME", value_parser = parse_duration)]
     time: Option<Nanos>,
@@ -232,10 +240,29 @@ fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Tests> {
     Ok(tests)
 }
 
+/// Gives the one workload of `--like` the expectation under which its findings were failures.
+fn expect_as_found(against: &mut [Workload], tests: &[RegressionTest]) -> Result<()> {
+    let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
+    match (against, tests.first()) {
+        ([workload], Some(first)) if names.len() == 1 && !first.workload.is_real() => {
+            workload.expect = first.workload.expect;
+            Ok(())
+        }
+        _ => bail!(
+            "--like tests one simulated cluster; expected the findings of one simulated workload, and no --against"
+        ),
+    }
+}
+
 /// Runs saved findings as regression tests.
 pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let against = args.against.iter().map(|path| discovered(load(path)?));
     let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
+    let mut file = File::standard();
+    if args.database.simulate(args.like.as_deref(), Vec::new(), &mut file)?.is_some() {
+        against.push(file.resolve_to_run()?);
+        expect_as_found(&mut against, &read(&args.findings, &[])?.ready)?;
+    }
     let Tests { ready: mut tests, unreadable } = read(&args.findings, &against)?;
     let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
     if let ([workload], [name]) = (&mut against[..], &Vec::from_iter(names)[..]) {
@@ -275,7 +302,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let text = || {
         let mut text = regressions_text(&headline, &results);
         if headline.exit_code() == 1 && against.is_empty() {
-            let hint = "Each test ran the cluster in its own file; --against WORKLOAD runs that of your workload.";
+            let hint = "Each test ran the cluster in its own file; --against WORKLOAD or --like DATABASE runs today's cluster instead.";
             text += &format!("\n{}", wrap(hint, 0, 0));
         }
         text

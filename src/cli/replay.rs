@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::check::{Checked, check_run};
-use super::output::OutputArgs;
+use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use crate::output::report::{counted, wrap};
 use crate::runs::judge::{Headline, Mark};
@@ -33,8 +33,10 @@ const CHANGED: &str = "Different history: its SHA-256 is not the recorded one";
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ReplayArgs {
-    /// A run directory, or the history in it.
+    /// A run directory, or the history in it (default: the latest run).
     run: PathBuf,
+    #[command(flatten)]
+    ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -99,6 +101,7 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<Exit> {
         wrap(&headline.to_string(), 0, 2) + &details
     };
     args.output.print(json, text)?;
+    args.ci.write_result(("replay", "same history"), &headline, text)?;
     Ok(Exit::of_headline(&headline))
 }
 

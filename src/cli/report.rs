@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
@@ -31,6 +32,8 @@ use crate::support::escape::shell_path;
 use crate::worlds::WorldKind;
 
 const EXAMPLES: &str = "Examples:
+  quorate report
+      open the report of the latest run
   quorate report store/20261123T201500-majority-abd-42
       regenerate the report of a run
   quorate report history.edn --initial 0 --nil-read any -o register.html
@@ -50,12 +53,15 @@ const TIME_ZERO: &str = "time 0";
 #[command(after_help = EXAMPLES)]
 pub(super) struct ReportArgs {
     /// Run directories, whose stored verdicts are shown; campaigns or an archive; or a history in any format, which is
-    /// checked first.
+    /// checked first (default: the latest run in the directory store).
     #[arg(required = true, value_name = "RUN|CAMPAIGN|HISTORY")]
     paths: Vec<PathBuf>,
     /// File for the page (default: report.html in the directory of one run or campaign, or in the current directory).
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
+    /// Show the page in a web browser. `quorate report` alone does that on a terminal.
+    #[arg(long)]
+    open: bool,
     #[command(flatten)]
     ci: CiArgs,
     #[command(flatten)]
@@ -88,8 +94,10 @@ pub(super) fn report(args: &ReportArgs) -> Result<Exit> {
     };
     let path = args.output.as_ref().unwrap_or(&beside);
     try_file(path).with_context(|| path.display().to_string())?;
-    match (paths.iter().find(|path| has_nights(path)), paths.iter().find(|path| !has_nights(path)))
-    {
+    let exit = match (
+        paths.iter().find(|path| has_nights(path)),
+        paths.iter().find(|path| !has_nights(path)),
+    ) {
         (Some(campaign), Some(other)) => bail!(
             "{} is a campaign, but {} is none; expected a report for each",
             campaign.display(),
@@ -98,7 +106,37 @@ pub(super) fn report(args: &ReportArgs) -> Result<Exit> {
         (Some(_), None) => of_nights(args, &paths, path),
         (None, _) if paths.len() > 1 => of_runs(args, &paths, path),
         (None, _) => of_one(args, paths[0], path, &beside),
+    }?;
+    if args.open {
+        open_in_browser(path);
     }
+    Ok(exit)
+}
+
+/// A machine without a desktop has no browser, and the path of the page is printed anyway.
+fn open_in_browser(page: &Path) {
+    let has_desktop =
+        ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
+    let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let mut command = Command::new(program);
+    command
+        .arg(Path::new(".").join(page))
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
+    if !(has_desktop || cfg!(target_os = "macos")) || command.spawn().is_err() {
+        super::print_aside("quorate: no web browser could be started; open the file above in one");
+    }
+}
+
+/// Writes the page of a run to another file, with links that lead from there to the files of the run.
+pub(super) fn copy_page(dir: &Path, path: &Path) -> Result<()> {
+    let subject = if failure_page::is_failure(dir) {
+        failure_page::subject(dir)?
+    } else {
+        of_run(&RunDir::open(dir)?)?
+    };
+    write_file(path, &page_with(&subject, &contexts(dir, &relative(dir, path)?, &subject)))
 }
 
 /// Writes the page of campaigns or an archive. The files for continuous integration are those of the latest night.
@@ -131,7 +169,8 @@ fn of_runs(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
             dir.display()
         );
         let run = RunDir::open(dir)?;
-        let verdict = run.info().map(|_| run.file("verdict.json"))?;
+        let (is_simulated, verdict) =
+            (run.info()?.world == WorldKind::Sim, run.file("verdict.json"));
         let unchecked = || {
             let mut result = VerdictFile::default();
             result.headline = Headline::inconclusive("the run has no verdict");
@@ -143,6 +182,7 @@ fn of_runs(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
         runs.push(ListedRun {
             name,
             result,
+            is_simulated,
             report: report.map(|report| relative(&report, path)).transpose()?,
         });
     }

@@ -8,7 +8,7 @@ use clap::Args;
 use super::output::{OutputArgs, append_file, write_file};
 use super::{Exit, print};
 use crate::explain::{Accepted, Checkout, Lint};
-use crate::output::report::{Linted, required};
+use crate::output::report::{Linted, required, result_junit};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct RepositoryArgs {
@@ -32,6 +32,7 @@ pub(super) struct Shown<'a> {
     pub(super) output: OutputArgs,
     pub(super) is_detailed: bool,
     pub(super) markdown: Option<&'a Path>,
+    pub(super) junit: Option<&'a Path>,
 }
 
 impl RepositoryArgs {
@@ -87,6 +88,12 @@ impl RepositoryArgs {
             required: if words.is_empty() { "reads and writes work" } else { &words },
             is_detailed: shown.is_detailed,
         };
+        if let Some(path) = shown.junit {
+            write_file(
+                path,
+                &result_junit(("explain", "repository"), Some(&linted.verdict()), &linted.text()),
+            )?;
+        }
         if let Some(path) = &self.sarif {
             write_file(path, &format!("{:#}\n", linted.sarif()))?;
         }

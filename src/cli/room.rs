@@ -59,7 +59,7 @@ pub(super) fn ensure_for_run(workload: &Workload, seed: Seed, world: WorldKind) 
     let Some(extent) = expected.filter(is_too_large) else { return Ok(()) };
     bail!(
         "about {} and {} need {} of memory, but {limit} leaves room for {}; expected fewer --ops, a shorter \
-         --time-limit, or --record-only and then `quorate check --stream`",
+         --duration or --time-limit, a --rate, or --record-only and then `quorate check --stream`",
         counted(extent.ops, "operation"),
         counted(extent.faults(workload), "fault"),
         show_bytes(extent.bytes(workload)),

@@ -12,7 +12,7 @@ use super::budget::BudgetArgs;
 use super::database::Modelled;
 use super::interrupt::Interrupt;
 use super::number::number;
-use super::output::OutputArgs;
+use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
@@ -23,8 +23,8 @@ use crate::model::nemesis::FaultKind;
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
 use crate::output::report::{
-    Contexts, TraceBuilder, VerdictFile, counted, entry, judged_with_timing, last_faults,
-    save_gaps, wrap,
+    Contexts, RunText, TraceBuilder, VerdictFile, counted, entry, judged_with_timing, junit,
+    last_faults, markdown, save_gaps, wrap,
 };
 use crate::runs::judge::{
     Grounds, Headline, Judged, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
@@ -42,12 +42,21 @@ use crate::worlds::live::{LiveError, RemoteSettings, RunPaths, enter_own_mounts}
 use crate::worlds::sim::Detail;
 use crate::worlds::{Traffic, WorldError, WorldKind};
 
+/// More operations than any run has time for.
+const OPS_UNLIMITED: i64 = 1_000_000_000;
+
 const EXAMPLES: &str = "Examples:
+  quorate run cassandra --rf 3 --read ONE --write ONE --nemesis partition
+      a simulated Cassandra, whose reads are stale with these settings
+  quorate run --system etcd --nemesis partition,kill --duration 20s
+      the real etcd, started on this machine
+  quorate run --connect etcd://10.0.0.1 --dry-run
+      a cluster that already runs; without --dry-run, it is tested
   quorate run
       the default: majority quorums under partitions and crashes
   quorate run stale-read
       a built-in workload; `quorate workloads` lists them
-  quorate run workloads/first-steps/stale-read.toml --seed 7
+  quorate run workload.toml --seed 7
       a workload file, with a fixed seed
   quorate run --protocol lww --n 3 --r 2 --w 2 --nemesis clock-skew \\
     --expect lost-write
@@ -58,12 +67,10 @@ const EXAMPLES: &str = "Examples:
       R + W = N; one JSON document on standard output
   quorate run --n 3 --r 1 --w 1 --ops 1M --until-violation
       check during the run, and stop at the first violation
-  quorate run workloads/first-steps/majority-abd.toml --world processes
+  quorate run majority-abd --world processes
       the same with real processes, which are killed and partitioned
   quorate run --world remote --hosts root@db1,root@db2,root@db3
       nodes on three hosts that are accessed by ssh and partitioned by nftables
-  quorate run --connect etcd://10.0.0.1 --dry-run
-      a cluster that already runs; without --dry-run, it is tested
   quorate run my-store.toml --nemesis partition,kill
       your own server, which the file describes; see docs/own-store.md
   quorate run --maelstrom 'python3 raft.py' --nodes 5 --nemesis partition,pause
@@ -77,7 +84,8 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RunArgs {
-    /// Workload file, or the name of a built-in workload (default: majority quorums under partitions and crashes).
+    /// A database as for --like, a URL as for --connect, a workload file, or a built-in workload (default: majority quorums).
+    #[arg(value_name = "DATABASE|WORKLOAD")]
     workload: Option<PathBuf>,
 
     #[command(flatten)]
@@ -85,6 +93,9 @@ pub(super) struct RunArgs {
     /// Number of operations, such as 500 or 10k.
     #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
     ops: Option<i64>,
+    /// How long clients work, such as 10s, however many operations that takes; in virtual time if simulated.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with = "time_limit")]
+    duration: Option<Nanos>,
     /// Time limit, such as 30s; in virtual time if simulated. Each later phase may take as long, and 10 minutes more.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     time_limit: Option<Nanos>,
@@ -103,10 +114,18 @@ pub(super) struct RunArgs {
     /// Directory in which the run directory is created.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
+    /// Also copy the page of the run to this file.
+    #[arg(long, value_name = "FILE", conflicts_with = "record_only")]
+    html: Option<PathBuf>,
+    /// Also print the result for each consistency model, and all figures on staleness.
+    #[arg(long)]
+    details: bool,
     #[command(flatten)]
     keep: Keep,
     #[command(flatten)]
     budget: BudgetArgs,
+    #[command(flatten)]
+    ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -119,7 +138,7 @@ struct Keep {
     until_violation: bool,
     /// Write the history to its file without keeping it in memory. It is checked only by --until-violation, or
     /// later by `quorate check --stream`.
-    #[arg(long, conflicts_with = "json")]
+    #[arg(long, conflicts_with_all = ["json", "junit", "markdown"])]
     record_only: bool,
 }
 
@@ -145,6 +164,18 @@ impl RunArgs {
         (!hosts.is_empty()).then_some(RemoteSettings { hosts, config })
     }
 
+    fn time_limit(&self) -> Option<Nanos> {
+        self.time_limit.or(self.duration)
+    }
+
+    /// Writes the files that were asked for, besides those in the directory of the run.
+    fn write_files(&self, dir: &RunDir, workload: &Workload, result: &VerdictFile) -> Result<()> {
+        if let Some(path) = &self.html {
+            super::report::copy_page(dir.path(), path)?;
+        }
+        self.ci.write(&junit(&workload.name, result), &markdown(&workload.name, result))
+    }
+
     fn resolve(&self) -> Result<Resolved> {
         if self.keep.record_only && !self.keep.until_violation && self.target.expect.is_some() {
             tracing::warn!(
@@ -154,7 +185,11 @@ impl RunArgs {
         if self.keep.record_only && self.budget.budget != Budget::GENEROUS {
             tracing::warn!("--budget has no effect with --record-only");
         }
-        let more = Overrides { ops: self.ops, time_limit: self.time_limit, ..Overrides::default() };
+        let more = Overrides {
+            ops: self.ops.or(self.duration.map(|_| OPS_UNLIMITED)),
+            time_limit: self.time_limit(),
+            ..Overrides::default()
+        };
         self.target.resolve(self.workload.as_deref(), more, self.world)
     }
 }
@@ -187,7 +222,8 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     }
     let checked = CheckedRun::check(args, &workload, &info, run, cut, interrupt);
     let (verdict, contexts) = checked.save(&dir, trace)?;
-    args.output.print(|| &verdict, || checked.text(&dir, modelled, &contexts))?;
+    args.output.print(|| &verdict, || checked.text(args, &dir, modelled, &contexts))?;
+    args.write_files(&dir, &workload, &verdict)?;
     Ok(Exit::of_headline(&checked.result.headline))
 }
 
@@ -235,6 +271,7 @@ fn failed(
         )
     };
     args.output.print(|| &result, text)?;
+    args.write_files(dir, workload, &result)?;
     Ok(Exit::of_headline(&result.headline))
 }
 
@@ -315,7 +352,7 @@ impl<'a> CheckedRun<'a> {
             Progress::begin("checking", run.key_count() as u64, args.output.hides_progress());
         let mut checked = 0;
         // Virtual time says nothing about how long the user wants to wait.
-        let real_time = args.time_limit.filter(|_| info.world != WorldKind::Sim);
+        let real_time = args.time_limit().filter(|_| info.world != WorldKind::Sim);
         let limit = interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
         let (mut result, grounds) =
             judge_with_grounds(workload, run, args.budget.within(limit.cancel()), || {
@@ -366,12 +403,25 @@ impl<'a> CheckedRun<'a> {
     }
 
     /// The result for the terminal, with the command that repeats the run.
-    fn text(&self, dir: &RunDir, modelled: Option<Modelled>, contexts: &Contexts) -> String {
+    fn text(
+        &self,
+        args: &RunArgs,
+        dir: &RunDir,
+        modelled: Option<Modelled>,
+        contexts: &Contexts,
+    ) -> String {
         let Self { workload, info, timing, .. } = self;
         let measured = (self.duration, self.traffic, timing);
-        let mut text =
-            judged_with_timing(workload, info.seed, measured, &self.result, Some(&self.grounds));
+        let shown = RunText {
+            grounds: Some(&self.grounds),
+            world: Some(info.world),
+            is_detailed: args.details,
+        };
+        let mut text = judged_with_timing(workload, info.seed, measured, &self.result, shown);
         text += &contexts.text();
+        // After a violation, it no longer matters what else could break the guarantee.
+        let modelled =
+            modelled.filter(|_| args.details || self.result.headline.mark != Mark::Violated);
         if let Some(assumed) =
             modelled.map(|one| one.assumed(workload.hazards())).filter(|text| !text.is_empty())
         {
@@ -399,11 +449,20 @@ impl<'a> CheckedRun<'a> {
         if workload.target().is_existing() {
             again = again.replace(" --world processes", "");
         }
-        text += &format!("\nrun          {path}\n");
-        if contexts.has_counterexample_or_gap() {
-            text += &format!("report       {path}/report.html\n");
+        text.push('\n');
+        if args.ops.is_none()
+            && !self.was_stopped
+            && args.time_limit.is_some_and(|limit| self.duration < limit / 2)
+        {
+            entry(
+                &mut text,
+                "note",
+                "The operations of the workload were done long before --time-limit; --duration runs for a given time.",
+            );
         }
-        text + &format!("reproduce    {again}\n")
+        text + &format!(
+            "run          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
+        )
     }
 }
 
@@ -514,7 +573,7 @@ fn record(
     observer: &mut dyn FnMut(&Event),
 ) -> Result<(Run, Option<Cut>)> {
     let room = Memory::now().tightest().filter(|_| !args.keep.record_only).map(Limit::room);
-    let (mut bounds, mut cut) = (Bounds::new(workload, room, args.time_limit), None);
+    let (mut bounds, mut cut) = (Bounds::new(workload, room, args.time_limit()), None);
     if bounds.forbids_settling() {
         tracing::warn!(
             "`clients.settle` is longer than --time-limit allows, so this run cannot pass"

@@ -28,7 +28,7 @@ use crate::workloads::{Clients, Workload, slug};
 const EXAMPLES: &str = "Examples:
   quorate shrink store/20261123T201500-stale-read-7
       reduce a run to a minimal script that still shows its anomaly
-  quorate shrink workloads/first-steps/stale-read.toml --seed 7
+  quorate shrink stale-read --seed 7
       the same for a workload and a seed
   quorate shrink workload.toml --seed 7 --anomaly lost-write --save bug.toml
       preserve this one of several anomalies

@@ -13,15 +13,15 @@ use crate::databases::internals::Internals;
 use crate::databases::live::{
     BuildError, Mode, Modes, Release, System, SystemInfo, SystemWithModes, named,
 };
-use crate::databases::{Access, ModeNames, SERVER_SYSTEMS};
+use crate::databases::{Access, MODELLED_SYSTEMS, ModeNames, SERVER_SYSTEMS};
 use crate::model::nemesis::{FaultKind, NodeKind};
 use crate::model::protocol::NODE_COUNT_MAX;
-use crate::output::report::entry;
+use crate::output::report::{entry, wrap};
 use crate::support::wording::list;
 
 const EXAMPLES: &str = "Examples:
   quorate systems
-      which databases can be tested here, and what each guarantees
+      which databases can be tested, and which are installed
   quorate systems etcd --errors
       also list which errors of a database mean fail or info, and why
   quorate systems install redis etcd
@@ -38,6 +38,9 @@ pub(super) struct SystemsArgs {
     action: Option<Action>,
     /// Show only this database.
     system: Option<String>,
+    /// Show the modes, settings and guarantees of all databases, instead of one line for each.
+    #[arg(long)]
+    details: bool,
     /// Also list the outcomes that errors imply.
     #[arg(long)]
     errors: bool,
@@ -70,8 +73,33 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
     }
     let texts = || chosen.iter().map(|system| as_text(*system, args.errors)).collect::<Vec<_>>();
     let json = || chosen.iter().map(|system| as_json(*system)).collect::<Vec<_>>();
-    args.output.print(json, || texts().join("\n"))?;
+    let is_whole = args.system.is_some() || args.errors || args.details;
+    args.output.print(json, || if is_whole { texts().join("\n") } else { overview(&chosen) })?;
     Ok(Exit::AsExpected)
+}
+
+/// One line for each database.
+fn overview(systems: &[&dyn System]) -> String {
+    let line = |system: &&dyn System| {
+        let (facts, found) = (system.facts(), system.facts().find());
+        let state = found.map_or_else(
+            |_| "not installed".to_owned(),
+            |found| format!("installed: {}", found.version),
+        );
+        format!("{:15}{state}\n", facts.name)
+    };
+    let simulated: Vec<&str> = MODELLED_SYSTEMS.iter().map(|system| system.name).collect();
+    let next = "`quorate systems NAME` shows the modes, settings and guarantees of one, and `quorate systems install NAME` installs it.";
+    format!(
+        "--system NAME starts one of these databases on this machine:\n\n{}\n{}\n{}",
+        systems.iter().map(line).collect::<String>(),
+        wrap(next, 0, 0),
+        wrap(
+            &format!("--like NAME needs no installation, and simulates {}.", list(&simulated)),
+            0,
+            0
+        )
+    )
 }
 
 fn unknown(name: &str) -> anyhow::Error {

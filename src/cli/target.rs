@@ -11,6 +11,7 @@ use super::database::{DatabaseArgs, Modelled};
 use super::latencies::{apply, measured};
 use super::locate::ContainerArgs;
 use super::number::{number, rate};
+use super::requirements::share;
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
@@ -27,7 +28,7 @@ use crate::worlds::WorldKind;
 pub(super) struct TargetArgs {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Test an installed database instead of Quorate's own nodes: etcd, etcd@3.7, …; `quorate systems` lists all.
+    /// Start the real database on this machine: etcd, etcd@3.7, …; `quorate systems` lists all.
     #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["like", "protocol", "r", "w"])]
     system: Option<String>,
     /// With --system: the program of the server, or a folder with the programs, instead of the installed ones.
@@ -66,10 +67,10 @@ pub(super) struct TargetArgs {
     #[arg(long, value_name = "NAME", requires = "maelstrom")]
     maelstrom_workload: Option<String>,
     /// Consistency model or isolation level that your own program or store must satisfy, such as serializable (default:
-    /// linearizable, or the one that Maelstrom checks).
-    #[arg(long)]
+    /// linearizable, or the one that Maelstrom checks). For any other cluster, only linearizable can be required.
+    #[arg(long = "consistency", alias = "condition", value_name = "MODEL")]
     condition: Option<String>,
-    /// Model a cluster of a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
+    /// Simulate a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
     #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["protocol", "r", "w"])]
     like: Option<String>,
     #[command(flatten)]
@@ -77,9 +78,12 @@ pub(super) struct TargetArgs {
     /// Number of clients, each with one operation at a time.
     #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
     clients: Option<i64>,
-    /// Number of registers.
+    /// Number of keys.
     #[arg(long, value_name = "COUNT", value_parser = number::<i64>, allow_negative_numbers = true)]
     keys: Option<i64>,
+    /// Share of reads among the operations, such as 0.9; the others are writes (default: the mix of the workload).
+    #[arg(id = "share_of_reads", long = "read-fraction", value_name = "SHARE", value_parser = share)]
+    reads: Option<f64>,
     /// Number of operations started per second (default: each client starts one as soon as its last one completes).
     #[arg(long, value_name = "PER_SECOND", value_parser = rate, allow_negative_numbers = true)]
     rate: Option<f64>,
@@ -213,6 +217,21 @@ impl TargetArgs {
         path.map_or_else(|| Ok(if is_real { File::default() } else { File::standard() }), load)
     }
 
+    fn is_own_store(&self, file: &File) -> bool {
+        self.maelstrom.is_some() || self.client.is_some() || file.has_own_store()
+    }
+
+    /// The expectation that `--consistency` stands for, if the cluster's guarantee follows from its settings.
+    fn required(&self, is_own_store: bool) -> Result<Option<String>> {
+        match self.condition.as_deref().filter(|_| !is_own_store) {
+            Some(model) if !model.eq_ignore_ascii_case("linearizable") => bail!(
+                "--consistency {model}: the settings of this cluster decide what it guarantees; expected --expect promise to test \
+                 that guarantee, or `quorate explain --consistency {model}` to ask whether it is enough"
+            ),
+            model => Ok(model.map(str::to_ascii_lowercase)),
+        }
+    }
+
     /// Adds the options that only a real system has.
     fn set_up_system(&self, file: &mut File, has_system: bool) -> Result<()> {
         file.set_of_system(
@@ -220,8 +239,9 @@ impl TargetArgs {
             "--program",
             self.program.as_ref().map(|path| path.to_string_lossy().into_owned()),
         );
+        let promise = self.condition.clone().filter(|_| has_system && self.is_own_store(file));
         file.set_of_system("client", "--client", self.client.clone());
-        file.set_of_system("promise", "--condition", self.condition.clone().filter(|_| has_system));
+        file.set_of_system("promise", "--consistency", promise);
         self.tls.set_up(file);
         if self.max_downtime.is_some() && !has_system {
             bail!(
@@ -262,6 +282,7 @@ impl TargetArgs {
         };
         let is_deployment = modelled.is_some() || starts_deployment;
         let of_system = |mode: &Option<String>| mode.clone().filter(|_| !is_deployment);
+        let is_own = self.is_own_store(&file);
         file.apply_overrides(more);
         file.apply_overrides(Overrides {
             start_timeout: self.start_timeout,
@@ -272,14 +293,17 @@ impl TargetArgs {
             write: of_system(&self.database.write),
             maelstrom: self.maelstrom.clone(),
             maelstrom_workload: self.maelstrom_workload.clone(),
-            condition: self.condition.clone().filter(|_| !has_system),
+            condition: self.condition.clone().filter(|_| !has_system && is_own),
             clients: self.clients,
             keys: self.keys,
             rate: self.rate,
             nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults(path)), faults)?,
-            expect: self.expect.clone(),
+            expect: self.expect.clone().or(self.required(is_own)?),
             ..self.cluster.overrides(is_deployment)?
         });
+        if let Some(read) = self.reads.map(|share| (share * 1000.0).round() as u32) {
+            file.set_mix("--read-fraction", read, 1000 - read);
+        }
         self.set_up_system(&mut file, has_system)?;
         if starts_deployment {
             self.database.start(self.cluster.counts(), &mut file)?;

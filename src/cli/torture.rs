@@ -29,21 +29,19 @@ use crate::support::time::{Nanos, parse_duration};
 use crate::workloads::{Expectation, Overrides, Target, Workload, slug};
 
 const EXAMPLES: &str = "Examples:
-  quorate torture --runs 1000
-      the default: majority quorums, a thousand times with different faults
-  quorate torture workloads/protocols/raft-*.toml --time-limit 30m \\
-    --store nightly
-      several workloads in turn for half an hour; repeat the command to continue
-  quorate torture --runs 100000 --shard 3/8 --store third \\
-    --seed-from $(git rev-parse HEAD)
-      the third of eight machines, with different seeds for each commit
-  quorate torture workloads/first-steps/stale-read.toml --runs 200 \\
-    --store ci --junit torture.xml
-      for continuous integration
+  quorate torture cassandra --rf 3 --runs 200 --archive nights
+      one of many nights: with new seeds, after the findings of earlier nights
   quorate torture --system etcd --time-limit 10m
       a real database, with another cluster, load and faults in each run
-  quorate torture --like cassandra --rf 3 --runs 200 --archive nights
-      one of many nights: with new seeds, after the findings of earlier nights
+  quorate torture stale-read --runs 200 --store ci --junit torture.xml
+      a workload, with a report for continuous integration
+  quorate torture --runs 1000
+      the default: majority quorums, a thousand times with different faults
+  quorate torture raft-log raft-lease --time-limit 30m --store nightly
+      several workloads in turn for half an hour; repeat the command to continue
+  quorate torture --runs 100000 --shard 3/8 --store third \\
+    --seed $(git rev-parse HEAD)
+      the third of eight machines, with different seeds for each commit
 
 Each seed gets a guided search: short runs whose faults follow the steps of
 nodes, and which branch at near misses. Then comes one whole run, for which
@@ -59,7 +57,8 @@ docs/torturing-real-systems.md. For --archive and --known, see docs/nightly.md."
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct TortureArgs {
-    /// Workload files (default: majority quorums).
+    /// A database as for --like, a URL as for --connect, or workloads (default: majority quorums).
+    #[arg(value_name = "DATABASE|WORKLOAD")]
     workloads: Vec<PathBuf>,
     #[command(flatten)]
     target: TargetArgs,
@@ -81,7 +80,7 @@ pub(super) struct TortureArgs {
     shard: Shard,
     /// Seed of the first run, from which others count up: a number, 0x… or a git commit (default: 1; with --archive, a
     /// new one).
-    #[arg(long, value_name = "SEED")]
+    #[arg(long = "seed", alias = "seed-from", value_name = "SEED")]
     seed_from: Option<Seed>,
     /// Directory for the campaign (default: torture; with --archive, one in the archive).
     #[arg(long, value_name = "DIR")]
@@ -95,7 +94,7 @@ pub(super) struct TortureArgs {
     #[command(flatten)]
     outcome: OutcomeArgs,
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
     /// Most runs with fewer faults to shrink a workload's first failure, within the time limit (default: 12).
     #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
@@ -119,7 +118,7 @@ impl TortureArgs {
         if workload.own_server().is_some() && workload.varied().is_empty() {
             workload.vary(open);
         }
-        if !self.target.is_model() {
+        if !self.target.is_model() && workload.like.is_none() {
             return Ok(workload);
         }
         let stem = path.and_then(Path::file_stem).unwrap_or_default().to_string_lossy();
@@ -165,7 +164,7 @@ impl TortureArgs {
         let simulated =
             [("--ops", self.ops.is_some()), ("--calibration", self.calibration.is_some())];
         let real = [
-            ("--run-time", self.run_time.is_some()),
+            ("--duration", self.run_time.is_some()),
             ("--shrink-runs", self.shrink_runs.is_some()),
         ];
         if self.target.has_no_faults() && plan.workloads.iter().any(|it| !it.is_real()) {
@@ -260,7 +259,7 @@ fn ensure_new_seeds(args: &TortureArgs, nights: &Nights) -> Result<()> {
     let is_elsewhere = args.shard != Shard::WHOLE || args.store.is_some();
     if nights.archive.is_some() && is_elsewhere && args.seed_from.is_none() {
         bail!(
-            "--archive with --shard or --store would repeat the same seeds every night; expected --seed-from as well"
+            "--archive with --shard or --store would repeat the same seeds every night; expected --seed as well"
         );
     }
     Ok(())

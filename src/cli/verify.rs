@@ -13,7 +13,7 @@ use quorate_checker::{
 use serde_json::json;
 
 use super::Exit;
-use super::output::OutputArgs;
+use super::output::{CiArgs, OutputArgs};
 use super::reading::FileArgs;
 use super::source::{load, load_by_lines};
 use crate::output::report::wrap;
@@ -31,13 +31,15 @@ leaves keys undecided.";
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct VerifyArgs {
-    /// A history, or a run directory.
+    /// A history, or a run directory (default: the latest run).
     #[arg(value_name = "RUN|HISTORY")]
     history: PathBuf,
     /// The certificate to verify (default: that of the run).
     certificate: Option<PathBuf>,
     #[command(flatten)]
     file: FileArgs,
+    #[command(flatten)]
+    ci: CiArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -197,8 +199,8 @@ pub(super) fn verify(args: &VerifyArgs) -> Result<Exit> {
             "unknown": counts.unknown,
         })
     };
-    args.output.print(json, || {
-        wrap(&headline.to_string(), 0, 2) + &options(&certificate.reading, &args.file)
-    })?;
+    let text = || wrap(&headline.to_string(), 0, 2) + &options(&certificate.reading, &args.file);
+    args.output.print(json, text)?;
+    args.ci.write_result(("verify", "certificate"), &headline, text)?;
     Ok(Exit::of_headline(&headline))
 }

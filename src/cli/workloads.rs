@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::Exit;
 use super::output::{OutputArgs, write_file};
+use crate::databases::MODELLED_SYSTEMS;
 use crate::output::report::{counted, entry_at};
 use crate::support::wording::list;
 use crate::workloads::{BuiltIn, File};
@@ -117,8 +118,13 @@ fn built_in(name: &str) -> Result<Option<BuiltIn>> {
 /// Reads a workload file or, if there is none, the built-in workload of that name.
 pub(super) fn load(path: &Path) -> Result<File> {
     let name = path.to_string_lossy();
+    // Its path in a checkout names a built-in workload, too.
+    let in_checkout = name
+        .trim_start_matches("./")
+        .strip_prefix("workloads/")
+        .and_then(|it| it.strip_suffix(".toml"));
     if (!path.exists() || path.is_dir())
-        && let Some(one) = built_in(&name)?
+        && let Some(one) = built_in(in_checkout.filter(|it| it.contains('/')).unwrap_or(&name))?
     {
         if let Some(program) = one.program().filter(|program| !Path::new(program).is_file()) {
             bail!(
@@ -132,8 +138,13 @@ pub(super) fn load(path: &Path) -> Result<File> {
         let hint = match BuiltIn::named(&stem).first() {
             _ if path.exists() => String::new(),
             Some(one) => format!("; the built-in workload is called {}", one.unique_name()),
-            None if path.extension().is_none() => {
-                "; `quorate workloads` lists the built-in ones".to_owned()
+            None if path.extension().is_none() && !name.contains('/') => {
+                let databases: Vec<&str> = MODELLED_SYSTEMS.iter().map(|system| system.name).collect();
+                format!(
+                    "; expected a file, a workload that `quorate workloads` lists, or one database of {}. For any other \
+                     database, see docs/own-store.md",
+                    list(&databases)
+                )
             }
             None => String::new(),
         };

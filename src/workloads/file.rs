@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, Deserializer, Error as _};
 use toml::Spanned;
 
+use super::like_table::LikeTable;
 use crate::cluster::setup::Located;
 use crate::compat;
 use crate::databases::live::{COMMANDS, Existing, QUERIES, STATEMENTS};
@@ -79,7 +80,7 @@ impl File {
         } else {
             Vec::new()
         };
-        let RawWorkload { name, about, expect, script, seed, nemesis, .. } = raw;
+        let RawWorkload { name, about, expect, script, seed, nemesis, like, .. } = raw;
         let seed = seed.map(|Field { value, place }| {
             // TOML has no integers beyond 2^63, so a seed may be a string.
             let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
@@ -129,7 +130,7 @@ impl File {
                 );
             }
         }
-        Ok(Self {
+        let mut file = Self {
             source,
             fields,
             nemesis,
@@ -138,7 +139,9 @@ impl File {
             located: None,
             discovered: None,
             seed,
-        })
+        };
+        like.map(|table| file.apply_like_table(&table)).transpose()?;
+        Ok(file)
     }
 
     /// The seed of runs for which no other one is given.
@@ -249,6 +252,18 @@ impl File {
         self.discovered = Some(existing);
     }
 
+    /// Sets the weights of reads and writes from a command line option.
+    pub(crate) fn set_mix(&mut self, option: &'static str, read: u32, write: u32) {
+        let weights =
+            [("read", read), ("write", write)].map(|(name, it)| (name.to_owned(), it.into()));
+        self.set("clients.mix", Place::Option(option), Some(toml::Table::from_iter(weights)));
+    }
+
+    /// Whether the cluster is a program or a server of the user, which says itself what it promises.
+    pub(crate) fn has_own_store(&self) -> bool {
+        self.first(["maelstrom.start", "http.start", "server.start", "system.client"]).is_some()
+    }
+
     /// Sets a field of the table `system` from a command line option. Tables are merged.
     pub(crate) fn set_of_system(
         &mut self,
@@ -304,7 +319,7 @@ impl File {
             "--maelstrom-workload",
             overrides.maelstrom_workload.map(Into::into),
         );
-        set("maelstrom.promise", "--condition", overrides.condition.map(Into::into));
+        set("maelstrom.promise", "--consistency", overrides.condition.map(Into::into));
         set("expect", "--expect", overrides.expect.map(Into::into));
         if let Some(faults) = overrides.nemesis {
             self.nemesis = faults.into_iter().map(RawFault::of_option).collect();
@@ -542,6 +557,7 @@ struct RawWorkload {
     expect: Option<Field<toml::Value>>,
     script: Option<Field<toml::Value>>,
     seed: Option<Field<toml::Value>>,
+    like: Option<LikeTable>,
     /// What a campaign has recorded about a finding. It has no effect on a run.
     #[serde(rename = "finding")]
     _finding: Option<toml::Table>,

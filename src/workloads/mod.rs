@@ -14,6 +14,7 @@ mod faults;
 mod file;
 mod levels;
 mod like;
+mod like_table;
 mod modes;
 mod name;
 mod objects;

@@ -50,6 +50,24 @@ names! {
 #[serde(transparent)]
 pub struct Symptoms(BTreeMap<Symptom, u64>);
 
+impl Symptom {
+    /// What a user of the database notices, as a clause.
+    pub(crate) fn meaning(self) -> &'static str {
+        match self {
+            Self::ResurrectedWrite => "a write without an acknowledgement took effect late",
+            Self::DirtyRead => "a read returned the value of a failed write",
+            Self::UnwrittenValue => "a read returned a value that nobody wrote",
+            Self::LostCas => "two compare-and-sets replaced the same value",
+            Self::SplitBrain => "two nodes ignored each other's writes",
+            Self::NonMonotonicRead => "a value changed, and then changed back",
+            Self::Amnesia => "a restarted node had forgotten a value",
+            Self::StuckRead => "a key could not be read after the last fault",
+            Self::DuplicateDelivery => "an element was delivered again",
+            Self::MissedOwnAdd => "a client did not see its own add",
+        }
+    }
+}
+
 impl Symptoms {
     /// Adds occurrences of a symptom.
     pub fn add(&mut self, symptom: Symptom, times: u64) {

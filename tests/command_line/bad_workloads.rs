@@ -336,7 +336,7 @@ fn invalid_workload_files() {
     );
     refused_options(
         ".",
-        &expect!["quorate: cannot read the workload .: Is a directory (os error 21)"],
+        &expect!["quorate: the files describe no cluster that Quorate reads; docs/repositories.md lists those"],
     );
 }
 

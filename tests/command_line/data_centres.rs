@@ -20,7 +20,10 @@ fn guarantees_within_and_across_data_centres_are_explained() {
     }
     assert!(!text.contains("every read quorum intersects every write quorum"), "{text}");
     let text = explain(&format!("{EVEN} --read LOCAL_QUORUM --write EACH_QUORUM"));
-    assert!(text.contains("regularity: LOCAL_QUORUM reads intersect EACH_QUORUM writes"), "{text}");
+    assert!(
+        text.contains("regularity, because LOCAL_QUORUM reads intersect EACH_QUORUM writes"),
+        "{text}"
+    );
     assert!(!text.contains("NOT"), "{text}");
     assert!(text.contains("without dc2                works                   fails"), "{text}");
 }

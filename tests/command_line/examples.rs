@@ -5,7 +5,7 @@
 
 use std::fs;
 use std::io::Read as _;
-use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 use std::thread;
@@ -64,9 +64,7 @@ fn examples(help: &str) -> Vec<String> {
 /// A directory with the files that the examples use.
 fn prepared() -> Shell {
     let shell = Shell::new();
-    for folder in ["workloads", "histories", "examples"] {
-        symlink(project(folder), shell.path(folder)).expect("a link");
-    }
+    shell.quorate("init --examples").ends(0);
     let copy = |from: &str, to: &str| {
         fs::copy(project(from), shell.path(to)).expect("it is there");
     };

@@ -25,6 +25,8 @@ fn quorums_that_do_not_intersect() {
     check(
         "--n 5 --r 2 --w 2 --fail 0.01",
         &expect![[r#"
+            A read can miss the last write; survives any 3 failed nodes
+
             N = 5, R = 2, W = 2
 
                                        reads                   writes
@@ -63,6 +65,8 @@ fn a_grid_quorum_system() {
     check(
         "--reads a*b*c+d*e*f --read-fraction 0.9 --latency a=1ms,b=2ms,c=3ms,d=4ms,e=5ms,f=6ms",
         &expect![[r#"
+            Every read asks a node that has the last write; survives any 1 failed node
+
             nodes        6: {a, b, c, d, e, f}
             reads        a*b*c + d*e*f
             writes       (a + b + c)*(d + e + f)
@@ -110,7 +114,9 @@ fn search_for_the_best_quorum_system_of_five_nodes() {
          --capacity a=4000/2000,b=2000/1000,c=4000/2000,d=2000/1000,e=4000/2000 \
          --read-fraction 0.9:10,0.8:20,0.7:100,0.6:100,0.5:100,0.4:60,0.3:30,0.2:30,0.1:20",
         &expect![[r#"
-            the best of 181 quorum systems (all that exist)
+            the best of 181 quorum systems (all expressions in which each node occurs once)
+            Every read asks a node that has the last write; survives any 1 failed node
+
             nodes        5: {a, b, c, d, e}
             reads        (a + c)*(b*d + e)
             writes       a*c + (b + d)*e
@@ -212,7 +218,7 @@ fn invalid_quorum_systems_are_rejected() {
     check_refused(
         "",
         &expect![[r#"
-            quorate: no quorums given; expected --n with --r and --w or --f, --reads, --quorums or --search; or a database such as cassandra; see --help
+            quorate: no quorums given; expected a database as in `quorate explain cassandra --rf 3`, files as in `quorate explain --from .`, or sizes as in `quorate explain --n 5 --r 3 --w 3`; see --help
         "#]],
     );
     check_refused(
@@ -339,27 +345,26 @@ fn a_database_is_explained_in_its_own_terms() {
             kafka RF 3 acks=1
             warning      a failover can lose acknowledged writes
                          losing one disk can lose acknowledged writes
-            guaranteed   eventual consistency: copies + majority = 1 + 2 <= N = 3.
-                         The majority that elects the next leader need not include a node
-                         with the last acknowledged writes. Until the old leader learns of
-                         the election, it acknowledges more writes, which are then rolled
-                         back.
-            assumes      no power failure hits writes that are not synced yet (otherwise
-                         nothing); a node that loses its disk is replaced, not restarted
-                         empty (otherwise nothing); a majority of the controllers stays up
-                         (--controllers)
-            remedy       acks=all gives sequential consistency.
-                         No setting of Kafka makes it linearizable.
+            guaranteed   eventual consistency, because a write is on at least 1 of 3 nodes,
+                         and 2 nodes elect the next leader (1 + 2 <= 3).
+                         So the next leader can lack the last acknowledged writes. Until the
+                         old leader learns of the election, it also acknowledges more
+                         writes, which are then rolled back.
+            assumes      - no power failure occurs before a write is on disk; otherwise
+                           nothing is guaranteed
+                         - a node that loses its disk is replaced, not restarted empty;
+                           otherwise nothing is guaranteed
+                         - a majority of the controllers stays up (--controllers)
+            remedy       - acks=all gives sequential consistency.
+                         - No setting of Kafka makes it linearizable.
             caveats      Only writes with acks=all wait for min.insync.replicas. With fewer
                          in sync, consumers see no new records.
-            source       Kafka documentation, "Replication", "KRaft"
-                         for its kind of protocol: Kingsbury on Redis Sentinel and on
-                         MongoDB, 2013; Oki and Liskov, "Viewstamped replication", 1988
 
-                               reads  writes  smallest loss that stops them
+                               reads  writes  fewest failures that stop them
             failures survived  2      2       n1, n2, n3
 
-            data loss    an acknowledged write can go with 1 node (n1)
+            data loss    Losing the disks of 1 node (such as n1) can lose an acknowledged
+                         write.
         "#]],
     );
 }
@@ -402,8 +407,8 @@ fn fault_tolerance_and_quorums_agree_with_the_guarantee() {
 #[test]
 fn inapplicable_options_are_rejected_with_an_alternative() {
     for (arguments, expected) in [
-        ("--system etcd", "expected `quorate explain etcd` for a database, or --quorums"),
-        ("cassandra --r 1", "expected --read LEVEL"),
+        ("--system mine", "expected `quorate explain mine` for a database, or --quorums"),
+        ("cassandra --reads a", "expected --read LEVEL"),
         ("cassandra --n 5 --rf 3", "--n conflicts with --rf 3; expected one of the two"),
         ("kafka --capacity 10", "expected --quorums, such as majority:3"),
         ("--rf 5", "settings of a database; expected its name"),

@@ -35,6 +35,8 @@ mod memory;
 #[cfg(not(any(feature = "object-storage", feature = "parquet", feature = "tls")))]
 mod missing_features;
 #[cfg(unix)]
+mod newcomers;
+#[cfg(unix)]
 mod nightly;
 #[cfg(unix)]
 mod nights;

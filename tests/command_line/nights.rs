@@ -277,7 +277,7 @@ fn mistakes_are_refused_before_any_run() {
         ("--known none.toml", "cannot read none.toml"),
         ("--known known.toml", "known.toml:1: missing field `reason`"),
         ("--archive .", "has other files"),
-        ("--archive nights --shard 1/2", "expected --seed-from"),
+        ("--archive nights --shard 1/2", "expected --seed as well"),
         ("--archive nights --max-size 500", "expected a size with a unit"),
         ("--max-age 9d", "--archive"),
         ("--nemesis none", "draws every fault"),

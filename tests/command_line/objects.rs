@@ -326,41 +326,20 @@ fn runs_with_sets_report_elements_instead_of_registers() {
     expect![[r#"
         ✓ Weakly regular and convergent, as guaranteed
 
-        set: crdt with N = 3, R = 2, W = 2; seed 1
+        set: crdt with N = 3, R = 2, W = 2; seed 1; simulated
 
-        verdict      invalid: 1 of 5 sets is not linearizable
-        guaranteed   strong eventual consistency and weak regularity: R + W = 2 + 2 = 4
-                     > N = 3, and anti-entropy repairs replicas.
+        found        1 of 5 sets is not linearizable (contradiction). The guarantee
+                     allows that; --details shows an example.
+        guaranteed   strong eventual consistency and weak regularity, because R + W = 2
+                     + 2 = 4 > N = 3, and anti-entropy repairs replicas.
                      The state of replicas only grows, so a read includes every update
                      that completed before it. Concurrent updates have no order: each of
                      two reads may include one that the other lacks.
         expected     promise
-        violated     linearizable
-        not violated weakly regular, read your writes, monotonic reads, convergence.
-                     That is no guarantee: it only covers this run, each key by itself,
-                     and clients that stay with one node.
-        evidence     360 operations on 5 sets in 344.05ms: 357 ok, 3 fail, 0 info; 3.7
-                     messages per operation
-                     119 of 219 ok reads overlapped an add to the same set
+        evidence     360 operations on 5 sets in 344.05ms: 357 succeeded, 3 failed, 0
+                     had an unknown outcome
                      partition: 1 fault, which overlapped 156 operations
-                     5 of 5 sets read after the last fault
-
-        contradiction on key 2: no order of these operations explains what they returned
-          Consider only 1 and 2.
-          Let A be process 4's read of {1}, from 0.000 ms to 2.466 ms,
-          and B be process 6's add of 1, from 0.000 ms to 1.081 ms,
-          and C be process 7's add of 2, from 0.000 ms to 2.375 ms,
-          and D be process 8's read of {2}, from 0.000 ms to 1.056 ms.
-          Every attempt to order them fails:
-            after C, D, B: A is due, but the set is {1, 2};
-            after B, A, C: D is due, but the set is {1, 2};
-            after C, B: D is due, but the set is {1, 2};
-          So no order explains these results. A contradiction.
-
-          process 4  |- A read of {1} -------------|
-          process 6    |- B add of 1 ----------|
-          process 7      |- C add of 2 ----------|
-          process 8        |- D read of {2} -|
+                     5 of 5 sets were read after the last fault
     "#]]
     .assert_eq(&output.join("\n"));
     let run = shell.quorate("run set.toml --seed 1 --json").ends(0).json();

@@ -79,13 +79,9 @@ fn conflicting_options_are_rejected_by_name() {
     let shell = Shell::new();
     for (call, [one, other]) in [
         ("run --like etcd --n 5 --rf 3", ["5 nodes", "3 replicas"]),
-        ("run --like cassandra --r 1", ["--like", "--r"]),
-        ("run --like cassandra --w 1", ["--like", "--w"]),
         ("run --like cassandra --protocol raft", ["--like", "--protocol"]),
         ("run --system etcd --like etcd", ["--system", "--like"]),
         ("run --system etcd --protocol raft", ["--system", "--protocol"]),
-        ("run --system etcd --r 2", ["--system", "--r"]),
-        ("run --system etcd --w 2", ["--system", "--w"]),
         ("run --system etcd --rf 5", ["--rf", "--n"]),
         ("run --system etcd --with unclean", ["--with", "--read"]),
         ("run --maelstrom cat --system etcd", ["--maelstrom", "--system"]),
@@ -137,7 +133,7 @@ fn errors_are_one_json_document_with_json() {
     let shell = Shell::new();
     for (call, problem) in [
         ("run --ops many --json", "invalid value 'many' for '--ops <COUNT>'"),
-        ("run --json --replicas 3", "unexpected argument '--replicas' found"),
+        ("run --json --copies 3", "unexpected argument '--copies' found"),
         ("run --json nowhere.toml", "cannot read the workload nowhere.toml"),
         ("verify --json nowhere.jsonl nowhere.json", "cannot open nowhere.json"),
         ("compare --protocol raft --r 1 --json", "--r: has no effect with protocol raft"),

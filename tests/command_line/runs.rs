@@ -16,7 +16,7 @@ fn the_exit_code_depends_on_the_expected_outcome() {
     shell.quorate(&format!("{loose} --expect dirty-read")).ends(1);
     shell.write("hard.toml", "[clients]\nvalues = 2\nkeys = 1\nops = 500\n");
     let hard = shell.quorate("run hard.toml --seed 1 --budget 10").ends(2);
-    assert!(hard.out.contains("unknown: the budget ran out (see --budget)"), "{}", hard.out);
+    assert!(hard.out.contains("no verdict: the budget ran out (see --budget)"), "{}", hard.out);
 }
 
 #[test]
@@ -222,7 +222,7 @@ fn help_has_examples_and_usage_errors_have_hints() {
     for (mistake, hint) in [
         ("", "Usage: quorate"),
         ("ran", "a similar subcommand exists: 'run'"),
-        ("run --replicas 3", "unexpected argument '--replicas'"),
+        ("run --copies 3", "unexpected argument '--copies'"),
         ("run --n three", "invalid value 'three' for '--n <N>'"),
         ("run --seed one", "invalid value 'one' for '--seed <SEED>'"),
         ("run --time-limit 5", "invalid value '5' for '--time-limit <TIME>'"),

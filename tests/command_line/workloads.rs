@@ -32,7 +32,7 @@ fn a_name_that_selects_no_workload_says_what_would() {
     for (name, hint) in [
         ("redis-wait", "expected famous/redis-wait or systems/redis-wait"),
         ("stale-reads", "`quorate workloads` lists"),
-        ("workloads/first-steps/stale-read.toml", "the built-in workload is called stale-read"),
+        ("elsewhere/stale-read.toml", "the built-in workload is called stale-read"),
         ("maelstrom/raft", "`quorate workloads --export .`"),
     ] {
         let called = shell.quorate(&format!("run {name}")).ends(254);

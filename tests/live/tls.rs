@@ -276,7 +276,7 @@ fn a_run_with_tls_survives_faults_and_leaves_no_keys() {
     let workload = project("workloads/live/tls.toml");
     let run = format!("run {workload} --world processes --ops 1500 --seed 3");
     let called = shell.quorate(&run).ends(0);
-    assert!(called.out.contains("\nverdict      valid"), "{}", called.out);
+    assert!(called.out.contains("\nfound        every key is linearizable"), "{}", called.out);
     let run = shell.only_run();
     let verdict = shell.json(&format!("{run}/verdict.json"));
     for fault in ["crash", "partition"] {

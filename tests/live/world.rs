@@ -283,7 +283,7 @@ fn majority_quorums_are_linearizable_under_crashes_and_partitions() {
     let workload = project("workloads/first-steps/majority-abd.toml");
     let run = format!("run {workload} --world processes --ops 1500 --seed 3");
     let called = shell.quorate(&run).ends(0);
-    assert!(called.out.contains("\nverdict      valid"), "{}", called.out);
+    assert!(called.out.contains("\nfound        every key is linearizable"), "{}", called.out);
     assert!(called.out.starts_with("✓ Linearizable, as R + W > N"), "{}", called.out);
     assert!(called.out.contains("reproduce    quorate run store/"), "{}", called.out);
     let run = shell.only_run();

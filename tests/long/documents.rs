@@ -5,7 +5,6 @@
 #![cfg(unix)]
 
 use std::fs;
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -50,9 +49,8 @@ fn output(command: &str, dir: &Path) -> String {
 /// Runs the commands of a page, compares their output, and returns their number.
 fn check(page: &Path) -> usize {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    for name in ["workloads", "histories", "tests", "examples"] {
-        symlink(root().join(name), dir.path().join(name)).expect("a link");
-    }
+    // Readers have an installed program, and no checkout.
+    output("quorate init --examples", dir.path());
     let text = fs::read_to_string(page).expect("it is readable");
     let (mut regenerated, mut in_console, mut commands) = (String::new(), false, 0);
     for line in text.lines() {

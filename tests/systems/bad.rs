@@ -138,7 +138,7 @@ fn settings_that_a_system_does_not_have_are_rejected() {
 #[test]
 fn systems_are_listed_with_guarantees_and_errors() {
     let shell = Shell::new();
-    let out = shell.quorate("systems").ends(0).out;
+    let out = shell.quorate("systems --details").ends(0).out;
     assert!(out.contains("guarantees   read serializable: eventual consistency"), "{out}");
     let listed = shell.quorate("systems etcd --json").ends(0).json();
     assert_eq!(listed[0]["install"], "apt-get install --no-install-recommends etcd-server");

@@ -244,7 +244,7 @@ impl Gap {
             }
             _ => format!("`{model}` holds only if the writes of one client took effect out of order"),
         };
-        Self::Untested(format!("{why}: if that is not allowed, use --condition sequential"))
+        Self::Untested(format!("{why}: if that is not allowed, use --consistency sequential"))
     }
 
     /// Gaps with a lower rank are reported first.

@@ -196,7 +196,7 @@ impl LoadedHistory {
         let mut recorded = Self::of_object(object, batches, &reading, !only_completions)?;
         recorded.reading = reading;
         if in_the_end {
-            let note = "each read must include everything acknowledged before it; --condition \
+            let note = "each read must include everything acknowledged before it; --consistency \
                         convergence only requires that everything arrives eventually";
             notes.push(note.to_owned());
         }

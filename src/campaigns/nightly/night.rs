@@ -1,6 +1,6 @@
 //! The summary of a campaign: its findings, and the headline that follows from them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Error, Result};
@@ -16,7 +16,8 @@ use super::{
 use crate::campaigns::listed;
 use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::campaigns::torture::{
-    CampaignManifest, Row, StoredRows, Tally, failures, grouped, read_manifest, read_workloads,
+    CampaignManifest, FLOOD, Row, StoredRows, Tally, failures, grouped, read_manifest,
+    read_workloads,
 };
 use crate::cluster::setup::Aspect;
 use crate::runs::judge::{Headline, Mark, NO_FAULTS};
@@ -72,6 +73,9 @@ pub(crate) struct Night {
     /// The most urgent first.
     pub(crate) findings: Vec<Finding>,
     pub(crate) regressions: Vec<Regression>,
+    /// The anomalies that its guarantees allow: the number of runs with each `workload.anomaly`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) allowed: BTreeMap<String, u64>,
 }
 
 /// The runs of one workload in a night.
@@ -129,6 +133,11 @@ impl Campaign {
         })
     }
 
+    fn allowed(&self) -> BTreeMap<String, u64> {
+        let groups = self.tally.groups.iter().filter(|it| !it.is_failure && it.finding != FLOOD);
+        groups.map(|it| (format!("{}.{}", it.workload, it.finding), it.count)).collect()
+    }
+
     /// Identifies the findings, and compares them with what is known. Changes no file.
     pub(crate) fn conclude(&self, memory: &Memory, cancel: Cancel) -> Result<Concluded> {
         let Regressions { tests, failures: of_tests, .. } = Regressions::salvage(&self.dir)?;
@@ -159,6 +168,7 @@ impl Campaign {
             workloads: self.workloads.iter().enumerate().map(of_workload).collect(),
             findings: Vec::new(),
             regressions: tests,
+            allowed: self.allowed(),
         };
         night.findings = compare(&night, &observed, memory, &date(now())[..10]);
         for Observed { signature, failures, saved, .. } in &mut observed {
@@ -320,6 +330,7 @@ impl Night {
             workloads: vec![all],
             findings: Vec::new(),
             regressions: Vec::new(),
+            allowed: BTreeMap::new(),
         })
     }
 

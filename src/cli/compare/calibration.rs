@@ -29,7 +29,7 @@ struct Saved {
 
 /// The system that a file is about, and the times of its nodes.
 pub(super) fn read(path: &Path) -> Result<(String, NodeModel)> {
-    let place = || format!("--model {}", path.display());
+    let place = || format!("--node-model {}", path.display());
     let text = crate::support::text::read(path).with_context(place)?;
     let saved = serde_json::from_str(&text).ok().filter(|saved: &Saved| {
         let NodeModel { read, write, message, cores } = saved.nodes;
@@ -47,7 +47,7 @@ pub(super) fn check(system: &str, row: &Row) -> Result<()> {
         row.workload.system.map_or(row.workload.name.as_str(), |real| real.system.facts().name);
     ensure!(
         System::named(own).is_some_and(|own| own.name == system),
-        "--model: the file is about {system}; expected --like {system}, or such a cluster"
+        "--node-model: the file is about {system}; expected --like {system}, or such a cluster"
     );
     Ok(())
 }

@@ -23,7 +23,7 @@ use super::database::{DatabaseArgs, Factors};
 use super::latencies::measured;
 use super::locate::ContainerArgs;
 use super::number::{number, number_in};
-use super::output::OutputArgs;
+use super::output::{CiArgs, OutputArgs};
 use super::requirements::{SafetyArgs, share};
 use super::run::this_program;
 use super::workloads::load;
@@ -42,6 +42,10 @@ use crate::workloads::File;
 use crate::worlds::sim::ServiceTimes;
 
 const EXAMPLES: &str = "Examples:
+  quorate compare cassandra --rf 3 --read ONE,QUORUM --write ONE,QUORUM
+      what four combinations cost and risk, in the simulator
+  quorate compare --system postgres --synchronous-commit off,on --html page.html
+      the real database, started on this machine, with a page to share
   quorate compare --n 3 --r all --w all
       every R and W of three nodes: healthy, partitioned, and with one slow node
   quorate compare --like cassandra --rf 3 --read ONE,QUORUM,ALL \\
@@ -57,7 +61,7 @@ const EXAMPLES: &str = "Examples:
       whether a new version is as fast; without --dry-run, the two take turns
   quorate compare --protocol lww --n 3 --r 1,2 --w 2 --max-latency 10ms
       the highest rate at which p99 stays within 10 ms
-  quorate compare --protocol lww,abd,raft --n 3,5 --conditions healthy \\
+  quorate compare --protocol lww,abd,raft --n 3,5 --nemesis healthy \\
     --csv table.csv
       protocols side by side, with majority quorums
   quorate compare --protocol abd,raft --n 3 --latencies rtt.csv
@@ -85,7 +89,8 @@ const ROUNDS: [u32; 2] = [20, 5];
 // This command has an `--rf` that takes a list.
 #[command(after_help = EXAMPLES, mut_arg("rf", |single| single.long("replication-factor").hide(true)))]
 pub(super) struct CompareArgs {
-    /// Workload file with the clients, network and disks of all configurations; its faults are ignored.
+    /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply, but not its faults.
+    #[arg(value_name = "DATABASE|WORKLOAD")]
     workload: Option<PathBuf>,
 
     /// Numbers of nodes, such as 3 or 3,5.
@@ -134,9 +139,9 @@ pub(super) struct CompareArgs {
     load: LoadArgs,
     #[command(flatten)]
     safety: SafetyArgs,
-    /// Conditions to test under: healthy, partitioned, one-slow-node, node-down (default: the first three; only healthy
+    /// Faults to measure under, one at a time: healthy, partitioned, one-slow-node, node-down (default: the first three; only healthy
     /// on a real system, and with several rates).
-    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = condition)]
+    #[arg(long = "nemesis", alias = "conditions", value_name = "LIST", value_delimiter = ',', value_parser = condition)]
     conditions: Vec<Scenario>,
     /// CSV file of measured round-trip times: `rtt_ms` for all links, `from,to,rtt_ms` for single ones, or a matrix
     /// of zones, among which nodes and their clients are distributed in turn. With --system, the real links are delayed.
@@ -146,7 +151,13 @@ pub(super) struct CompareArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     service_time: Option<Nanos>,
     /// The times of simulated nodes, as `quorate measure --save-model` has fitted them to a cluster.
-    #[arg(id = "node_model", long = "model", value_name = "FILE", conflicts_with = "service_time")]
+    #[arg(
+        id = "node_model",
+        long = "node-model",
+        alias = "model",
+        value_name = "FILE",
+        conflicts_with = "service_time"
+    )]
     node_model: Option<PathBuf>,
     /// Where the clusters of protocols run.
     #[arg(long, value_enum, default_value_t)]
@@ -196,6 +207,8 @@ pub(super) struct CompareArgs {
     #[arg(long, value_name = "DIR")]
     store: Option<PathBuf>,
     #[command(flatten)]
+    ci: CiArgs,
+    #[command(flatten)]
     output: OutputArgs,
 }
 
@@ -209,6 +222,14 @@ enum World {
 }
 
 fn condition(name: &str) -> Result<Scenario, String> {
+    // These are the names of the same faults in `run`.
+    let name = match &*name.trim().to_ascii_lowercase() {
+        "none" => "healthy",
+        "partition" => "partitioned",
+        "crash" | "kill" => "node-down",
+        "slow-links" => "one-slow-node",
+        _ => name,
+    };
     find_named(&Scenario::ALL, Scenario::name, name)
 }
 
@@ -229,6 +250,14 @@ impl CompareArgs {
         if let Some(path) = self.workload.as_ref().filter(|_| file.has_script()) {
             let path = path.display();
             bail!("{path}: a script determines every event; expected a workload without a script");
+        }
+        if let Some(config) =
+            file.database().filter(|_| !self.database.is_named(self.like.as_deref()))
+        {
+            let mut database = self.database.after(config);
+            database.rf.take_if(|_| self.factors.is_some() || !self.n.is_empty());
+            return Self { like: Some(config.system.clone()), database, ..self.clone() }
+                .plan(scratch);
         }
         let measured = self.latencies.as_deref().map(measured).transpose()?;
         let model = self.node_model.as_deref().map(calibration::read).transpose()?;
@@ -302,7 +331,7 @@ impl CompareArgs {
         if self.world == World::Processes
             && (self.service_time.is_some() || self.node_model.is_some())
         {
-            bail!("--service-time and --model apply to simulated nodes; expected --world sim");
+            bail!("--service-time and --node-model apply to simulated nodes; expected --world sim");
         }
         Ok(())
     }
@@ -320,9 +349,7 @@ impl CompareArgs {
         let is_existing = plan.rows.iter().any(|row| row.workload.target().is_existing());
         let has_links = sizes().any(|n| n > 1) || self.dry_run && is_existing;
         if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
-            bail!(
-                "a single node has no links to break; expected --conditions healthy, or more nodes"
-            );
+            bail!("a single node has no links to break; expected --nemesis healthy, or more nodes");
         }
         let is_asked = |one: &Scenario| match self.conditions.as_slice() {
             [] => *one == Scenario::Healthy || has_links && !is_long && *one != Scenario::NodeDown,

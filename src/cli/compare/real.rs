@@ -278,7 +278,7 @@ impl CompareArgs {
                 Scenario::NodeDown => "crash",
                 Scenario::OneSlowNode => {
                     bail!(
-                        "--conditions: the links of a running cluster cannot be slowed; expected --system for that"
+                        "--nemesis: the links of a running cluster cannot be slowed; expected --system for that"
                     )
                 }
             };
@@ -291,7 +291,7 @@ impl CompareArgs {
                 error.to_string().replacen("--nemesis: ", "", 1)
             };
             file.resolve_to_run().map_err(|error| {
-                anyhow::anyhow!("--conditions {}: {}", scenario.name(), problem(error))
+                anyhow::anyhow!("--nemesis {}: {}", scenario.name(), problem(error))
             })?;
         }
         Ok(())

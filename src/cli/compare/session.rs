@@ -55,8 +55,11 @@ fn gate(args: &CompareArgs, planned: Compared<'_>) -> Result<(Option<Gate>, Opti
     }
     let is_baseline =
         |path: &&PathBuf| args.baseline.as_ref().is_some_and(|it| is_same_file(it, path));
-    if let Some(path) =
-        [&args.csv, &args.html, &args.svg, &args.hdr].into_iter().flatten().find(is_baseline)
+    if let Some(path) = [&args.csv, &args.html, &args.svg, &args.hdr]
+        .into_iter()
+        .flatten()
+        .chain(args.ci.paths())
+        .find(is_baseline)
     {
         bail!(
             "{} is the baseline, and would be overwritten; expected another name",
@@ -150,6 +153,7 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
         text
     };
     args.output.print(json, text)?;
+    args.ci.write_result(("compare", "comparison"), &compared.headline(), text)?;
     Ok(Exit::of_headline(&compared.headline()))
 }
 

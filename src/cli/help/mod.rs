@@ -1,42 +1,47 @@
 //! The output of `--help`: commands grouped by task, and the options of large commands by subject.
 
+mod brief;
+
+use std::ffi::OsString;
+
 use clap::builder::{Resettable, Str};
+use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
 
 use super::Cli;
 use super::terminal::columns;
 use crate::output::report::entry_at;
 
-const TASKS: [(&str, &[&str]); 5] = [
-    (
-        "Test a configuration",
-        &["run", "torture", "merge", "regress", "calibrate", "compare", "measure"],
-    ),
-    ("Analyze a configuration", &["explain", "recommend", "prove"]),
-    ("Investigate a failure", &["shrink", "replay", "report", "serve"]),
+const TASKS: [(&str, &[&str]); 6] = [
+    ("The three jobs", &["explain", "torture", "compare"]),
+    ("First steps", &["init", "run", "report"]),
+    ("Choose settings", &["recommend", "measure", "prove"]),
+    ("After a night or a failure", &["shrink", "replay", "regress", "merge", "serve", "calibrate"]),
     ("Check recorded histories", &["check", "verify", "convert"]),
-    ("Set up", &["workloads", "systems", "doctor", "certificates", "completions"]),
+    ("Set up", &["systems", "workloads", "doctor", "certificates", "completions"]),
 ];
 
 /// Options by subject, separated by spaces. An option has the same meaning in every command.
-const SUBJECTS: [(&str, &str); 19] = [
+const SUBJECTS: [(&str, &str); 21] = [
+    ("What to test", "like system connect compose kubernetes deployment"),
+    ("Files to write", "ci source force examples"),
     (
         "Cluster",
-        "n r w protocol system program upgrade_to maelstrom maelstrom_workload client f reads writes nodes quorums zone",
+        "n r w protocol program upgrade_to maelstrom maelstrom_workload client f reads writes nodes quorums zone",
     ),
     (
         "Cluster that already runs",
-        "connect compose kubernetes context helper_image max_downtime dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
+        "context helper_image max_downtime dry_run commands tls_ca tls_cert tls_key tls_skip_hostname from samples save_model",
     ),
     (
         "Requirements",
         "consistency may_lose_writes failures lose_rack lose_data_centre max_latency percentile max_stale \
          clients_in",
     ),
-    ("Database settings", "like rf factors read write pr pw min_insync with set"),
-    ("Deployment of a database", "deployment cluster only racks node controllers down"),
+    ("Database settings", "rf factors read write pr pw min_insync with set"),
+    ("Deployment of a database", "cluster only racks node controllers down"),
     ("Repository", "against accepted annotations sarif"),
-    ("Questions about a database", "restart change details"),
+    ("Questions about a database", "restart change"),
     (
         "History",
         "model format field initial failed_cas nil_read allow_internal_anomalies version_order key_order \
@@ -58,7 +63,7 @@ const SUBJECTS: [(&str, &str); 19] = [
     (
         "Result",
         "condition expect until_violation record_only store into save certificate csv raw html svg hdr baseline tolerance max_rounds junit \
-         markdown output json quiet",
+         markdown output open details json quiet",
     ),
 ];
 
@@ -76,6 +81,22 @@ pub(super) fn command() -> Command {
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{tasks}{}\n{{options}}{{after-help}}",
         heading(&Command::new(""), "Options")
     ))
+}
+
+/// The short help of a command, if these arguments ask for it.
+pub(super) fn short(error: &clap::Error, arguments: &[OsString]) -> Option<String> {
+    let is_asked = error.kind() == ErrorKind::DisplayHelp && arguments.iter().any(|it| it == "-h");
+    let all = is_asked.then(command)?;
+    let mut words = arguments
+        .iter()
+        .skip(1)
+        .take_while(|it| *it != "-h")
+        .filter(|it| !it.to_string_lossy().starts_with('-'));
+    let command = all.find_subcommand(words.next()?).filter(|it| !it.is_hide_set())?;
+    words
+        .next()
+        .is_none_or(|word| command.find_subcommand(word).is_none())
+        .then(|| brief::brief(command))
 }
 
 fn heading(command: &Command, text: &str) -> String {
@@ -109,6 +130,15 @@ fn by_subject(command: Command) -> Command {
             .find(|(_, names)| is_large && names.split(' ').any(|other| other == name));
         subject.map_or(Resettable::Reset, |(subject, _)| Resettable::Value((*subject).into()))
     };
+    // Headings appear in the order of their first options, so the options are added again in the order of the subjects.
+    let place = |arg: &Arg| {
+        SUBJECTS.iter().position(|(_, names)| names.split(' ').any(|it| it == arg.get_id()))
+    };
+    let mut options: Vec<&Arg> =
+        command.get_arguments().filter(|arg| is_large && !arg.is_positional()).collect();
+    options.sort_by_key(|arg| place(arg));
+    let ids: Vec<String> = options.iter().map(|arg| arg.get_id().to_string()).collect();
+    let command = ids.iter().fold(command, |command, id| command.mut_arg(id, |arg| arg));
     command.mut_args(|arg| {
         let heading = heading(&arg);
         arg.help_heading(heading)

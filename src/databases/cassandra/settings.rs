@@ -107,6 +107,7 @@ pub(super) static SCYLLA: System = System {
         _ => translate(choice),
     },
     behaviour: Behaviour {
+        usual_names: &["scylladb"],
         refuses_step: |from, to| mixes_transactions(from, to).or(skips_a_factor(from, to)),
         growth: Growth::Repaired(
             "run `nodetool cluster repair` if the keyspace has tablets, or else `nodetool repair` on every node",

@@ -64,6 +64,7 @@ pub(super) static POSTGRESQL: System = System {
     settings: &[READ, COMMIT, STANDBYS, ANY_STANDBY, NO_FAILOVER, FSYNC, PATRONI],
     translate,
     behaviour: Behaviour {
+        usual_names: &["pg", "pgsql", "psql"],
         rule,
         source: "PostgreSQL documentation, synchronous_standby_names, synchronous_commit",
         roles: &[Role::Primary, Role::Passive, Role::Controller],

@@ -75,6 +75,7 @@ pub(super) static REDIS: System = System {
     settings: &[READ, WRITE, FSYNC, APPEND_ONLY, MIN_REPLICAS, QUORUM, NO_FAILOVER, STALE_DATA],
     translate,
     behaviour: Behaviour {
+        usual_names: &["valkey"],
         rule,
         source: "Redis documentation, \"High availability with Redis Sentinel\", WAIT",
         roles: &[Role::Primary, Role::Passive, Role::Sentinel],

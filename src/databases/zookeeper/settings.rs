@@ -34,6 +34,7 @@ pub(super) static ZOOKEEPER: System = System {
     settings: &[READ, READ_ONLY, FORCE_SYNC],
     translate,
     behaviour: Behaviour {
+        usual_names: &["zk"],
         rule,
         source: "ZooKeeper documentation, \"Observers\", \"Hierarchical quorums\", readonlymode.enabled",
         roles: &[Role::Primary, Role::Learner],

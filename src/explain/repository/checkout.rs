@@ -139,6 +139,15 @@ impl Checkout {
         self.clusters.iter().filter(|cluster| !cluster.is_single).count() > 1
     }
 
+    /// The first cluster that can be read, as [`Self::chosen`] names it, and its file and line; `None` if there is no cluster.
+    pub(crate) fn first(&self) -> Result<Option<(String, String)>, String> {
+        let best = self.clusters.iter().min_by_key(|it| (it.deployment.is_err(), it.is_single));
+        let Some(Cluster { name, path, line, deployment, .. }) = best else { return Ok(None) };
+        let path = self.shown(path);
+        deployment.as_ref().map_err(|problem| format!("{path}:{line}: {problem}"))?;
+        Ok(Some((format!("{path}:{name}"), format!("{path}:{line}"))))
+    }
+
     /// The cluster with this name, file or `FILE:NAME`, or else the only one.
     pub(crate) fn chosen(&self, wanted: Option<&str>) -> Result<&Cluster, String> {
         let full = |cluster: &Cluster| format!("{}:{}", self.shown(&cluster.path), cluster.name);

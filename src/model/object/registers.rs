@@ -13,7 +13,7 @@ pub(super) const REGISTER: ObjectKind = ObjectKind {
     functions: &["read", "write", "cas"],
     draw: Draw::Value(Drawn::new_value),
     fields: &["writers", "values"],
-    words: Words { change: Some("a write to the same register"), ..Words::BASE },
+    words: Words { change: Some("a write to the same key"), ..Words::BASE },
     ..ObjectKind::BASE
 };
 

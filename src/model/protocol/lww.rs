@@ -95,8 +95,8 @@ pub(super) fn promise(config: &Configuration, hazards: Hazards) -> Promise {
     }
     Promise::by_quorums(config, &[Pair::ReadWrite], ", clocks agree, and reads write back")
         .explained(
-            "As long as all clocks agree, timestamps order writes by real time, and a read writes \
-             its value back before it returns.",
+            "As long as all clocks agree, timestamps order writes by real time. Before a read returns, \
+             it copies its value to a quorum, so no later read finds an older value.",
             SOURCE,
         )
 }

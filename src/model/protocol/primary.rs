@@ -197,15 +197,18 @@ fn counted(config: &Configuration, hazards: Hazards, backups: u16) -> Promise {
         )
         .only(Condition::Eventual, format!("election = \"latest\"{more}{committed}"));
     }
-    let sum = |relation| format!("copies + majority = {copies} + {majority} {relation} N = {n}");
+    let sum = |relation| {
+        format!(
+            "a write is on at least {copies} of {n} nodes, and {majority} nodes elect the next leader ({copies} + {majority} {relation} {n})"
+        )
+    };
     if meets {
         return in_log_order(config, hazards, sum(">"), SOURCE);
     }
     Promise::because(sum("<="))
         .explained(
-            "The majority that elects the next leader need not include a node with the last \
-             acknowledged writes. Until the old leader learns of the election, it acknowledges \
-             more writes, which are then rolled back.",
+            "So the next leader can lack the last acknowledged writes. Until the old leader learns \
+             of the election, it also acknowledges more writes, which are then rolled back.",
             SOURCE,
         )
         .only(Condition::Eventual, enough + committed)

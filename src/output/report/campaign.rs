@@ -25,10 +25,18 @@ pub fn campaign_text(
     let has_runs = |(index, _): &(usize, &Workload)| tally.trials == 0 || tally.runs_of(*index) > 0;
     let names: Vec<&str> =
         workloads.iter().enumerate().filter(has_runs).map(|(_, it)| it.name.as_str()).collect();
-    entry(&mut out, "runs", &format!("{} of {}", grouped(tally.trials), names.join(", ")));
+    let place = if workloads.iter().any(Workload::is_real) { "" } else { ", simulated" };
+    entry(&mut out, "runs", &format!("{} of {}{place}", grouped(tally.trials), names.join(", ")));
     entry(&mut out, "operations", &grouped(tally.ops));
     if tally.branches > 0 {
-        entry(&mut out, "search", &format!("{} short runs and branches", grouped(tally.branches)));
+        entry(
+            &mut out,
+            "search",
+            &format!(
+                "{} further short runs, with faults aimed at steps of the protocol",
+                grouped(tally.branches)
+            ),
+        );
     }
     // Without a violation, the headline says it.
     if let Some(missing) = missing.filter(|_| headline.mark == Mark::Violated) {
@@ -36,7 +44,8 @@ pub fn campaign_text(
     }
     for (place, alike) in tally.inconclusive.iter().enumerate() {
         let Inconclusive { workload, why, count, seed, .. } = alike;
-        let text = format!("{} of {workload}: {why}; first seed {seed}", grouped(*count));
+        let text =
+            format!("{} of {workload}, the first with seed {seed}: {why}", counted(*count, "run"));
         entry(&mut out, if place == 0 { "inconclusive" } else { "" }, &text);
     }
     entry(&mut out, "coverage", &coverage(tally));
@@ -61,17 +70,17 @@ fn run_command(file: &str) -> String {
 }
 
 fn coverage(tally: &Tally) -> String {
-    let so_far = format!("{} behaviours covered", tally.covered);
+    let so_far = format!("{} different behaviours of the nodes were seen", tally.covered);
     if tally.is_plateau() {
         let last = tally.nothing_new;
         return format!(
-            "{so_far}, none of them new in the last {last} runs: more seeds are unlikely to help"
+            "{so_far}. The last {last} runs added none, so more runs are unlikely to help."
         );
     }
     match tally.nothing_new {
-        _ if tally.trials == 0 => so_far,
-        0 => format!("{so_far}, and the last run added more"),
-        runs => format!("{so_far}, the last new one {} ago", counted(runs, "run")),
+        _ if tally.trials == 0 => so_far + ".",
+        0 => format!("{so_far}. The last run still added a new one."),
+        runs => format!("{so_far}. The last new one came {} ago.", counted(runs, "run")),
     }
 }
 
@@ -81,7 +90,11 @@ fn title(workloads: &[Workload], group: &Group) -> String {
     let title = format!("{sign}: {finding} in {} of {workload}", counted(*count, "run"));
     // Each run of a varied workload has a cluster of its own.
     let base = &workloads[*workload_index];
-    if base.varied().is_empty() { format!("{title}, {}", subject(base)) } else { title }
+    if base.varied().is_empty() && base.like.is_none() {
+        format!("{title}, {}", subject(base))
+    } else {
+        title
+    }
 }
 
 /// The result of a campaign as JSON: `result.json`, and what `--json` prints.
@@ -174,7 +187,7 @@ pub fn near_misses_text(misses: NearMisses) -> String {
 /// The result of a campaign as Markdown.
 pub fn campaign_markdown(workloads: &[Workload], tally: &Tally, headline: &Headline) -> String {
     let mut out =
-        format!("### {}\n\n{}.\n\n", escape::markdown(&headline.to_string()), coverage(tally));
+        format!("### {}\n\n{}\n\n", escape::markdown(&headline.to_string()), coverage(tally));
     if !tally.groups.is_empty() {
         out += "| workload | finding | runs | first seed | reproduce |\n|---|---|---|---|---|\n";
     }

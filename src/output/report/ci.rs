@@ -78,6 +78,20 @@ pub(super) fn suite(name: &str, cases: &[TestCase]) -> String {
     suite.into_string() + "\n"
 }
 
+/// Any result as JUnit XML, with one test. Without a headline, nothing was judged, and the test is skipped.
+pub(crate) fn result_junit(name: Name, headline: Option<&Headline>, text: &str) -> String {
+    let case = match headline {
+        Some(headline) => test_case(name, 0.0, headline, &headline.to_string(), text),
+        None => TestCase::skipped(name, 0.0, "nothing was required; --failures 1 is a requirement"),
+    };
+    suite(name.0, &[case])
+}
+
+/// Any result as Markdown, with the text of the terminal.
+pub(crate) fn result_markdown(headline: &Headline, text: &str) -> String {
+    format!("### {}\n\n{}", escape::markdown(&fit(&headline.to_string())), block(text))
+}
+
 /// The result as JUnit XML, with one test.
 pub fn junit(title: &str, result: &VerdictFile) -> String {
     suite(title, &[run_case(title, result)])

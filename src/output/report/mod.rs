@@ -15,6 +15,7 @@ mod downtime;
 pub(crate) mod earlier;
 mod faults;
 mod html;
+mod layout;
 mod nights;
 mod plots;
 mod promise;
@@ -37,6 +38,7 @@ pub use campaign::{
     campaign_json, campaign_junit, campaign_markdown, campaign_text, near_misses_text,
 };
 pub use ci::{junit, markdown, one_line};
+pub(crate) use ci::{result_junit, result_markdown};
 pub(crate) use compare::{
     Answer as PageAnswer, Baseline, Compared, HDR_HEADER, Provenance, Regressions, hdr_lines,
 };
@@ -52,12 +54,15 @@ pub(crate) use document::Head;
 pub use faults::{FaultSpan, Faults};
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
 pub(crate) use html::{diagram_count, page_with, policy_of};
+pub(crate) use layout::{command_entry, items};
+pub use layout::{entry, entry_at, set_columns, wrap};
 pub(crate) use nights::{
     NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
     trend_policy,
 };
 pub use plots::{AxisUnit, Plot, Series, plots};
 pub use promise::{guarantee_json, guarantee_text, survival};
+pub(crate) use quorum::quorum_headline;
 pub use quorum::{explained, explained_json};
 pub use quorum_svg::drawing;
 pub use recommend::Recommendation;
@@ -67,10 +72,10 @@ pub(crate) use run_gaps::{gaps_of_run, save_gaps};
 pub(crate) use runs::{ListedRun, href, runs_junit, runs_page};
 pub use spacetime::{Diagram, behind, script_picture};
 pub use staleness::staleness;
-pub(crate) use text::{command_entry, judged_with_timing};
+pub(crate) use text::{RunText, judged_with_timing};
 pub use text::{
-    configuration, counted, entry, entry_at, explanation, hierarchy, isolation, judged,
-    not_linearizable_either, set_columns, title, wrap,
+    configuration, counted, explanation, hierarchy, isolation, judged, not_linearizable_either,
+    title,
 };
 pub(crate) use trace::Builder as TraceBuilder;
 pub use trace::{Operation, Trace, fit};

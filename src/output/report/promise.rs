@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::data_centres::{data_centres_json, guaranteed};
 use super::quorum::explained_json;
-use super::text::{configuration, entry};
+use super::text::{configuration, entry, guarantee};
 use crate::model::promise::{Condition, Promise, keeps_acknowledged};
 use crate::model::quorum::Explanation;
 use crate::workloads::{Remedy, Workload};
@@ -15,7 +15,7 @@ pub fn guarantee_text(workload: &Workload, promise: &Promise, remarks: &[&str]) 
         Some(_) => workload.name.clone(),
         None => configuration(&workload.config),
     } + "\n\n";
-    entry(&mut out, "guaranteed", &format!("{}: {}.", promise.condition.name(), promise.because));
+    entry(&mut out, "guaranteed", &guarantee(promise));
     entry(&mut out, "", &promise.reason);
     for (place, line) in guaranteed(&workload.config, workload.hazards()).iter().enumerate() {
         entry(&mut out, if place == 0 { "within" } else { "" }, line);

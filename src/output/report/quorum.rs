@@ -18,6 +18,20 @@ const LISTED_MAX: usize = 12;
 /// Up to this many equally likely quorums are listed.
 const EACH_MAX: usize = 4;
 
+/// Whether reads can miss writes and how many failures are survived, as a first line.
+pub(crate) fn quorum_headline(explanation: &Explanation<'_>) -> String {
+    let reads = match explanation.reads_meet_writes {
+        Ok(found) if !found.always() => "A read can miss the last write",
+        Ok(_) => "Every read asks a node that has the last write",
+        Err(TooMany) => return String::new(),
+    };
+    let survived =
+        explanation.reads.resilience.and_then(|it| Ok(it.min(explanation.writes.resilience?)));
+    let survived =
+        survived.map(|count| format!("; survives any {}", counted(count.into(), "failed node")));
+    wrap(&format!("{reads}{}", survived.unwrap_or_default()), 0, 2) + "\n"
+}
+
 /// The analysis as plain text.
 pub fn explained(explanation: &Explanation<'_>) -> String {
     let system = &explanation.subject.system;

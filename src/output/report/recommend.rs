@@ -2,6 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
+use super::text::guarantee;
 use super::{assumed, entry, required, wrap};
 use crate::campaigns::compare::{Comparison, ComparisonPlan};
 use crate::campaigns::recommend::{Candidate, Missed, Ranked, Requirements};
@@ -115,11 +116,7 @@ impl Recommendation<'_> {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
         entry(&mut out, "required", &self.required(background));
         if let Some((best, _)) = self.best() {
-            entry(
-                &mut out,
-                "guaranteed",
-                &format!("{}: {}", best.promise.condition.name(), best.promise.because),
-            );
+            entry(&mut out, "guaranteed", &guarantee(&best.promise));
             out += &assumed(&background.assumptions);
             entry(&mut out, "source", best.promise.source);
             let is_new =
@@ -143,13 +140,13 @@ impl Recommendation<'_> {
             );
         } else if self.headline().as_expected || self.comparison.rounds > 0 {
             for (missed, text) in self.relaxed() {
-                entry(&mut out, "or relax", &format!("{missed}: {text}"));
+                entry(&mut out, "closest", &format!("If you give up {missed}: {text}"));
             }
         }
         let situations: Vec<&str> =
             self.plan.conditions.iter().map(|condition| condition.about()).collect();
         let evidence = format!(
-            "{} of each, simulated: {}",
+            "Each setting was simulated for {} under these conditions: {}",
             super::counted(self.comparison.rounds.into(), "round"),
             situations.join("; ")
         );
@@ -192,7 +189,14 @@ impl Recommendation<'_> {
                     .iter()
                     .map(|missed| instead(*missed, one, candidate, self.requirements));
                 let instead: Vec<String> = instead.collect();
-                relaxed.push((names, format!("{} ({})", named(candidate), instead.join("; "))));
+                relaxed.push((
+                    names,
+                    format!(
+                        "{}. With these settings, {}.",
+                        named(candidate),
+                        instead.join(", and ")
+                    ),
+                ));
             }
         }
         relaxed
@@ -201,14 +205,14 @@ impl Recommendation<'_> {
     fn table(&self) -> String {
         let at = percentile(self.requirements.quantile);
         let mut out = format!(
-            "\n{:NAME$}{:>7}{:>7}{:>6}\n{:NAME$}{:>7}{:>7}{:>6}{:>3}  unmet\n",
+            "\n{:NAME$}{:>7}{:>7}{:>6}\n{:NAME$}{:>7}{:>7}{:>6}{:>3}  missed requirements\n",
             "", "reads", "writes", "stale", "", at, at, "reads", "f"
         );
         for one in self.ranked {
             let candidate = &self.candidates[one.candidate];
             let missed: Vec<&str> = one.missed.iter().map(|missed| missed.name()).collect();
             let missed = match missed[..] {
-                [] => "nothing".to_owned(),
+                [] => "meets all".to_owned(),
                 [_] | [_, _] => missed.join(", "),
                 _ => format!("{} requirements", missed.len()),
             };
@@ -228,7 +232,10 @@ impl Recommendation<'_> {
             out.extend(candidate.untimed().map(|why| wrap(&format!("not modelled: {why}"), 2, 4)));
         }
         if self.others > 0 {
-            out += &format!("and {} more, which miss more or are slower\n", self.others);
+            out += &format!(
+                "{} further settings miss more requirements, or are slower.\n",
+                self.others
+            );
         }
         out + "\nTimes are in milliseconds; f is the number of node failures survived.\n"
     }
@@ -296,12 +303,15 @@ fn instead(
         Missed::Consistency
             if candidate.promise.condition == crate::model::promise::Condition::Linearizable =>
         {
-            "linearizability only with perfect clocks".to_owned()
+            "linearizability needs perfect clocks".to_owned()
         }
-        Missed::Consistency => candidate.promise.condition.name().to_owned(),
+        Missed::Consistency => format!("the guarantee is {}", candidate.promise.condition.name()),
         Missed::Durability => "acknowledged writes can be lost".to_owned(),
-        Missed::Failures => format!("survives {}", survived(candidate)),
-        Missed::DataCentre => "stops if a data centre is lost".to_owned(),
+        Missed::Failures => match &*survived(candidate) {
+            "0" => "one failed node stops operations".to_owned(),
+            count => format!("the number of failed nodes that are survived is {count}"),
+        },
+        Missed::DataCentre => "losing a data centre stops operations".to_owned(),
         Missed::Latency => {
             format!(
                 "reads take {} ms, writes {} ms",

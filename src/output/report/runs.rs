@@ -22,6 +22,7 @@ pub(crate) struct ListedRun {
     /// The name of its directory.
     pub(crate) name: String,
     pub(crate) result: VerdictFile,
+    pub(crate) is_simulated: bool,
     /// The path of its own report, from the page.
     pub(crate) report: Option<PathBuf>,
 }
@@ -45,13 +46,14 @@ pub(crate) fn runs_page(runs: &[ListedRun]) -> String {
             h1 { (runs.len()) " runs: " (counts.join(", ")) }
         }
         section { div.wide { table {
-            thead { tr { th { "run" } th { "cluster" } th { "result" } } }
-            tbody { @for ListedRun { name, result, report } in sorted() { tr {
+            thead { tr { th { "run" } th { "cluster" } th { "nodes" } th { "result" } } }
+            tbody { @for ListedRun { name, result, is_simulated, report } in sorted() { tr {
                 td { @match report {
                     Some(path) => a href=(href(path)) { (fit(name)) }
                     None => (fit(name)),
                 } }
                 td { (fit(&result.cluster())) }
+                td { @if *is_simulated { "simulated" } @else { "real" } }
                 td class={ "result " (tone(&result.headline)) } { (one_line(result)) }
             } } }
         } } }

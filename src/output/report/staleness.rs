@@ -9,16 +9,34 @@ use crate::support::statistics::quantile;
 use crate::support::time::{Nanos, show_duration};
 use crate::support::wording::{counted, percent};
 
-/// How many reads were stale, and how stale they were, in one sentence.
+/// How many reads were stale, and how stale they were.
 pub(super) fn stale_reads(staleness: &OverallStaleness) -> String {
-    let mut out = format!(
-        "{} returned an overwritten value",
-        share(staleness.stale(), staleness.reads, " reads")
-    );
-    if let Some(times) = &staleness.times {
-        out += &format!("; age {}", spread(&times.ages, show_duration));
-    }
-    out + &format!("; {}", versions(staleness))
+    let most = staleness.times.as_ref().and_then(|times| times.ages.last());
+    let most =
+        most.map(|age| format!(" The oldest had been out of date for {}.", show_duration(*age)));
+    format!(
+        "{} returned an old value.{}",
+        share(staleness.stale(), staleness.reads, " reads"),
+        most.unwrap_or_default()
+    )
+}
+
+/// The further figures on stale reads, as sentences.
+pub(super) fn in_detail(staleness: &OverallStaleness) -> Vec<String> {
+    let ages = staleness.times.iter().map(|times| {
+        format!("The old values had been out of date for: {}.", spread(&times.ages, show_duration))
+    });
+    let seen =
+        staleness.times.iter().filter(|times| !times.visibility.is_perfect()).flat_map(|times| {
+            times.visibility.buckets().map(|(from, to, bucket)| {
+                format!(
+                    "{} after a write, {} of reads saw it.",
+                    span(from, to),
+                    percent(bucket.share(), 2)
+                )
+            })
+        });
+    ages.chain([versions(staleness)]).chain(seen).collect()
 }
 
 /// Such as `3 of 100 reads (3.00 %)`.
@@ -36,12 +54,8 @@ fn spread<T: Copy>(rising: &[T], show: impl Fn(T) -> String) -> String {
 fn versions(staleness: &OverallStaleness) -> String {
     let most = staleness.behind.last().copied().unwrap_or(0);
     let most = counted(u64::from(most), "version");
-    match staleness.atomicity {
-        None => format!("at most {most} behind"),
-        Some(k) => {
-            format!("at most {most} behind ({}-atomic)", bounds(k).replace(" to", "- to"))
-        }
-    }
+    let k = staleness.atomicity.map(|k| format!(" The history is k-atomic for k = {}.", bounds(k)));
+    format!("A read was at most {most} behind.{}", k.unwrap_or_default())
 }
 
 fn bounds(k: Atomicity) -> String {
@@ -51,20 +65,6 @@ fn bounds(k: Atomicity) -> String {
     }
 }
 
-/// The share of reads that saw the latest acknowledged write, by the time since its acknowledgement; `None` if all did.
-pub(super) fn seen_in_short(staleness: &OverallStaleness) -> Option<String> {
-    let visibility = staleness.times.as_ref()?.visibility;
-    if visibility.is_perfect() {
-        return None;
-    }
-    let shares = visibility
-        .buckets()
-        .map(|(from, to, bucket)| format!("{} {}", span(from, to), percent(bucket.share(), 2)));
-    let shares: Vec<String> = shares.collect();
-    let shares = shares.join(", ");
-    Some(format!("reads that saw the latest acknowledged write, by time since: {shares}"))
-}
-
 fn span(from: Nanos, to: Option<Nanos>) -> String {
     match to {
         Some(to) => format!("{} to {}", show_duration(from), show_duration(to)),
@@ -72,7 +72,7 @@ fn span(from: Nanos, to: Option<Nanos>) -> String {
     }
 }
 
-/// Like [`seen_in_short`], with confidence intervals and a line for each bucket.
+/// The share of reads that saw the latest acknowledged write, by the time since its acknowledgement.
 fn seen(visibility: &Visibility) -> Vec<String> {
     if visibility.is_perfect() {
         return Vec::new();

@@ -1,19 +1,19 @@
 //! The result of a run as plain text, wrapped to the width of the terminal.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
-use std::sync::OnceLock;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
 
 use super::data_centres::held;
-use super::staleness::{seen_in_short, stale_reads};
+pub(super) use super::layout::{command_entry, entry, items, wrap};
+use super::staleness::{in_detail, stale_reads};
 use super::tested::Tested;
 use super::trace::fit;
 use crate::databases::Server;
 use crate::model::client::Action;
 use crate::model::nemesis::FaultKind;
-use crate::model::promise::Condition;
+use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Configuration, Durability, Levels, Object, Setting};
 use crate::model::quorum::Zone;
 use crate::runs::judge::{
@@ -26,13 +26,9 @@ use crate::support::rng::Seed;
 use crate::support::time::{Nanos, show_duration};
 pub use crate::support::wording::counted;
 use crate::support::wording::plural;
-use crate::workloads::{DurabilityPromise, Expectation, Target, Workload};
+use crate::workloads::{DurabilityPromise, Expectation, Symptom, Target, Workload};
 use crate::worlds::program::Interface;
-use crate::worlds::{Failovers, Traffic};
-
-/// The text width unless [`set_columns`] is called.
-const USUAL_COLUMNS: usize = 80;
-const MARGIN: usize = 13;
+use crate::worlds::{Failovers, Traffic, WorldKind};
 
 /// What follows the consistency models that a run did not violate.
 const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
@@ -46,17 +42,6 @@ const MAY_LAG: &str = "these replicas may only lag. To fail a run in which they 
 const SEPARATE: &str = "no node ever connected to another, or returned a value that was written through another. If the \
                         store replicates this seldom, give it time: add recovery = \"5m\" to [clients].";
 
-static COLUMNS: OnceLock<usize> = OnceLock::new();
-
-/// Sets the text width, in columns, for the whole process. Ignored if already set.
-pub fn set_columns(columns: usize) {
-    let _ = COLUMNS.set(columns);
-}
-
-pub(super) fn columns() -> usize {
-    COLUMNS.get().copied().unwrap_or(USUAL_COLUMNS)
-}
-
 /// The result of a run, headline first.
 pub fn judged(
     workload: &Workload,
@@ -65,7 +50,17 @@ pub fn judged(
     traffic: Traffic,
     result: &Judged,
 ) -> String {
-    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, None)
+    let shown = RunText { grounds: None, world: None, is_detailed: true };
+    judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, shown)
+}
+
+/// What the text of a run has besides its result.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RunText<'a> {
+    pub(crate) grounds: Option<&'a Grounds>,
+    pub(crate) world: Option<WorldKind>,
+    /// Whether to leave nothing out. Otherwise the text is meant for one screen.
+    pub(crate) is_detailed: bool,
 }
 
 /// Like [`judged`], and with the faults that were not seen to take effect, and the lost writes.
@@ -74,23 +69,29 @@ pub(crate) fn judged_with_timing(
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
-    grounds: Option<&Grounds>,
+    RunText { grounds, world, is_detailed }: RunText<'_>,
 ) -> String {
     let mut out = wrap(&result.headline.to_string(), 0, 2);
-    let _ = writeln!(out, "\n{}; seed {seed}\n", title(workload));
+    let place = if world == Some(WorldKind::Sim) { "; simulated" } else { "" };
+    let _ = writeln!(out, "\n{}; seed {seed}{place}", title(workload));
+    // Below a pass, a counterexample would look like a contradiction.
+    let is_allowed = result.headline.mark == Mark::Holds && !result.violations.is_empty();
+    if is_detailed || !is_allowed {
+        counterexamples(&mut out, result, is_detailed);
+    }
+    out.push('\n');
     // A valid verdict means nothing if no violation could have been observed.
     if result.verdict != Verdict::Valid || result.evidence.vacuous.is_empty() {
-        entry(&mut out, "verdict", &verdict(result));
+        entry(&mut out, "found", &(verdict(result) + &kinds(result, is_allowed)));
     }
     let promise = &result.promise;
-    entry(&mut out, "guaranteed", &format!("{}: {}.", promise.condition.name(), promise.because));
+    entry(&mut out, "guaranteed", &guarantee(promise));
     entry(&mut out, "", &promise.reason);
     for (place, line) in held(&result.in_data_centres).enumerate() {
         entry(&mut out, if place == 0 { "within" } else { "" }, &line);
     }
-    if !promise.remedy.is_empty() {
-        entry(&mut out, "remedy", &promise.remedy);
-    }
+    let remedies = promise.remedy.split_inclusive(". ").map(|it| it.trim_end().to_owned());
+    items(&mut out, "remedy", &remedies.collect::<Vec<_>>());
     if !matches!(workload.expect, Expectation::Linearizable) {
         let is_met = result.headline.as_expected
             || grounds.is_some_and(|it| {
@@ -122,31 +123,8 @@ pub(crate) fn judged_with_timing(
         entry(&mut out, "separate", SEPARATE);
     }
     servers(&mut out, workload, &timing.service.store);
-    if result.verdict != Verdict::Valid {
-        for (name, verdict, caveat) in [
-            ("violated", Verdict::Invalid, ""),
-            ("undecided", Verdict::Unknown, ""),
-            ("not violated", Verdict::Valid, NOT_PROMISED),
-        ] {
-            let consistencies = consistencies(&result.hierarchy, verdict);
-            if !consistencies.is_empty() {
-                entry(&mut out, name, &(consistencies + caveat));
-            }
-        }
-    }
-    if result.staleness.stale() > 0 {
-        entry(&mut out, "staleness", &stale_reads(&result.staleness));
-        if let Some(seen) = seen_in_short(&result.staleness) {
-            entry(&mut out, "", &seen);
-        }
-    }
-    let symptoms: Vec<String> = (result.symptoms.iter())
-        .map(|(symptom, times)| format!("{} {times}", symptom.name()))
-        .collect();
-    if !symptoms.is_empty() {
-        entry(&mut out, "clients saw", &symptoms.join(", "));
-    }
-    evidence(&mut out, workload, result, duration, traffic);
+    anomalies(&mut out, result, is_detailed);
+    evidence(&mut out, workload, result, (duration, traffic), is_detailed);
     real_system(&mut out, workload, timing);
     untested(&mut out, workload, timing, result);
     error_counts(&mut out, "failures", &timing.service.frequent_failures());
@@ -154,8 +132,38 @@ pub(crate) fn judged_with_timing(
     if let Some(Grounds { costs, durability, .. }) = grounds {
         out += &super::downtime::table(costs, durability.lost_writes);
     }
-    counterexamples(&mut out, result);
     out
+}
+
+/// A guarantee with its cause, as a sentence.
+pub(super) fn guarantee(promise: &Promise) -> String {
+    format!("{}, because {}.", promise.condition.name(), promise.because)
+}
+
+/// How stale reads were, and with all details which consistency models were violated.
+fn anomalies(out: &mut String, result: &Judged, is_detailed: bool) {
+    if result.verdict != Verdict::Valid && is_detailed {
+        for (name, verdict, caveat) in [
+            ("violated", Verdict::Invalid, ""),
+            ("undecided", Verdict::Unknown, ""),
+            ("not violated", Verdict::Valid, NOT_PROMISED),
+        ] {
+            let consistencies = consistencies(&result.hierarchy, verdict);
+            if !consistencies.is_empty() {
+                entry(out, name, &(consistencies + caveat));
+            }
+        }
+    }
+    if result.staleness.stale() > 0 {
+        entry(out, "staleness", &stale_reads(&result.staleness));
+        if is_detailed {
+            items(out, "", &in_detail(&result.staleness));
+        }
+    }
+    let symptom = |(it, times): (Symptom, u64)| {
+        format!("{}, {}: {}", it.name(), counted(times, "time"), it.meaning())
+    };
+    items(out, "clients saw", &result.symptoms.iter().map(symptom).collect::<Vec<_>>());
 }
 
 /// What was tested, and what became of its leader.
@@ -166,7 +174,11 @@ fn real_system(out: &mut String, workload: &Workload, timing: &Timing) {
         entry(
             out,
             "leader",
-            &format!("changed {}; {} hit it", counted(changes, "time"), counted(hits, "fault")),
+            &format!(
+                "The leader changed {}; {} hit the leader.",
+                counted(changes, "time"),
+                counted(hits, "fault")
+            ),
         );
     }
     if let Some(choice) = &workload.system {
@@ -202,8 +214,7 @@ fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) ->
     let is_tested =
         workload.durability().needs_final_reads() || workload.expect == Expectation::DURABLE;
     (is_tested && found.registers_tested > 0 && result.headline.as_expected).then(|| {
-        let noun =
-            if workload.clients.registers.object == Object::List { "list" } else { "register" };
+        let noun = if workload.clients.registers.object == Object::List { "list" } else { "key" };
         let registers = counted(found.registers_tested, noun);
         format!("the final reads found the last acknowledged write to {registers}{promise}")
     })
@@ -235,14 +246,20 @@ fn untested(out: &mut String, workload: &Workload, timing: &Timing, result: &Jud
         );
     }
     let is_synced = workload.config.durability == Durability::SyncBeforeAck;
-    if !is_synced && !workload.hazards().lost_unsynced {
-        let untested = "power failures, which can lose writes here: writes are acknowledged before they are synced to \
-                        disk (test with --nemesis crash)";
+    if !is_synced && !workload.hazards().lost_unsynced && result.headline.mark != Mark::Violated {
+        let untested = "power failures. They can lose writes here, because writes are acknowledged before they are on \
+                        disk. To test them, add --nemesis power-failure.";
         entry(out, "not tested", untested);
     }
     if let nodes @ [_, ..] = &result.evidence.failing_nodes[..] {
         let nodes = nodes.join(", ");
-        entry(out, "not tested", &format!("{nodes}: no operation succeeded there"));
+        entry(
+            out,
+            "not tested",
+            &format!(
+                "{nodes}: no operation succeeded there, so only the answers of the other nodes were checked"
+            ),
+        );
     }
     let unknown_adds =
         result.evidence.outcomes.get(Action::Add(0).name()).map_or(0, |adds| adds.info);
@@ -306,7 +323,7 @@ fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
     entry(out, "", &text);
 }
 
-fn counterexamples(out: &mut String, result: &Judged) {
+fn counterexamples(out: &mut String, result: &Judged, is_detailed: bool) {
     let mut told = "";
     if let Some(breach) = &result.breach {
         let _ = write!(out, "\n{}", explanation(breach));
@@ -320,7 +337,9 @@ fn counterexamples(out: &mut String, result: &Judged) {
             .iter()
             .map(|violation| (violation.key.clone(), violation.anomaly))
             .collect();
-        *out += &not_linearizable_either(&others);
+        if is_detailed {
+            *out += &not_linearizable_either(&others);
+        }
     }
 }
 
@@ -484,34 +503,55 @@ pub fn not_linearizable_either(others: &[(String, Anomaly)]) -> String {
     out
 }
 
+/// The kinds of anomalies, as the end of a sentence on the verdict.
+fn kinds(result: &Judged, is_allowed: bool) -> String {
+    let all: BTreeSet<Anomaly> = result.violations.iter().map(|it| it.anomaly).collect();
+    let names = all.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    match all.len() {
+        0 => String::new(),
+        _ if is_allowed => {
+            format!(" ({names}). The guarantee allows that; --details shows an example.")
+        }
+        _ => format!(" ({names})"),
+    }
+}
+
+/// What users of a database call an object.
+fn noun(object: Object) -> &'static str {
+    if object == Object::Register { "key" } else { object.noun() }
+}
+
 fn verdict(result: &Judged) -> String {
     let condition = result.promise.condition;
     if matches!(condition, Condition::Correct | Condition::Isolated(_)) {
         let (strongest, name) = (Condition::strongest(result.object), condition.name());
         match (result.judgement, result.verdict) {
-            (Judgement::Broken, _) => return format!("invalid: {name} is violated"),
-            (_, Verdict::Valid) => return format!("valid: {} holds", strongest.name()),
+            (Judgement::Broken, _) => return format!("{name} is violated"),
+            (_, Verdict::Valid) => return format!("{} holds", strongest.name()),
             (Judgement::WeakerByDesign, _) => {
-                return format!("invalid: not {}, but {name} holds", strongest.adjective());
+                return format!("not {}, but {name} holds", strongest.adjective());
             }
-            (Judgement::NotShown, _) => return format!("valid: {name} holds"),
+            (Judgement::NotShown, _) => return format!("{name} holds"),
             _ => {}
         }
     }
     let broken = result.violations.len();
-    let all = counted(result.evidence.keys, result.object.noun());
+    let all = counted(result.evidence.keys, noun(result.object));
     let (some, words) = (format!("{broken} of {all}"), &result.object.kind().words);
     match (result.verdict, words.valid, words.invalid) {
-        (Verdict::Valid, Some(valid), _) => format!("valid: {valid}"),
+        (Verdict::Valid, Some(valid), _) => valid.to_owned(),
         (Verdict::Valid, None, _) => {
-            format!("valid: every {} is linearizable", result.object.noun())
+            format!("every {} is linearizable", noun(result.object))
         }
-        (Verdict::Invalid, _, Some(invalid)) => format!("invalid: {}", invalid(&some)),
+        (Verdict::Invalid, _, Some(invalid)) => invalid(&some),
         (Verdict::Invalid, _, None) => {
-            format!("invalid: {some} {} not linearizable", plural(broken as u64, "is", "are"))
+            format!("{some} {} not linearizable", plural(broken as u64, "is", "are"))
         }
         (Verdict::Unknown, ..) => {
-            format!("unknown: {}", words.undecided.unwrap_or("the budget ran out (see --budget)"))
+            format!(
+                "no verdict: {}",
+                words.undecided.unwrap_or("the budget ran out (see --budget)")
+            )
         }
     }
 }
@@ -520,8 +560,8 @@ fn evidence(
     out: &mut String,
     workload: &Workload,
     result: &Judged,
-    duration: Nanos,
-    traffic: Traffic,
+    (duration, traffic): (Nanos, Traffic),
+    is_detailed: bool,
 ) {
     let Judged { evidence, object, .. } = result;
     let total = |count: fn(&Outcomes) -> u64| evidence.outcomes.values().map(count).sum::<u64>();
@@ -529,17 +569,19 @@ fn evidence(
     let ops = ok + fail + info;
     // Messages of external programs are not counted.
     let messages = match traffic.messages {
-        0 => String::new(),
+        sent if sent == 0 || !is_detailed => String::new(),
         sent => format!("; {:.1} messages per operation", sent as f64 / ops.max(1) as f64),
     };
     let first = format!(
-        "{} on {} in {}: {ok} ok, {fail} fail, {info} info{messages}",
+        "{} on {} in {}: {ok} succeeded, {fail} failed, {info} had an unknown outcome{messages}",
         counted(ops, "operation"),
-        counted(evidence.keys, object.noun()),
+        counted(evidence.keys, noun(*object)),
         show_duration(duration),
     );
     entry(out, "evidence", &first);
-    if let Some(contended) = contended(*object, evidence) {
+    if let Some(contended) =
+        contended(*object, evidence).filter(|_| is_detailed || result.verdict == Verdict::Valid)
+    {
         entry(out, "", &contended);
     }
     for (kind, fault) in &evidence.faults {
@@ -559,8 +601,8 @@ fn evidence(
     }
     if let Some(reads) = result.final_reads.as_ref().filter(|_| !evidence.faults.is_empty()) {
         let FinalReads { keys, read, .. } = *reads;
-        let all = counted(keys, object.noun());
-        entry(out, "", &format!("{read} of {all} read after the last fault"));
+        let all = counted(keys, noun(*object));
+        entry(out, "", &format!("{read} of {all} were read after the last fault"));
     }
 }
 
@@ -569,44 +611,5 @@ fn contended(object: Object, evidence: &Evidence) -> Option<String> {
     let look = Action::read_of(object).name();
     let looks = evidence.outcomes.get(look).map_or(0, |outcomes| outcomes.ok);
     let met = object.kind().words.change?;
-    Some(format!("{} of {looks} ok {look}s overlapped {met}", evidence.concurrent_reads))
-}
-
-/// Appends a wrapped text, with its label in the left margin.
-pub fn entry(out: &mut String, name: &str, text: &str) {
-    entry_at(out, MARGIN, name, text);
-}
-
-/// Like [`entry`], for a command: it stays on one line, so that it can be pasted.
-pub(crate) fn command_entry(out: &mut String, name: &str, command: &str) {
-    let _ = writeln!(out, "{name:MARGIN$}{command}");
-}
-
-/// Like [`entry`], with a margin of this many columns.
-pub fn entry_at(out: &mut String, margin: usize, name: &str, text: &str) {
-    let first = margin.max(name.len() + 1);
-    let text = wrap(text, first, margin);
-    let _ = write!(out, "{name:first$}{}", &text[first.min(text.len())..]);
-}
-
-/// Wraps a text at the text width. The first line is indented by `first` columns, the others by `rest`.
-pub fn wrap(text: &str, first: usize, rest: usize) -> String {
-    let columns = columns();
-    let mut out = " ".repeat(first);
-    let mut column = first;
-    for word in text.split(' ') {
-        let length = word.chars().count();
-        if column + length > columns && column > rest {
-            out.truncate(out.trim_end_matches(' ').len());
-            out.push('\n');
-            out.push_str(&" ".repeat(rest));
-            column = rest;
-        }
-        out.push_str(word);
-        out.push(' ');
-        column += length + 1;
-    }
-    out.truncate(out.trim_end_matches(' ').len().max(first));
-    out.push('\n');
-    out
+    Some(format!("{} of {looks} successful {look}s overlapped {met}", evidence.concurrent_reads))
 }

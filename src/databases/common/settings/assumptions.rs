@@ -41,7 +41,13 @@ impl Assumption {
 impl fmt::Display for Assumption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.text)?;
-        self.otherwise.map_or(Ok(()), |condition| write!(f, " (otherwise {})", condition.name()))
+        match self.otherwise {
+            None => Ok(()),
+            Some(Condition::NoGuarantee | Condition::WrittenValues) => {
+                f.write_str("; otherwise nothing is guaranteed")
+            }
+            Some(condition) => write!(f, "; otherwise only {} is guaranteed", condition.name()),
+        }
     }
 }
 
@@ -63,7 +69,7 @@ impl DatabaseSettings<'_> {
             (
                 Assumption::new(
                     Assumption::POWER,
-                    "no power failure hits writes that are not synced yet",
+                    "no power failure occurs before a write is on disk",
                 ),
                 Hazards { lost_unsynced: true, ..hazards },
             ),

@@ -34,6 +34,8 @@ pub(crate) struct Behaviour {
     pub(crate) places: fn(&DatabaseSettings<'_>, &Topology) -> Result<Placement, String>,
     /// Whether it takes a number of replicas for each region, even if that has fewer nodes.
     pub(crate) counts_by_region: bool,
+    /// What else people call it, unless that is the beginning of its name.
+    pub(crate) usual_names: &'static [&'static str],
     /// Its names for the number of replicas.
     pub(crate) size_names: &'static [&'static str],
     /// Interprets a name, in lower case, or a value that its table of settings does not list.
@@ -143,6 +145,7 @@ impl Behaviour {
         properties: &[],
         places: everywhere,
         counts_by_region: false,
+        usual_names: &[],
         size_names: &[],
         native: |_, _, _| None,
         modes: &[],

@@ -99,13 +99,16 @@ pub struct Translation {
 }
 
 impl System {
-    /// Finds a system by name, or by a unique prefix such as `postgres`.
+    /// Finds a system by name, by a usual one such as `pg`, or by a unique prefix such as `postgres`.
     pub fn named(name: &str) -> Option<&'static Self> {
         const SHORTEST: usize = 4;
         let name = name.to_ascii_lowercase();
         let mut alike =
             MODELLED_SYSTEMS.iter().copied().filter(|system| system.name.starts_with(&name));
-        let exact = MODELLED_SYSTEMS.iter().copied().find(|system| system.name == name);
+        let exact = MODELLED_SYSTEMS
+            .iter()
+            .copied()
+            .find(|system| system.name == name || system.behaviour.usual_names.contains(&&*name));
         exact.or_else(|| {
             let first = alike.next().filter(|_| name.len() >= SHORTEST);
             first.filter(|_| alike.next().is_none())

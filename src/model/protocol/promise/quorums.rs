@@ -57,15 +57,15 @@ pub(in crate::model::protocol) fn missed_reads(config: &Configuration) -> Promis
         Contact::All | Contact::Quorum | Contact::LiveMajority => String::new(),
     };
     let later = if config.anti_entropy {
-        rest += ", but anti-entropy repairs replicas";
-        " Later reads find it, because replicas repair each other through anti-entropy."
+        rest += ", and replicas only catch up in the background";
+        " Later reads find the write, because replicas repair each other (anti-entropy)."
     } else {
-        " Nothing repairs a replica that missed it."
+        " Nothing repairs a replica that missed the write."
     };
     Promise::by_quorums(config, &[Pair::ReadWrite], &rest)
         .explained(
-            "A read quorum need not intersect the quorum of the last write, so a read may miss a \
-             write that completed before it began."
+            "A read may ask only replicas that do not have the last write yet, and then returns \
+             an old value."
                 .to_owned()
                 + later,
             "Gifford 1979; Bailis et al., \"Probabilistically bounded staleness\", 2012",

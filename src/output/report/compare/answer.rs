@@ -6,6 +6,7 @@ use super::names::database;
 use super::{Compared, percentile, rate};
 use crate::campaigns::compare::{Capacity, ClientStats, Point, Scenario, Standing, Times};
 use crate::output::report::counted;
+use crate::output::report::text::guarantee;
 use crate::runs::judge::{Headline, NO_FAULTS};
 use crate::support::time::show_duration;
 
@@ -195,7 +196,7 @@ impl Compared<'_> {
     }
 
     /// What the guarantee of the recommended database, or else of the first, rests on: its name, and a labelled text.
-    pub(super) fn grounds(&self) -> Option<(String, (&'static str, String))> {
+    pub(super) fn grounds(&self) -> Option<(String, (&'static str, Vec<String>))> {
         let chosen = self.results.advice(self.plan).map(|advice| advice.choice);
         let place = chosen
             .into_iter()
@@ -204,15 +205,9 @@ impl Compared<'_> {
         let row = &self.plan.rows[place];
         let entry = if row.workload.target().is_database() {
             let promise = row.workload.promise();
-            (
-                "guaranteed",
-                format!("{}: {}. {}", promise.condition.name(), promise.because, promise.reason),
-            )
+            ("guaranteed", vec![format!("{} {}", guarantee(&promise), promise.reason)])
         } else {
-            (
-                "assumes",
-                row.assumptions.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),
-            )
+            ("assumes", row.assumptions.iter().map(ToString::to_string).collect())
         };
         (!entry.1.is_empty()).then(|| (self.name(place), entry))
     }
@@ -255,8 +250,8 @@ impl Compared<'_> {
             sentence(false, "No measurable difference in the medians", " ≈ "),
             sentence(
                 true,
-                "Too noisy to tell apart, without more --rounds or a longer --duration",
-                " and ",
+                "Too noisy to tell apart (try more --rounds or a longer --duration)",
+                " ≈ ",
             ),
         ];
         sentences.into_iter().flatten().reduce(|one, other| format!("{one} {other}"))

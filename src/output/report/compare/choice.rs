@@ -26,6 +26,16 @@ impl<'c> Compared<'c> {
     }
 }
 
+/// A condition as the beginning of a sentence.
+fn during(scenario: Scenario) -> &'static str {
+    match scenario {
+        Scenario::Healthy => "even without faults",
+        Scenario::Partitioned => "while a node was cut off",
+        Scenario::OneSlowNode => "while a node was slow",
+        Scenario::NodeDown => "while a node was down",
+    }
+}
+
 fn reasons(placed: &Placed) -> String {
     placed.reasons.iter().map(|(_, why)| why.as_str()).collect::<Vec<_>>().join(", and ")
 }
@@ -246,8 +256,8 @@ impl Choice<'_> {
                     .value;
             (failed >= ERRORS_LEAST).then(|| {
                 format!(
-                    "under the condition {}, {} of its operations failed",
-                    scenario.name(),
+                    "{}, {} of its operations failed",
+                    during(*scenario),
                     percent_in_table(failed)
                 )
             })

@@ -49,7 +49,6 @@ impl Answer {
     }
 
     /// The same with the reason why each other candidate of a recommendation lost.
-    #[cfg_attr(not(test), expect(dead_code, reason = "`recommend` does not call it yet"))]
     pub(crate) fn with_losses(self, ranked: &[Ranked], candidates: &[Candidate]) -> Self {
         let best = ranked.iter().find(|one| Some(one.candidate) == self.chosen);
         let others = ranked.iter().filter(|one| Some(one.candidate) != self.chosen);
@@ -138,8 +137,9 @@ impl Compared<'_> {
         let body = html! {
             @if !is_choice { p class=(tone) { (headline.to_string()) } }
             (definitions(&self.summary()))
-            @if let Some((name, (label, text))) = self.grounds() {
-                p.note { (name) ", " (label) ": " (text) }
+            @if let Some((name, (label, texts))) = self.grounds() {
+                p.note { (name) ", " (label) ":" }
+                ul.note { @for text in &texts { li { (text) } } }
             }
             @if let Some(regressions) = self.regressions { (gate(regressions)) }
         };

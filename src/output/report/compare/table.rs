@@ -6,7 +6,7 @@ use super::names::{row_name, troubles};
 use super::{Compared, margin, millis_in_table, percent_in_table, percentile, rate, shown};
 use crate::campaigns::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
 use crate::campaigns::statistics::Estimate;
-use crate::output::report::{counted, entry, wrap};
+use crate::output::report::{counted, entry, entry_at, items, wrap};
 use crate::support::time::show_duration;
 
 /// The width of the first column, and of the whole table.
@@ -25,16 +25,26 @@ impl Compared<'_> {
         for scenario in &self.plan.scenarios {
             out += &self.section(*scenario);
         }
-        let tight = if self.results.is_tight { "" } else { " More --rounds narrow them." };
-        let notes = format!(
-            "±: 95 % confidence intervals.{tight} stale: reads that missed an acknowledged write, and the p99 of how long \
-             before it was acknowledged. * on the Pareto front of latency and staleness. ! violated its guarantee."
-        );
-        out += &format!("\n{}", wrap(&notes, 0, 0));
+        let tight = if self.results.is_tight { "" } else { " More --rounds make them narrower." };
+        let notes = format!("The ranges after ± are 95 % confidence intervals.{tight}");
+        out.push('\n');
+        let legend = [
+            ("±", &*notes),
+            ("share", "The share of reads that returned an old value."),
+            ("age", "How long such a value had been out of date (p99)."),
+            ("*", "No other row is both faster and less often stale."),
+        ];
+        let is_broken =
+            self.results.points.iter().any(|point| point.standing(self.plan) == Standing::Violated);
+        for (sign, meaning) in
+            legend.into_iter().chain(is_broken.then_some(("!", "The row violated its guarantee.")))
+        {
+            entry_at(&mut out, REMARK + 1, sign, meaning);
+        }
         out.extend(self.regressions.map(|regressions| format!("\n{}", regressions.text())));
         if let Some((name, (label, text))) = self.grounds() {
             out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
-            entry(&mut out, label, &text);
+            items(&mut out, label, &text);
         }
         out
     }
@@ -93,12 +103,15 @@ impl Compared<'_> {
             "{measure:NAME$}{:>16}{:>16}{:>28}",
             "reads, ms", "writes, ms", "stale reads"
         );
-        out += &line("", &["p50", "p99", "p50", "p99"], &["ops/s", "errors", "share", "by, ms"]);
+        out += &line("", &["p50", "p99", "p50", "p99"], &["ops/s", "errors", "share", "age/ms"]);
         let choice = (scenario == self.plan.scenarios[0]).then(|| self.choice());
         for group in self.groups() {
             out += &wrap(&group.name, 0, 2);
             for row in group.rows {
                 out += &self.rows(&self.results.of(row, scenario));
+                if choice.as_ref().is_some_and(|choice| choice.row() == Some(row)) {
+                    out += &wrap("recommended", REMARK, REMARK);
+                }
                 let lost = choice.as_ref().and_then(|choice| choice.lost(row));
                 out.extend(
                     lost.map(|why| wrap(&format!("not recommended: {why}"), REMARK, REMARK + 2)),
@@ -178,7 +191,7 @@ fn line(name: &str, times: &[impl AsRef<str>], others: &[impl AsRef<str>]) -> St
         _ => format!("{}{:NAME$}", wrap(name, 0, 4), ""),
     };
     out.extend(times.iter().map(|time| format!("{:>8}", time.as_ref())));
-    out.extend(others.iter().map(|other| format!("{:>7}", other.as_ref())));
+    out.extend(others.iter().map(|other| format!(" {:>6}", other.as_ref())));
     out.trim_end().to_owned() + "\n"
 }
 

@@ -1,7 +1,7 @@
 //! The parts of an answer, so that text and Markdown say the same.
 
 use crate::output::report::text::command_entry;
-use crate::output::report::{entry, wrap};
+use crate::output::report::{entry, items, wrap};
 use crate::support::escape;
 use crate::support::wording::capitalised;
 
@@ -12,6 +12,8 @@ pub(super) enum Block {
     Heading(String),
     /// A label and its lines; nothing if there are none.
     Entry(&'static str, Vec<String>),
+    /// The same with a dash before each line.
+    List(&'static str, Vec<String>),
     /// A label and numbered lines, each perhaps with a command; nothing if there are none.
     Steps(&'static str, Vec<(String, Option<String>)>),
     /// Rows of cells, the header first.
@@ -36,6 +38,13 @@ pub(super) fn text(blocks: &[Block]) -> String {
                     entry(&mut own, if place == 0 { label } else { "" }, &escape::line(line));
                 }
             }
+            Block::List(label, lines) => {
+                items(
+                    &mut own,
+                    label,
+                    &lines.iter().map(|it| escape::line(it).to_string()).collect::<Vec<_>>(),
+                );
+            }
             Block::Steps(label, steps) => {
                 for (place, (line, command)) in steps.iter().enumerate() {
                     entry(&mut own, if place == 0 { label } else { "" }, &escape::line(line));
@@ -46,7 +55,7 @@ pub(super) fn text(blocks: &[Block]) -> String {
             }
             Block::Table(rows) => own = columns(rows),
         }
-        is_apart |= !matches!(block, Block::Entry(..) | Block::Steps(..));
+        is_apart |= !matches!(block, Block::Entry(..) | Block::List(..) | Block::Steps(..));
         if !own.is_empty() {
             out += &format!("{}{own}", if is_apart { "\n" } else { "" });
             is_apart = matches!(block, Block::Table(_));
@@ -81,7 +90,7 @@ pub(super) fn markdown(headline: &str, blocks: &[Block]) -> String {
         parts.push(match block {
             Block::Break => continue,
             Block::Heading(text) => format!("## {}\n", escape::markdown(text)),
-            Block::Entry(label, lines) => match &lines[..] {
+            Block::Entry(label, lines) | Block::List(label, lines) => match &lines[..] {
                 [] => continue,
                 [line] => {
                     format!("**{}:** {}\n", capitalised(label), escape::markdown(line))

@@ -6,13 +6,14 @@ use crate::explain::{Group, Guarantee, Within, operations};
 use crate::model::topology::{Clients, Domain, Service, Tolerance, some_of};
 use crate::output::report::counted;
 use crate::output::report::quorum::availability;
+use crate::output::report::text::guarantee;
 
 /// More zones than this are only listed with all details.
 const ZONES_LISTED: usize = 5;
 
 pub(super) fn assumes(assumptions: &[Assumption]) -> Block {
     let all: Vec<String> = assumptions.iter().map(ToString::to_string).collect();
-    Block::entry("assumes", Some(all.join("; ")).filter(|text| !text.is_empty()))
+    Block::List("assumes", all)
 }
 
 /// A group in one entry.
@@ -73,7 +74,7 @@ impl Explained<'_> {
         };
         // The answer for several regions only fits a screen without the reasoning.
         let is_long = self.is_detailed || topology.zones(Domain::Region).names.is_empty();
-        let guaranteed = format!("{}: {}.", promise.condition.name(), promise.because);
+        let guaranteed = guarantee(promise);
         let reason =
             Some(promise.reason.clone()).filter(|_| is_long && tolerance.clients.len() == 1);
         let keeps = group.answer.guarantee.keeps_acknowledged.filter(|keeps| {
@@ -103,9 +104,9 @@ impl Explained<'_> {
             Block::entry("within", within(&group.answer.guarantee.within)),
             Block::entry("failover", keeps.map(|_| "acknowledged writes survive".to_owned())),
             assumes(assumptions),
-            Block::entry("remedy", remedies),
+            Block::List("remedy", remedies),
             Block::entry("caveats", caveats),
-            Block::entry("source", sources.filter(|_| is_long)),
+            Block::entry("source", sources.filter(|_| self.is_detailed)),
             Block::Table(self.survival(tolerance)),
         ];
         blocks.extend(self.zones(tolerance));
@@ -115,7 +116,7 @@ impl Explained<'_> {
     /// How many nodes, racks and regions may fail, with a smallest set that is too much.
     fn survival(&self, tolerance: &Tolerance) -> Vec<Vec<String>> {
         let mut rows = vec![
-            ["", "reads", "writes", "smallest loss that stops them"].map(str::to_owned).to_vec(),
+            ["", "reads", "writes", "fewest failures that stop them"].map(str::to_owned).to_vec(),
         ];
         for clients in &tolerance.clients {
             let Clients { region, reads, writes, .. } = clients;
@@ -178,11 +179,16 @@ impl Explained<'_> {
                 .iter()
                 .filter_map(|clients| clients.data.smallest(domain))
                 .min_by_key(|set| set.len())?;
-            Some(format!("{} ({})", counted(set.len() as u64, domain.name()), self.names(set)))
+            Some(format!(
+                "{} (such as {})",
+                counted(set.len() as u64, domain.name()),
+                self.names(set)
+            ))
         };
         let sets: Vec<String> = Domain::ALL.into_iter().filter_map(smallest).collect();
-        let loss = (!sets.is_empty())
-            .then(|| format!("an acknowledged write can go with {}", sets.join(", or ")));
+        let loss = (!sets.is_empty()).then(|| {
+            format!("Losing the disks of {} can lose an acknowledged write.", sets.join(" or of "))
+        });
         let now = tolerance.now();
         let serves = |service: Service| {
             operations(service.reads, service.writes).unwrap_or("nothing").to_owned()
@@ -191,9 +197,10 @@ impl Explained<'_> {
             let zones = tolerance.zones.iter().filter(|zone| zone.domain == domain);
             let rows =
                 zones.map(|zone| vec![zone.name.clone(), serves(zone.without), serves(zone.alone)]);
-            let header = [domain.name(), "without it, the others serve", "cut off, it serves"]
-                .map(str::to_owned)
-                .to_vec();
+            let header =
+                [domain.name(), "if it fails, the rest serves", "if it is cut off, it serves"]
+                    .map(str::to_owned)
+                    .to_vec();
             let rows: Vec<Vec<String>> = [header].into_iter().chain(rows).collect();
             (rows.len() > 2 && (self.is_detailed || rows.len() <= ZONES_LISTED + 1))
                 .then_some(Block::Table(rows))

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 
-use super::page::{Allowed, tone};
+use super::page::tone;
 use super::{runs, sighting};
 use crate::campaigns::nightly::{Night, Status};
 use crate::campaigns::torture::grouped;
@@ -105,13 +105,13 @@ impl Columns<'_> {
     }
 
     /// The nights that saw an anomaly which the guarantee allows.
-    fn allowed(&self, top: usize, id: &str, allowed: Allowed<'_>) -> Markup {
+    fn allowed(&self, top: usize, id: &str) -> Markup {
         let (middle, reach) = (top + ROW / 2, (self.width / 2).saturating_sub(1).min(7));
         html! {
             (label("tick", middle, id))
             line.level x1=(LABELS) x2=(LABELS + self.nights.len() * self.width) y1=(middle) y2=(middle) {}
             @for (left, night) in self.each() {
-                @if let Some(count) = allowed(night).get(id) {
+                @if let Some(count) = night.allowed.get(id) {
                     @let diamond = format!("M{} {}l{reach} {reach}-{reach} {reach}-{reach}-{reach}Z", left + self.width / 2, middle - reach);
                     path.allowed d=(diamond) { title { (night.about.day()) ": allowed by the guarantee, in " (runs(*count)) } }
                 }
@@ -120,7 +120,7 @@ impl Columns<'_> {
     }
 }
 
-pub(super) fn chart(nights: &[Night], ids: &[&str], allowed: Allowed<'_>) -> Markup {
+pub(super) fn chart(nights: &[Night], ids: &[&str]) -> Markup {
     let nights = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let ids = &ids[..ids.len().min(FINDINGS_MAX)];
     let columns = Columns {
@@ -130,7 +130,7 @@ pub(super) fn chart(nights: &[Night], ids: &[&str], allowed: Allowed<'_>) -> Mar
     let (width, every) = (columns.width, DATE.div_ceil(columns.width));
     let findings = 2 * ROW + 2 * BARS + ROW / 2;
     let anomalies: BTreeSet<String> =
-        nights.iter().flat_map(|night| allowed(night).into_keys()).collect();
+        nights.iter().flat_map(|night| night.allowed.keys().cloned()).collect();
     let anomalies = anomalies.iter().take(FINDINGS_MAX).map(|id| (id.as_str(), false));
     let (right, mut height, mut rows) =
         (LABELS + nights.len() * width + DATE / 2, findings, Vec::new());
@@ -138,7 +138,7 @@ pub(super) fn chart(nights: &[Night], ids: &[&str], allowed: Allowed<'_>) -> Mar
         rows.push(if is_finding {
             columns.finding(height, id)
         } else {
-            columns.allowed(height, id, allowed)
+            columns.allowed(height, id)
         });
         height += ROW + LINE * lines_of(id).len().saturating_sub(1);
     }

@@ -49,16 +49,8 @@ struct Row<'a> {
     seen: Option<Sightings<'a>>,
 }
 
-/// Gives the anomalies of a night that its guarantees allow: the number of runs with each `workload.anomaly`.
-pub(super) type Allowed<'a> = &'a dyn Fn(&Night) -> BTreeMap<String, u64>;
-
 /// `report` gives the link to the report of a finding, if it has one.
 pub(crate) fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> String {
-    // The summary of a night does not record these anomalies.
-    page(trend, report, &|_| BTreeMap::new())
-}
-
-fn page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>, allowed: Allowed<'_>) -> String {
     let Trend { nights, saved } = trend;
     let Some(last) = nights.last() else {
         return document("nights", &html! { header { h1 { "No nights yet" } } });
@@ -75,22 +67,22 @@ fn page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>, allowed: Allowed
     let sighted = || rows.iter().filter(|row| row.seen.is_some());
     let ids: Vec<&str> = sighted().map(|row| row.finding.id.as_str()).collect();
     let body = html! {
-        (header(last, &source(nights), &allowed(last)))
+        (header(last, &source(nights), &last.allowed))
         @if !rows.is_empty() { section { h2 { "Findings" } (findings(&rows, nights.len() > 1)) } }
         @if nights.len() > 1 {
             section id="trend" {
                 h2 { "Trend" }
-                div.wide { (chart(nights, &ids, allowed)) }
+                div.wide { (chart(nights, &ids)) }
                 ul.legend {
                     @for (class, text) in [("all", "runs, behaviours"), ("part", "inconclusive runs"), ("failing", "fails the night"), ("known", "known"), ("unseen", "not seen")] {
                         li { span class={ "swatch " (class) } {} (text) }
                     }
-                    @if nights.iter().any(|night| !allowed(night).is_empty()) {
+                    @if nights.iter().any(|night| !night.allowed.is_empty()) {
                         li { span.swatch.allowed {} "anomaly that the guarantee allows" }
                     }
                 }
             }
-            section { h2 { "Nights" } (table(nights, allowed)) }
+            section { h2 { "Nights" } (table(nights)) }
         }
         @for row in sighted() { (details(row.finding, saved.get(&row.finding.id), report(&row.finding.id))) }
     };
@@ -204,7 +196,7 @@ fn findings(rows: &[Row], has_nights: bool) -> Markup {
     }
 }
 
-fn table(nights: &[Night], allowed: Allowed<'_>) -> Markup {
+fn table(nights: &[Night]) -> Markup {
     let has_software = nights.iter().any(|night| !software(night).is_empty());
     html! {
         div.wide { table {
@@ -216,8 +208,8 @@ fn table(nights: &[Night], allowed: Allowed<'_>) -> Markup {
                 td { (when(night)) }
                 td class={ "result " (tone(&night.headline)) } {
                     (fit(&night.headline.to_string()))
-                    @let allowed = allowed(night);
-                    @if !allowed.is_empty() { div.note { "Found, but allowed by the guarantee: " (anomalies(&allowed)) } }
+                    @let allowed = &night.allowed;
+                    @if !allowed.is_empty() { div.note { "Found, but allowed by the guarantee: " (anomalies(allowed)) } }
                 }
                 @for number in [night.runs(), night.inconclusive(), night.covered] { td.number { (grouped(number)) } }
                 @if has_software { td.whole { (software(night)) } }
@@ -302,14 +294,10 @@ mod tests {
 
     #[test]
     fn an_allowed_anomaly_marks_its_night() {
-        let trend = Trend { nights: vec![night(1, None), night(2, None)], saved: BTreeMap::new() };
-        let allowed = |night: &Night| {
-            (night.about.day() == "2026-11-01")
-                .then(|| ("w.stale-read".to_owned(), 3))
-                .into_iter()
-                .collect()
-        };
-        let page = page(&trend, &|_| None, &allowed);
+        let mut trend =
+            Trend { nights: vec![night(1, None), night(2, None)], saved: BTreeMap::new() };
+        trend.nights[0].allowed.insert("w.stale-read".to_owned(), 3);
+        let page = trend_page(&trend, &|_| None);
         assert_eq!(page.matches("<path class=\"allowed\"").count(), 1, "{page}");
         assert!(page.contains("allowed by the guarantee: w.stale-read in 3 runs"), "{page}");
     }

@@ -1,0 +1,190 @@
+//! The ways to name a database, and its own settings as options.
+
+use std::path::Path;
+
+use super::line::{Line, Word};
+use crate::databases::internals::Internals;
+use crate::databases::live::{self, Existing, Release};
+use crate::databases::settings::{DatabaseSetting, System};
+use crate::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
+use crate::workloads::BuiltIn;
+
+/// The commands whose first argument is a database.
+const OF_A_DATABASE: [&str; 3] = ["explain", "recommend", "init"];
+/// The options that name a real cluster, or files that describe one.
+const CLUSTERS: [&str; 5] = ["system", "connect", "compose", "kubernetes", "from"];
+/// Values of --consistency that are models, even if a database also has a level of that name.
+const MODELS: [&str; 4] = ["linearizable", "serializable", "eventual", "none"];
+
+/// The settings of the database that the line names, if it says which one.
+pub(super) fn named(line: &Line<'_>) -> Option<&'static System> {
+    let of_url = |url| Existing::parse(url).ok().and_then(|it| settings_of(it.system));
+    let of_release = |name: &str| System::named(name.split(['@', ',']).next()?);
+    let first = line.positionals().next().filter(|_| OF_A_DATABASE.contains(&line.name()));
+    let name = line.value("like").or(first).or(line.value("system"));
+    name.and_then(of_release).or_else(|| of_url(line.value("connect")?))
+}
+
+/// Whether the line is about a database, rather than about one of the protocols.
+pub(super) fn is_named(line: &Line<'_>) -> bool {
+    named(line).is_some()
+        || line.has(&["like"])
+        || line.has(&CLUSTERS) && line.name() != "explain"
+        || line.has(&CLUSTERS[1..])
+}
+
+/// The name of an installed system for one of its usual names, such as `postgres`; `None` if it needs no translation.
+fn real_name(typed: &str) -> Option<String> {
+    let (name, version) = typed
+        .split_once('@')
+        .map_or((typed, String::new()), |(name, version)| (name, format!("@{version}")));
+    let is_known = live::named(name).is_some() || Release::parse(&format!("{name}@1.0.0")).is_ok();
+    let system = System::named(name).and_then(|it| live::named(it.name)).filter(|_| !is_known)?;
+    Some(format!("{}{version}", system.facts().name))
+}
+
+/// Whether a path is a directory or a file of a database, as `--from` reads them, and so no workload.
+fn describes_cluster(path: &Path) -> bool {
+    let is_toml =
+        || crate::support::text::read(path).is_ok_and(|text| text.parse::<toml::Table>().is_ok());
+    path.is_dir() && !path.join("run.json").exists()
+        || path.is_file() && path.extension().is_some_and(|it| it != "toml") && !is_toml()
+}
+
+/// The option that a positional argument stands for.
+fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
+    let (path, is_workload) = (Path::new(text), !BuiltIn::named(text).is_empty());
+    let (name, is_database) = (text.split('@').next()?, System::named(text).is_some());
+    if text.contains("://") && !path.exists() {
+        return Some("connect");
+    }
+    if is_workload && is_database && line.takes("system") && line.takes("like") && !path.is_file() {
+        crate::support::text::warn_once(&format!(
+            "{text} is the name of a built-in workload; --like {text} simulates the database, and --system {text} starts it"
+        ));
+    }
+    match () {
+        () if is_workload && line.name() != "prove"
+            || path.is_file() && !describes_cluster(path) =>
+        {
+            None
+        }
+        () if is_database && !path.is_file() => line.takes("like").then_some("like"),
+        () if path.exists() => {
+            describes_cluster(path).then_some("from").filter(|_| line.takes("rf"))
+        }
+        () => (line.takes("like") && (live::named(name).is_some() || text.contains('@')))
+            .then_some("system"),
+    }
+}
+
+/// Lets every command take a database as its first argument or after `--like`, under any of its usual names.
+pub(super) fn name_cluster(line: &mut Line<'_>) {
+    if OF_A_DATABASE.contains(&line.name()) {
+        line.replace(|line, word| {
+            let (name, value) = word.as_option()?;
+            let is_meant = name == "like"
+                || name == "system" && (!line.takes(name) || System::named(value?).is_some());
+            is_meant.then(|| value.map(|it| vec![Word::Positional(it.to_owned())]))?
+        });
+    }
+    let is_alone = line.positionals().count() == 1
+        && !line.has(&["like"])
+        && !line.has(&CLUSTERS)
+        && line.name() != "regress";
+    line.replace(|line, word| match word {
+        Word::Positional(text) if line.name() == "systems" => {
+            Some(vec![Word::Positional(real_name(text)?)])
+        }
+        Word::Positional(text) if is_alone && (line.takes("rf") || line.takes("connect")) => {
+            let option = option_for(line, text).filter(|it| line.takes(it))?;
+            Some(vec![Word::option(option, text)])
+        }
+        Word::Positional(_) | Word::Option { .. } | Word::Untouched(_) => None,
+    });
+    line.replace(|_, word| {
+        let names: Vec<&str> =
+            word.as_option().filter(|(name, _)| *name == "system")?.1?.split(',').collect();
+        let real: Vec<String> = names
+            .iter()
+            .map(|it| real_name(it.trim()).unwrap_or_else(|| (*it).to_owned()))
+            .collect();
+        (real != names).then(|| vec![Word::option("system", real.join(","))])
+    });
+}
+
+/// Whether two names differ only in their case and punctuation, as `min.insync.replicas` and `min-insync-replicas` do.
+fn is_alike(one: &str, other: &str) -> bool {
+    let letters = |name: &str| {
+        name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_ascii_lowercase()
+    };
+    letters(one) == letters(other)
+}
+
+/// The name of a setting that only the real servers of a database have.
+fn of_servers(database: Option<&'static System>, name: &str) -> Option<&'static str> {
+    let is_meant = |system: &&&dyn live::System| {
+        database.is_none_or(|it| settings_of(**system).is_some_and(|own| own.name == it.name))
+    };
+    let names = SERVER_SYSTEMS.iter().filter(is_meant).flat_map(|system| {
+        let own = system.settings().iter().filter(|it| !it.has_option()).map(|it| it.name);
+        own.chain(Internals::of(*system).settings.unwrap_or_default().iter().map(|it| it.name))
+    });
+    names.into_iter().find(|it| is_alike(it, name))
+}
+
+/// Translates a database's own setting, such as `--acks all`, to `--write` or `--set`.
+pub(super) fn native_settings(line: &mut Line<'_>) {
+    let database = named(line);
+    line.replace_unknown(|line, word, (name, value)| {
+        let systems =
+            MODELLED_SYSTEMS.iter().filter(|it| database.is_none_or(|own| own.name == it.name));
+        let is_called =
+            |it: &&DatabaseSetting| is_alike(it.option, name) || is_alike(it.name(), name);
+        let setting = systems.flat_map(|system| system.settings).find(is_called);
+        if let Some(setting) = setting.filter(|it| !it.is_flag() && line.takes(it.option)) {
+            return Some(vec![word.renamed(setting.option)]);
+        }
+        let is_size = database
+            .is_some_and(|it| it.behaviour.size_names.iter().any(|own| is_alike(own, name)));
+        if is_size && line.takes("rf") && name != "n" {
+            return Some(vec![word.renamed("rf")]);
+        }
+        let value = value.or(setting.filter(|it| it.is_flag()).map(|_| "true"))?;
+        let is_native = |it: &System| {
+            (it.behaviour.native)(&name.to_ascii_lowercase(), value, u16::MAX).is_some()
+        };
+        let name = (setting.map(DatabaseSetting::name).or_else(|| of_servers(database, name)))
+            .or(database.filter(|it| is_native(it)).map(|_| name))?;
+        line.takes("set").then(|| vec![Word::option("set", format!("{name}={value}"))])
+    });
+}
+
+/// Lets `--r` and `--read` stand for each other, and one level stand for both reads and writes.
+pub(super) fn levels(line: &mut Line<'_>) {
+    let (database, is_database) = (named(line), is_named(line));
+    let is_level = |value: &str| {
+        let words = || database.iter().filter_map(|it| it.setting("write")).flat_map(|it| it.words);
+        value
+            .split(',')
+            .all(|part| !MODELS.contains(&part) && words().any(|it| it.eq_ignore_ascii_case(part)))
+    };
+    // A file may name a database, too.
+    let is_protocol = !is_database && line.positionals().next().is_none();
+    line.replace(|line, word| {
+        let (name, value) = word.as_option().filter(|_| line.takes("read"))?;
+        let is_count = value?.split(',').all(|it| it.parse::<u16>().is_ok());
+        let options: &[&str] = match name {
+            "r" if is_database => &["read"],
+            "w" if is_database => &["write"],
+            "read" if is_protocol && is_count && line.takes("r") => &["r"],
+            "write" if is_protocol && is_count && line.takes("w") => &["w"],
+            "consistency-level" | "cl" => &["read", "write"],
+            "consistency" if is_level(value?) && !line.has(&["read", "write"]) => {
+                &["read", "write"]
+            }
+            _ => return None,
+        };
+        Some(options.iter().map(|it| word.renamed(it)).collect())
+    });
+}

@@ -1,0 +1,44 @@
+//! Understands the words that people guess: other names of commands and options, a database as the first argument, and a
+//! database's own settings as options. They are translated before the command line is parsed.
+//!
+//! Only words that would be an error are translated, so a command line that is valid keeps its meaning.
+
+mod databases;
+mod line;
+mod results;
+mod shape;
+mod synonyms;
+#[cfg(test)]
+mod tests;
+mod tips;
+
+use std::ffi::OsString;
+
+use clap::{ArgMatches, Command};
+
+use self::line::Line;
+
+/// Parses a command line. An error has tips that lead to what was probably meant.
+pub(super) fn parse(all: &Command, arguments: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let Some(mut line) = Line::read(all, arguments) else {
+        return all.clone().try_get_matches_from(arguments).map_err(tips::without_command);
+    };
+    let typed = line.clone();
+    translate(&mut line);
+    all.clone()
+        .try_get_matches_from(line.arguments())
+        .map_err(|error| tips::add(error, all, [&typed, &line]))
+}
+
+fn translate(line: &mut Line<'_>) {
+    synonyms::of_clusters(line);
+    databases::name_cluster(line);
+    shape::standbys(line);
+    databases::native_settings(line);
+    results::outputs(line);
+    synonyms::of_options(line);
+    databases::levels(line);
+    shape::data_centres(line);
+    shape::roles(line);
+    results::name_runs(line);
+}

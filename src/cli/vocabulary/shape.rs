@@ -1,0 +1,86 @@
+//! The ways to say how many nodes a cluster has, where they are, and which roles they have.
+//!
+//! Where a word could count in two ways, a warning says how it was taken.
+
+use super::databases::named;
+use super::line::{Line, Word};
+use crate::support::text::warn_once;
+
+/// Guessed options that count nodes with a role.
+pub(super) const ROLES: [(&str, &str); 4] = [
+    ("arbiters", "arbiter"),
+    ("witnesses", "arbiter"),
+    ("learners", "learner"),
+    ("observers", "learner"),
+];
+
+/// Translates `--replicas 2` to three nodes, where users count the replicas without their primary.
+pub(super) fn standbys(line: &mut Line<'_>) {
+    let has_fixed_primary = named(line).is_some_and(|it| it.setting("no-failover").is_some());
+    line.replace_unknown(|line, _, (name, value)| {
+        let is_meant = has_fixed_primary
+            && ["replicas", "standbys"].contains(&name)
+            && !line.has(&["n", "nodes"]);
+        let count = value?.parse::<u16>().ok().filter(|_| is_meant && line.takes("nodes"))?;
+        let nodes = u32::from(count) + 1;
+        warn_once(&format!(
+            "--{name} {count} is taken as a primary and {count} more, which is --nodes {nodes}"
+        ));
+        Some(vec![Word::option("nodes", nodes.to_string())])
+    });
+}
+
+/// Translates `--nodes 3 --arbiters 1` to three nodes of which the last is an arbiter.
+pub(super) fn roles(line: &mut Line<'_>) {
+    let total = line.value("nodes").or(line.value("n")).and_then(|it| it.parse::<u16>().ok());
+    let is_only = ROLES.iter().filter(|(name, _)| line.has(&[name])).count() == 1;
+    line.replace_unknown(|line, _, (name, value)| {
+        let (_, role) =
+            ROLES.iter().find(|(it, _)| *it == name && is_only && line.takes("node"))?;
+        let (count, total) = (value?.parse::<u16>().ok()?, total?);
+        let others = total.checked_sub(count)?;
+        warn_once(&format!(
+            "--{name} {count} is taken as {count} of the {total} nodes, not as further nodes"
+        ));
+        Some(
+            (others + 1..=total)
+                .map(|node| Word::option("node", format!("n{node}:role={role}")))
+                .collect(),
+        )
+    });
+}
+
+/// Translates `--rf dc1:3,dc2:3` and `--dcs 2 --rf 3` to three replicas in each of two data centres.
+pub(super) fn data_centres(line: &mut Line<'_>) {
+    line.replace(|_, word| {
+        // Cassandra writes `dc1:3`.
+        let (name, value) = word.as_option().filter(|(name, _)| ["rf", "nodes"].contains(name))?;
+        let is_count = |part: &str| {
+            part.split_once(':').is_some_and(|(_, count)| count.trim().parse::<u16>().is_ok())
+        };
+        value?
+            .split(',')
+            .all(is_count)
+            .then(|| value.map(|it| vec![Word::option(name, it.replace(':', "="))]))?
+    });
+    const NAMES: [&str; 6] =
+        ["dcs", "datacenters", "datacentres", "data-centers", "data-centres", "regions"];
+    let Some(typed) = NAMES.iter().find_map(|name| line.value(name)) else { return };
+    let names: Vec<String> = match typed.parse::<u8>() {
+        Ok(count) => (1..=count).map(|number| format!("dc{number}")).collect(),
+        Err(_) => typed.split(',').map(|name| name.trim().to_owned()).collect(),
+    };
+    // Other databases count their members in total, so the number for each data centre would be a guess.
+    let counts_by_region = named(line).is_some_and(|it| it.behaviour.counts_by_region);
+    let each = line.value("rf").unwrap_or("3").parse::<u16>();
+    let (Ok(each), true) =
+        (each, counts_by_region && !names.is_empty() && !line.has(&["n", "nodes"]))
+    else {
+        return;
+    };
+    let factors: Vec<String> = names.iter().map(|name| format!("{name}={each}")).collect();
+    line.words.retain(|word| {
+        word.as_option().is_none_or(|(name, _)| name != "rf" && !NAMES.contains(&name))
+    });
+    line.words.push(Word::option("rf", factors.join(",")));
+}

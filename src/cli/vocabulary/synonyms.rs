@@ -1,0 +1,159 @@
+//! Other names for commands and options.
+
+use clap::Command;
+
+use super::databases;
+use super::line::{Line, Word};
+
+/// Guessed commands, and the words that they stand for.
+const COMMANDS: [(&str, &str); 9] = [
+    ("list ls runs history results status show view open", "report"),
+    ("test simulate sim", "run"),
+    ("validate analyze analyse lint", "explain"),
+    ("bench benchmark", "compare"),
+    ("nightly campaign fuzz soak stress", "torture"),
+    ("new", "init"),
+    ("databases", "systems"),
+    ("install", "systems install"),
+    ("minimize minimise", "shrink"),
+];
+
+/// Guessed options that name a cluster, and the options that they stand for. The first that the command has applies.
+const CLUSTERS: [(&str, &str); 3] =
+    [("database db", "like"), ("url endpoint endpoints", "connect"), ("docker-compose", "compose")];
+
+/// The same for all other options.
+pub(super) const OPTIONS: [(&str, &str); 25] = [
+    ("duration time timeout run-time runtime max-time", "duration time-limit"),
+    ("n cluster-size brokers members servers instances", "nodes"),
+    ("replicas replication-factor replication", "rf"),
+    ("read-ratio read-share reads-ratio", "read-fraction"),
+    ("faults fault nemeses conditions", "nemesis"),
+    ("condition consistency-model guarantee require isolation", "consistency"),
+    ("concurrency connections", "clients"),
+    ("threads parallel parallelism workers", "jobs threads clients"),
+    ("operations requests", "ops"),
+    ("seeds iterations trials runs", "runs rounds"),
+    ("seed-from", "seed"),
+    ("throughput qps", "rate"),
+    ("read-consistency read-level read-cl read-quorum", "read"),
+    ("write-consistency write-level write-cl write-quorum write-concern", "write"),
+    ("min-isr min-in-sync min-in-sync-replicas", "min-insync"),
+    ("tolerate survive fault-tolerance failed-nodes node-failures", "failures"),
+    ("lose-datacenter lose-datacentre lose-data-center lose-dc", "lose-data-centre"),
+    ("lose-zone lose-az", "lose-rack"),
+    ("zones azs", "racks"),
+    ("config repo repository path", "from"),
+    ("output-dir out-dir results dir", "store into"),
+    ("save-baseline", "save"),
+    ("max-regression threshold", "tolerance"),
+    ("max-staleness max-stale-reads", "max-stale"),
+    ("junit-xml", "junit"),
+];
+
+/// Guessed short options, and the long ones that they stand for.
+pub(super) const LETTERS: [(&str, &str); 10] = [
+    ("-n", "n"),
+    ("-r", "r"),
+    ("-w", "w"),
+    ("-o", "output"),
+    ("-f", "file"),
+    ("-j", "jobs"),
+    ("-q", "quiet"),
+    ("-d", "duration"),
+    ("-t", "time-limit"),
+    ("-s", "seed"),
+];
+
+fn is_among(names: &str, name: &str) -> bool {
+    names.split(' ').any(|other| other == name)
+}
+
+/// Whether a guessed option takes no value.
+pub(super) fn is_flag(name: &str) -> bool {
+    name.starts_with("lose-")
+}
+
+/// The command that is meant by the first of these words, and the words after it.
+pub(super) fn of_command<'c>(
+    all: &'c Command,
+    typed: &[String],
+) -> Option<(&'c Command, Vec<String>)> {
+    let (first, rest) = typed.split_first()?;
+    if first == "list" && rest.first().is_some_and(|it| is_among("systems databases workloads", it))
+    {
+        return all
+            .find_subcommand(&rest[0])
+            .map(|it| (it, rest[1..].to_vec()))
+            .or_else(|| of_command(all, rest));
+    }
+    // Many runs are a campaign.
+    let has_many =
+        rest.iter().any(|it| is_among("--runs --seeds", it.split('=').next().unwrap_or(it)));
+    if has_many && is_among("run test simulate", first) {
+        return Some((all.find_subcommand("torture")?, rest.to_vec()));
+    }
+    if let Some(command) = all.find_subcommand(first) {
+        return Some((command, rest.to_vec()));
+    }
+    let mut meant = COMMANDS.iter().find(|(names, _)| is_among(names, first))?.1.split(' ');
+    let command = all.find_subcommand(meant.next()?)?;
+    Some((command, meant.map(str::to_owned).chain(rest.iter().cloned()).collect()))
+}
+
+/// The option that a table has for a guess; `takes` says which options exist.
+pub(super) fn meant(
+    table: &[(&str, &'static str)],
+    name: &str,
+    takes: impl Fn(&str) -> bool,
+) -> Option<&'static str> {
+    let name = name.replace('_', "-");
+    let rows = table.iter().filter(|(names, _)| is_among(names, &name));
+    rows.flat_map(|(_, options)| options.split(' ')).find(|option| takes(option))
+}
+
+pub(super) fn of_clusters(line: &mut Line<'_>) {
+    line.replace_unknown(|line, word, (name, value)| match name {
+        "workload" | "file" if value.is_some_and(|it| it.len() > 1) => {
+            Some(vec![Word::Positional(value?.to_owned())])
+        }
+        // `explain` has no --like either, but understands it in the next step.
+        _ => Some(vec![word.renamed(meant(&CLUSTERS, name, |it| it == "like" || line.takes(it))?)]),
+    });
+}
+
+pub(super) fn of_options(line: &mut Line<'_>) {
+    line.replace_unknown(|line, word, (name, value)| {
+        let option = match name {
+            "seeds" if value?.contains("..") && line.takes("runs") => {
+                let (first, last) = value?.split_once("..")?;
+                let count =
+                    last.parse::<u64>().ok()?.checked_sub(first.parse().ok()?)?.checked_add(1)?;
+                return Some(vec![
+                    Word::option("seed", first),
+                    Word::option("runs", count.to_string()),
+                ]);
+            }
+            "port" if line.takes("listen") => {
+                return Some(vec![Word::option("listen", format!("127.0.0.1:{}", value?))]);
+            }
+            _ => meant(&OPTIONS, name, |it| line.takes(it)).or_else(|| {
+                line.command
+                    .get_arguments()
+                    .filter_map(clap::Arg::get_long)
+                    .find(|it| *it == name.replace('_', "-"))
+            })?,
+        };
+        // Without a database, every node is a replica.
+        let option = if option == "rf" && !databases::is_named(line) { "n" } else { option };
+        Some(vec![word.renamed(option)])
+    });
+    // A campaign needs an end, so a duration that stands alone can only be that of the whole campaign.
+    if line.name() == "torture" && !line.has(&["runs", "time-limit", "time", "dry-run"]) {
+        line.replace(|_, word| {
+            word.as_option()
+                .filter(|(name, _)| *name == "duration")
+                .map(|_| vec![word.renamed("time-limit")])
+        });
+    }
+}

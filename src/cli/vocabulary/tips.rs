@@ -1,0 +1,247 @@
+//! Tips that lead from a wrong command line to the one that was meant.
+
+use clap::builder::StyledStr;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command, Error};
+
+use super::line::{Line, option_of};
+use super::{databases, synonyms};
+use crate::databases::settings::System;
+use crate::support::escape::shell_word;
+use crate::support::wording::list;
+
+const FAULTS: &str = "--nemesis takes partition, crash (or kill), power-failure, wipe, pause, slow-links, clock-skew, slow-disks and \
+                      full-disks; `quorate systems NAME` lists the further faults of a real database";
+
+const ONE_DATABASE: &str = "a command is about one database; run it once for each. In `compare`, the same --rate and --keys give each the same load";
+
+/// Guessed commands that have no translation, and what to do instead.
+const COMMANDS: [(&str, &str); 4] = [
+    ("faults nemesis nemeses", FAULTS),
+    ("version", "`quorate --version` prints the version"),
+    (
+        "clean cleanup",
+        "`quorate doctor` cleans up after killed runs; to remove results, delete the directory `store`",
+    ),
+    (
+        "examples example tutorial demo",
+        "`quorate workloads` lists the built-in experiments, and `quorate init --examples` writes the files of the manual",
+    ),
+];
+
+/// Guessed options that have no translation, and what to do instead.
+const OPTIONS: [(&str, &str); 10] = [
+    (
+        "arbiters witnesses learners observers",
+        "give the number of all nodes and the role of each special one, as in --nodes 3 --node n3:role=arbiter",
+    ),
+    (
+        "replicas standbys",
+        "--nodes counts all nodes, and --rf the copies of each key; both include the primary",
+    ),
+    (
+        "format output out output-format",
+        "--json prints JSON; --html, --markdown, --junit and --csv each write a file, where `--help` lists them",
+    ),
+    (
+        "dcs datacenters datacentres data-centers data-centres regions",
+        "give the nodes and the replicas of each data centre, as in --nodes dc1=6,dc2=6 --rf dc1=3,dc2=3",
+    ),
+    ("list-faults list-nemeses", FAULTS),
+    (
+        "partition partitions crash kill clock-skew pause",
+        "faults are values of --nemesis, as in --nemesis partition,crash",
+    ),
+    ("version", "a version of a database follows its name, as in --system etcd@3.5"),
+    (
+        "host hosts port user password",
+        "a cluster that runs is named by --connect DATABASE://USER@HOST:PORT, and its password is in QUORATE_PASSWORD",
+    ),
+    ("real", "--system NAME starts the real database on this machine"),
+    (
+        "fail-on fail-on-violation strict ci",
+        "the exit code is already 1 for a violation, and 2 for an inconclusive result",
+    ),
+];
+
+fn in_table(table: &[(&str, &str)], typed: &str) -> Option<String> {
+    let row = table.iter().find(|(names, _)| names.split(' ').any(|name| name == typed));
+    row.map(|(_, tip)| (*tip).to_owned())
+}
+
+fn usual(line: &Line<'_>) -> String {
+    format!("`quorate {} -h` lists the usual options", line.name())
+}
+
+fn context(error: &Error, kind: ContextKind) -> String {
+    error.get(kind).map(ToString::to_string).unwrap_or_default()
+}
+
+/// Guessed options that have another answer in one command.
+const OF_A_COMMAND: [(&str, &str, &str); 3] = [
+    (
+        "torture",
+        "baseline since against fail-on only-new",
+        "--archive DIR remembers earlier nights; with --known FILE, only findings that you have not accepted fail",
+    ),
+    (
+        "compare",
+        "fail-on fail-on-regression",
+        "--save FILE stores a baseline, and --baseline FILE fails for a regression against it",
+    ),
+    (
+        "run",
+        "archive baseline",
+        "`quorate torture --archive DIR` compares each night with earlier ones",
+    ),
+];
+
+/// Replaces clap's tips, which find any two short names similar, by these.
+fn with_tips(mut error: Error, tips: Vec<String>) -> Error {
+    for kind in [
+        ContextKind::SuggestedArg,
+        ContextKind::SuggestedSubcommand,
+        ContextKind::Suggested,
+        ContextKind::Usage,
+    ] {
+        error.remove(kind);
+    }
+    error.insert(
+        ContextKind::Suggested,
+        ContextValue::StyledStrs(tips.into_iter().map(StyledStr::from).collect()),
+    );
+    error
+}
+
+/// Whether one name is the other with a typing error, or its beginning.
+fn is_near(typed: &str, name: &str) -> bool {
+    let distance = strsim::damerau_levenshtein(typed, name);
+    let is_slip = typed.len() > 4 && distance <= 1 + usize::from(typed.len() > 7);
+    is_slip
+        || typed.len() > 2 && name.starts_with(typed)
+        || name.len() > 3 && typed.starts_with(name)
+}
+
+/// Adds tips to the error of a line whose command is unknown.
+pub(super) fn without_command(error: Error) -> Error {
+    if error.kind() != ErrorKind::InvalidSubcommand {
+        return error;
+    }
+    let typed = context(&error, ContextKind::InvalidSubcommand);
+    let of_database = || {
+        System::named(&typed).map(|_| format!("the command comes first, as in `quorate explain {typed}` or `quorate run --like {typed}`"))
+    };
+    match in_table(&COMMANDS, &typed).or_else(of_database) {
+        Some(tip) => with_tips(error, vec![tip]),
+        None => error,
+    }
+}
+
+/// The settings of the line's database, as options.
+fn settings(line: &Line<'_>) -> Option<String> {
+    let database =
+        databases::named(line).filter(|it| line.takes("set") && !it.settings.is_empty())?;
+    let names =
+        database.settings.iter().map(|it| format!("--{}", it.name().replace(['.', '_'], "-")));
+    Some(format!("the settings of {} are {}", database.title, names.collect::<Vec<_>>().join(", ")))
+}
+
+/// The commands that have an option, by this name or by its usual one.
+fn elsewhere(all: &Command, line: &Line<'_>, typed: &str) -> Option<String> {
+    let has = |command: &&Command| {
+        let takes = |name: &str| option_of(command, name).is_some_and(|it| !it.is_hide_set());
+        !command.is_hide_set()
+            && (takes(typed) || synonyms::meant(&synonyms::OPTIONS, typed, takes).is_some())
+    };
+    let others: Vec<String> = all
+        .get_subcommands()
+        .filter(has)
+        .map(|it| format!("`quorate {}`", it.get_name()))
+        .collect();
+    (!others.is_empty()).then(|| {
+        format!("`quorate {}` has no --{typed}; use {} for that", line.name(), list(&others))
+    })
+}
+
+/// The same line with another command, if only that command accepts it.
+fn with_other_command(all: &Command, typed: &Line<'_>) -> Option<String> {
+    let accepted = |name: &str| {
+        let mut line = typed.for_command(all.find_subcommand(name)?);
+        let words: Vec<String> = line.arguments()[1..].iter().map(shell_word).collect();
+        super::translate(&mut line);
+        all.clone()
+            .try_get_matches_from(line.arguments())
+            .ok()
+            .map(|_| format!("did you mean `quorate {}`?", words.join(" ")))
+    };
+    ["explain", "compare", "torture", "run", "recommend"].into_iter().find_map(accepted)
+}
+
+fn of_option(all: &Command, [as_typed, line]: [&Line<'_>; 2], typed: &str) -> Vec<String> {
+    let is_own = |(command, names, _): &&(&str, &str, &str)| {
+        *command == line.name() && names.split(' ').any(|it| it == typed)
+    };
+    if let Some((.., tip)) = OF_A_COMMAND.iter().find(is_own) {
+        return vec![(*tip).to_owned()];
+    }
+    let names =
+        line.command.get_arguments().filter(|it| !it.is_hide_set()).filter_map(Arg::get_long);
+    let near: Vec<String> =
+        names.filter(|name| is_near(typed, name)).map(|name| format!("--{name}")).collect();
+    let near = (!near.is_empty()).then(|| format!("did you mean {}?", list(&near)));
+    let known =
+        in_table(&OPTIONS, typed).or_else(|| {
+            let others = elsewhere(all, line, typed)?;
+            Some(with_other_command(all, as_typed).map_or(others, |meant| {
+                format!("`quorate {}` has no --{typed}; {meant}", line.name())
+            }))
+        });
+    match (known, near) {
+        (None, None) => settings(line).into_iter().chain([usual(line)]).collect(),
+        (known, near) => known.into_iter().chain(near).collect(),
+    }
+}
+
+/// A line that the command would accept, if something that it needs is missing.
+fn of_missing(line: &Line<'_>) -> Option<&'static str> {
+    let has_path = line.positionals().next().is_some();
+    Some(match line.name() {
+        "torture" if !line.has(&["runs", "time-limit", "time"]) => {
+            "a campaign needs an end, as in --runs 1000 or --time-limit 10m"
+        }
+        "report" | "replay" | "shrink" | "verify" if !has_path => {
+            "there is no run in the directory `store`, or in any other one here; name a run, or start one with `quorate run`"
+        }
+        "recommend" if !has_path => "name a database, as in `quorate recommend cassandra --rf 3`",
+        "check" if !has_path => {
+            "name a history, as in `quorate check history.edn`; `quorate explain` checks a configuration"
+        }
+        _ => return None,
+    })
+}
+
+/// Adds tips to the error of a line.
+pub(super) fn add(error: Error, all: &Command, lines: [&Line<'_>; 2]) -> Error {
+    let line = lines[1];
+    let typed = context(&error, ContextKind::InvalidArg);
+    let tips = match (error.kind(), typed.strip_prefix("--")) {
+        (ErrorKind::UnknownArgument, Some(option)) => {
+            of_option(all, lines, option.split('=').next().unwrap_or(option))
+        }
+        (ErrorKind::UnknownArgument, None) if System::named(&typed).is_some() => {
+            vec![ONE_DATABASE.to_owned()]
+        }
+        (ErrorKind::UnknownArgument, None) if typed.starts_with('-') => vec![usual(line)],
+        (ErrorKind::UnknownArgument, None) => {
+            vec![
+                "the items of a list are separated by commas, as in --read ONE,QUORUM".to_owned(),
+                usual(line),
+            ]
+        }
+        (ErrorKind::MissingRequiredArgument, _) => {
+            Vec::from_iter(of_missing(line).map(str::to_owned))
+        }
+        _ => Vec::new(),
+    };
+    if tips.is_empty() { error } else { with_tips(error, tips) }
+}
