@@ -30,7 +30,8 @@ pub fn symptoms(run: &Run) -> Symptoms {
             (Symptom::SplitBrain, u64::from(nodes.is_split(slow))),
             (Symptom::NonMonotonicRead, nodes.non_monotonic_reads()),
             (Symptom::Amnesia, nodes.regressions(&run.faults)),
-            (Symptom::StuckRead, u64::from(register.is_stuck(mended))),
+            // A run that was stopped has not waited for its nodes to answer again.
+            (Symptom::StuckRead, u64::from(run.stopped_at.is_none() && register.is_stuck(mended))),
         ] {
             symptoms.add(symptom, times);
         }
