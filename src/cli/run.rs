@@ -412,7 +412,10 @@ impl<'a> CheckedRun<'a> {
     ) -> String {
         let Self { workload, info, timing, .. } = self;
         let measured = (self.duration, self.traffic, timing);
+        let choice = modelled.as_ref().and_then(|it| it.0.choice().ok());
+        let levels = &choice.map(|it| it.levels_in_words()).unwrap_or_default();
         let shown = RunText {
+            levels,
             grounds: Some(&self.grounds),
             world: Some(info.world),
             is_detailed: args.details,

@@ -203,7 +203,12 @@ impl fmt::Display for Remedy {
             let change = &self.change;
             return write!(f, "{change} keeps acknowledged writes through a failover{fragile}");
         }
-        write!(f, "{} gives {}{clocks}{fragile}", self.change, self.condition.name())
+        let meaning = match self.condition {
+            Condition::WeaklyRegular | Condition::Regular => " (no stale reads)",
+            Condition::Sequential => " (one order of writes, but reads can be stale)",
+            _ => "",
+        };
+        write!(f, "{} gives {}{meaning}{clocks}{fragile}", self.change, self.condition.name())
     }
 }
 

@@ -336,7 +336,9 @@ fn invalid_workload_files() {
     );
     refused_options(
         ".",
-        &expect!["quorate: the files describe no cluster that Quorate reads; docs/repositories.md lists those"],
+        &expect![
+            "quorate: the files describe no cluster that Quorate reads; docs/repositories.md lists those"
+        ],
     );
 }
 

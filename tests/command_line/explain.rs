@@ -354,8 +354,10 @@ fn a_database_is_explained_in_its_own_terms() {
                            nothing is guaranteed
                          - a node that loses its disk is replaced, not restarted empty;
                            otherwise nothing is guaranteed
-                         - a majority of the controllers stays up (--controllers)
-            remedy       - acks=all gives sequential consistency.
+                         - a majority of the controllers stays up; with --controllers N,
+                           their failures count too
+            remedy       - acks=all gives sequential consistency (one order of writes, but
+                           reads can be stale).
                          - No setting of Kafka makes it linearizable.
             caveats      Only writes with acks=all wait for min.insync.replicas. With fewer
                          in sync, consumers see no new records.
@@ -375,9 +377,9 @@ fn the_line_after_the_headline_names_the_configuration() {
         ("cassandra --read ONE --write all", "cassandra RF 3 ONE/ALL"),
         ("kafka --min-insync 2", "kafka RF 3 acks=all min.insync.replicas=2"),
         ("mongodb --set j=false", "mongodb 3 nodes readConcern=local w=majority j=false"),
-        ("postgres --nodes 5", "postgresql 5 nodes primary synchronous_commit=on"),
-        ("etcd --n 1 --read serializable", "etcd 1 node serializable"),
-        ("redis --write 2", "redis 3 nodes primary WAIT 2"),
+        ("postgres --nodes 5", "postgresql 5 nodes primary synchronous_commit=on (reads: primary)"),
+        ("etcd --n 1 --read serializable", "etcd 1 node serializable (reads: serializable)"),
+        ("redis --write 2", "redis 3 nodes primary WAIT 2 (reads: primary)"),
     ] {
         let called = Shell::new().quorate(&format!("explain {arguments}")).ends(0);
         assert_eq!(

@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, UNIX_EPOCH};
 
 use super::line::{Line, Word};
 use crate::campaigns::nightly::has_nights;
@@ -30,8 +30,8 @@ fn folders_in(dir: &Path) -> Vec<PathBuf> {
     paths.map(|path| path.strip_prefix(".").unwrap_or(&path).to_owned()).collect()
 }
 
-fn modified(path: &Path) -> Option<SystemTime> {
-    path.metadata().ok()?.modified().ok()
+fn modified(path: &Path) -> Option<Duration> {
+    path.metadata().ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()
 }
 
 fn is_run(dir: &Path) -> bool {

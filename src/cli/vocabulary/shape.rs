@@ -6,8 +6,11 @@ use super::databases::named;
 use super::line::{Line, Word};
 use crate::support::text::warn_once;
 
+/// Guessed options that count or name data centres.
+const DATA_CENTRES: [&str; 6] =
+    ["dcs", "datacenters", "datacentres", "data-centers", "data-centres", "regions"];
 /// Guessed options that count nodes with a role.
-pub(super) const ROLES: [(&str, &str); 4] = [
+const ROLES: [(&str, &str); 4] = [
     ("arbiters", "arbiter"),
     ("witnesses", "arbiter"),
     ("learners", "learner"),
@@ -63,9 +66,7 @@ pub(super) fn data_centres(line: &mut Line<'_>) {
             .all(is_count)
             .then(|| value.map(|it| vec![Word::option(name, it.replace(':', "="))]))?
     });
-    const NAMES: [&str; 6] =
-        ["dcs", "datacenters", "datacentres", "data-centers", "data-centres", "regions"];
-    let Some(typed) = NAMES.iter().find_map(|name| line.value(name)) else { return };
+    let Some(typed) = DATA_CENTRES.iter().find_map(|name| line.value(name)) else { return };
     let names: Vec<String> = match typed.parse::<u8>() {
         Ok(count) => (1..=count).map(|number| format!("dc{number}")).collect(),
         Err(_) => typed.split(',').map(|name| name.trim().to_owned()).collect(),
@@ -80,7 +81,7 @@ pub(super) fn data_centres(line: &mut Line<'_>) {
     };
     let factors: Vec<String> = names.iter().map(|name| format!("{name}={each}")).collect();
     line.words.retain(|word| {
-        word.as_option().is_none_or(|(name, _)| name != "rf" && !NAMES.contains(&name))
+        word.as_option().is_none_or(|(name, _)| name != "rf" && !DATA_CENTRES.contains(&name))
     });
     line.words.push(Word::option("rf", factors.join(",")));
 }

@@ -128,6 +128,7 @@ fn an_error_leads_to_what_was_meant() {
         ("run etcd --failures 1", "did you mean `quorate explain etcd --failures 1`?"),
         ("torture etcd --runs 9 --baseline nights", "--archive DIR"),
         ("compare cassandra scylla", "one database"),
+        ("check a.edn --proof a.json", "--certificate: Write the proof"),
         ("explain etcd -x", "`quorate explain -h`"),
         ("explain etcd --dcs 2", "--nodes dc1=6,dc2=6"),
         ("compare cassandra --read ONE QUORUM ALL", "separated by commas"),

@@ -177,6 +177,30 @@ fn with_other_command(all: &Command, typed: &Line<'_>) -> Option<String> {
     ["explain", "compare", "torture", "run", "recommend"].into_iter().find_map(accepted)
 }
 
+/// The options whose descriptions have all words of a guessed name, such as --certificate for --proof.
+fn described_as(line: &Line<'_>, typed: &str) -> impl Iterator<Item = String> {
+    let described = |arg: &Arg| {
+        let (name, help) = (arg.get_long()?, arg.get_help()?.to_string());
+        let words: Vec<String> =
+            help.split(|it: char| !it.is_alphanumeric()).map(str::to_lowercase).collect();
+        let has = |part: &str| {
+            part.len() > 2
+                && words.iter().any(|word| word.trim_end_matches('s') == part.trim_end_matches('s'))
+        };
+        typed
+            .split(['-', '_'])
+            .all(has)
+            .then(|| format!("--{name}: {}", help.split(". ").next().unwrap_or_default()))
+    };
+    line.command
+        .get_arguments()
+        .filter(|it| !it.is_hide_set())
+        .filter_map(described)
+        .take(3)
+        .collect::<Vec<_>>()
+        .into_iter()
+}
+
 fn of_option(all: &Command, [as_typed, line]: [&Line<'_>; 2], typed: &str) -> Vec<String> {
     let is_own = |(command, names, _): &&(&str, &str, &str)| {
         *command == line.name() && names.split(' ').any(|it| it == typed)
@@ -197,7 +221,9 @@ fn of_option(all: &Command, [as_typed, line]: [&Line<'_>; 2], typed: &str) -> Ve
             }))
         });
     match (known, near) {
-        (None, None) => settings(line).into_iter().chain([usual(line)]).collect(),
+        (None, None) => {
+            described_as(line, typed).chain(settings(line)).chain([usual(line)]).collect()
+        }
         (known, near) => known.into_iter().chain(near).collect(),
     }
 }

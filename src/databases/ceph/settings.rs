@@ -170,7 +170,10 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
 }
 
 fn assumes(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<Assumption> {
-    let up = Assumption::new("controllers", "a majority of the monitors stays up (--controllers)");
+    let up = Assumption::new(
+        "controllers",
+        "a majority of the monitors stays up; with --controllers N, their failures count too",
+    );
     let alone =
         Assumption::new("last-replica", "the last replica that took writes is never declared lost");
     let has_no_spare = choice.count(&MIN_SIZE) == choice.count(&DATA_CHUNKS) && choice.n() > 1;

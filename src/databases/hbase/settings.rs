@@ -80,7 +80,10 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
 fn assumes(_: &DatabaseSettings<'_>, topology: &Topology) -> Vec<Assumption> {
     let mut all =
         vec![Assumption::new("copies", "HDFS has up to three copies of the log on these nodes")];
-    let up = Assumption::new("controllers", "ZooKeeper and the namenode stay up (--controllers)");
+    let up = Assumption::new(
+        "controllers",
+        "ZooKeeper and the namenode stay up; with --controllers N, their failures count too",
+    );
     all.extend((!topology.has(Role::Controller)).then_some(up));
     all
 }

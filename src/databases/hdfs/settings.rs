@@ -44,7 +44,7 @@ pub(super) static HDFS: System = System {
             let text = if topology.has(Role::Controller) {
                 "the controllers are the journal nodes, and one of any majority has a namenode"
             } else {
-                "a namenode and a majority of the journal nodes stay up (--controllers)"
+                "a namenode and a majority of the journal nodes stay up; with --controllers N, their failures count too"
             };
             vec![Assumption::new("controllers", text)]
         },

@@ -60,7 +60,7 @@ pub(super) static KAFKA: System = System {
         assumes: |_, topology| {
             let up = Assumption::new(
                 "controllers",
-                "a majority of the controllers stays up (--controllers)",
+                "a majority of the controllers stays up; with --controllers N, their failures count too",
             );
             (!topology.has(Role::Controller)).then_some(up).into_iter().collect()
         },

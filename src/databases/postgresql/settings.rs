@@ -357,10 +357,10 @@ fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
             ];
         }
         (_, true) => {
-            "a tool promotes some standby, which PostgreSQL itself does not (--with no-failover)"
+            "a tool promotes some standby, which PostgreSQL itself does not (without such a tool, add --with no-failover)"
         }
         _ => {
-            "a tool such as Patroni promotes the most up-to-date standby, which PostgreSQL itself does not (--with no-failover)"
+            "a tool such as Patroni promotes the most up-to-date standby, which PostgreSQL itself does not (without such a tool, add --with no-failover)"
         }
     };
     vec![Assumption::new(Assumption::FAILOVER, text)]

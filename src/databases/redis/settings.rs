@@ -203,7 +203,7 @@ fn assumes(choice: &DatabaseSettings<'_>, topology: &Topology) -> Vec<Assumption
         (_, true) => Vec::new(),
         _ => vec![Assumption::new(
             "controllers",
-            "each node has a Sentinel (--controllers, --with no-failover)",
+            "a Sentinel runs beside each node (for separate ones, add --sentinels N; for none, add --with no-failover)",
         )],
     }
 }

@@ -237,7 +237,9 @@ impl Recommendation<'_> {
                 self.others
             );
         }
-        out + "\nTimes are in milliseconds; f is the number of node failures survived.\n"
+        out + "\nTimes are in milliseconds; f is the number of node failures survived.\n\
+               Rows are ranked by the time of a typical operation. If that is the same within\n\
+               the noise, the safer row comes first.\n"
     }
 
     /// The recommendation as JSON. Times are in nanoseconds.

@@ -50,7 +50,7 @@ pub fn judged(
     traffic: Traffic,
     result: &Judged,
 ) -> String {
-    let shown = RunText { grounds: None, world: None, is_detailed: true };
+    let shown = RunText { grounds: None, world: None, levels: "", is_detailed: true };
     judged_with_timing(workload, seed, (duration, traffic, &Timing::default()), result, shown)
 }
 
@@ -59,6 +59,8 @@ pub fn judged(
 pub(crate) struct RunText<'a> {
     pub(crate) grounds: Option<&'a Grounds>,
     pub(crate) world: Option<WorldKind>,
+    /// What the levels in the name of a simulated database stand for.
+    pub(crate) levels: &'a str,
     /// Whether to leave nothing out. Otherwise the text is meant for one screen.
     pub(crate) is_detailed: bool,
 }
@@ -69,11 +71,15 @@ pub(crate) fn judged_with_timing(
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
-    RunText { grounds, world, is_detailed }: RunText<'_>,
+    RunText { grounds, world, levels, is_detailed }: RunText<'_>,
 ) -> String {
     let mut out = wrap(&result.headline.to_string(), 0, 2);
     let place = if world == Some(WorldKind::Sim) { "; simulated" } else { "" };
-    let _ = writeln!(out, "\n{}; seed {seed}{place}", title(workload));
+    let _ = write!(
+        out,
+        "\n{}",
+        wrap(&format!("{}; seed {seed}{place}{levels}", title(workload)), 0, 2)
+    );
     // Below a pass, a counterexample would look like a contradiction.
     let is_allowed = result.headline.mark == Mark::Holds && !result.violations.is_empty();
     if is_detailed || !is_allowed {

@@ -306,6 +306,16 @@ impl DatabaseSettings<'_> {
         ["--rf".to_owned(), self.replicas.to_string()].into_iter().chain(settings).collect()
     }
 
+    /// What a level stands for that [`Self::settings`] shows as a single word, such as ` (reads: plain)`. Empty for a pair such as `ONE/ALL`.
+    pub(crate) fn levels_in_words(&self) -> String {
+        let all = self.system.settings.iter().zip(&self.values);
+        let bare =
+            all.filter(|(it, _)| it.written.is_empty() && matches!(it.option, "read" | "write"));
+        let words: Vec<String> =
+            bare.map(|(it, value)| format!("{}s: {value}", it.option)).collect();
+        if let [only] = &words[..] { format!(" ({only})") } else { String::new() }
+    }
+
     /// The settings as users of the system write them, such as `QUORUM/ONE`. Defaults are omitted, except for the levels
     /// of reads and writes.
     pub fn settings(&self) -> String {

@@ -241,7 +241,7 @@ fn advice(before: &Configuration, after: &Configuration, missed: bool) -> String
         let [old, new] = quorums.each_ref().map(reach);
         let cost = match (new.leaves && !old.leaves, new.stops && !old.stops) {
             (true, true) => {
-                "need a round trip to another data centre, and stop while one is unreachable"
+                "need a round trip to another data centre, and can stop while one is unreachable"
             }
             (true, false) => "need a round trip to another data centre",
             (false, true) => "stop while a data centre is unreachable",

@@ -32,7 +32,7 @@ impl Compared<'_> {
             ("±", &*notes),
             ("share", "The share of reads that returned an old value."),
             ("age", "How long such a value had been out of date (p99)."),
-            ("*", "No other row is both faster and less often stale."),
+            ("*", "No other row is both faster and less often stale. This is no recommendation."),
         ];
         let is_broken =
             self.results.points.iter().any(|point| point.standing(self.plan) == Standing::Violated);

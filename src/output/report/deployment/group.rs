@@ -97,8 +97,15 @@ impl Explained<'_> {
         let own = system.map(|system| system.behaviour.source.to_owned());
         let sources =
             own.into_iter().chain([format!("for its kind of protocol: {}", promise.source)]);
+        let levels = group
+            .answer
+            .guarantee
+            .config
+            .choice()
+            .map(|it| it.levels_in_words())
+            .unwrap_or_default();
         let mut blocks = vec![
-            Block::Heading(format!("{datasets}{title}{on}")),
+            Block::Heading(format!("{datasets}{title}{on}{levels}")),
             Block::entry("warning", group.weaknesses.iter().map(|weakness| weakness.text.clone())),
             Block::entry("guaranteed", [guaranteed].into_iter().chain(reason)),
             Block::entry("within", within(&group.answer.guarantee.within)),
