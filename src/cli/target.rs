@@ -228,6 +228,9 @@ impl TargetArgs {
                 "--consistency {model}: the settings of this cluster decide what it guarantees; expected --expect promise to test \
                  that guarantee, or `quorate explain --consistency {model}` to ask whether it is enough"
             ),
+            Some(_) if self.expect.is_some() => {
+                bail!("--consistency and --expect both say what must hold; expected one of the two")
+            }
             model => Ok(model.map(str::to_ascii_lowercase)),
         }
     }

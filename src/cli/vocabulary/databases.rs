@@ -169,12 +169,18 @@ pub(super) fn levels(line: &mut Line<'_>) {
             .split(',')
             .all(|part| !MODELS.contains(&part) && words().any(|it| it.eq_ignore_ascii_case(part)))
     };
+    let is_typed = |word: &Word| matches!(word, Word::Option { name, typed: Some(_), .. } if name == "like" || name == "from");
+    let has_protocol_too = line.name() == "compare" && line.words.iter().any(is_typed);
     // A file may name a database, too.
     let is_protocol = !is_database && line.positionals().next().is_none();
     line.replace(|line, word| {
         let (name, value) = word.as_option().filter(|_| line.takes("read"))?;
-        let is_count = value?.split(',').all(|it| it.parse::<u16>().is_ok());
+        let is_count = value?.split(',').all(|it| it.trim().parse::<u16>().is_ok());
         let options: &[&str] = match name {
+            // After --like or --from, `compare` adds a protocol with these quorum sizes.
+            "r" | "w" if has_protocol_too && (is_count || value?.eq_ignore_ascii_case("all")) => {
+                return None;
+            }
             "r" if is_database => &["read"],
             "w" if is_database => &["write"],
             "read" if is_protocol && is_count && line.takes("r") => &["r"],

@@ -73,7 +73,7 @@ fn every_setting_of_every_database_is_an_option_in_any_spelling() {
             let (name, value) = (setting.name(), setting.values(3).last().unwrap());
             for name in [name.to_owned(), name.replace(['.', '_'], "-").to_lowercase()] {
                 for command in
-                    ["explain", "run --like", "compare --like", "recommend", "prove --like"]
+                    ["explain", "run --like", "compare --db", "recommend", "prove --like"]
                 {
                     let typed = arguments(&format!("{command} {} --{name}", system.name));
                     let parsed = parse(&all, &[typed, vec![value.to_string().into()]].concat());
@@ -108,6 +108,24 @@ fn options_that_exist_stay_as_they_were_typed() {
             }
             assert_eq!(translated(&all, &line), line);
         }
+    }
+}
+
+#[test]
+fn command_lines_of_earlier_releases_are_not_translated() {
+    let all = help::command();
+    let mut lines = vec!["compare --like dynamo --r 1,2 --w all".to_owned()];
+    for release in ["dff405d", "7e51d23", "6f2761d"] {
+        let path = format!("{}/tests/compat/{release}/cases.json", env!("CARGO_MANIFEST_DIR"));
+        let cases: Vec<serde_json::Value> =
+            serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+        let valid = cases.iter().filter(|case| case["exit"][0] != 254);
+        lines.extend(valid.filter_map(|case| case["command"].as_str()).map(str::to_owned));
+    }
+    lines.retain(|line| all.clone().try_get_matches_from(arguments(line)).is_ok());
+    assert!(lines.len() > 200, "{}", lines.len());
+    for line in lines {
+        assert_eq!(translated(&all, &line), line);
     }
 }
 
