@@ -32,7 +32,7 @@ const DATA_CHUNKS: DatabaseSetting = DatabaseSetting {
 const DOMAIN: DatabaseSetting = DatabaseSetting::word(
     "crush-failure-domain",
     "crush-failure-domain=",
-    "what the replicas of an object do not share; with osd, all may be on one host",
+    "the unit that holds at most one replica of an object; with osd, all may be on one host",
     &["host", "rack", "osd"],
     |_| Value::Word("host"),
 );

@@ -42,8 +42,13 @@ const fn primaries(
 
 const READ: DatabaseSetting = replies("read", "r=", "how many nodes answer a read");
 const WRITE: DatabaseSetting = replies("write", "w=", "how many nodes acknowledge a write");
-const PR: DatabaseSetting = primaries("pr", "pr=", "how many of these must be primaries");
-const PW: DatabaseSetting = primaries("pw", "pw=", "how many of these must be primaries");
+const PR: DatabaseSetting =
+    primaries("pr", "pr=", "how many of the nodes that answer a read must be primary replicas");
+const PW: DatabaseSetting = primaries(
+    "pw",
+    "pw=",
+    "how many of the nodes that acknowledge a write must be primary replicas",
+);
 const DW: DatabaseSetting = DatabaseSetting {
     default: |n| Value::Count(n / 2 + 1),
     ..primaries("dw", "dw=", "how many nodes hand a write to their backend, if that is more than w")
@@ -231,6 +236,6 @@ fn sloppy(choice: &DatabaseSettings<'_>, is_synced: bool) -> Result<Model, Strin
         .synced(is_synced)
         .remarking(&[
             CLOCKS,
-            "Sloppy quorums count any node that answers: only PR + PW > N ensures that reads meet writes.",
+            "Sloppy quorums count any node that answers: only PR + PW > N ensures that a read asks a node that has the last write.",
         ]))
 }

@@ -12,7 +12,7 @@ use crate::model::topology::{Replicas, Role, Rules, Topology};
 const READ: DatabaseSetting = DatabaseSetting::word(
     "read",
     "wsrep_sync_wait=",
-    "whether a read waits until its node has applied all earlier commits; of a mask up to 15, the lowest bit counts",
+    "whether a read waits until its node has applied all earlier commits; for values up to 15, an odd number means that it waits",
     &["0", "1"],
     |_| Value::Word("0"),
 );
@@ -88,7 +88,7 @@ fn rule(choice: &DatabaseSettings<'_>, replicas: &Replicas<'_>) -> Rules {
 fn assumes(choice: &DatabaseSettings<'_>, _: &Topology) -> Vec<Assumption> {
     let at_once = Assumption::new(
         "at-once",
-        "nodes fail at once; one by one, the quorum shrinks with the cluster",
+        "nodes fail at the same time (if they fail one by one, Galera shrinks its quorum, and survives more)",
     );
     let stays =
         Assumption::new("one-node", "each client stays with one node").or_else(Condition::Eventual);

@@ -22,7 +22,7 @@ const CONCERN: DatabaseSetting = DatabaseSetting::word(
 const WRITE: DatabaseSetting = DatabaseSetting {
     option: "write",
     written: "w=",
-    about: "how many members must have a write before it is acknowledged; with 0, nothing is",
+    about: "how many members must have a write before it is acknowledged; with 0, the client gets no acknowledgement",
     words: &["majority"],
     counts: Counts::UpToAll(1),
     default: |_| Value::Word("majority"),
@@ -37,7 +37,7 @@ const PREFERENCE: DatabaseSetting = DatabaseSetting::word(
 const JOURNALED: DatabaseSetting = DatabaseSetting::word(
     "j",
     "j=",
-    "whether a write must be in the journals on disk; one with w=majority is in any case",
+    "whether a write must be in the journals on disk; a write with w=majority waits for the journals anyway",
     &["true", "unset", "false"],
     |_| Value::Word("unset"),
 );

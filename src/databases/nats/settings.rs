@@ -27,7 +27,7 @@ const WRITE: DatabaseSetting = DatabaseSetting::word(
 const SYNC: DatabaseSetting = DatabaseSetting::word(
     "sync_interval",
     "sync_interval=",
-    "how often a server syncs acknowledged messages to disk; also any other time",
+    "how often a server syncs acknowledged messages to disk; any other interval is accepted, too",
     &["2m", "always"],
     |_| Value::Word("2m"),
 );

@@ -30,7 +30,7 @@ const COMMIT: DatabaseSetting = DatabaseSetting::word(
 const STANDBYS: DatabaseSetting = DatabaseSetting::word(
     "synchronous_standby_names",
     "synchronous_standby_names=",
-    "how many standbys a commit waits for; also any value of PostgreSQL, with its list of names",
+    "how many standbys a commit waits for; PostgreSQL's own syntax with a list of names is accepted, too",
     &["''", "ANY 1", "ANY 2", "ANY 3", "ANY 4", "FIRST 1", "FIRST 2", "FIRST 3", "FIRST 4"],
     |_| Value::Word("''"),
 );

@@ -426,8 +426,9 @@ fn promise(config: &Configuration, hazards: Hazards) -> Promise {
             pr + pw
         ))
         .explained(
-            "Acknowledgements of fallback nodes count towards W, but reads need not contact these \
-             nodes: R + W > N guarantees nothing unless quorums consist of replicas.",
+            "If a replica does not answer, a fallback node acknowledges the write in its place. A read \
+             need not ask that node. So only the replicas that must answer count: PR for a read, \
+             and PW for a write.",
             SOURCE,
         )
         .only(
