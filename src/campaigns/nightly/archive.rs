@@ -191,7 +191,7 @@ impl Archive {
                 && !about.is_older_than(CONTINUES_FOR)
                 && let Some(lock) = Lock::try_take(&store)?
             {
-                tracing::warn!("continuing the unfinished night in {}", store.display());
+                tracing::info!("continuing the unfinished night in {}", store.display());
                 return Ok((store, lock, first_seed));
             }
         }
