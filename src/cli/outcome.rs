@@ -235,11 +235,11 @@ impl Reported {
             let [all, last] = time.map(|time| show_duration(time.as_nanos() as u64));
             let is_long = time[1] >= Duration::from_secs(1);
             let more = if is_long {
-                format!("; in the last {last}, no new behaviour was seen")
+                format!(" In the last {last}, no new behaviour was seen.")
             } else {
                 String::new()
             };
-            entry(&mut text, "time", &format!("{all}{more}"));
+            entry(&mut text, "time", &format!("The runs took {all}.{more}"));
         }
         text += &near_misses_text(self.misses);
         text += &format!("stored       {}\n", dir.join("rows.jsonl").display());

@@ -165,7 +165,7 @@ impl Answers {
             }
             None => {
                 let text =
-                    format!("A rolling restart takes {}", counted(steps.len() as u64, "step"));
+                    format!("A rolling restart takes {}", counted(steps.len() as u64, "round"));
                 Ok(match &left_out[..] {
                     [] => text,
                     _ => format!("{text}, and leaves out {}", as_nodes(left_out)),

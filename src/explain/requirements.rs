@@ -124,7 +124,7 @@ fn lossy_promotion(answer: &Answer, failures: u16) -> Option<String> {
 fn weaker(Answer { guarantee, .. }: &Answer, required: Condition) -> Option<String> {
     let condition = guarantee.promise.condition;
     if !condition.implies(required) {
-        return Some(format!("it guarantees {}, not {}", condition.name(), required.name()));
+        return Some(condition.shortfall(required));
     }
     (required == Condition::Linearizable && guarantee.needs_clocks())
         .then(|| "it is only linearizable with perfect clocks".to_owned())

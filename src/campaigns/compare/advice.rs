@@ -168,9 +168,7 @@ impl Row {
         let copies = usize::from(if is_counted { config.w } else { config.n / 2 + 1 });
         let is_durable = copies > 1 && !self.loses_writes() && condition > Condition::WrittenValues;
         let failures = self.failures();
-        let weaker = |wanted: Condition| {
-            format!("it guarantees {}, not {}", condition.name(), wanted.name())
-        };
+        let weaker = |wanted: Condition| condition.shortfall(wanted);
         let reasons = [
             (Missed::Consistency, required.condition.filter(|it| !is_enough(*it)).map(weaker)),
             (

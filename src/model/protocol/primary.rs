@@ -205,7 +205,9 @@ fn counted(config: &Configuration, hazards: Hazards, backups: u16) -> Promise {
     if meets {
         return in_log_order(config, hazards, sum(">"), SOURCE);
     }
-    Promise::because(sum("<="))
+    // This holds however the next leader is chosen, also where a controller or a Sentinel does it.
+    let alone = "a write is acknowledged when only the leader has it".to_owned();
+    Promise::because(if backups == 0 { alone } else { sum("<=") })
         .explained(
             "So the next leader can lack the last acknowledged writes. Until the old leader learns \
              of the election, it also acknowledges more writes, which are then rolled back.",

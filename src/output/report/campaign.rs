@@ -70,8 +70,9 @@ fn run_command(file: &str) -> String {
 }
 
 fn coverage(tally: &Tally) -> String {
-    if tally.covered == 0 && !tally.groups.is_empty() {
-        return "It is unknown, since every run ended early at a finding.".to_owned();
+    if tally.covered == 0 && tally.trials > 0 {
+        return "None was recorded. A run that ends early at a finding records no coverage."
+            .to_owned();
     }
     let so_far = format!("{} different behaviours of the nodes were seen", tally.covered);
     if tally.is_plateau() {

@@ -311,7 +311,7 @@ fn instead(
         Missed::Durability => "acknowledged writes can be lost".to_owned(),
         Missed::Failures => match &*survived(candidate) {
             "0" => "one failed node stops operations".to_owned(),
-            count => format!("the number of failed nodes that are survived is {count}"),
+            count => format!("no more than {count} of the nodes may fail"),
         },
         Missed::DataCentre => "losing a data centre stops operations".to_owned(),
         Missed::Latency => {

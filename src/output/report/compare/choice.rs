@@ -122,7 +122,8 @@ impl Choice<'_> {
         let mut all = vec![("why", self.why().unwrap_or_default())];
         all.extend(self.speed(best, point).map(|text| ("speed", text)));
         all.push(wanted);
-        let hint = "--consistency, --failures and --may-lose-writes replace the requirements that are defaults";
+        let hint =
+            "To state your own requirements, use --consistency, --failures and --may-lose-writes.";
         all.extend((!best.reasons.is_empty()).then(|| ("note", hint.to_owned())));
         all.extend(
             is_behind

@@ -32,7 +32,10 @@ impl Compared<'_> {
             ("±", &*notes),
             ("share", "The share of reads that returned an old value."),
             ("age", "How long such a value had been out of date (p99)."),
-            ("*", "No other row is both faster and less often stale. This is no recommendation."),
+            (
+                "*",
+                "Each other row is slower than this one or more often stale, or equal in both. The star does not recommend the row.",
+            ),
         ];
         let is_broken =
             self.results.points.iter().any(|point| point.standing(self.plan) == Standing::Violated);

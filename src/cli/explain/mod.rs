@@ -1,0 +1,286 @@
+//! `quorate explain`.
+
+mod quorums;
+mod subject;
+
+use std::mem::take;
+use std::path::PathBuf;
+
+use anyhow::{Result, anyhow, bail};
+use clap::Args;
+use serde_json::Value;
+
+use self::quorums::{FigureArgs, SearchArgs, StrategyArgs, SystemArgs, named, zones};
+use self::subject::Configured;
+use super::Exit;
+use super::connect::TlsArgs;
+use super::database::{DatabaseArgs, all_settings};
+use super::deployment::{Circumstances, QuestionArgs};
+use super::locate::LocationArgs;
+use super::output::{OutputArgs, write_file};
+use crate::cluster::Deployment;
+use crate::compat::release::before_0_2;
+use crate::databases::settings::DatabaseConfig;
+use crate::model::promise::weaknesses;
+use crate::model::protocol::{Configuration, Protocol};
+use crate::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
+use crate::output::report::{
+    drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
+    quorum_headline, survival,
+};
+use crate::workloads::{File, Workload};
+
+const EXAMPLES: &str = "Examples:
+  quorate explain cassandra --nodes 12 --racks 3 --rf 3 --read ONE
+      what these settings guarantee, and which failures stop the cluster
+  quorate explain kafka --acks all --min-insync-replicas 2 --failures 1
+      a gate: exits with 1 if one failed node stops Kafka or loses data
+  quorate explain --from .
+      the same for the Compose, Kubernetes and Terraform files of a repository
+  quorate explain cassandra --nodes 12 --racks 3 --rf 3 --html cluster.html
+      a picture of the cluster, on which a click takes nodes down
+  quorate explain cassandra --rf 3 --read ONE --write QUORUM \\
+    --nemesis clock-skew
+      what a database guarantees with these settings, and what stops it
+  quorate explain cassandra --nodes us=6,eu=6 --racks 3 --rf us=3,eu=3 \\
+    --read LOCAL_QUORUM --write LOCAL_QUORUM --down n2 --restart
+      with a node down, and whether a rolling restart is possible
+  quorate explain kafka --nodes 6 --racks 3 --rf 3 --min-insync 2 \\
+    --controllers 3 --failures 1 --lose-rack
+      a gate: exits with 1 if a requirement is missed, or 2 if that is unknown
+  quorate explain --connect etcd://10.0.0.1 --failures 1
+      a cluster that runs, as it is now; exits with 1 if no node may fail
+  quorate explain mongodb --rf 3 --node n3:role=arbiter --markdown
+      a page for a design review
+  quorate explain cassandra --rf 3 --change rf=5
+      whether a change is safe, and the steps that make it so
+  quorate explain new-old-inversion
+      what the cluster of a workload guarantees, and figures of its quorums
+  quorate explain --n 5 --r 2 --w 4
+      any two of five nodes are a read quorum, any four a write quorum
+  quorate explain --n 5 --f 2
+      intersecting quorums that tolerate two failures
+  quorate explain --reads 'a*b*c + d*e*f' --read-fraction 0.9 --svg grid.svg
+      the rows of a grid; write quorums are the smallest that intersect all rows
+  quorate explain --reads 'majority(a, b, c)' \\
+    --writes 'weighted 3 of (a: 2, b: 1, c: 1)' \\
+    --capacity a=100/50,b=80,c=80 --fail 0.01 --latency a=1ms,b=2ms,c=40ms
+      different read and write quorums over heterogeneous nodes
+  quorate explain --n 6 --r 3 --w 4 --zone east=n1,n2,n3 --zone west=n4,n5,n6
+      the effect of losing a zone
+  quorate explain --quorums tree:3x2
+      a tree of three levels, each node with two children
+  quorate explain --search a,b,c,d,e --resilience 1 --capacity a=100,b=50 \\
+    --read-fraction 0.8
+      the best quorum system for these nodes that tolerates any one failure
+
+In expressions, `*` means and, `+` means or; majority(…), choose K of (…) and
+weighted K of (…) can be nested.";
+
+#[derive(Debug, Clone, Args)]
+#[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", all_settings()))]
+pub(super) struct ExplainArgs {
+    /// A database such as cassandra, mongodb, postgres, etcd, redis or kafka; or a directory, a deployment or a workload.
+    #[arg(value_name = "DATABASE|FILE", conflicts_with = "search")]
+    configuration: Option<String>,
+    /// Ask a cluster that runs for its members, their state and its settings, such as etcd://HOST. Changes nothing there.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["configuration", "deployment", "search", "n", "nodes"])]
+    connect: Option<String>,
+    #[command(flatten)]
+    location: LocationArgs,
+    #[command(flatten)]
+    tls: TlsArgs,
+    #[command(flatten)]
+    database: DatabaseArgs,
+    /// Faults to assume, instead of the workload's. Only clock-skew, crash (a power failure) and wipe affect the
+    /// guarantee: partitions, and processes that die without losing data, are always assumed.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
+    nemesis: Option<Vec<String>>,
+    #[command(flatten)]
+    system: SystemArgs,
+    #[command(flatten)]
+    figures: FigureArgs,
+    #[command(flatten)]
+    strategy: StrategyArgs,
+    #[command(flatten)]
+    search: SearchArgs,
+
+    /// Write a picture of the cluster, or a diagram of the quorum system, to this file.
+    #[arg(long, value_name = "FILE")]
+    svg: Option<PathBuf>,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    questions: QuestionArgs,
+}
+
+impl ExplainArgs {
+    /// The first given option that requires quorums.
+    fn about_quorums(&self) -> Option<&'static str> {
+        let (figures, strategy) = (&self.figures, &self.strategy);
+        let given = [
+            ("--svg", self.svg.is_some()),
+            ("--zone", !self.database.zone.is_empty()),
+            ("--capacity", !figures.capacity.is_empty()),
+            ("--fail", !figures.fail.is_empty()),
+            ("--latency", !figures.latency.is_empty()),
+            ("--load-limit", strategy.load_limit.is_some()),
+            ("--network-limit", strategy.network_limit.is_some()),
+            ("--latency-limit", strategy.latency_limit.is_some()),
+        ];
+        given.into_iter().find(|(_, is_given)| *is_given).map(|(option, _)| option)
+    }
+}
+
+/// The quorums that operations wait for; `None` if a leader orders all writes, or any node can stand in for a replica.
+fn quorums_of(config: &Configuration) -> Result<Option<ReadWriteSystem>> {
+    match (&config.system, config.quorum_sizes()) {
+        (Some(system), _) => Ok(Some(ReadWriteSystem::clone(system))),
+        (None, Some([n, r, w])) => {
+            Ok(Some(ReadWriteSystem::thresholds(n.into(), r.into(), w.into())?))
+        }
+        (None, None) => Ok(None),
+    }
+}
+
+/// Explains a database, a workload, a quorum system, or the best quorum system found.
+pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
+    if args.is_about_all_clusters()? {
+        return args.questions.lint(
+            &args.database,
+            args.nemesis.as_deref().unwrap_or_default(),
+            args.output,
+        );
+    }
+    let (text, json) = match args.configured()? {
+        Configured::Database(deployment) => {
+            let circumstances = Circumstances {
+                nemesis: args.nemesis.as_deref().unwrap_or_default(),
+                fail: &args.figures.fail,
+                reads: args.strategy.reads()?.mean(),
+                svg: args.svg.as_deref().filter(|_| !before_0_2()),
+                output: args.output,
+                model: &|config| of_model(args, &deployment, config),
+            };
+            if args.database.folder()?.is_some() {
+                return args.questions.as_gate().answer(&deployment, &circumstances);
+            }
+            return args.questions.answer(&deployment, &circumstances);
+        }
+        Configured::Workload(workload) => {
+            args.questions.refuse()?;
+            let promise = workload.promise();
+            let (figures, json) = of_workload(args, &workload)?;
+            (
+                guarantee_text(&workload, &promise, &[])
+                    + "\n"
+                    + &figures.unwrap_or_else(|| survival(&workload)),
+                json,
+            )
+        }
+        Configured::Quorums => {
+            args.questions.refuse()?;
+            let given = args.search.search.is_empty().then(|| args.system.resolve()).transpose()?;
+            analyse(args, given, None, |explanation| {
+                (
+                    quorum_headline(explanation) + &explained(explanation),
+                    explained_json(explanation),
+                )
+            })?
+        }
+    };
+    args.output.print(|| json, || text)?;
+    Ok(Exit::AsExpected)
+}
+
+/// The figures of the quorums that model a database: as text if they were asked for, and as JSON.
+fn of_model(
+    args: &ExplainArgs,
+    deployment: &Deployment,
+    config: &DatabaseConfig,
+) -> Result<(String, Value)> {
+    let mut file = File::default();
+    file.like(config)?;
+    let workload = args.workload(file, None)?;
+    // The database's own rule answers for zones and failures; the model has them, too, if it has the same nodes.
+    let mut plain = args.clone();
+    let (zones, fail) = (take(&mut plain.database.zone), take(&mut plain.figures.fail));
+    plain.svg.take_if(|_| !before_0_2());
+    let has_details = args.questions.details || before_0_2();
+    let is_asked = plain.about_quorums().is_some() || has_details || args.system.f.is_some();
+    let is_alike = deployment.topology.nodes.iter().map(|node| &node.name).eq(&workload.node_names);
+    let names_nodes = |text: &String| {
+        let names = text.split_once('=').map_or("", |(_, names)| names);
+        names.split(',').all(|name| workload.node_names.iter().any(|node| node == name.trim()))
+    };
+    if is_alike && quorums_of(&workload.config)?.is_some() {
+        plain.database.zone = zones.into_iter().filter(names_nodes).collect();
+        let is_known = |text: &String| {
+            text.parse::<f64>().is_ok()
+                || workload.node_names.iter().any(|node| text.starts_with(&format!("{node}=")))
+        };
+        plain.figures.fail = fail.into_iter().filter(is_known).collect();
+    }
+    let (figures, mut json) = of_workload(&plain, &workload)?;
+    let choice = config.choice().map_err(|problem| anyhow!(problem))?;
+    if let Some((r, w)) = choice.smallest_quorums() {
+        (json["r"], json["w"]) = (r.into(), w.into());
+    }
+    let figures = figures
+        .filter(|_| is_asked)
+        .map(|figures| format!("\nThe quorums that simulate one key:\n\n{figures}"));
+    Ok((figures.unwrap_or_default(), json))
+}
+
+/// The figures of a workload's quorums as text, if it has any, and its guarantee with them as JSON.
+fn of_workload(args: &ExplainArgs, workload: &Workload) -> Result<(Option<String>, Value)> {
+    let (config, promise) = (&workload.config, workload.promise());
+    let Some(system) = quorums_of(config)? else {
+        if let Some(option) = args.about_quorums() {
+            bail!(
+                "{option} requires read and write quorums, but {} has none; expected --quorums, such as majority:{}",
+                workload.name,
+                config.n
+            );
+        }
+        return Ok((None, guarantee_json(workload, &promise, &[], None)));
+    };
+    let (text, json) = analyse(args, Some(system), Some(config), |explanation| {
+        let text =
+            explained_by_data_centre(config, explanation).unwrap_or_else(|| explained(explanation));
+        (text, guarantee_json(workload, &promise, &[], Some(explanation)))
+    })?;
+    Ok((Some(text), json))
+}
+
+/// Analyses the given quorum system, or else the best one found, and shows it as text and JSON.
+fn analyse(
+    args: &ExplainArgs,
+    given: Option<ReadWriteSystem>,
+    config: Option<&Configuration>,
+    show: impl FnOnce(&Explanation<'_>) -> (String, Value),
+) -> Result<(String, Value)> {
+    let names = match &given {
+        Some(system) => system.names.clone(),
+        None => named(&args.search.search, "--search")?,
+    };
+    let figures = args.figures.resolve(&names)?;
+    let reads = args.strategy.reads()?;
+    let wanted = args.strategy.wanted(&figures, &reads)?;
+    let zones = zones(&args.database.zone, &names)?;
+    let (system, found) = match given {
+        Some(system) => (system, String::new()),
+        None => args.search.search(&names, wanted)?,
+    };
+    let failures = args.system.failures()?;
+    let weaknesses = config.map_or(Weaknesses::ALL, weaknesses);
+    let mut explanation = Explanation::of(Subject { system, wanted, failures, zones, weaknesses });
+    if config.is_some_and(|config| config.write_back && config.protocol != Protocol::Lww) {
+        explanation.write_back();
+    }
+    if let Some(path) = &args.svg {
+        write_file(path, &drawing(&explanation))?;
+    }
+    let (text, json) = show(&explanation);
+    Ok((found + &text, json))
+}

@@ -1,0 +1,354 @@
+//! The options of `quorate explain` that describe a quorum system, or a search for one.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, bail};
+use clap::{Args, ValueEnum};
+
+use crate::compat::release::before_0_2;
+use crate::model::quorum::{
+    Failures, Goal, Limits, NODES_MAX, Names, NodeProperties, NodeSet, Outcome, ReadFraction,
+    ReadWriteSystem, Search, StrategyRequirements, Zone, quorum_size, search,
+};
+use crate::support::time::{Nanos, parse_duration};
+
+/// The quorum system to explain.
+#[derive(Debug, Clone, Args)]
+pub(super) struct SystemArgs {
+    /// Number of nodes, or of replicas of a database.
+    #[arg(long, value_name = "N", conflicts_with = "reads")]
+    pub(super) n: Option<u32>,
+    /// Read quorum size: a number, or a formula in N and f such as N/2+1.
+    #[arg(long, value_name = "R")]
+    pub(super) r: Option<String>,
+    /// Write quorum size, likewise.
+    #[arg(long, value_name = "W")]
+    pub(super) w: Option<String>,
+    /// A number, such as 1: quorums have N - f nodes, so f of them may fail. Or a fraction, such as 0.5: quorums have
+    /// floor(N f) + 1 nodes, which is a majority for 0.5.
+    #[arg(long)]
+    pub(super) f: Option<String>,
+    /// Read quorums as an expression over nodes.
+    #[arg(long, value_name = "EXPRESSION")]
+    pub(super) reads: Option<String>,
+    /// Write quorums (default: the smallest that intersect every read quorum).
+    #[arg(long, value_name = "EXPRESSION", requires = "reads")]
+    writes: Option<String>,
+    /// A quorum system from the literature, such as grid:3x4, tree:3x2, wall:1,2,3 or masking:5,1; an unknown name
+    /// lists all.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["n", "reads"])]
+    pub(super) quorums: Option<String>,
+    /// The same as --quorums. A database is rejected with a hint, since other commands take one here.
+    #[arg(long, hide = true, conflicts_with = "quorums")]
+    pub(super) system: Option<String>,
+    /// Number of nodes, for a database also per region, such as us=6,eu=6. With --reads, the names of the nodes
+    /// (default: those that occur).
+    #[arg(long, value_delimiter = ',')]
+    pub(super) nodes: Vec<String>,
+}
+
+/// Properties of the nodes.
+#[derive(Debug, Clone, Args)]
+pub(super) struct FigureArgs {
+    /// Operations that a node serves per unit of time, or reads/writes: 100, or a=100/50,b=80.
+    #[arg(long, value_name = "CAPACITIES", value_delimiter = ',')]
+    pub(super) capacity: Vec<String>,
+    /// Probability that a node is down: 0.01, or a=0.01,b=0.1.
+    #[arg(long, value_name = "PROBABILITIES", value_delimiter = ',')]
+    pub(super) fail: Vec<String>,
+    /// Latency of a node: 1ms, or a=1ms,b=40ms.
+    #[arg(long, value_name = "TIMES", value_delimiter = ',')]
+    pub(super) latency: Vec<String>,
+}
+
+/// The client load, and the goal and limits of the strategy that selects quorums.
+#[derive(Debug, Clone, Args)]
+pub(super) struct StrategyArgs {
+    /// Fraction of operations that are reads, or fractions with weights: 0.9, or 0.1:1,0.75:2.
+    #[arg(long, value_name = "SHARE", value_delimiter = ',', default_value = "0.5")]
+    read_fraction: Vec<String>,
+    /// What the strategy minimizes.
+    #[arg(long, value_enum, default_value_t)]
+    optimize: GoalArg,
+    /// Maximum load of the busiest node.
+    #[arg(long, value_name = "LOAD")]
+    pub(super) load_limit: Option<f64>,
+    /// Maximum mean number of nodes contacted per operation.
+    #[arg(long, value_name = "NODES")]
+    pub(super) network_limit: Option<f64>,
+    /// Maximum mean latency of an operation.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub(super) latency_limit: Option<Nanos>,
+    /// Number of contacted nodes that may fail without having to contact others.
+    #[arg(long, value_name = "COUNT", value_parser = crate::cli::number::number::<u32>, default_value_t = 0)]
+    spare: u32,
+}
+
+/// The search for a quorum system.
+#[derive(Debug, Clone, Args)]
+pub(super) struct SearchArgs {
+    /// Find the best quorum system for so many nodes, or for those with these names, instead of explaining a given one.
+    #[arg(long, value_name = "NODES", value_delimiter = ',', conflicts_with_all = ["n", "reads", "quorums"])]
+    pub(super) search: Vec<String>,
+    /// Number of failures that the quorum system must tolerate.
+    #[arg(long, value_name = "COUNT", value_parser = crate::cli::number::number::<u32>, default_value_t = 0,
+          requires = "search")]
+    resilience: u32,
+    /// Maximum number of quorum systems to try.
+    #[arg(long, value_name = "COUNT", value_parser = crate::cli::number::number::<u64>, default_value_t = 20_000,
+          requires = "search", alias = crate::compat::names::MAX_TRIED)]
+    max_tried: u64,
+    /// Time limit of the search, such as 10s; the result then depends on the machine.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "search")]
+    time_limit: Option<Nanos>,
+}
+
+#[derive(Debug, Clone, Copy, Default, ValueEnum)]
+enum GoalArg {
+    /// The load of the busiest node.
+    #[default]
+    Load,
+    /// The number of nodes contacted per operation.
+    Network,
+    /// The latency of an operation.
+    Latency,
+}
+
+impl SystemArgs {
+    pub(super) fn failures(&self) -> Result<Option<Failures>> {
+        let parse =
+            |text: &String| Failures::parse(text).map_err(|problem| anyhow!("--f: {problem}"));
+        self.f.as_ref().map(parse).transpose()
+    }
+
+    pub(super) fn resolve(&self) -> Result<ReadWriteSystem> {
+        if let Some(name) = self.quorums.as_ref().or(self.system.as_ref()) {
+            return Ok(ReadWriteSystem::named(name)?);
+        }
+        let Some(reads) = &self.reads else {
+            if let Some((_, n)) = self.count()? {
+                return self.thresholds(n);
+            }
+            bail!(
+                "no quorums given; expected a database as in `quorate explain cassandra --rf 3`, files as in `quorate explain \
+                 --from .`, or sizes as in `quorate explain --n 5 --r 3 --w 3`; see --help"
+            );
+        };
+        let system = if self.nodes.is_empty() {
+            ReadWriteSystem::of_expressions(reads, self.writes.as_deref())
+        } else {
+            let names = named(&self.nodes, "--nodes")?;
+            ReadWriteSystem::over_nodes(names, reads, self.writes.as_deref())
+        };
+        system.map_err(|error| anyhow!("--{error}"))
+    }
+
+    /// The number of nodes, and the option that specified it.
+    pub(super) fn count(&self) -> Result<Option<(&'static str, u32)>> {
+        match (self.n, self.nodes.as_slice()) {
+            (Some(n), []) => Ok(Some(("--n", n))),
+            (Some(n), _) => bail!("--nodes conflicts with --n {n}; expected one of the two"),
+            (None, []) => Ok(None),
+            (None, [count]) if count.parse::<u32>().is_ok() => {
+                Ok(Some(("--nodes", count.parse()?)))
+            }
+            (None, names) => {
+                bail!("--nodes {}: expected a number, or --reads as well", names.join(","))
+            }
+        }
+    }
+
+    /// Fails if an option defines quorums although the configuration has its own.
+    pub(super) fn refuse_quorums(&self, configuration: &str) -> Result<()> {
+        let given = [
+            ("r", &self.r, " --read LEVEL"),
+            ("w", &self.w, " --write LEVEL"),
+            ("reads", &self.reads, " --read LEVEL"),
+            ("writes", &self.writes, " --write LEVEL"),
+            ("quorums", &self.quorums, ""),
+            ("system", &self.system, ""),
+        ];
+        match given.into_iter().find(|(_, value, _)| value.is_some()) {
+            None => Ok(()),
+            Some((option, _, instead)) => bail!(
+                "--{option} defines quorums, but {configuration} has its own; expected{}",
+                if instead.is_empty() { " one of the two" } else { instead }
+            ),
+        }
+    }
+
+    fn thresholds(&self, n: u32) -> Result<ReadWriteSystem> {
+        if n == 0 {
+            bail!("N = 0; expected 1 or more");
+        }
+        let failures = self.failures()?;
+        let size = |what: &str, given: &Option<String>| match (given, failures) {
+            (Some(formula), _) => Ok(quorum_size(what, formula, n, failures)?),
+            (None, Some(failures)) => Ok(failures.quorum(n)?),
+            (None, None) => {
+                bail!("{what} is not given; expected --{}, or --f", what.to_lowercase())
+            }
+        };
+        Ok(ReadWriteSystem::thresholds(n as usize, size("R", &self.r)?, size("W", &self.w)?)?)
+    }
+}
+
+/// Parses distinct names.
+pub(super) fn named(names: &[String], option: &str) -> Result<Names> {
+    if let [count] = names
+        && !count.is_empty()
+        && !before_0_2()
+        && count.bytes().all(|byte| byte.is_ascii_digit())
+    {
+        let count = count.parse().ok().filter(|count| (1..=NODES_MAX).contains(count));
+        let expected = || format!("{option}: expected 1 to {NODES_MAX} nodes, or their names");
+        return count.map(Names::numbered).with_context(expected);
+    }
+    let mut known = Names::default();
+    for name in names {
+        if known.find(name).is_some() {
+            bail!("{option}: duplicate node `{name}`; expected distinct names");
+        }
+        known.find_or_add(name).with_context(|| format!("{option}: too many nodes"))?;
+    }
+    Ok(known)
+}
+
+/// Parses values for all nodes, or `node=value` for one, and passes them to `set`.
+fn for_nodes(
+    option: &str,
+    given: &[String],
+    names: &Names,
+    mut set: impl FnMut(usize, &str) -> Result<(), String>,
+) -> Result<()> {
+    for text in given {
+        let (nodes, value) = match text.split_once('=') {
+            Some((name, value)) => (NodeSet::only(node(option, name, names)?), value),
+            None => (names.nodes(), &text[..]),
+        };
+        for node in nodes.iter() {
+            set(node, value.trim()).map_err(|problem| anyhow!("{option} {text}: {problem}"))?;
+        }
+    }
+    Ok(())
+}
+
+fn node(option: &str, name: &str, names: &Names) -> Result<usize> {
+    names.find(name.trim()).ok_or_else(|| {
+        let known: Vec<&str> = names.iter().collect();
+        anyhow!("{option}: no node `{name}`; expected one of {}", known.join(", "))
+    })
+}
+
+fn number(text: &str, what: &str, right: impl Fn(f64) -> bool) -> Result<f64, String> {
+    text.parse()
+        .ok()
+        .filter(|number| right(*number))
+        .ok_or_else(|| format!("`{text}` is not a valid {what}"))
+}
+
+impl FigureArgs {
+    pub(super) fn resolve(&self, names: &Names) -> Result<NodeProperties> {
+        let mut figures = NodeProperties::alike(names.len());
+        let capacity = |text: &str| {
+            number(text, "capacity; expected a number above 0", |c| c.is_finite() && c > 0.0)
+        };
+        for_nodes("--capacity", &self.capacity, names, |node, text| {
+            let (read, write) = text.split_once('/').unwrap_or((text, text));
+            figures.read_capacity[node] = capacity(read)?;
+            figures.write_capacity[node] = capacity(write)?;
+            Ok(())
+        })?;
+        for_nodes("--fail", &self.fail, names, |node, text| {
+            let is_right = |p: f64| (0.0..=1.0).contains(&p);
+            figures.failure[node] = number(text, "probability; expected 0 to 1", is_right)?;
+            Ok(())
+        })?;
+        for_nodes("--latency", &self.latency, names, |node, text| {
+            figures.latency[node] = parse_duration(text)?;
+            Ok(())
+        })?;
+        Ok(figures)
+    }
+}
+
+impl StrategyArgs {
+    pub(super) fn reads(&self) -> Result<ReadFraction> {
+        let share = |text: &String| {
+            let (share, weight) = text.split_once(':').unwrap_or((text, "1"));
+            let number = |text| number(text, "number", f64::is_finite);
+            Ok((number(share)?, number(weight)?))
+        };
+        let shares: Result<Vec<(f64, f64)>, String> =
+            self.read_fraction.iter().map(share).collect();
+        let reads = shares.and_then(|shares| ReadFraction::distributed(&shares));
+        reads.map_err(|problem| anyhow!("--read-fraction: {problem}"))
+    }
+
+    pub(super) fn wanted<'a>(
+        &self,
+        figures: &'a NodeProperties,
+        reads: &'a ReadFraction,
+    ) -> Result<StrategyRequirements<'a>> {
+        let limits = [("--load-limit", self.load_limit), ("--network-limit", self.network_limit)];
+        for (option, limit) in limits {
+            if let Some(limit) = limit.filter(|limit| !limit.is_finite() || *limit <= 0.0) {
+                bail!("{option}: found {limit}; expected a number above 0");
+            }
+        }
+        Ok(StrategyRequirements {
+            figures,
+            reads,
+            goal: match self.optimize {
+                GoalArg::Load => Goal::Load,
+                GoalArg::Network => Goal::Network,
+                GoalArg::Latency => Goal::Latency,
+            },
+            limits: Limits {
+                load: self.load_limit,
+                network: self.network_limit,
+                latency: self.latency_limit,
+            },
+            failures: self.spare,
+        })
+    }
+}
+
+pub(super) fn zones(given: &[String], names: &Names) -> Result<Vec<Zone>> {
+    let zone = |text: &String| {
+        let Some((name, nodes)) = text.split_once('=') else {
+            bail!("--zone {text}: expected a name and its nodes, such as east=a,b,c");
+        };
+        let nodes = nodes.split(',').map(|name| node("--zone", name, names));
+        let nodes: NodeSet = nodes.collect::<Result<Vec<usize>>>()?.into_iter().collect();
+        Ok(Zone { name: name.to_owned(), nodes })
+    };
+    let zones: Vec<Zone> = given.iter().map(zone).collect::<Result<_>>()?;
+    crate::support::text::warn_of_near_duplicates(zones.iter().map(|zone| zone.name.as_str()));
+    Ok(zones)
+}
+
+impl SearchArgs {
+    /// The best quorum system, and a summary of the search.
+    pub(super) fn search(
+        &self,
+        names: &Names,
+        wanted: StrategyRequirements<'_>,
+    ) -> Result<(ReadWriteSystem, String)> {
+        let question =
+            Search { names, wanted, resilience: self.resilience, tried_max: self.max_tried };
+        let begin = Instant::now();
+        let limit = self.time_limit.map(Duration::from_nanos);
+        let mut goes_on = || limit.is_none_or(|limit| begin.elapsed() < limit);
+        let Outcome { best, tried, complete } = search(&question, &mut goes_on);
+        let Some(best) = best else {
+            bail!("none of the {tried} quorum systems tried is within these limits");
+        };
+        let all = if complete {
+            "all expressions in which each node occurs once"
+        } else {
+            "not exhaustive; see --max-tried"
+        };
+        Ok((best.system, format!("the best of {tried} quorum systems ({all})\n")))
+    }
+}
