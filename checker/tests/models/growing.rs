@@ -275,7 +275,7 @@ fn convergence_only_compares_reads_marked_as_final() {
         let reader = Reader::new(text.as_bytes(), None).expect("it is a history");
         let recorded =
             LoadedHistory::read(reader, &HistoryOptions::default()).expect("a history of a set");
-        assert!(recorded.notes.iter().any(|note| note.contains("--condition convergence")));
+        assert!(recorded.notes.iter().any(|note| note.contains("--consistency convergence")));
         let result = recorded.check(Budget::GENEROUS).next().expect("there is a set");
         let hierarchy = recorded.hierarchy(0, &result, Budget::GENEROUS);
         let found =
