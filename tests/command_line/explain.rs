@@ -345,8 +345,8 @@ fn a_database_is_explained_in_its_own_terms() {
             kafka RF 3 acks=1
             warning      a failover can lose acknowledged writes
                          losing one disk can lose acknowledged writes
-            guaranteed   eventual consistency, because a write is on at least 1 of 3 nodes,
-                         and 2 nodes elect the next leader (1 + 2 <= 3).
+            guaranteed   eventual consistency, because a write is acknowledged when only the
+                         leader has it.
                          So the next leader can lack the last acknowledged writes. Until the
                          old leader learns of the election, it also acknowledges more
                          writes, which are then rolled back.
@@ -379,13 +379,13 @@ fn the_line_after_the_headline_names_the_configuration() {
         ("mongodb --set j=false", "mongodb 3 nodes readConcern=local w=majority j=false"),
         (
             "postgres --nodes 5",
-            r#"postgresql 5 nodes primary synchronous_commit=on ("primary" is the setting for reads)"#,
+            r#"postgresql 5 nodes primary synchronous_commit=on ("primary" is the read level)"#,
         ),
         (
             "etcd --n 1 --read serializable",
-            r#"etcd 1 node serializable ("serializable" is the setting for reads)"#,
+            r#"etcd 1 node serializable ("serializable" is the read level)"#,
         ),
-        ("redis --write 2", r#"redis 3 nodes primary WAIT 2 ("primary" is the setting for reads)"#),
+        ("redis --write 2", r#"redis 3 nodes primary WAIT 2 ("primary" is the read level)"#),
     ] {
         let called = Shell::new().quorate(&format!("explain {arguments}")).ends(0);
         assert_eq!(

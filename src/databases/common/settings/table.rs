@@ -307,14 +307,13 @@ impl DatabaseSettings<'_> {
     }
 
     /// What a level stands for that [`Self::settings`] shows as a single word, such as
-    /// ` ("plain" is the setting for reads)`. Empty for a pair such as `ONE/ALL`.
+    /// ` ("plain" is the read level)`. Empty for a pair such as `ONE/ALL`.
     pub(crate) fn levels_in_words(&self) -> String {
         let all = self.system.settings.iter().zip(&self.values);
         let bare =
             all.filter(|(it, _)| it.written.is_empty() && matches!(it.option, "read" | "write"));
-        let words: Vec<String> = bare
-            .map(|(it, value)| format!("\"{value}\" is the setting for {}s", it.option))
-            .collect();
+        let words: Vec<String> =
+            bare.map(|(it, value)| format!("\"{value}\" is the {} level", it.option)).collect();
         if let [only] = &words[..] { format!(" ({only})") } else { String::new() }
     }
 
