@@ -164,6 +164,17 @@ fn a_pause_of_a_second_shows_in_the_percentiles() {
 }
 
 #[test]
+fn a_recommendation_names_the_settings_that_quorate_gave_postgresql() {
+    if !is_there("postgresql") {
+        return;
+    }
+    let load = "--rounds 2 --duration 500ms --warm-up 0s";
+    let called =
+        Shell::new().quorate(&format!("compare --system postgresql --write off,on {load}"));
+    assert!(called.out.contains("only with    synchronous_standby_names=ANY 1,"), "{called:?}");
+}
+
+#[test]
 fn two_builds_take_turns_and_the_second_is_gated() {
     if !is_there("etcd") {
         return;

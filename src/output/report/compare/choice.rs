@@ -6,6 +6,7 @@ use super::{Compared, millis_in_table, percent_in_table, rate};
 use crate::campaigns::compare::{Placed, Point, Scenario};
 use crate::campaigns::ranking::{Entry, Loss};
 use crate::campaigns::recommend::Missed;
+use crate::databases::settings::{DatabaseSetting, Value};
 use crate::output::report::{counted, required};
 use crate::support::time::Nanos;
 use crate::support::wording::percent_as_option;
@@ -122,9 +123,14 @@ impl Choice<'_> {
         let mut all = vec![("why", self.why().unwrap_or_default())];
         all.extend(self.speed(best, point).map(|text| ("speed", text)));
         all.push(wanted);
-        let hint =
-            "To state your own requirements, use --consistency, --failures and --may-lose-writes.";
-        all.extend((!best.reasons.is_empty()).then(|| ("note", hint.to_owned())));
+        all.extend(self.further_settings(best.row).map(|text| ("only with", text)));
+        let mut hint =
+            "To state your own requirements, use --consistency, --failures and --may-lose-writes."
+                .to_owned();
+        if plan.rows[best.row].answer.is_some() {
+            hint += " `quorate recommend` also tries the settings that are not compared here.";
+        }
+        all.extend((!best.reasons.is_empty()).then_some(("note", hint)));
         all.extend(
             is_behind
                 .into_iter()
@@ -222,8 +228,8 @@ impl Choice<'_> {
                 "it is not measurably faster, and a power failure can lose its writes".to_owned()
             }
             Loss::Tied if ours.failures < theirs.failures => format!(
-                "it is not measurably faster, and only survives {}",
-                counted(ours.failures.into(), "failure")
+                "it is not measurably faster, and survives fewer failures ({} against {})",
+                ours.failures, theirs.failures
             ),
             Loss::Tied if ours < theirs => {
                 "it is not measurably faster, and had stale reads".to_owned()
@@ -239,6 +245,28 @@ impl Choice<'_> {
                     .to_owned()
             }
             Loss::Tied => "it is as good within the noise".to_owned(),
+        })
+    }
+
+    /// The settings of a real cluster that are neither defaults of its database nor in the name of the row. Without
+    /// them, the recommended setting may guarantee less.
+    fn further_settings(&self, place: usize) -> Option<String> {
+        let row = self.compared.plan.row(place);
+        let answer = row.answer.as_ref().filter(|_| self.compared.plan.is_real())?;
+        let (choice, name) = (answer.guarantee.config.choice().ok()?, self.compared.name(place));
+        let is_further = |(setting, value): &(&DatabaseSetting, &Value)| {
+            setting.written.ends_with('=')
+                && !matches!(setting.option, "read" | "write")
+                && **value != (setting.default)(choice.n())
+                && !name.contains(setting.written)
+        };
+        let all = choice.system.settings.iter().zip(&choice.values).filter(is_further);
+        let all: Vec<String> = all.map(|(setting, value)| setting.show(*value)).collect();
+        (!all.is_empty()).then(|| {
+            format!(
+                "{}, as in the measured cluster; the database's default differs",
+                all.join(", ")
+            )
         })
     }
 
