@@ -71,7 +71,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
     let campaigns =
         if args.into.is_some() { vec![stores.to_vec()] } else { by_campaign(stores.to_vec())? };
     nights.make_room(stores)?;
-    nights.recover(interrupt)?;
+    nights.recover(interrupt, args.outcome.hides_progress())?;
     let (mut last, mut worst) = (None::<Reported>, Exit::AsExpected);
     for (done, shards) in campaigns.iter().enumerate() {
         if let Some(mut earlier) = last.take() {

@@ -9,6 +9,7 @@ use clap::Args;
 
 use super::failure_page;
 use super::interrupt::Interrupt;
+use super::progress::Progress;
 use crate::campaigns::nightly::{
     About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
 };
@@ -91,10 +92,12 @@ impl Nights<'_> {
     }
 
     /// Creates the archive, and concludes its nights that were killed.
-    pub(super) fn recover(&self, interrupt: Interrupt) -> Result<()> {
+    pub(super) fn recover(&self, interrupt: Interrupt, quiet: bool) -> Result<()> {
         let Some(archive) = self.target() else { return Ok(()) };
         drop(archive.lock().context("--archive")?);
-        archive.recover(self.known.as_ref(), interrupt.cancel())
+        Progress::during("concluding an unfinished night", quiet, || {
+            archive.recover(self.known.as_ref(), interrupt.cancel())
+        })
     }
 
     /// What is known before the campaign in a store.

@@ -82,6 +82,7 @@ pub(super) struct Reported {
     findings: PathBuf,
     /// Its store in the archive, once it is recorded there.
     place: Option<PathBuf>,
+    is_interrupted: bool,
 }
 
 impl Outcome {
@@ -99,13 +100,13 @@ impl Outcome {
         }
         self.campaign.tally.groups = groups;
         let dir = self.campaign.dir.clone();
-        let progress = Progress::begin("identifying findings", None, quiet);
-        let mut concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
+        let mut concluded = Progress::during("identifying findings", quiet, || {
+            self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())
+        })?;
         if interrupt.pressed() && self.campaign.missing.is_none() {
             self.campaign.missing = Some("interrupted while shrinking findings".to_owned());
             concluded = self.campaign.conclude(&nights.memory(&dir)?, interrupt.cancel())?;
         }
-        drop(progress);
         concluded.runs().for_each(|(id, run)| failure_page::write(run, &id));
         let (mut misses, mut scope) = (live::NearMisses::default(), None);
         if self.campaign.workloads.iter().any(Workload::is_real) {
@@ -125,6 +126,7 @@ impl Outcome {
             scope,
             findings: dir.join(FINDINGS),
             place: None,
+            is_interrupted: interrupt.pressed(),
         };
         let result = crate::output::report::earlier::json::to_json(&reported.json())?;
         let Outcome { store, unsaved, .. } = &mut reported.outcome;
@@ -271,7 +273,8 @@ impl OutcomeArgs {
         if let Some(error) = reported.outcome.unsaved.0.take_if(|_| exit != Exit::NotAsExpected) {
             return Err(error);
         }
-        let findings = if *remembers { report.text() } else { report.identifiers() };
+        let findings =
+            if *remembers { report.text(reported.is_interrupted) } else { report.identifiers() };
         let page = nights.page().filter(|_| reported.place.is_some());
         if let Err(error) = self.output.print(|| reported.json(), || reported.text(&findings, page))
         {

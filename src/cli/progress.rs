@@ -1,6 +1,8 @@
 //! Progress on standard error: a bar or a spinner on a terminal, periodic lines elsewhere.
 
 use std::io::IsTerminal;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
@@ -10,6 +12,7 @@ use crate::support::escape;
 
 /// Interval between lines if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
+const TICK_EVERY: Duration = Duration::from_millis(200);
 
 /// The progress of some work.
 pub(super) struct Progress {
@@ -38,6 +41,23 @@ impl Progress {
             bar.with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar())).with_prefix(what)
         });
         Self { what, bar, total, last_line: (!quiet).then(Instant::now) }
+    }
+
+    /// Does work that cannot report its steps, and shows for how long it has been going on.
+    pub(super) fn during<T>(what: &'static str, quiet: bool, work: impl FnOnce() -> T) -> T {
+        let (done, waits) = mpsc::channel::<()>();
+        let show = move || {
+            let (mut progress, begun) = (Self::begin(what, None, quiet), Instant::now());
+            while waits.recv_timeout(TICK_EVERY) == Err(RecvTimeoutError::Timeout) {
+                progress.wait(begun);
+            }
+        };
+        thread::scope(|scope| {
+            // The work matters more than its progress, so it goes on without this thread.
+            let _ = thread::Builder::new().spawn_scoped(scope, show);
+            let _done = done;
+            work()
+        })
     }
 
     /// Changes the description of the work.

@@ -224,7 +224,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
     crate::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
     let mut about = labelled(&dir, nights)?;
     let (mut store, rows) = reopen(&dir, &plan, &about, quiet)?;
-    nights.recover(interrupt)?;
+    nights.recover(interrupt, quiet)?;
 
     let begun = Instant::now();
     let trials = Trials { args, plan: &plan, real, interrupt, begun };

@@ -58,7 +58,7 @@ fn an_interrupted_campaign_is_inconclusive_in_every_output() {
 fn a_violation_outranks_an_interruption() {
     let shell = Shell::new();
     shell.write("one.toml", super::campaigns::STALE);
-    let call = "torture one.toml --ops 300 --runs 1000000000 --store s";
+    let call = "torture one.toml --ops 300 --runs 1000000000 --store s --seed 1 --archive nights";
     let child = shell.command(call).spawn().expect("it starts");
     let deadline = Instant::now() + Duration::from_secs(120);
     let found =
@@ -71,6 +71,8 @@ fn a_violation_outranks_an_interruption() {
     let called = finish(child).ends(1);
     assert!(first_line(&called).starts_with("✗ "), "{}", called.out);
     assert!(called.out.contains("\nincomplete   interrupted after "), "{}", called.out);
+    // Its findings are not shrunk, so their names must not be accepted yet.
+    assert!(called.out.contains("may still change") && !called.out.contains("[[known]]"));
 }
 
 #[test]

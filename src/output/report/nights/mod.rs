@@ -12,7 +12,7 @@ pub(crate) use page::{trend_page, trend_policy};
 pub(crate) use regressions::{regressions_junit, regressions_markdown, regressions_text};
 
 use super::ci::{TestCase, block, suite, test_case};
-use super::text::{counted, entry};
+use super::text::{counted, entry, wrap};
 use super::trace::fit;
 use crate::campaigns::nightly::{Finding, Night, Regression, Saved, Status};
 use crate::campaigns::torture::grouped;
@@ -32,6 +32,9 @@ pub(crate) struct NightReport<'a> {
     /// The folder in which they are saved.
     pub(crate) folder: &'a Path,
 }
+
+const PROVISIONAL: &str = "The night was interrupted, so the names of these findings may still change. Repeat the command to \
+                           finish the night before you accept a finding.";
 
 /// A probability as a percentage that is never rounded to certainty.
 fn percent_at_least(chance: f64) -> String {
@@ -134,7 +137,7 @@ impl NightReport<'_> {
     }
 
     /// The findings as text, the most urgent first.
-    pub(crate) fn text(&self) -> String {
+    pub(crate) fn text(&self, is_interrupted: bool) -> String {
         let mut out = String::new();
         if let Some(regressions) = self.regressions() {
             entry(&mut out, "regressions", &regressions);
@@ -190,7 +193,9 @@ impl NightReport<'_> {
         }
         let unlisted: Vec<String> =
             self.night.seen().filter(|finding| finding.reason.is_none()).map(known_entry).collect();
-        if !unlisted.is_empty() {
+        if !unlisted.is_empty() && is_interrupted {
+            out += &format!("\n{}", wrap(PROVISIONAL, 0, 0));
+        } else if !unlisted.is_empty() {
             out += &format!(
                 "\nTo accept a finding, give it a reason in the file of --known:\n\n{}\n",
                 unlisted.join("\n\n")
