@@ -59,7 +59,7 @@ impl Symptom {
             Self::UnwrittenValue => "a read returned a value that nobody wrote",
             Self::LostCas => "two compare-and-sets replaced the same value",
             Self::SplitBrain => "two nodes ignored each other's writes",
-            Self::NonMonotonicRead => "a value changed, and then changed back",
+            Self::NonMonotonicRead => "reads on two nodes saw a value change and change back",
             Self::Amnesia => "a restarted node had forgotten a value",
             Self::StuckRead => "a key could not be read after the last fault",
             Self::DuplicateDelivery => "an element was delivered again",

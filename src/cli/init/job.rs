@@ -61,6 +61,10 @@ impl Service {
                 !has_source,
                 "Unless your runners have Quorate, set the CI variable QUORATE_SOURCE to the Git URL of your copy.",
             ),
+            (
+                matches!(subject, Subject::Running { .. }),
+                "Let the job run on a runner that can reach the cluster. A hosted runner usually cannot.",
+            ),
             (has_login, "Put the password into the CI secret QUORATE_PASSWORD."),
         ];
         all.into_iter().filter_map(|(is_needed, step)| is_needed.then_some(step)).collect()

@@ -80,7 +80,7 @@ fn simulated(config: &DatabaseConfig, origin: Option<&str>) -> Result<String> {
 }
 
 fn running(cluster: &Existing, levels: &[Option<String>; 2]) -> Result<String> {
-    let mut text = format!("\n[system]\nurl = {}\n", quoted(&cluster.url));
+    let mut text = format!("name = \"my-cluster\"\n\n[system]\nurl = {}\n", quoted(&cluster.url));
     text += if cluster.login.is_some() {
         "# The password is in the environment variable QUORATE_PASSWORD.\n"
     } else {

@@ -112,7 +112,7 @@ pub fn markdown(title: &str, result: &VerdictFile) -> String {
         let (condition, because, reason) = (&promise.condition, &promise.because, &promise.reason);
         out += &block(&format!("guaranteed {condition}: {because}\n{reason}"));
     }
-    out += "| function | ok | fail | info |\n|---|---|---|---|\n";
+    out += "| operation | succeeded | failed | unknown outcome |\n|---|---|---|---|\n";
     for (function, outcomes) in &result.evidence.outcomes {
         let name: String =
             function.chars().filter(|c| c.is_ascii_alphanumeric() || *c == '-').collect();
