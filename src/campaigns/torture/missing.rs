@@ -38,7 +38,7 @@ impl CampaignManifest {
         match stop {
             Some(Stop::Interrupted) => Some(format!("interrupted after {so_far}")),
             Some(Stop::OutOfTime) if tally.trials == 0 => Some(format!(
-                "time limit reached after {so_far}; the first run needs a higher --time-limit"
+                "time limit reached after {so_far}; the first run needs a higher --time-limit (on real nodes, --duration shortens a run)"
             )),
             Some(Stop::OutOfTime) if done < wanted => {
                 Some(format!("time limit reached after {so_far}"))

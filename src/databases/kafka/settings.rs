@@ -176,7 +176,7 @@ fn translate(choice: &DatabaseSettings<'_>) -> Result<Model, String> {
             );
         }
         "0" | "1" => {
-            let remark = "Only writes with acks=all wait for min.insync.replicas. With fewer in sync, consumers see no new records.";
+            let remark = "min.insync.replicas only protects writes with acks=all. With fewer replicas in sync, consumers see no new records.";
             return Ok(cluster.set("acks", 0).remarking(&[remark]));
         }
         _ => {}

@@ -173,7 +173,8 @@ pub fn near_misses_text(misses: NearMisses) -> String {
             0 => "a read returned a value that had been overwritten".to_owned(),
             _ => format!("a read was {} from being stale", show_duration(margin)),
         }),
-        (versions > 1).then(|| format!("{versions} versions were read at once")),
+        (versions > 1)
+            .then(|| format!("{versions} versions of one key were being read at the same time")),
         (split_brain_ns > 0).then(|| {
             format!(
                 "both sides of a partition served clients for {}",

@@ -64,8 +64,8 @@ pub(in crate::model::protocol) fn missed_reads(config: &Configuration) -> Promis
     };
     Promise::by_quorums(config, &[Pair::ReadWrite], &rest)
         .explained(
-            "A read may ask only replicas that do not have the last write yet, and then returns \
-             an old value."
+            "A read can happen to ask only replicas that do not have the last write yet, and \
+             then returns an old value."
                 .to_owned()
                 + later,
             "Gifford 1979; Bailis et al., \"Probabilistically bounded staleness\", 2012",

@@ -82,7 +82,7 @@ fn undecided(points: &[Gated], has_baseline: bool) -> Option<String> {
         if has_baseline { "save the baseline with more --rounds" } else { "try more --rounds" };
     let why = match check {
         Check { is_thin: true, .. } => format!(
-            "that only fails with {P99_OPERATIONS} such operations in each round (see --ops or --duration)"
+            "a p99 is only judged with at least {P99_OPERATIONS} such operations in each round (see --ops or --duration)"
         ),
         Check { is_drift: true, .. } => {
             "the speed of this machine has changed, too; two builds in one run avoid that"

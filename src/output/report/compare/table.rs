@@ -145,8 +145,10 @@ impl Compared<'_> {
             bound.map(|most| format!("; at most {} stale in theory", percent_in_table(most)));
         let verdict = self.verdict(points) + &bound.unwrap_or_default();
         if let Some(why) = row.untimed {
-            let remarks =
-                [format!("not modelled, so without figures: {why}"), self.verdict(points)];
+            let remarks = [
+                format!("not modelled, so without figures: {why}"),
+                format!("in that simulation, {}", self.verdict(points)),
+            ];
             return wrap(&name, 0, 4) + &remarks.map(|it| wrap(&it, REMARK, REMARK + 2)).concat();
         }
         let is_single = points.len() == 1 && row.zones.is_empty();
