@@ -359,8 +359,8 @@ fn a_database_is_explained_in_its_own_terms() {
             remedy       - acks=all gives sequential consistency (one order of writes, but
                            reads can be stale).
                          - No setting of Kafka makes it linearizable.
-            caveats      Only writes with acks=all wait for min.insync.replicas. With fewer
-                         in sync, consumers see no new records.
+            caveats      min.insync.replicas only protects writes with acks=all. With fewer
+                         replicas in sync, consumers see no new records.
 
                                reads  writes  fewest failures that stop them
             failures survived  2      2       n1, n2, n3
