@@ -35,11 +35,14 @@ node=$(awk -v ip="$NODE_IP" '$1 == ip { print $2 }' hosts)
 case $PEER_IP in *:*) family=ip6 ;; *) family=ip ;; esac
 table="inet cut-$(awk -v ip="$PEER_IP" '$1 == ip { print $2 }' hosts)"
 rules() { ip netns exec "$node" nft "$@"; }
+# Otherwise the nft of one command would look like a server of the node to another command.
+exec 9> "$node.lock"
+flock 9
 case $1 in
     kill) while ip netns pids "$node" | grep -q .; do
         ip netns pids "$node" | xargs -r kill -KILL 2> /dev/null; sleep 0.02
     done ;;
-    start) ip netns pids "$node" | grep -q . || sh "$node.start" ;;
+    start) ip netns pids "$node" | grep -q . || sh "$node.start" 9>&- ;;
     pause) ip netns pids "$node" | xargs -r kill -STOP ;;
     resume) ip netns pids "$node" | xargs -r kill -CONT ;;
     cut) rules "table $table { chain input { type filter hook input priority 0; \

@@ -22,7 +22,8 @@ def consul(hosts, command, *words):
 
 
 def token(hosts, name, rules):
-    consul(hosts, "acl policy create -name", name, "-rules", rules)
+    # A new server refuses policies until it has left the legacy mode of ACLs.
+    hosts.until(lambda: consul(hosts, "acl policy create -name", name, "-rules", rules))
     secret = f"{os.urandom(4).hex()}-1111-1111-1111-111111111111"
     consul(hosts, "acl token create -policy-name", name, "-secret", secret)
     return secret
