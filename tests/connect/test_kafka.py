@@ -325,7 +325,7 @@ def test_a_user_without_rights_on_the_cluster_learns_what_would_help(kafka: Kafk
     assert "reading them back needs DescribeConfigs" in system["replication"]
     assert system["notes"][:3] == [
         "The brokers' defaults are unknown: that needs DescribeConfigs on the cluster.",
-        "Topics are left out without DescribeConfigs on them: orders.",
+        "Without DescribeConfigs on them, these topics count with the defaults: orders.",
         "The controllers are unknown: that needs Describe on the cluster.",
     ]
 
