@@ -166,7 +166,7 @@ fn every_example_of_every_command_runs() {
     let shell = prepared();
     let mut names = commands(&shell);
     names.push("node".to_owned());
-    let mut count = 0;
+    let (mut count, mut failures) = (0, Vec::new());
     for name in names {
         let help = shell.quorate(&format!("{name} --help")).ends(0).out;
         let examples = examples(&help);
@@ -186,10 +186,11 @@ fn every_example_of_every_command_runs() {
                 // An interrupted shell exits by the signal, whatever the exit code of its command.
                 Some(0..=2 | 130) | None => {}
                 Some(254) if may_fail && is_explained => println!("{example}: {errors}"),
-                _ => panic!("{example} ends with {code:?}: {errors}"),
+                _ => failures.push(format!("{example} ends with {code:?}: {errors}")),
             }
             count += 1;
         }
     }
+    assert!(failures.is_empty(), "{}", failures.concat());
     assert!(count > 50, "only {count} examples");
 }
