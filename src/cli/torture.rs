@@ -31,7 +31,7 @@ use crate::workloads::{Expectation, Overrides, Target, Workload, slug};
 const EXAMPLES: &str = "Examples:
   quorate torture cassandra --rf 3 --runs 200 --archive nights
       one of many nights: with new seeds, after the findings of earlier nights
-  quorate torture --system etcd --time-limit 10m
+  quorate torture --system etcd --time-limit 10m --store etcd-runs
       a real database, with another cluster, load and faults in each run
   quorate torture stale-read --runs 200 --store ci --junit torture.xml
       a workload, with a report for continuous integration

@@ -171,6 +171,10 @@ fn every_example_of_every_command_runs() {
         let help = shell.quorate(&format!("{name} --help")).ends(0).out;
         let examples = examples(&help);
         assert!(!examples.is_empty(), "{name} has no examples");
+        // The last example of `run` only records, so its run has no verdict to report.
+        if name == "report" {
+            shell.quorate("run --ops 1000 --seed 1").ends(0);
+        }
         for example in examples {
             // `convert` must not find its output file, and other commands need it as input.
             let given = fs::copy(shell.path("given.edn"), shell.path("history.edn"));
