@@ -171,6 +171,11 @@ impl Process {
         last_lines(&self.log).unwrap_or_default()
     }
 
+    /// Whether it has lately written this text to its log. What earlier processes wrote there does not count.
+    pub(crate) fn has_logged(&self, text: &str) -> bool {
+        last_bytes(&self.log, self.log_start, LAST_BYTES).is_ok_and(|own| own.contains(text))
+    }
+
     /// Why it has crashed, as far as its log or its exit status tells.
     pub(crate) fn crash(&self, status: &str) -> Option<Crash> {
         Crash::of(&last_bytes(&self.log, self.log_start, CRASH_BYTES).unwrap_or_default(), status)
@@ -270,5 +275,24 @@ fn hear_of_death(parent: u32, signal: Signal) -> io::Result<()> {
 pub fn signal(id: u32, signal: Signal) {
     if let Some(pid) = Pid::from_raw(id as i32) {
         let _ = kill_process(pid, signal);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_has_not_logged_what_an_earlier_one_wrote() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let ended = |script: &str| {
+            let mut command = Command::new("sh");
+            command.args(["-c", script]);
+            let mut process = Process::start(command, log.path()).unwrap();
+            assert!(process.wait(Duration::from_secs(60)).is_some());
+            process
+        };
+        assert!(ended("echo blocked >&2").has_logged("blocked"));
+        assert!(!ended("true").has_logged("blocked"));
     }
 }

@@ -76,7 +76,7 @@ fn forward_once(arguments: &[String], log: &Path, stopped: &Receiver<()>) -> io:
     let mut command = shell(FORWARD, &[]);
     command.arg("sh").args(arguments).stdin(Stdio::piped()).stdout(Stdio::null());
     let (mut process, mut is_wanted) = (Process::start(command, log)?, true);
-    while is_wanted && process.ended().is_none() && !process.last_lines().contains(BLOCKED) {
+    while is_wanted && process.ended().is_none() && !process.has_logged(BLOCKED) {
         is_wanted = goes_on(stopped);
     }
     dismiss(&mut process);
