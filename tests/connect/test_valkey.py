@@ -348,6 +348,8 @@ def test_one_address_leads_to_all_shards(cluster):
     assert (system["name"], system["product"], system["n"]) == ("redis-cluster", "Valkey", 6)
     assert system["replication"] == "in 3 shards, each with a primary and 1 replica"
     assert_refused(cluster.test(f"redis-cluster://{APP}n1,n2"), "is not among the nodes")
+    # A URL with several nodes limits the test, and so its faults, to these.
+    assert cluster.test(f"redis-cluster://{APP}n1,n2,n3").verdict["system"]["n"] == 3
 
 
 def test_keys_are_removed_from_all_shards(cluster):

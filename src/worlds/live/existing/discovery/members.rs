@@ -120,8 +120,10 @@ impl Search<'_> {
 
     /// The nodes of the URL that only elect the leader, and so are helpers.
     fn listed_electors(&self) -> Vec<usize> {
+        // A primary of Redis Cluster elects, too, but it is tested like any node with data.
+        let only_elects = |node: &Node| node.is(Role::Sentinel) && !node.has_data();
         let elects = |view: &View| {
-            view.members.iter().any(|peer| peer.id == view.own && peer.node.is(Role::Sentinel))
+            view.members.iter().any(|peer| peer.id == view.own && only_elects(&peer.node))
         };
         (0..self.listed().len())
             .filter(|place| self.asked[*place].view().is_some_and(elects))
