@@ -3,11 +3,12 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use quorate::workload::{Expectation, File};
 
 use super::is_there;
-use super::shell::{Shell, project};
+use super::shell::{Shell, project, read_json};
 use crate::skip::skip;
 
 /// The number of runs of each workload; without it, these tests are skipped.
@@ -16,12 +17,34 @@ const RUNS: &str = "QUORATE_RUNS";
 /// A workload whose system breaks its guarantee of fresh reads in rare runs, as its page in the manual says.
 const RARELY_STALE: &str = "glusterfs-quorum.toml";
 
+/// How long after a partition has healed a read of that workload may be stale.
+const STALE_FOR: Duration = Duration::from_secs(3);
+
 /// Whether a run has lost a write, or has left replicas that differ.
 fn has_lasting_damage(shell: &Shell) -> bool {
     let verdict = shell.json(&format!("{}/verdict.json", shell.only_run()));
     let violations = verdict["violations"].as_array().expect("it is a list");
     let headline = verdict["headline"]["text"].as_str().expect("there is a headline");
     violations.iter().any(|it| it["anomaly"] == "lost-write") || headline.contains("no convergence")
+}
+
+/// Whether the history of a run is regular without the reads that ended just after a partition had healed.
+fn is_only_stale_after_heals(shell: &Shell) -> bool {
+    let history = fs::read_to_string(shell.path(&format!("{}/history.jsonl", shell.only_run())));
+    let mut excused_until = Duration::ZERO;
+    let mut rest = String::new();
+    for line in history.expect("it is readable").lines() {
+        let mut event = read_json(line.as_bytes());
+        let time = Duration::from_nanos(event["time"].as_u64().expect("an event has a time"));
+        if event["f"] == "heal" {
+            excused_until = time + STALE_FOR;
+        } else if event["f"] == "read" && event["type"] == "ok" && time < excused_until {
+            event["type"] = "fail".into();
+        }
+        rest += &format!("{event}\n");
+    }
+    shell.write("rest.jsonl", rest);
+    shell.quorate("check rest.jsonl --consistency regular").code == Some(0)
 }
 
 /// Copies the store of a run that was not as expected, since a real run cannot be replayed. Returns the folder.
@@ -60,7 +83,10 @@ fn run_all(system: &str) {
             let called = shell.quorate(&format!("run {path} --seed {seed}"));
             // Even a workload that looks for an anomaly must keep the guarantee that it has.
             let is_bug = called.code == Some(1) && called.out.starts_with("✗ BUG");
-            let is_known = is_bug && name == RARELY_STALE && !has_lasting_damage(&shell);
+            let is_known = is_bug
+                && name == RARELY_STALE
+                && !has_lasting_damage(&shell)
+                && is_only_stale_after_heals(&shell);
             if is_bug && !is_known {
                 failures.push(format!("{name}, seed {seed}"));
             }
