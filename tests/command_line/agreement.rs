@@ -33,7 +33,7 @@ fn registers(read: u32) -> String {
 
 /// The exit code that a JUnit file stands for.
 fn of_junit(shell: &Shell) -> i32 {
-    let junit = fs::read_to_string(shell.path("out.xml")).unwrap();
+    let junit = fs::read_to_string(shell.path("out.xml")).expect("it is readable");
     i32::from(junit.contains("<failure")) + 2 * i32::from(junit.contains("<error"))
 }
 
@@ -52,7 +52,7 @@ fn assert_conclusion(shell: &Shell, path: &str, has_registers: bool, code: i32) 
     shell.quorate(&format!("verify {path} proof.json")).ends(if code == 2 { 2 } else { 0 });
     shell.quorate(&format!("report {path} -o page.html --junit out.xml")).ends(0);
     assert_eq!(of_junit(shell), code, "report {path}");
-    checked[0]["headline"]["text"].as_str().unwrap().to_owned()
+    checked[0]["headline"]["text"].as_str().expect("there is a headline").to_owned()
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn on_histories_of_registers() {
 
 /// A recorded history as it is, truncated, and followed by another log that begins anew.
 fn whole_truncated_and_joined(path: &str) -> [String; 3] {
-    let text = fs::read_to_string(project(&format!("histories/{path}"))).unwrap();
+    let text = fs::read_to_string(project(&format!("histories/{path}"))).expect("it is readable");
     let joined = text.clone()
         + &history(&[
             r#"1 99 invoke txn "value":[["r",99,null]]"#,

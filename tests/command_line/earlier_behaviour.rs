@@ -10,7 +10,7 @@ use super::{Shell, project};
 const SECOND: &str = "7e51d23";
 
 fn read(shell: &Shell, path: &str) -> String {
-    fs::read_to_string(shell.path(path)).unwrap()
+    fs::read_to_string(shell.path(path)).expect("it is readable")
 }
 
 /// The history of a new run, which is then replayed without the variable.
@@ -20,7 +20,7 @@ fn history(shell: &Shell, compat: &str, options: &str) -> String {
     shell.quorate(&format!("replay {run}")).ends(0);
     let history = read(shell, &format!("{run}/history.jsonl"));
     assert!(history.lines().count() > 10, "{called:#?}");
-    fs::remove_dir_all(shell.path("store")).unwrap();
+    fs::remove_dir_all(shell.path("store")).expect("it can be removed");
     history
 }
 
@@ -57,7 +57,7 @@ fn a_paced_comparison_still_finds_a_violation() {
 fn rows(compat: &str, options: &str) -> Value {
     let call = format!("compare {options} --conditions healthy --ops 20 --rounds 1 --json");
     let called = Shell::new().quorate_as(compat, &call);
-    let result: Value = serde_json::from_str(&called.out).unwrap();
+    let result: Value = serde_json::from_str(&called.out).expect("it is JSON");
     let cells = result["cells"].as_array().unwrap_or_else(|| panic!("{called:#?}"));
     let row =
         |cell: &Value| ["protocol", "n", "r", "w"].map(|it| cell["configuration"][it].clone());

@@ -25,8 +25,9 @@ struct State {
 impl FakeRedis {
     pub(crate) fn start(nodes: usize, denied: &'static [&'static str]) -> Arc<Self> {
         let listeners: Vec<_> =
-            (0..nodes).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-        let ports = listeners.iter().map(|one| one.local_addr().unwrap().port()).collect();
+            (0..nodes).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free")).collect();
+        let ports =
+            listeners.iter().map(|one| one.local_addr().expect("it listens").port()).collect();
         let cluster = Arc::new(Self { ports, denied, state: Mutex::default() });
         for (node, listener) in listeners.into_iter().enumerate() {
             let cluster = Arc::clone(&cluster);
@@ -45,11 +46,15 @@ impl FakeRedis {
     }
 
     pub(crate) fn has_executed(&self, node: usize, command: &str) -> bool {
-        self.state.lock().unwrap().executed.contains(&(node, command.to_owned()))
+        self.state
+            .lock()
+            .expect("no thread has panicked")
+            .executed
+            .contains(&(node, command.to_owned()))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.state.lock().unwrap().values.is_empty()
+        self.state.lock().expect("no thread has panicked").values.is_empty()
     }
 
     fn serve(&self, node: usize, mut stream: &TcpStream) -> io::Result<()> {
@@ -67,7 +72,7 @@ impl FakeRedis {
         if self.denied.contains(&words[0]) {
             return "-NOPERM this user has no permissions to run the command\r\n".to_owned();
         }
-        let State { values, executed } = &mut *self.state.lock().unwrap();
+        let State { values, executed } = &mut *self.state.lock().expect("no thread has panicked");
         executed.insert((node, words[0].to_owned()));
         let place = |key: &str, field: &[&str]| (key.to_owned(), field.concat());
         match *words {

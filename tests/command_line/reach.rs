@@ -22,11 +22,14 @@ interval = "10ms"
 fn announced(command: &str, url: &str, compat: &str) -> String {
     let shell = Shell::new();
     shell.write("w.toml", format!("{CLIENTS}[system]\nurl = \"{url}\"\nread = \"any\"{FAULTS}"));
-    let said = File::create(shell.path("said.txt")).unwrap();
+    let said = File::create(shell.path("said.txt")).expect("it can be created");
     let mut command = shell.command(command);
-    command.env("QUORATE_COMPAT", compat).stderr(said).output().unwrap();
+    command.env("QUORATE_COMPAT", compat).stderr(said).output().expect("the program starts");
     let before = fs::read_to_string(shell.path("before.txt")).unwrap_or_else(|_| {
-        panic!("no fault began: {}", fs::read_to_string(shell.path("said.txt")).unwrap())
+        panic!(
+            "no fault began: {}",
+            fs::read_to_string(shell.path("said.txt")).expect("it is readable")
+        )
     });
     let line = before.lines().find(|line| line.contains("faults can reach"));
     line.unwrap_or_else(|| panic!("{command:?} said only: {before}")).to_owned()

@@ -106,7 +106,9 @@ fn the_finding_of_every_mutant_fails_with_it_and_passes_without() {
                 .ends(1);
             let findings = files(&shell, "night/findings", ".toml");
             let with = shell.quorate("regress night");
-            findings.iter().for_each(|file| fix(&shell, file));
+            for file in &findings {
+                fix(&shell, file);
+            }
             let without = shell.quorate("regress night");
             let is_right = with.code == Some(1)
                 && !with.out.contains("another finding")

@@ -16,9 +16,13 @@ const RELEASES: [&str; 3] = ["dff405d", "7e51d23", "6f2761d"];
 impl Shell {
     /// Runs the program with `QUORATE_COMPAT` set to a release, or empty.
     pub(super) fn quorate_as(&self, release: &str, arguments: &str) -> Called {
-        let output = self.command(arguments).env("QUORATE_COMPAT", release).output().unwrap();
-        let [out, err] =
-            [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+        let output = self
+            .command(arguments)
+            .env("QUORATE_COMPAT", release)
+            .output()
+            .expect("the program starts");
+        let [out, err] = [output.stdout, output.stderr]
+            .map(|text| String::from_utf8(text).expect("it is UTF-8"));
         Called { code: output.status.code(), out, err }
     }
 }
@@ -28,21 +32,32 @@ pub(super) fn of_release(release: &str) -> Shell {
     let shell = Shell::new();
     let source = project(&format!("tests/compat/{release}/."));
     assert!(
-        Command::new("cp").args(["-r", &source]).arg(shell.path("")).status().unwrap().success()
+        Command::new("cp")
+            .args(["-r", &source])
+            .arg(shell.path(""))
+            .status()
+            .expect("cp starts")
+            .success()
     );
     shell
 }
 
 fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    let paths = fs::read_dir(dir)
+        .expect("it is readable")
+        .map(|entry| entry.expect("it is readable").path());
     let within = |path: PathBuf| {
-        if path.is_dir() { files(&path) } else { [(path.clone(), fs::read(path).unwrap())].into() }
+        if path.is_dir() {
+            files(&path)
+        } else {
+            [(path.clone(), fs::read(path).expect("it is readable"))].into()
+        }
     };
     paths.flat_map(within).collect()
 }
 
 fn edit(shell: &Shell, path: &str, from: &str, to: &str) {
-    let text = fs::read_to_string(shell.path(path)).unwrap();
+    let text = fs::read_to_string(shell.path(path)).expect("it is readable");
     assert!(text.contains(from), "{path} has no {from}");
     shell.write(path, text.replacen(from, to, 1));
 }

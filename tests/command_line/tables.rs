@@ -144,7 +144,7 @@ fn converting_the_log_of_a_script_does_not_settle_what_it_leaves_open() {
         "0,set,k,b,5,6,ok,\n0,get,k,a,7,8,fail,timeout\n",
         "0,set,k,b,5,6,fail,EOF\n1,get,k,b,7,8,ok,\n",
     ] {
-        shell.write("log.csv", &format!("{begin}{rest}"));
+        shell.write("log.csv", format!("{begin}{rest}"));
         shell.quorate("check log.csv").ends(2);
         for suffix in ["csv", "jsonl", "edn"] {
             let file = format!("{}.{suffix}", rest.len());

@@ -68,7 +68,11 @@ fn serve(mut stream: TcpStream, member: usize, etcd: &Mutex<Etcd>) -> io::Result
         let mut body = vec![0; head.iter().find_map(length).unwrap_or(0)];
         input.read_exact(&mut body)?;
         let request = serde_json::from_slice(&body).unwrap_or_default();
-        let body = etcd.lock().unwrap().respond(member, path, &request).to_string();
+        let body = etcd
+            .lock()
+            .expect("no thread has panicked")
+            .respond(member, path, &request)
+            .to_string();
         let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
         stream.write_all(response.as_bytes())?;
     }
@@ -76,9 +80,11 @@ fn serve(mut stream: TcpStream, member: usize, etcd: &Mutex<Etcd>) -> io::Result
 
 /// Starts three members on loopback. Returns a shell with a workload `etcd.toml` for them.
 fn cluster(miscount: u64) -> Shell {
-    let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let addresses: Vec<String> =
-        listeners.iter().map(|listener| listener.local_addr().unwrap().to_string()).collect();
+    let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").expect("a port is free"));
+    let addresses: Vec<String> = listeners
+        .iter()
+        .map(|listener| listener.local_addr().expect("it listens").to_string())
+        .collect();
     let shell = Shell::new();
     let workload = format!(
         "nemesis = []\nsystem = {{ url = \"etcd://{}\" }}\n\

@@ -30,9 +30,11 @@ fn programs() -> &'static Path {
 /// A directory with the example as `store.toml`. Its store gets these flags, and its table `server` these lines.
 fn example(flags: &str, server: &str, tables: &str) -> Shell {
     let shell = Shell::new();
-    symlink(programs(), shell.path("bin")).unwrap();
-    fs::copy(project("examples/own-store/client.py"), shell.path("client.py")).unwrap();
-    let text = fs::read_to_string(project("examples/own-store/store.toml")).unwrap();
+    symlink(programs(), shell.path("bin")).expect("the link can be made");
+    fs::copy(project("examples/own-store/client.py"), shell.path("client.py"))
+        .expect("it can be copied");
+    let text =
+        fs::read_to_string(project("examples/own-store/store.toml")).expect("it is readable");
     let text = text.replace("bin/store ", &format!("bin/store {flags} "));
     let text = text.replace("\n[server.http]", &format!("{server}\n[server.http]"));
     shell.write("store.toml", format!("{text}\n{tables}"));
@@ -53,8 +55,9 @@ fn read(shell: &Shell, path: &str) -> String {
 }
 
 fn called(command: &mut Command) -> Called {
-    let output = command.output().unwrap();
-    let [out, err] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    let output = command.output().expect("the program starts");
+    let [out, err] =
+        [output.stdout, output.stderr].map(|it| String::from_utf8(it).expect("it is UTF-8"));
     Called { code: output.status.code(), out, err }
 }
 

@@ -23,7 +23,8 @@ fn project(system: &str, name: &str, services: &[(String, String, String)]) -> O
         );
     }
     docker.0.write("compose.yaml", text);
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_quorate"), docker.0.path("quorate")).unwrap();
+    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_quorate"), docker.0.path("quorate"))
+        .expect("the link can be made");
     Some(docker)
 }
 

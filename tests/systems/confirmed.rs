@@ -62,7 +62,7 @@ fn assert_no_pass((fault, command): (&str, &str), millis: u64, seed: u64) {
             assert!(verdict["evidence"]["faults"][fault].is_null(), "{verdict:#}");
         }
         (254, error) if command != "cut" => {
-            assert!(error.to_string().contains("still answers"), "{error}")
+            assert!(error.to_string().contains("still answers"), "{error}");
         }
         other => panic!("{other:#?}"),
     }

@@ -28,7 +28,7 @@ fn archive() -> Files {
         !written_last.iter().any(|it| name.starts_with(&format!("{KILLED}{it}")))
     });
     files.edit_json(&format!("{KILLED}campaign.json"), |it| {
-        it["parts"]["1"]["has_ended"] = false.into()
+        it["parts"]["1"]["has_ended"] = false.into();
     });
     files
 }
@@ -119,7 +119,8 @@ fn each_file_of_an_archive_can_be_damaged() {
             damages.filter(move |(kind, _)| is_read(file) || *kind == nth % Damage::ALL.len());
         chosen.map(move |(_, damage)| (*file, damage))
     });
-    Vec::from_iter(cases)
+    cases
+        .collect::<Vec<_>>()
         .into_par_iter()
         .for_each(|(file, damage)| assert_goes_on(&intact, file, damage, 1));
 }

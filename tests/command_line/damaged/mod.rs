@@ -87,7 +87,7 @@ impl Files {
                 bytes.truncate(end.map_or(0, |end| end + 1));
             }
             Damage::Nuls => {
-                bytes.iter_mut().skip(at).take(rng.random_range(1..200)).for_each(|byte| *byte = 0)
+                bytes.iter_mut().skip(at).take(rng.random_range(1..200)).for_each(|byte| *byte = 0);
             }
             Damage::Removed => return files,
             Damage::AppleDouble => {
