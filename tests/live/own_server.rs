@@ -152,6 +152,25 @@ fn a_wrong_description_is_explained_and_accuses_nobody() {
 }
 
 #[test]
+fn the_setup_of_a_cluster_may_take_until_the_start_timeout() {
+    if !is_possible() {
+        return;
+    }
+    // Every setup gets 20 s, so only a longer one depends on the option.
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let shell = example("", "init = \"sleep 22\"", "");
+            passes(&shell, &format!("run store.toml --start-timeout 2m {SHORT}"));
+        });
+        let shell = example("", "init = \"sleep 1000\"", "");
+        let called = shell.quorate("run store.toml --start-timeout 25s").ends(254);
+        let explanation = "no answer after 25s; raise --start-timeout";
+        assert!(words(&called.err).contains(explanation), "{}", called.err);
+        assert_nothing_runs_in(&shell.path(""));
+    });
+}
+
+#[test]
 fn client_programs_pass_a_correct_store_and_show_a_stale_read() {
     if !is_possible() {
         return;
