@@ -25,6 +25,11 @@ const COMMANDS: [(&str, &str); 6] = [
 /// Runs all kinds of faults of this duration, with `true` in place of the command `broken`. Returns the exit code, and the
 /// verdict or the error.
 fn run(broken: &str, millis: u64, seed: u64) -> (i32, Value) {
+    run_with("", broken, millis, seed)
+}
+
+/// The same with one more line in the table `system`.
+fn run_with(line: &str, broken: &str, millis: u64, seed: u64) -> (i32, Value) {
     let shell = Shell::new();
     shell.write("etcd.sh", include_str!("etcd.sh"));
     let mut lines =
@@ -33,7 +38,7 @@ fn run(broken: &str, millis: u64, seed: u64) -> (i32, Value) {
         let command = if name == broken { "true" } else { command };
         lines.push(format!("{name} = {:?}", command.replace('\'', "\"")));
     }
-    lines.push(format!("[clients]\ntime_limit = \"{}ms\"", 20_000 + 3 * millis));
+    lines.push(format!("{line}\n[clients]\ntime_limit = \"{}ms\"", 20_000 + 3 * millis));
     for (fault, _) in FAULTS {
         lines.push(format!(
             "[[nemesis]]\nfault = \"{fault}\"\ninterval = \"4s\"\nduration = \"{millis}ms\""
@@ -81,6 +86,16 @@ fn assert_pass(millis: u64, seed: u64) {
 fn a_cut_that_does_nothing_is_a_gap() {
     if is_there("etcd") {
         assert_no_pass(FAULTS[2], 1000, 1);
+    }
+}
+
+#[test]
+fn a_cut_that_does_nothing_only_asks_for_a_verify_that_is_missing() {
+    let remedies = [("", "add a command `verify`"), ("verify = 'false'", "read log/commands.log")];
+    for (line, remedy) in remedies.into_iter().filter(|_| is_there("etcd")) {
+        let (code, verdict) = run_with(line, "cut", 1000, 1);
+        let headline = verdict["headline"]["text"].as_str().expect("there is a headline");
+        assert!(code == 2 && headline.contains(remedy), "{verdict:#}");
     }
 }
 

@@ -4,6 +4,7 @@ use quorate_checker::{Gap, Verdict};
 
 use super::Evidence;
 use crate::databases::Server;
+use crate::databases::live::VERIFY;
 use crate::model::generator::Mix;
 use crate::model::nemesis::{FaultKind, FaultSchedule, Part};
 use crate::model::object::ObjectOp;
@@ -249,6 +250,11 @@ impl Witnesses<'_> {
             _ if kind.damages_files => "the node had no such file with data",
             _ if *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT => {
                 "the node caught up without a snapshot; write more, or take snapshots more often with --set"
+            }
+            // With `--compose` or `--kubernetes`, the user has not written these commands, and does not know their names.
+            (Part::Links, Some(existing)) if existing.commands.contains_key(VERIFY) => {
+                "the command that tests the links saw no change, or was too slow; read log/commands.log in the \
+                 folder of the run"
             }
             (Part::Links, Some(_)) => {
                 "check the command `cut`, or add a command `verify` that succeeds only while the link is cut"
