@@ -16,6 +16,8 @@ bin=target/ci/bin
 optimised=target/ci/optimised
 quorate=$optimised/debug/quorate
 clone=''
+# The time limit of each attempt of `retry`.
+attempt_seconds=1200
 # The process of each lane of steps in the background, with `true` if the lane is idle.
 declare -A lanes=()
 
@@ -75,8 +77,9 @@ steps() {
 # Runs steps in the background, until `join`. With `--idle`, they only get the processor time that nothing else wants,
 # so they must not depend on timing.
 background() {
-    local is_idle=false
-    [ "$1" != --idle ] || { is_idle=true; shift; }
+    local is_idle=false attempt_seconds=$attempt_seconds
+    # An idle lane may wait for the processor during a whole build.
+    [ "$1" != --idle ] || { is_idle=true attempt_seconds=3600; shift; }
     # A process group of its own, which can be killed.
     set -m
     (
@@ -124,11 +127,11 @@ summary() {
 retry() {
     local pause
     for pause in 5 20; do
-        timeout --foreground 1200 "$@" && return
+        timeout --foreground "$attempt_seconds" "$@" && return
         echo "trying again in $pause s: $*"
         sleep "$pause"
     done
-    timeout --foreground 1200 "$@" || fail "does not succeed in three attempts: $*"
+    timeout --foreground "$attempt_seconds" "$@" || fail "does not succeed in three attempts: $*"
 }
 
 apt_install() (
