@@ -7,6 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # A test that lacks something fails, instead of being skipped.
 export CI=true
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1 PYTHONDONTWRITEBYTECODE=1
+export RUSTC_WRAPPER=${RUSTC_WRAPPER-$PWD/.ci/rustc}
 unset CARGO_TARGET_DIR
 
 # Relative to the root of the project: logs of steps, tools for Python, programs for the tests, and the optimised build.
