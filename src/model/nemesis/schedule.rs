@@ -428,8 +428,8 @@ impl Nemesis {
         plan.schedule.targets = most.copied().into_iter().collect();
         let fault = plan.draw(config, &[], leader);
         fault.change.down().iter().for_each(|node| plan.crashed.insert(*node));
-        if fault.kind.damages_files {
-            // Its role may have left no node to damage.
+        if fault.kind.damages_files || fault.change.down().is_empty() {
+            // Its role may have left no node to damage, and fewer than three nodes have no minority to crash.
             plan.crashed = NodeSet::first(config.n);
         }
         Some(fault)
@@ -558,6 +558,23 @@ mod tests {
         for (now, is_due) in [(SECOND, true), (3 * SECOND, false)] {
             nemesis.postpone_overdue(now);
             assert_eq!(nemesis.next_at() <= Some(now), is_due);
+        }
+    }
+
+    #[test]
+    fn the_final_crashes_end_for_all_targets_and_cluster_sizes() {
+        for (kind, n) in FaultKind::KINDS.iter().flat_map(|kind| (1..=7).map(|n| (*kind, n))) {
+            let config = Configuration::new(Protocol::Abd, n, n, n);
+            for subset in 1..1_u64 << kind.targets.len() {
+                let chosen = kind.targets.iter().enumerate().filter(|(i, _)| subset >> i & 1 == 1);
+                let targets = chosen.map(|(_, targets)| *targets).collect();
+                let (value, at_message) = (0, false);
+                let schedules =
+                    [FaultSchedule { kind, targets, value, interval: 1, duration: 1, at_message }];
+                let mut nemesis = Nemesis::new(&schedules, &config, Seed(subset));
+                let mut crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(0)));
+                assert_eq!(crashes.nth(n.into()), None, "{n} nodes: {schedules:?}");
+            }
         }
     }
 
