@@ -152,6 +152,10 @@ impl Stage<'_> {
             targets.retain(|it| ![Leader, One].contains(it));
             targets.push(One);
         }
+        // So few nodes have no minority, and the run would test nothing.
+        if self.workload.config.n < 3 && targets == [Minority] {
+            targets = vec![One];
+        }
         self.has(kind).then_some(FaultSchedule {
             kind,
             targets,

@@ -359,6 +359,7 @@ mod tests {
     use super::super::tests::parsed;
     use super::*;
     use crate::databases::SERVER_SYSTEMS;
+    use crate::model::nemesis::Targets;
 
     fn variants(text: &str, fixed: &[Aspect], count: u64, has_own_disks: bool) -> Vec<Workload> {
         let mut base = parsed(&format!("expect = \"promise\"\n{text}"));
@@ -450,6 +451,23 @@ mod tests {
             let all = variants(&format!("[system]\nname = \"{system}\""), &[], 150, true);
             let sizes: BTreeSet<u16> = all.iter().map(|it| it.config.n).collect();
             assert_eq!(sizes, (1..=5).collect(), "{system}");
+        }
+    }
+
+    #[test]
+    fn no_fault_needs_a_minority_of_a_cluster_that_has_none() {
+        for n in 1..=2 {
+            let base = parsed(&format!("[system]\nname = \"etcd\"\n[cluster]\nnodes = {n}"));
+            let internals = Internals::of(base.system.unwrap().system);
+            let machine = Machine { has_own_disks: true, can_slow_disks: true };
+            for turn in 0..5000 {
+                let (scenario, round) = of_turn(turn);
+                let stage = Stage { round, workload: &base, internals, slowness: 1, machine };
+                let faults = scenario.faults(&stage, &mut Seed(turn).fork("swarm"));
+                for fault in faults.unwrap_or_default() {
+                    assert_ne!(fault.targets, [Targets::Minority], "{n} nodes: {scenario:?}");
+                }
+            }
         }
     }
 
