@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use quorate::workload::{Expectation, File};
 
-use super::is_there;
 use super::shell::{Shell, project, read_json};
+use super::{is_there, release_for_guarantees};
 use crate::skip::skip;
 
 /// The number of runs of each workload; without it, these tests are skipped.
@@ -66,6 +66,7 @@ fn run_all(system: &str) {
     let files = fs::read_dir(project("workloads/systems")).expect("there are workloads");
     let names = files.map(|file| file.expect("it is readable").file_name().into_string());
     let names = names.map(|name| name.expect("a name in UTF-8"));
+    let release = release_for_guarantees(system);
     let mut failures = Vec::new();
     for name in names.filter(|name| name.starts_with(&format!("{system}-"))) {
         // It shows a bug of the tested version, in some of its runs.
@@ -80,7 +81,7 @@ fn run_all(system: &str) {
         let (mut shown, mut known) = (0, 0);
         for seed in 1..=runs {
             let shell = Shell::new();
-            let called = shell.quorate(&format!("run {path} --seed {seed}"));
+            let called = shell.quorate(&format!("run {path} --seed {seed} {release}"));
             // Even a workload that looks for an anomaly must keep the guarantee that it has.
             let is_bug = called.code == Some(1) && called.out.starts_with("✗ BUG");
             let is_known = is_bug

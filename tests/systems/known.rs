@@ -7,9 +7,9 @@ use std::fs;
 use quorate::world::machine::features;
 
 use super::attempts::{Attempt, or_miss, until_shown};
-use super::is_there;
 use super::left::assert_nothing_runs_in;
 use super::shell::{Called, Shell, project, read_json};
+use super::{is_there, release_for_guarantees};
 use crate::skip::skip;
 
 /// What power failures need.
@@ -89,7 +89,7 @@ fn holds(system: &str, workload: &str, judgement: &str) -> Option<Run> {
     if !is_there(system) {
         return None;
     }
-    let (run, called) = Run::of(system, workload, "");
+    let (run, called) = Run::of(system, workload, &release_for_guarantees(system));
     called.ends(0);
     assert_eq!(run.verdict["judgement"], judgement.replace(' ', "-"), "{:#}", run.verdict);
     assert!(run.has_evidence(), "{:#}", run.verdict);

@@ -28,6 +28,18 @@ use quorate::systems::named;
 
 use skip::skip;
 
+/// The option that selects the release on which the guarantees of a system are tested. Installs that release.
+///
+/// Debian's `zookeeper` 3.8.0 damages its data if a follower is interrupted while it catches up, as its page in the manual says.
+fn release_for_guarantees(system: &str) -> String {
+    if system != "zookeeper" {
+        return String::new();
+    }
+    let release = "zookeeper@3.9.5";
+    shell::Shell::new().quorate(&format!("systems install {release}")).ends(0);
+    format!("--system {release}")
+}
+
 /// Whether a system can be tested on this machine; prints what is missing otherwise.
 fn is_there(system: &str) -> bool {
     let facts = named(system).expect("it is known").facts();
