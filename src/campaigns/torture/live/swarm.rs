@@ -133,7 +133,10 @@ impl Swarm<'_> {
             self.draw_modes(&mut draft, object, is_contended || rng.random_ratio(1, 2), rng)?;
         }
         self.draw_load(&mut draft, object, scenario, rng);
-        self.draw_settings(&mut draft, scenario.shape().has_all_settings, rng);
+        // Its follower is meant to catch up from the log, and small settings make leaders send a snapshot instead.
+        if scenario != Scenario::LongOutage {
+            self.draw_settings(&mut draft, scenario.shape().has_all_settings, rng);
+        }
         let mut variant = draft.resolve(&base.name)?;
         // The modes may wait for more replicas than there are.
         if variant.system?.terms(variant.config.n).is_some_and(|terms| terms.choice().is_err()) {
@@ -410,6 +413,12 @@ mod tests {
         assert!(all.iter().any(|it| it.hazards().lost_unsynced));
         assert!(all.iter().any(|it| it.clients.registers.ops_per_key == Some(2)));
         assert!(all.iter().any(|it| it.clients.pace.is_none()));
+        let has_settings =
+            |it: &Workload| !it.system.unwrap().system.setup().server_settings.is_empty();
+        let (outages, others): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|it| it.about == Scenario::LongOutage.about());
+        assert!(!outages.is_empty() && !outages.iter().any(has_settings));
+        assert!(others.iter().any(has_settings));
     }
 
     #[test]
