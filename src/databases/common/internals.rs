@@ -37,6 +37,8 @@ pub(crate) struct Internals {
     pub(crate) snapshot_transfer: Option<SnapshotTransfer>,
     /// Parts of the log lines in which it reports corruption or a failed assertion.
     pub(crate) corruption_reports: &'static [&'static str],
+    /// When such a report does not mean that data is damaged.
+    pub(crate) false_alarms: Option<FalseAlarms>,
     /// Reads the copy of the test data on one node.
     pub(crate) read_replica: Option<ReplicaRequest>,
     /// The settings of its servers that leave its guarantee as it is; `None` if no setting can be passed to them.
@@ -104,6 +106,17 @@ pub(crate) struct SnapshotTransfer {
     pub(crate) logged: &'static str,
 }
 
+/// A phase in which a healthy server may report corruption. Each field has parts of lines of its log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FalseAlarms {
+    /// The phase begins.
+    pub(crate) from: &'static str,
+    /// The phase ends, or has been interrupted.
+    pub(crate) until: &'static [&'static str],
+    /// How the server reports corruption once it has made its first report.
+    pub(crate) repeated_as: &'static str,
+}
+
 /// A setting of the servers, for `--set`.
 #[derive(Debug)]
 pub(crate) struct ServerSetting {
@@ -140,6 +153,7 @@ impl Internals {
         moments: &[],
         snapshot_transfer: None,
         corruption_reports: &[],
+        false_alarms: None,
         read_replica: None,
         settings: None,
         defers_writes: |_| false,

@@ -7,8 +7,8 @@ use super::session::Session;
 use super::wire::Ask;
 use super::{CLIENTS, registers, server_id, server_line};
 use crate::databases::internals::{
-    CampaignScale, Cause, Internals, Membership, Moment, Replica, ServerSetting, SnapshotTransfer,
-    pending,
+    CampaignScale, Cause, FalseAlarms, Internals, Membership, Moment, Replica, ServerSetting,
+    SnapshotTransfer, pending,
 };
 use crate::databases::live::Cluster;
 use crate::model::nemesis::{FaultKind, Trigger};
@@ -41,6 +41,17 @@ pub(crate) const INTERNALS: Internals = Internals {
     // with a snapshot.
     snapshot_transfer: Some(SnapshotTransfer { writes: |_| 2000, logged: GETTING_SNAPSHOT }),
     corruption_reports: &["First digest mismatch on txn"],
+    // A leader goes on writing while it sends a snapshot. The follower applies those transactions a second time, and its
+    // digests only match from the last of them.
+    false_alarms: Some(FalseAlarms {
+        from: GETTING_SNAPSHOT,
+        until: &[
+            "Learner received NEWLEADER",
+            "QuorumPeer - LOOKING",
+            "Reading configuration from",
+        ],
+        repeated_as: "Digests are not matching",
+    }),
     read_replica: Some(|all, node| {
         pending(all, |all| async move { replica(&all, node).await.map(Some) })
     }),

@@ -37,7 +37,8 @@ impl Servers for Installed {
             .filter(|(_, node)| !node.lifecycle.disk.is_damaged && !node.lifecycle.disk.was_full);
         sound
             .filter_map(|(node, state)| {
-                let (log, line) = LogTail::from_start(&state.logs).find(texts)?;
+                let (log, line) =
+                    LogTail::from_start(&state.logs).find_corruption(self.internals)?;
                 let log = log.strip_prefix(&self.dir).unwrap_or(&log).to_owned();
                 Some(CorruptionReport { node, log, line })
             })

@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{BufRead as _, BufReader, Seek as _, SeekFrom};
 use std::path::PathBuf;
 
+use crate::databases::internals::{FalseAlarms, Internals};
+
 /// The part of some logs that has not been read yet.
 #[derive(Debug, Clone)]
 pub(super) struct LogTail(Vec<(PathBuf, u64)>);
@@ -38,6 +40,26 @@ impl LogTail {
             }
         })
     }
+
+    /// Reads on to the next report of corruption that is no false alarm.
+    pub(super) fn find_corruption(&mut self, internals: &Internals) -> Option<(PathBuf, String)> {
+        let reports = internals.corruption_reports;
+        let Some(FalseAlarms { from, until, repeated_as }) = internals.false_alarms else {
+            return self.find(reports);
+        };
+        let texts = [reports, until, &[from, repeated_as]].concat();
+        let (mut is_in_phase, mut had_false_alarm) = (false, false);
+        loop {
+            let (log, line) = self.find(&texts)?;
+            let has = |texts: &[&str]| texts.iter().any(|text| line.contains(text));
+            let is_report = has(reports) || had_false_alarm && has(&[repeated_as]);
+            if is_report && !is_in_phase {
+                return Some((log, line));
+            }
+            had_false_alarm |= is_report;
+            is_in_phase = has(&[from]) || is_in_phase && !has(until);
+        }
+    }
 }
 
 #[cfg(test)]
@@ -45,6 +67,33 @@ mod tests {
     use std::io::Write as _;
 
     use super::*;
+
+    #[test]
+    fn zookeeper_is_only_excused_while_it_catches_up_from_a_snapshot() {
+        let internals = Internals::of(crate::databases::live::named("zookeeper").unwrap());
+        let report = |lines: &[&str]| {
+            let mut log = tempfile::NamedTempFile::new().unwrap();
+            writeln!(log, "{}", lines.join("\n")).unwrap();
+            let found = LogTail::from_start(&[log.path().to_owned()]).find_corruption(internals);
+            found.map(|(_, line)| line).unwrap_or_default()
+        };
+        let snapshot = "Learner - Getting a snapshot from leader 0x100000562";
+        let diff = "Learner - Getting a diff from the leader 0x100000562";
+        let first = "DataTree - First digest mismatch on txn: 2161,462,4294968674";
+        let again = "DataTree - [2 times] Message: Digests are not matching. Value is Zxid.";
+        for end in [
+            "Learner - Learner received NEWLEADER message",
+            "QuorumPeer - LOOKING",
+            "QuorumPeerConfig - Reading configuration from: zoo.cfg",
+        ] {
+            assert_eq!(report(&[snapshot, first, again, end]), "");
+            assert_eq!(report(&[snapshot, first, end, snapshot, again, end]), "");
+            assert_eq!(report(&[snapshot, first, end, again]), again);
+            assert_eq!(report(&[snapshot, end, first]), first);
+            assert_eq!(report(&[first, snapshot, end]), first);
+            assert_eq!(report(&[diff, first, end]), first);
+        }
+    }
 
     #[test]
     fn a_new_line_is_found_once_however_it_is_written() {
