@@ -312,9 +312,10 @@ impl Scenario {
                 length: 2,
                 ..Shape::USUAL
             },
-            // A single node has no other copy that hides a missing sync.
+            // A single node has no other copy that hides a missing sync. It has every second round, since a campaign of ten
+            // minutes may only have two.
             Self::PowerFailures => Shape {
-                nodes: &[1, 3, 1, 5, 3, 2],
+                nodes: &[1, 3, 1, 5, 1, 3, 1, 2, 1, 3],
                 clients: &[6, 10, 16],
                 ops_per_key: &[2, 2, 4],
                 ..Shape::USUAL
@@ -410,13 +411,12 @@ fn power_failures(stage: &Stage<'_>, rng: &mut Rng) -> Option<Vec<FaultSchedule>
     let failures =
         FaultSchedule { value: 1, ..stage.fault(&FaultKind::CRASH, targets, (400, 100))? };
     // On a slow disk, much is on its way when the power fails.
-    let faults =
-        match stage.slow_disks(&[All], (600, 1400)).filter(|_| stage.round.is_multiple_of(2)) {
-            Some(slow) => {
-                vec![slow, directed(failures, |it| it.after = Some(After::Start))]
-            }
-            None => vec![failures],
-        };
+    let faults = match stage.slow_disks(&[All], (600, 1400)).filter(|_| stage.round % 4 != 1) {
+        Some(slow) => {
+            vec![slow, directed(failures, |it| it.after = Some(After::Start))]
+        }
+        None => vec![failures],
+    };
     // A node that never waits for its disk may find its file torn, and is right to refuse it.
     let defers_writes = (stage.internals.defers_writes)(stage.workload.system?.system.setup());
     (stage.machine.has_own_disks && !defers_writes).then_some(faults)

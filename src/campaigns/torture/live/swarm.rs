@@ -133,8 +133,14 @@ impl Swarm<'_> {
             self.draw_modes(&mut draft, object, is_contended || rng.random_ratio(1, 2), rng)?;
         }
         self.draw_load(&mut draft, object, scenario, rng);
-        // Its follower is meant to catch up from the log, and small settings make leaders send a snapshot instead.
-        if scenario != Scenario::LongOutage {
+        // A missing sync only shows if a write was acknowledged just before the power failed. Large writes and small
+        // settings make that rare.
+        let seeks_missing_sync = scenario == Scenario::PowerFailures && size == 1;
+        if seeks_missing_sync && self.varies(Aspect::Values) {
+            draft.remove("system", &["value_size", "batch_size"]);
+        }
+        // After a long outage, small settings would make the leader send a snapshot instead of its log.
+        if !seeks_missing_sync && scenario != Scenario::LongOutage {
             self.draw_settings(&mut draft, scenario.shape().has_all_settings, rng);
         }
         let mut variant = draft.resolve(&base.name)?;
@@ -461,6 +467,20 @@ mod tests {
             let sizes: BTreeSet<u16> = all.iter().map(|it| it.config.n).collect();
             assert_eq!(sizes, (1..=5).collect(), "{system}");
         }
+    }
+
+    #[test]
+    fn every_cycle_has_a_power_failure_that_would_show_a_missing_sync() {
+        let shows_it = |variant: &Workload| {
+            let text = variant.to_toml();
+            variant.config.n == 1
+                && variant.hazards().lost_unsynced
+                && variant.nemesis.iter().any(|fault| *fault.kind == FaultKind::SLOW_DISKS)
+                && !["settings", "value_size", "batch_size"].iter().any(|it| text.contains(it))
+        };
+        let all = variants("[system]\nname = \"etcd\"", &[], 150, true);
+        let shown: Vec<bool> = all.iter().map(shows_it).collect();
+        assert!(shown.windows(TURNS.len()).all(|cycle| cycle.contains(&true)), "{shown:?}");
     }
 
     #[test]
