@@ -6,12 +6,13 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 from containers import program
-from hosts import PROJECT, QUORATE
+from hosts import PROJECT, QUORATE, Hosts
 from kubernetes import NODE, Kubernetes
 
 RUNS = int(os.environ.get("QUORATE_KUBERNETES_RUNS", "10"))
@@ -101,6 +102,28 @@ for pid in $(grep -lsa ETCD_NAME /proc/[0-9]*/environ | cut -d/ -f3); do
     echo $(cut -d' ' -f3 /proc/$pid/stat) $(nsenter -n -t $pid nft list tables)
 done 2> /dev/null
 """
+
+# A pod whose short processes, like those of probes, come before its server in the listing of /proc.
+BUSY_POD = """
+echo 9990 > /proc/sys/kernel/ns_last_pid
+ip netns exec n1 sh -c 'touch started; while sleep 0.01; do :; done' > /dev/null 2>&1 &
+"""
+
+
+@pytest.mark.parametrize("shell", [["dash"], ["busybox", "sh"]], ids=["dash", "busybox"])
+def test_simultaneous_faults_reach_a_pod_whose_processes_come_and_go(shell: list[str]) -> None:
+    script = (PROJECT / "src/worlds/live/existing/located/kubernetes/helper.sh").read_text()
+    peers = [f"peer-{number}" for number in range(4)]
+    with Hosts(1) as hosts, ThreadPoolExecutor(len(peers)) as pool:
+        helper = hosts.write("helper.sh", script.replace("/tmp/quorate", str(hosts.dir / "state")))
+        hosts.run(["sh", "-c", BUSY_POD])
+        hosts.until((hosts.dir / "started").exists)
+        for action in ["cut", "heal"] * 25:
+            # The name of every control group has a slash, so all processes in the network of n1 belong to the pod.
+            list(pool.map(hosts.run, [[*shell, helper, action, "n1", "/", peer, hosts.ip("n1")] for peer in peers]))
+            tables = hosts.run(["ip", "netns", "exec", "n1", "nft", "list", "tables"]).out.splitlines()
+            assert sorted(tables) == [f"table inet quorate-from-{peer}" for peer in peers if action == "cut"]
+            assert not hosts.run(["nft", "list", "tables"]).out, "a fault has reached the network of the host"
 
 
 @pytest.fixture(scope="module")

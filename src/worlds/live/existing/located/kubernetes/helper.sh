@@ -23,16 +23,25 @@ signal() {
 # The network of a pod outlives its containers.
 remember() {
     mkdir -p "$pod"
-    pid=$(processes "$1" | head -n 1)
-    [ -n "$pid" ] && network=$(readlink "/proc/$pid/ns/net") && echo "$network" > "$pod/network"
+    for pid in $(processes "$1"); do
+        network=$(readlink "/proc/$pid/ns/net") || continue
+        # Another action on this pod may be reading the file.
+        echo "$network" > "$pod/network.$$" && mv "$pod/network.$$" "$pod/network"
+        return
+    done
+    return 1
 }
 
-in_network() {
-    [ -s "$pod/network" ] || return 0
+# Any process may end at any time, and its id may be reused. So the network is opened first, and identified afterwards.
+in_network() (
+    [ -s "$pod/network" ] || exit 0
+    read -r network < "$pod/network" || exit
     # shellcheck disable=SC2010
-    link=$(ls -l /proc/[0-9]*/ns/net 2> /dev/null | grep -F "$(cat "$pod/network")" | grep -o '/proc/[0-9]*/ns/net' | head -n 1)
-    [ -z "$link" ] || nsenter "-n$link" "$@"
-}
+    for link in $(ls -l /proc/[0-9]*/ns/net 2> /dev/null | grep -F "$network" | grep -o '/proc/[0-9]*/ns/net'); do
+        { command exec 3< "$link"; } 2> /dev/null || continue
+        [ "$(readlink /proc/self/fd/3)" != "$network" ] || exec nsenter -n/proc/self/fd/3 "$@"
+    done
+)
 
 add_table() {
     touch "$pod/table.$1"
