@@ -244,40 +244,29 @@ fn slow_links_delay_the_writes_of_etcd() {
     assert!(number(&verdict["timing"]["write"]["p90"]) > 138e6, "{verdict}");
 }
 
-/// Whether all intervals of two comparisons overlap, but for the one in twenty that chance allows. Prints the others.
-fn agree(first: &[Value], second: &[Value]) -> bool {
-    let mut apart = 0;
-    for (one, other) in first.iter().zip(second) {
-        for (times, field) in PERCENTILES {
-            let name = &one["name"];
-            let [one, other] = [one, other].map(|cell| &cell["all"][times][field]);
-            if number(&one["low"]) > number(&other["high"])
-                || number(&other["low"]) > number(&one["high"])
-            {
-                println!("no overlap: {name}, {times} {field}: {one} and {other}");
-                apart += 1;
-            }
-        }
-    }
-    apart <= (PERCENTILES.len() * first.len()).div_ceil(20)
-}
-
-/// Repeats a comparison, and returns the cells of one that agrees with another. Two of three must agree: the speed of a
-/// shared machine may change between two comparisons, which moves all their intervals at once.
+/// Runs a comparison twice, and returns the cells of the first. All intervals of the two overlap, but for the one in
+/// twenty that chance allows.
 fn repeated(system: &str, options: &str) -> Vec<Value> {
     if !is_there(system) {
         return Vec::new();
     }
     let shell = Shell::new();
     shell.write("rtt.csv", TWO_CENTRES);
-    let compare = || cells(&shell, &format!("--system {system} --duration 3s {options}"));
-    let (first, second) = (compare(), compare());
-    if agree(&first, &second) {
-        return first;
+    let [first, second] =
+        [(); 2].map(|()| cells(&shell, &format!("--system {system} --duration 3s {options}")));
+    let mut apart = Vec::new();
+    for (one, other) in first.iter().zip(&second) {
+        for (times, field) in PERCENTILES {
+            let [one, other] = [one, other].map(|cell| (&cell["name"], &cell["all"][times][field]));
+            if number(&one.1["low"]) > number(&other.1["high"])
+                || number(&other.1["low"]) > number(&one.1["high"])
+            {
+                apart.push(format!("{times} {field}: {one:?} and {other:?}"));
+            }
+        }
     }
-    let third = compare();
-    assert!(agree(&first, &third) || agree(&second, &third), "no two comparisons agree");
-    third
+    assert!(apart.len() <= (PERCENTILES.len() * first.len()).div_ceil(20), "{apart:#?}");
+    first
 }
 
 #[test]
