@@ -301,6 +301,9 @@ def test_a_fault_ends_after_the_api_server_was_unreachable(
         cluster.until(lambda: not any(sign in line for line in servers(cluster)))
         assert not running.done(), running.result()
         assert running.result().code == 0, running.result()
+    events = map(json.loads, (running.result().folder / "history.jsonl").read_text().splitlines())
+    begun, ended, *_ = [event["time"] for event in events if event.get("process") == "nemesis"]
+    assert ended - begun > seconds * 1e9, "the history ends the fault before the API server was back"
     assert not leftovers(cluster) and lives(cluster, "etcd") == before
 
 

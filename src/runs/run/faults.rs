@@ -83,6 +83,13 @@ impl Faults {
         Applied { at, changed }
     }
 
+    /// Tells the world to heal a fault, which stays active until its end is [recorded](Self::record). Returns whether
+    /// that changes anything.
+    pub(super) fn begin_to_heal(&mut self, world: &mut (impl World + ?Sized), end: &Fault) -> bool {
+        self.applied += 1;
+        world.apply(&end.change)
+    }
+
     /// Records that a fault has begun or ended.
     pub(super) fn record(&mut self, fault: &Fault, now: Nanos) {
         if let Some(undo) = fault.undo() {

@@ -101,6 +101,8 @@ pub(super) struct Runner<'w, 'f, W> {
     /// Pausing workers, and the end of each pause.
     resting: BTreeSet<(Nanos, u32)>,
     faults: Faults,
+    /// The ends of faults whose commands still run, and whether each changes anything.
+    healing: Vec<(Fault, bool)>,
     /// These are `None` unless the nodes are those of a real system.
     pacing: Option<Pacing>,
     outages: Option<Outages>,
@@ -184,6 +186,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             free: (0..clients.count).collect(),
             resting: BTreeSet::new(),
             faults: Faults::default(),
+            healing: Vec::new(),
             pacing: Pacing::new(workload),
             outages: workload.system.map(|_| Outages::default()),
             isolation: Isolation::new(workload),
@@ -322,6 +325,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
 
     /// Begins, ends or postpones a fault that is due. Returns whether there was one.
     fn inject(&mut self, now: Nanos) -> Result<bool, RecordError> {
+        self.record_healed_faults()?;
         self.start_pending_faults(now);
         if let Some(link) = self.world.take_awaited() {
             self.nemesis.message_arrived(now, link);
@@ -491,7 +495,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             self.save_history(self.world.now())?;
             self.wait(Nanos::MAX)?;
         }
-        Ok(())
+        Ok(self.record_healed_faults()?)
     }
 
     /// The same, but a run that is stopped does not wait for the nodes that Quorate has started, since they end with it.
@@ -684,7 +688,32 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         {
             self.faults.blame(fault, since, AFTERMATH);
         }
-        let Applied { at: now, changed } = self.faults.inject(&mut *self.world, fault);
+        // A command can take minutes to reach a cluster that already runs, and the fault lasts until then.
+        if fault.is_end && self.workload.target().is_existing() {
+            let changed = self.faults.begin_to_heal(&mut *self.world, fault);
+            self.healing.push((fault.clone(), changed));
+            let now = self.world.now();
+            self.pacing.iter_mut().for_each(|pacing| pacing.heal(now));
+            return self.record_healed_faults();
+        }
+        let applied = self.faults.inject(&mut *self.world, fault);
+        self.record_fault(fault, applied)
+    }
+
+    fn record_healed_faults(&mut self) -> Result<(), RecordError> {
+        if self.healing.is_empty() || self.world.is_applying() {
+            return Ok(());
+        }
+        for (end, changed) in std::mem::take(&mut self.healing) {
+            let at = self.world.now();
+            self.faults.record(&end, at);
+            self.record_fault(&end, Applied { at, changed })?;
+        }
+        Ok(())
+    }
+
+    fn record_fault(&mut self, fault: &Fault, applied: Applied) -> Result<(), RecordError> {
+        let Applied { at: now, changed } = applied;
         self.recorder.nemesis(now, fault, &self.workload.node_names, changed)?;
         if changed && self.timing.service.has_real_nodes {
             let targets = targets_in_words(&fault.to_datum(&self.workload.node_names));

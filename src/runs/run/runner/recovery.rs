@@ -133,6 +133,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         self.apply(&fault)?;
         let recovery = self.recover(within, 0, watch)?;
         fault.undo().iter().try_for_each(|heal| self.apply(heal))?;
+        self.await_changes_watched(watch)?;
         Ok(self.stopped_at.is_none().then_some(recovery))
     }
 
