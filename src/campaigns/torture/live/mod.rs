@@ -293,6 +293,7 @@ impl LiveCampaign {
         // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
         let was_stopped = run.stopped_at.is_some();
         let unknown_error = run.timing.service.frequent_errors().first().map(|(text, _)| *text);
+        let failure = run.timing.service.frequent_failures().first().copied();
         let (summary, grounds, explanations) =
             summarize_with_grounds(workload, run, Budget::GENEROUS);
         save_gaps_beside(&dir.join(HISTORY), &grounds.gaps_of_history).with_context(in_dir)?;
@@ -309,6 +310,11 @@ impl LiveCampaign {
             warn_once(&format!(
                 "an inconclusive run had the unknown error `{text}`; `quorate run` says how to classify it"
             ));
+        } else if row.inconclusive.is_some()
+            && !was_stopped
+            && let Some((text, _)) = failure
+        {
+            warn_once(&format!("in an inconclusive run, the most frequent error was `{text}`"));
         }
         let is_violated = (summary.verdict == Verdict::Invalid || !grounds.corruption.is_empty())
             && row.is_failure();
