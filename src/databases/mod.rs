@@ -62,20 +62,3 @@ const DATABASES: &[&Database] = &[
     &redis::DATABASE,
     &zookeeper::DATABASE,
 ];
-
-/// The files or folders that show where a system keeps its data and its write-ahead log, as patterns of `find -path`.
-pub(crate) fn data_files(system: &dyn live::System) -> &'static [&'static str] {
-    match system.facts().name {
-        "cassandra" => &["*/CommitLog-*.log", "*-Data.db"],
-        "consul" => &["*/raft/raft.db", "*/raft/wal"],
-        "etcd" => &["*/member/snap", "*/????????????????-????????????????.wal"],
-        "galera" | "mysql" => &["*/ibdata1", "*/ib_logfile0", "*/#innodb_redo"],
-        "kafka" => &["*/meta.properties"],
-        "mongodb" => &["*/WiredTiger.wt", "*/WiredTigerLog.*"],
-        "nats" => &["*/jetstream/*/streams", "*/jetstream/*/_js_"],
-        "postgresql" => &["*/global/pg_control", "*/archive_status"],
-        "redis" | "redis-cluster" => &["*.rdb", "*.aof"],
-        "zookeeper" => &["*/version-2"],
-        _ => &[],
-    }
-}

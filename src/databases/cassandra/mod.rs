@@ -18,6 +18,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CASSANDRA, &settings::SCYLLA],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*/CommitLog-*.log", "*-Data.db"],
     servers: &[Server {
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: None, needs_table: true }),

@@ -24,6 +24,8 @@ pub(crate) struct Database {
     pub(crate) files: Option<&'static Format>,
     /// How to find it in a repository.
     pub(crate) manifests: Option<&'static super::manifests::Manifests>,
+    /// The files or folders that show where it keeps its data and its write-ahead log, as patterns of `find -path`.
+    pub(crate) data_files: &'static [&'static str],
     /// The ways in which it runs, for `--system` and `--connect`.
     pub(crate) servers: &'static [Server],
     /// Where its releases come from, for `NAME@VERSION`.
@@ -39,9 +41,19 @@ impl Database {
         })
     }
 
+    pub(crate) fn data_files_of(system: &dyn System) -> &'static [&'static str] {
+        find(system).map_or(&[], |(database, _)| database.data_files)
+    }
+
     /// A database without any part.
-    pub(crate) const BASE: Self =
-        Self { settings: &[], files: None, manifests: None, servers: &[], releases: &[] };
+    pub(crate) const BASE: Self = Self {
+        settings: &[],
+        files: None,
+        manifests: None,
+        data_files: &[],
+        servers: &[],
+        releases: &[],
+    };
 }
 
 /// A request about one member of a cluster. It is repeated if it fails.

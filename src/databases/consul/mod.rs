@@ -10,6 +10,7 @@ use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CONSUL],
+    data_files: &["*/raft/raft.db", "*/raft/wal"],
     servers: &[Server {
         under_load: UnderLoad::USUAL,
         programs: &["consul"],

@@ -17,6 +17,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ETCD],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*/member/snap", "*/????????????????-????????????????.wal"],
     servers: &[Server {
         dismiss: Some(live::dismiss),
         internals: &live::INTERNALS,

@@ -8,6 +8,7 @@ use super::{Database, Server};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::GALERA],
+    data_files: &["*/ibdata1", "*/ib_logfile0", "*/#innodb_redo"],
     servers: &[Server {
         under_load: UnderLoad { pads_values: false, ..UnderLoad::USUAL },
         has_sql: true,

@@ -20,6 +20,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::KAFKA],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*/meta.properties"],
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },

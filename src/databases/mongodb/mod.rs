@@ -19,6 +19,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::MONGODB],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*/WiredTiger.wt", "*/WiredTigerLog.*"],
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,

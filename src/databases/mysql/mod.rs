@@ -8,6 +8,7 @@ use super::{Compatible, Database, Server};
 use crate::cluster::setup::View;
 
 pub(super) const DATABASE: Database = Database {
+    data_files: &["*/ibdata1", "*/ib_logfile0", "*/#innodb_redo"],
     servers: &[Server {
         can_start: false,
         compatible: Some(Compatible { modes: Some((live::LOCAL, "commit")), needs_table: true }),

@@ -10,6 +10,7 @@ use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::NATS],
+    data_files: &["*/jetstream/*/streams", "*/jetstream/*/_js_"],
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad { shares_cluster: false, ..UnderLoad::USUAL },

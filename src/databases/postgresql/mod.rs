@@ -20,6 +20,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::POSTGRESQL],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*/global/pg_control", "*/archive_status"],
     servers: &[Server {
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: Some(("any", "on")), needs_table: true }),

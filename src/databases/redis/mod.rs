@@ -18,6 +18,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::REDIS],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*.rdb", "*.aof"],
     servers: &[
         Server {
             internals: &live::INTERNALS,

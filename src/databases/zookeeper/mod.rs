@@ -16,6 +16,7 @@ pub(super) const DATABASE: Database = Database {
     settings: &[&settings::ZOOKEEPER],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
+    data_files: &["*/version-2"],
     servers: &[Server {
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,

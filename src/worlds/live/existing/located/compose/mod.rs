@@ -15,7 +15,7 @@ use self::project::{Containers, Project};
 use self::started::Started;
 use super::recognise::{Container, Recognised, recognise};
 use super::{Found, Route, Search, ask};
-use crate::databases::data_files;
+use crate::databases::Database;
 use crate::databases::live::Existing;
 use crate::support::text::warn_once;
 use crate::worlds::live::existing::Members;
@@ -91,7 +91,7 @@ fn check_faults(
             .to_owned());
     }
     if search.faults.contains(&"kill") {
-        match node.tmpfs_with(engine, data_files(cluster.existing.system)) {
+        match node.tmpfs_with(engine, Database::data_files_of(cluster.existing.system)) {
             Ok(None) => {}
             Ok(Some(mount)) => {
                 return Err(format!(

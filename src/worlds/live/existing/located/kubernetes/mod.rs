@@ -19,7 +19,7 @@ pub(crate) use self::kubectl::current_context;
 use self::pod::Pod;
 use super::recognise::{Recognised, recognise};
 use super::{Found, Route, Search};
-use crate::databases::data_files;
+use crate::databases::Database;
 use crate::databases::live::DELETE;
 use crate::support::text::warn_once;
 use crate::support::wording::list;
@@ -90,7 +90,7 @@ pub(super) fn find(
             storage::check(
                 &helpers,
                 (pod, &found.ids[pod.name()]),
-                data_files(found.existing.system),
+                Database::data_files_of(found.existing.system),
                 search.faults,
             )?;
         }
