@@ -11,10 +11,11 @@ use serde_json::{Value as Json, json};
 use crate::campaigns::torture::{Row, Shard, UNDECIDED, read_manifest, read_workloads};
 use crate::compat::names;
 use crate::runs::judge::{Headline, Judgement, Mark, NO_RESPONSE};
+use crate::runs::store::workload_file;
 use crate::support::escape;
 use crate::support::format::Migration;
 use crate::workloads::earlier::{lacks_query, with_earlier_query};
-use crate::workloads::{Expectation, Workload, slug};
+use crate::workloads::{Expectation, RunSpec, slug};
 
 /// The migrations of `campaign.json`.
 pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, add_parts), (4, unchanged), (5, unchanged)];
@@ -105,7 +106,7 @@ pub(crate) fn prefix_of_run(workload: &str) -> String {
 
 /// Gives workloads what an earlier release had when it started the campaign in `dir`, if one did: its variant of ABD, or
 /// the default campaign of a real system, which varied less and expected linearizability.
-pub(crate) fn keep_variants(dir: &Path, workloads: &mut [Workload]) {
+pub(crate) fn keep_variants(dir: &Path, workloads: &mut [RunSpec]) {
     let stored = read_manifest(dir).and_then(|manifest| read_workloads(dir, &manifest));
     // Opening the store reports what is wrong with it.
     for (workload, stored) in workloads.iter_mut().zip(stored.unwrap_or_default()) {
@@ -113,13 +114,13 @@ pub(crate) fn keep_variants(dir: &Path, workloads: &mut [Workload]) {
         let is_earlier = fs::read_to_string(path).ok().is_none_or(|text| lacks_query(&text));
         if is_earlier && with_earlier_query(&workload.config).as_ref() == Some(&stored.config) {
             workload.config = stored.config;
-        } else if workload.target().is_database() && stored.varied().is_empty() {
+        } else if workload.target.is_database() && stored.varied.is_empty() {
             let mut earlier = workload.clone();
             earlier.vary(BTreeSet::new());
-            if !workload.varied().is_empty() && workload.expect == Expectation::Promise {
+            if !workload.varied.is_empty() && workload.expect == Expectation::Promise {
                 earlier.expect = stored.expect;
             }
-            if earlier.to_toml() == stored.to_toml() {
+            if workload_file::text(&earlier, None) == workload_file::text(&stored, None) {
                 *workload = earlier;
             }
         }

@@ -7,9 +7,9 @@ pub mod guided;
 pub(crate) mod nightly;
 pub(crate) mod prove;
 pub(crate) mod ranking;
-pub mod recommend;
+pub(crate) mod recommend;
 mod shorten;
-pub mod shrink;
+pub(crate) mod shrink;
 pub mod statistics;
 pub(crate) mod torture;
 

@@ -247,7 +247,7 @@ impl Candidate {
 /// Ranks candidates by a comparison of their clusters, which must have the same order: first those that meet all
 /// requirements, then those that miss fewer, and the fastest first, unless safer settings are as fast within the noise.
 /// Only clients in `zone` count, if it is given.
-pub fn rank(
+pub(crate) fn rank(
     candidates: &[Candidate],
     plan: &ComparisonPlan,
     comparison: &Comparison,

@@ -7,12 +7,12 @@ use quorate_checker::{Anomaly, Cancel};
 use crate::runs::judge::anomalies_of;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::scheduler::{Script, ScriptLine};
 
 /// Removes single steps as long as the script still shows the anomaly, or until `go_on` returns false.
 pub(super) fn shorten(
-    workload: &Workload,
+    workload: &RunSpec,
     mut lines: Vec<ScriptLine>,
     anomaly: Anomaly,
     go_on: &mut dyn FnMut() -> bool,
@@ -35,13 +35,13 @@ pub(super) fn shorten(
     }
 }
 
-pub(super) fn scripted(workload: &Workload, lines: &[ScriptLine]) -> Workload {
+pub(super) fn scripted(workload: &RunSpec, lines: &[ScriptLine]) -> RunSpec {
     let script = Script::of_lines(lines.iter().cloned(), &workload.node_names);
-    Workload { script: Some(script), ..workload.clone() }
+    RunSpec { script: Some(script), ..workload.clone() }
 }
 
 /// Whether the workload's script is valid and shows this anomaly.
-pub(super) fn shows(workload: &Workload, anomaly: Anomaly) -> bool {
+pub(super) fn shows(workload: &RunSpec, anomaly: Anomaly) -> bool {
     let config = Arc::new(workload.config.clone());
     if workload.script.as_ref().is_none_or(|script| script.perform(&config).is_err()) {
         return false;

@@ -19,7 +19,7 @@ use crate::model::protocol::Mutant;
 use crate::output::report::{calibrated, calibrated_json};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, SECOND, parse_duration};
-use crate::workloads::{File, Workload};
+use crate::workloads::{File, RunSpec};
 
 /// The workloads calibrated by default, all of which guarantee linearizability.
 const STANDARD: &[(&str, &str)] = &[
@@ -104,7 +104,7 @@ fn bug(name: &str) -> Result<String, String> {
 }
 
 impl CalibrateArgs {
-    fn are_real(&self, workloads: &[Workload]) -> Result<bool> {
+    fn are_real(&self, workloads: &[RunSpec]) -> Result<bool> {
         let simulated = [
             ("--mutants", !self.mutants.is_empty()),
             ("--max-runs", self.max_runs.is_some()),
@@ -121,15 +121,14 @@ impl CalibrateArgs {
     }
 
     /// Measures real nodes, as a campaign with a workload for each bug.
-    fn measure_real(&self, workloads: &[Workload]) -> Result<Vec<DetectionRate>> {
-        if let Some(Workload { name, .. }) = workloads.iter().find(|one| one.target().is_existing())
-        {
+    fn measure_real(&self, workloads: &[RunSpec]) -> Result<Vec<DetectionRate>> {
+        if let Some(RunSpec { name, .. }) = workloads.iter().find(|one| one.target.is_existing()) {
             bail!(
                 "{name} uses a cluster that already runs, but a calibration starts its own; expected `quorate torture`"
             );
         }
         let subjects = calibrate::live::subjects(workloads, &self.bugs)?;
-        let mut workloads: Vec<Workload> = subjects.iter().map(|it| it.workload.clone()).collect();
+        let mut workloads: Vec<RunSpec> = subjects.iter().map(|it| it.workload.clone()).collect();
         let campaign =
             live::prepare(&mut workloads, self.run_time.or(Some(60 * SECOND)), self.jobs)?;
         let campaign =
@@ -139,20 +138,20 @@ impl CalibrateArgs {
         let plan = Plan { workloads, first: self.seed_from, trials, shard: Shard::WHOLE, ops: 0 };
         let dir = self.store.as_deref().unwrap_or(Path::new("calibration"));
         let (mut store, mut rows) =
-            CampaignStore::open(dir, &CampaignManifest::of(&plan), &plan.workloads)?;
-        let done = (Tally::of(&plan.workloads, &rows), &mut rows);
+            CampaignStore::open_for(dir, &CampaignManifest::of_plan(&plan), &plan.workloads)?;
+        let done = (Tally::of_rows(&plan.workloads, &rows), &mut rows);
         live::run(&campaign, &plan, &mut store, done, None, self.output.hides_progress())?;
         Ok(calibrate::live::rates(&subjects, &rows, runs))
     }
 
     fn plan(&self) -> Result<CalibrationPlan> {
-        let mut workloads: Vec<Workload> = Vec::new();
+        let mut workloads: Vec<RunSpec> = Vec::new();
         for path in &self.workloads {
-            workloads.push(load(path)?.resolve_to_run()?);
+            workloads.push(load(path)?.to_spec()?);
         }
         if workloads.is_empty() {
             for (path, text) in STANDARD {
-                workloads.push(File::parse(Path::new(path), text)?.resolve()?);
+                workloads.push(File::parse(Path::new(path), text)?.to_simulated_spec()?);
             }
         }
         let all = Mutant::all();

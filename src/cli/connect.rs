@@ -82,7 +82,7 @@ impl TlsArgs {
 /// nodes that these can reach.
 pub(super) fn discover_for_test(listed: &Existing, has_faults: bool) -> Result<Existing> {
     let existing = discover(listed, Members::Usual)?;
-    for (name, why) in existing.system.setup().discovered.iter().flat_map(|all| &all.left_out) {
+    for (name, why) in existing.spec().discovered.iter().flat_map(|all| &all.left_out) {
         tracing::warn!("the member {name} is not tested: {why}");
     }
     if has_faults {

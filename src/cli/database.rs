@@ -13,13 +13,14 @@ use clap::Args;
 use crate::cluster::Deployment;
 use crate::cluster::Platform;
 use crate::cluster::Replication;
-use crate::cluster::setup::Location;
-use crate::databases::live::{Existing, SystemWithModes};
+use crate::cluster::site::Location;
+use crate::databases::live::{Existing, RealCluster};
 use crate::databases::settings::{DatabaseConfig, System};
 use crate::databases::{MODELLED_SYSTEMS, manifests, settings_of};
 use crate::explain::{Checkout, Options};
 use crate::output::report::wrap;
-use crate::workloads::{File, Target};
+use crate::workloads::File;
+use crate::worlds::Target;
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
@@ -142,10 +143,10 @@ impl DatabaseArgs {
 
     /// The cluster that has reported this, as changed by these options.
     pub(super) fn discovered(&self, existing: &Existing) -> Result<Deployment> {
-        let view = existing.system.setup().view().context("the cluster has reported nothing")?;
+        let view = existing.spec().view().context("the cluster has reported nothing")?;
         let mut discovered = Deployment::of_view(view).map_err(Error::msg)?;
         discovered.knowledge.platform =
-            existing.system.setup().location.as_ref().map(|location| match location {
+            existing.spec().site.location.as_ref().map(|location| match location {
                 Location::Compose(..) => Platform::Compose,
                 Location::Kubernetes { .. } => Platform::Kubernetes,
             });
@@ -339,8 +340,8 @@ impl DatabaseArgs {
     /// Gives the installed system of a workload the replicas and settings of the cluster that these options describe, and
     /// warns of what that leaves out.
     pub(super) fn start(&self, counts: Vec<String>, file: &mut File) -> Result<()> {
-        let workload = file.resolve_to_run()?;
-        let Target::Installed(SystemWithModes { system, .. }) = workload.target() else {
+        let workload = file.to_spec()?;
+        let Target::Installed(RealCluster { system, .. }) = &workload.target else {
             bail!(
                 "--from conflicts with a cluster that already runs, which describes itself; expected --system"
             );

@@ -27,8 +27,7 @@ pub(super) fn is_failure(dir: &Path) -> bool {
 /// Checks the history again for the counterexamples. The headline stays that of the run, which knew more.
 pub(super) fn subject(dir: &Path) -> Result<Subject> {
     let file = dir.join("workload.toml");
-    let (workload, failure) =
-        (load(&file)?.resolve_to_run()?, fs::read_to_string(dir.join(FAILURE))?);
+    let (workload, failure) = (load(&file)?.to_spec()?, fs::read_to_string(dir.join(FAILURE))?);
     let object = workload.clients.registers.object;
     let reading = if object.has_invariant() { read_as(object) } else { HistoryOptions::default() };
     let mut subject = of_history(

@@ -9,7 +9,7 @@ use crate::model::protocol::NodeId;
 use crate::model::quorum::{NodeSet, Zone};
 use crate::model::topology::some_of;
 use crate::support::text::{self, warn_once};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Reads a file of round-trip times.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {
@@ -20,7 +20,7 @@ pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {
 
 /// Applies measured latencies to the links. Returns the zones of the nodes, if there are several.
 pub(super) fn apply(
-    workload: &mut Workload,
+    workload: &mut RunSpec,
     path: &Path,
     measured: &LatencyMatrix,
 ) -> Result<Vec<Zone>> {

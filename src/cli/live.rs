@@ -12,10 +12,10 @@ use super::run::this_program;
 use super::worlds::{enter_namespace_of_user, reject_unsupported, world_of};
 use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel, cores_per_cluster};
 use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
-use crate::cluster::setup::Aspect;
 use crate::output::report::counted;
 use crate::support::time::{Nanos, show_duration};
-use crate::workloads::{Target, Workload};
+use crate::workloads::{Aspect, RunSpec};
+use crate::worlds::Target;
 use crate::worlds::live::{enter_own_mounts, missing_for_own_disks};
 
 /// The most clusters that run at once by default. They also share the disk and the memory.
@@ -25,7 +25,7 @@ const JOBS_MAX: usize = 8;
 type Given<'a> = &'a [(&'a str, bool)];
 
 /// Whether the workloads have real nodes. Fails if only some do, or if an option of the other kind was given.
-pub(super) fn are_real(workloads: &[Workload], simulated: Given, real: Given) -> Result<bool> {
+pub(super) fn are_real(workloads: &[RunSpec], simulated: Given, real: Given) -> Result<bool> {
     let first = |is_real| workloads.iter().find(|workload| workload.is_real() == is_real);
     let (foreign, expected) = match (first(true), first(false)) {
         (Some(real), Some(simulated)) => bail!(
@@ -44,7 +44,7 @@ pub(super) fn are_real(workloads: &[Workload], simulated: Given, real: Given) ->
 
 /// Checks that the workloads can run on this machine, and sets the duration of their runs.
 pub(super) fn prepare(
-    workloads: &mut [Workload],
+    workloads: &mut [RunSpec],
     run_time: Option<Nanos>,
     jobs: Option<u16>,
 ) -> Result<LiveCampaign> {
@@ -60,13 +60,13 @@ pub(super) fn prepare(
         }
         if jobs > 1 && !can_run_in_parallel(workload) {
             let shared =
-                if workload.target().is_existing() { "one cluster" } else { "addresses or files" };
+                if workload.target.is_existing() { "one cluster" } else { "addresses or files" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
         enter_namespace_of_user(workload)?;
         reject_unsupported(workload, world_of(None, workload)?)?;
-        if let Target::Installed(choice) = workload.target() {
-            let may_need_disks = workload.varied().contains(&Aspect::Faults);
+        if let Target::Installed(choice) = &workload.target {
+            let may_need_disks = workload.varied.contains(&Aspect::Faults);
             match missing_for_own_disks().filter(|_| !workload.hazards_to_prepare().lost_unsynced) {
                 Some(missing) if may_need_disks => {
                     tracing::warn!("no run has power failures or full disks, which need {missing}");
@@ -89,11 +89,11 @@ pub(super) fn prepare(
 
 /// As many clusters as the cores allow, if all workloads are varied. The times of others were chosen for a cluster that
 /// has the machine to itself.
-fn usual_jobs(workloads: &[Workload]) -> usize {
+fn usual_jobs(workloads: &[RunSpec]) -> usize {
     let cores = available_parallelism().map_or(1, usize::from);
-    let jobs = |workload: &Workload| {
+    let jobs = |workload: &RunSpec| {
         cores_per_cluster(workload)
-            .filter(|_| !workload.varied().is_empty())
+            .filter(|_| !workload.varied.is_empty())
             .map_or(1, |needed| cores / needed)
     };
     workloads.iter().map(jobs).min().unwrap_or(1).clamp(1, JOBS_MAX)

@@ -10,7 +10,7 @@ use clap::Args;
 
 use super::connect::TlsArgs;
 use super::interrupt::any_stop;
-use crate::cluster::setup::Location;
+use crate::cluster::site::Location;
 use crate::databases::live::Existing;
 use crate::model::nemesis::FaultKind;
 use crate::support::escape::shell_word;

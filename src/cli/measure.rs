@@ -16,7 +16,7 @@ use super::number::number_in;
 use super::output::OutputArgs;
 use super::progress::Progress;
 use super::run::this_program;
-use crate::databases::live::{Existing, Mode, Modes, SystemWithModes};
+use crate::databases::live::{Existing, Mode, Modes, RealCluster};
 use crate::support::escape;
 use crate::support::leftovers::TempDir;
 use crate::support::statistics::select_quantile;
@@ -72,8 +72,8 @@ pub(super) struct MeasureArgs {
 }
 
 impl MeasureArgs {
-    fn choice(&self, existing: &Existing) -> Result<SystemWithModes> {
-        let facts = existing.system.facts();
+    fn choice(&self, existing: &Existing) -> Result<RealCluster> {
+        let facts = existing.real.system.facts();
         let mode = |option: &str, given: &Option<String>, modes: &'static [Mode]| {
             let Some(given) = given else { return Ok(modes[0].name) };
             let found = modes.iter().find(|mode| mode.name.eq_ignore_ascii_case(given));
@@ -84,10 +84,7 @@ impl MeasureArgs {
         };
         let read = mode("--read", &self.read, facts.reads)?;
         let write = mode("--write", &self.write, facts.writes)?;
-        Ok(SystemWithModes {
-            system: existing.system,
-            modes: Modes { read, write, isolation: None },
-        })
+        Ok(RealCluster { modes: Modes { read, write, isolation: None }, ..existing.real.clone() })
     }
 
     /// The zone of this machine, and that of each node.
@@ -184,7 +181,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     if existing.nodes.len() > 1 {
         args.zones(&existing)?;
     }
-    if existing.system.test_data().is_some_and(|data| data.variants().is_empty()) {
+    if existing.real.system.test_data.is_some_and(|data| data.variants().is_empty()) {
         args.choice(&existing)?;
     }
     let existing = discover_for_test(&existing, false)?;
@@ -193,7 +190,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     let mut file = workloads::File::default();
     file.apply_overrides(Overrides { connect: Some(args.connect.clone()), ..Overrides::default() });
     args.tls.set_up(&mut file);
-    file.set_discovered(existing.clone());
+    file.use_discovered(existing.clone());
     let probes = args.save_model.as_ref().map(|_| Calibration::of(file, &from)).transpose()?;
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
     let interrupt = Interrupt::listen()?;
@@ -201,8 +198,12 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
     place.cancel = interrupt.cancel();
     let nodes = existing.nodes.len() as u64;
     let mut progress = Progress::begin("measuring", nodes, args.output.hides_progress());
-    let measured =
-        measure_nodes(choice, &existing, &place, args.samples, &mut |nodes| progress.set(nodes))?;
+    let measured = measure_nodes(
+        &Existing { real: choice.clone(), ..existing.clone() },
+        &place,
+        args.samples,
+        &mut |nodes| progress.set(nodes),
+    )?;
     drop(progress);
     if interrupt.pressed() {
         bail!("interrupted; nothing is saved");

@@ -131,7 +131,7 @@ fn merge_stores(
         let copy = stores[1..].iter().find_map(|store| read_workloads(store, &manifest).ok());
         copy.ok_or_else(|| with_way_out(&damage, WAY_OUT))
     })?;
-    let (mut store, _) = CampaignStore::open(&dir, &manifest, &workloads)?;
+    let (mut store, _) = CampaignStore::open_for(&dir, &manifest, &workloads)?;
     for place in 0..rows.len() {
         if interrupt.pressed() {
             rows.truncate(place);

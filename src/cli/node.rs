@@ -13,7 +13,7 @@ use crate::model::latency::Latency;
 use crate::model::protocol::NodeId;
 use crate::support::process::die_with;
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::node::{self, DiskSettings, NodeSettings};
 
 const EXAMPLES: &str = "Examples:
@@ -74,7 +74,7 @@ fn named_address(text: &str) -> Result<(String, SocketAddr), String> {
 }
 
 impl NodeArgs {
-    fn settings(&self, workload: &Workload) -> Result<NodeSettings> {
+    fn settings(&self, workload: &RunSpec) -> Result<NodeSettings> {
         let names = &workload.node_names;
         let number = |option: &str, name: &str| match names.iter().position(|n| n == name) {
             Some(place) => Ok(place as NodeId),
@@ -111,7 +111,7 @@ pub(super) fn node(args: &NodeArgs) -> Result<Exit> {
     if let Some(parent) = args.parent {
         die_with(parent)?;
     }
-    let workload = super::workloads::load(&args.workload)?.resolve()?;
+    let workload = super::workloads::load(&args.workload)?.to_simulated_spec()?;
     let settings = args.settings(&workload)?;
     let done = match &args.certificates {
         Some(dir) => node::run_with_tls(&settings, dir, &workload.node_names),

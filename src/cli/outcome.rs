@@ -20,14 +20,14 @@ use crate::campaigns::shrink;
 use crate::campaigns::torture::{
     self, CampaignStore, FLOOD, Group, Search, StoredRows, UNAVAILABLE, live,
 };
-use crate::cluster::setup::Aspect;
 use crate::output::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
     scope_text,
 };
+use crate::runs::store::workload_file;
 use crate::support::escape;
 use crate::support::time::show_duration;
-use crate::workloads::Workload;
+use crate::workloads::{Aspect, RunSpec};
 
 /// Time limit for shrinking a run in which a client stays unavailable.
 const SHRINKING_MOST: Duration = Duration::from_secs(30);
@@ -109,13 +109,13 @@ impl Outcome {
         }
         concluded.runs().for_each(|(id, run)| failure_page::write(run, &id));
         let (mut misses, mut scope) = (live::NearMisses::default(), None);
-        if self.campaign.workloads.iter().any(Workload::is_real) {
+        if self.campaign.workloads.iter().any(RunSpec::is_real) {
             let rows = torture::plain(StoredRows::read(&dir)?.rows);
             misses = live::nearest_misses(&self.store, &rows);
             if let [one] = &self.campaign.workloads[..]
-                && !one.varied().is_empty()
+                && !one.varied.is_empty()
             {
-                scope = live::Scope::of(&self.store, &rows, one.varied().contains(&Aspect::Faults));
+                scope = live::Scope::of(&self.store, &rows, one.varied.contains(&Aspect::Faults));
             }
         }
         self.unsaved.note(concluded.save_findings(&dir));
@@ -169,7 +169,7 @@ impl Reported {
         let (Campaign { manifest, tally, workloads, .. }, night) =
             (&self.outcome.campaign, &self.concluded.night);
         let mut json = campaign_json(manifest, tally, &night.headline);
-        if workloads.iter().any(Workload::is_real) {
+        if workloads.iter().any(RunSpec::is_real) {
             json["near_misses"] = json!(self.misses);
         }
         (json["findings"], json["regressions"]) = (json!(night.findings), json!(night.regressions));
@@ -338,13 +338,13 @@ fn saved(
     }
     let (drawn, seed) = torture::reproduction(workload, *seed, store.manifest().ops);
     let whole = format!("{name}-{finding}-{seed}.toml");
-    let whole = store.save(&whole, &drawn.to_toml_with_seed(seed))?;
+    let whole = store.save(&whole, &workload_file::text(&drawn, Some(seed)))?;
     let story = shrunk(&drawn, &Group { seed, ..group.clone() }, interrupt, quiet);
     if let Some(story) = story.filter(|_| !interrupt.pressed()) {
         if story.script.is_some() {
             super::script::save(&story, path.clone())?;
         } else {
-            super::output::replace_file(&path, &story.to_toml_with_seed(seed))?;
+            super::output::replace_file(&path, &workload_file::text(&story, Some(seed)))?;
         }
         return Ok(Some(again(&path)));
     }
@@ -352,7 +352,7 @@ fn saved(
 }
 
 /// The smallest reproduction of a finding; `None` if it cannot be shrunk.
-fn shrunk(drawn: &Workload, group: &Group, interrupt: Interrupt, quiet: bool) -> Option<Workload> {
+fn shrunk(drawn: &RunSpec, group: &Group, interrupt: Interrupt, quiet: bool) -> Option<RunSpec> {
     let Group { finding, seed, .. } = group;
     let begun = Instant::now();
     let mut progress = Progress::begin("shrinking", None, quiet);
@@ -362,7 +362,7 @@ fn shrunk(drawn: &Workload, group: &Group, interrupt: Interrupt, quiet: bool) ->
     };
     let cancel = interrupt.cancel();
     if finding == UNAVAILABLE {
-        let mut go_on = |workload: &Workload| go_on(workload.clients.ops, "operation");
+        let mut go_on = |workload: &RunSpec| go_on(workload.clients.ops, "operation");
         return shrink::shrink_unavailable(drawn, *seed, cancel, &mut go_on);
     }
     let mut story =

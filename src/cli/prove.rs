@@ -23,7 +23,7 @@ use crate::model::promise::Condition;
 use crate::output::report::{configuration, counted, entry, wrap};
 use crate::runs::judge::{Headline, in_words};
 use crate::support::wording::plural;
-use crate::workloads::{Expectation, File, Overrides, Workload, slug};
+use crate::workloads::{Expectation, File, Overrides, RunSpec, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate prove
@@ -127,7 +127,7 @@ impl ProveArgs {
             states: self.states,
             memory: self.memory.saturating_mul(1 << 20).min(room),
         };
-        let workload = Workload { script: None, ..file.resolve()? };
+        let workload = RunSpec { script: None, ..file.to_simulated_spec()? };
         workload.need_registers("quorate prove")?;
         if workload.expect == Expectation::DURABLE {
             bail!(

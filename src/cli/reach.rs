@@ -1,10 +1,9 @@
 //! Names the nodes that faults can reach, before the first one. Others may depend on these nodes.
 
-use crate::databases::Server;
 use crate::databases::live::{Address, Existing};
 use crate::output::report::counted;
 use crate::support::text::warn_once;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Names the nodes of a cluster that already runs, and marks those that only discovery has found.
 pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
@@ -14,12 +13,12 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
     let named =
         |node: &Address| format!("{node}{}", if is_listed(node) { "" } else { " (discovered)" });
     let mut text = reach(&discovered.nodes.iter().map(named).collect::<Vec<_>>());
-    let helpers = &discovered.system.setup().helpers;
+    let helpers = &discovered.spec().site.helpers;
     let mut names: Vec<&str> = helpers.iter().map(|helper| &*helper.name).collect();
     names.retain(|name| discovered.nodes.iter().all(|node| node.name != *name));
     if !names.is_empty() {
         text += &format!(". A node that is isolated is also cut off from {}", names.join(", "));
-    } else if let Some(electors) = Server::unreached_electors(discovered.system) {
+    } else if let Some(electors) = discovered.real.unreached_electors() {
         text +=
             &format!(". Partitions do not reach {electors}; `helpers` in a workload names them");
     }
@@ -30,8 +29,8 @@ pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {
 }
 
 /// Names the nodes that Quorate starts. Only those on other hosts need a warning, since their faults change the firewall.
-pub(super) fn announce_own(workload: &Workload, hosts: &[String]) {
-    if workload.nemesis.is_empty() || workload.target().is_existing() {
+pub(super) fn announce_own(workload: &RunSpec, hosts: &[String]) {
+    if workload.nemesis.is_empty() || workload.target.is_existing() {
         return;
     }
     let names = &workload.node_names;

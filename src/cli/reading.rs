@@ -146,7 +146,7 @@ impl ReadingArgs {
     pub(super) fn for_history(&self, path: &Path) -> HistoryOptions {
         // The functions do not tell a lease from a mutex, or the total of a bank.
         let of_workload = run_of(path).filter(|_| !self.is_any()).and_then(|run| {
-            let workload = load(&run.file("workload.toml")).ok()?.resolve_to_run().ok()?;
+            let workload = load(&run.file("workload.toml")).ok()?.to_spec().ok()?;
             Some(workload.clients.registers.object).filter(|object| object.has_invariant())
         });
         of_workload.map_or_else(|| self.to_reading(), read_as)

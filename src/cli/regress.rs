@@ -26,9 +26,11 @@ use crate::campaigns::nightly::{
 };
 use crate::campaigns::torture::Plan;
 use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
+use crate::databases::live::Existing;
 use crate::output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
 use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{File, Workload};
+use crate::workloads::{File, Overrides, RunSpec};
+use crate::worlds::Target;
 
 const EXAMPLES: &str = "Examples:
   quorate regress findings
@@ -95,7 +97,7 @@ impl Suite {
     /// The tests in a folder of the user, for a campaign of these workloads.
     pub(super) fn of_folder(
         dir: Option<&Path>,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
         jobs: Option<u16>,
     ) -> Result<Self> {
         let tests = dir.map(|dir| RegressionTest::read_all(dir, workloads)).transpose();
@@ -147,11 +149,16 @@ impl Suite {
 
     fn add(&mut self, mut test: RegressionTest, runs: (u64, u64), is_required: bool) -> Result<()> {
         let (path, workload) = (test.path.display().to_string(), &mut test.workload);
-        if workload.system.is_some_and(|it| it.system.setup().discovered.is_none())
-            && workload.target().is_existing()
+        if let Some(Existing { real, .. }) = workload.existing()
+            && real.spec.discovered.is_none()
         {
-            *workload =
-                discovered(File::parse(&test.path, &workload.to_toml())?).context(path.clone())?;
+            // The modes and the faults stay as they are, whatever the cluster reports.
+            let [read, write] =
+                [real.modes.read, real.modes.write].map(|mode| Some(mode.to_owned()));
+            test.file.apply_overrides(Overrides { read, write, ..Overrides::default() });
+            let RunSpec { target, config, node_names, .. } =
+                discovered(test.file.clone()).context(path.clone())?;
+            (workload.target, workload.config, workload.node_names) = (target, config, node_names);
         }
         let jobs = self.jobs.filter(|_| can_run_in_parallel(workload));
         if let Some(varied) = &mut test.varied {
@@ -210,16 +217,16 @@ impl Suite {
 }
 
 /// The workload of a file, after the members of a cluster that already runs have been discovered.
-fn discovered(mut file: File) -> Result<Workload> {
+fn discovered(mut file: File) -> Result<RunSpec> {
     ContainerArgs::default().set_up(&mut file, &[], (None, false))?;
-    if let Workload { existing: Some(existing), nemesis, .. } = file.resolve_to_run()? {
-        file.set_discovered(discover_for_test(&existing, !nemesis.is_empty())?);
+    if let RunSpec { target: Target::Existing(existing), nemesis, .. } = file.to_spec()? {
+        file.use_discovered(discover_for_test(&existing, !nemesis.is_empty())?);
     }
-    Ok(file.resolve_to_run()?)
+    Ok(file.to_spec()?)
 }
 
 /// The findings in files, folders, campaigns and archives.
-fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Tests> {
+fn read(paths: &[PathBuf], against: &[RunSpec]) -> Result<Tests> {
     let mut tests = Tests::default();
     for given in paths {
         let path = if has_nights(given) { given.join(FINDINGS) } else { given.clone() };
@@ -241,7 +248,7 @@ fn read(paths: &[PathBuf], against: &[Workload]) -> Result<Tests> {
 }
 
 /// Gives the one workload of `--like` the expectation under which its findings were failures.
-fn expect_as_found(against: &mut [Workload], tests: &[RegressionTest]) -> Result<()> {
+fn expect_as_found(against: &mut [RunSpec], tests: &[RegressionTest]) -> Result<()> {
     let names: BTreeSet<&str> = tests.iter().filter_map(RegressionTest::found_in).collect();
     match (against, tests.first()) {
         ([workload], Some(first)) if names.len() == 1 && !first.workload.is_real() => {
@@ -260,7 +267,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
     let mut against = against.collect::<Result<Vec<_>>>().context("--against")?;
     let mut file = File::standard();
     if args.database.simulate(args.like.as_deref(), Vec::new(), &mut file)?.is_some() {
-        against.push(file.resolve_to_run()?);
+        against.push(file.to_spec()?);
         expect_as_found(&mut against, &read(&args.findings, &[])?.ready)?;
     }
     let Tests { ready: mut tests, unreadable } = read(&args.findings, &against)?;
@@ -270,7 +277,7 @@ pub(super) fn regress(args: &RegressArgs) -> Result<Exit> {
         (*name).clone_into(&mut workload.name);
         tests = read(&args.findings, &against)?.ready;
     }
-    let is_used = |workload: &&Workload| {
+    let is_used = |workload: &&RunSpec| {
         tests.iter().any(|test| test.against.as_ref() == Some(&workload.name))
     };
     if let Some((path, _)) =

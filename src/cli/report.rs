@@ -357,7 +357,7 @@ fn spacetimes(
     {
         return Ok(Vec::new());
     }
-    let workload = super::workloads::load(&dir.file("workload.toml"))?.resolve()?;
+    let workload = super::workloads::load(&dir.file("workload.toml"))?.to_simulated_spec()?;
     Ok(behind(&workload, info.seed, result, certificate, trace))
 }
 

@@ -23,7 +23,7 @@ use crate::model::promise::Condition;
 use crate::model::topology::Domain;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{File, Overrides, Workload};
+use crate::workloads::{File, Overrides, RunSpec};
 
 /// The weakest guarantees that can be required.
 const CONDITIONS: [(Condition, &str); 6] = [
@@ -218,7 +218,7 @@ impl RequirementArgs {
             let overrides =
                 Overrides { ops: Some(1000), nemesis: Some(Vec::new()), ..Overrides::default() };
             let mut workload =
-                Workload { name: candidate.config.system.clone(), ..resolve(file, overrides)? };
+                RunSpec { name: candidate.config.system.clone(), ..resolve(file, overrides)? };
             workload.clients.registers.mix = Mix { read, write: 1000 - read, cas: 0 };
             zones.push(match (&self.latencies, &matrix) {
                 (Some(path), Some(matrix)) => apply(&mut workload, path, matrix)?,

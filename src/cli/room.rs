@@ -11,7 +11,7 @@ use crate::output::report::counted;
 use crate::runs::run::Extent;
 use crate::support::memory::{MIB, Memory, show_bytes};
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::WorldKind;
 
 /// The memory that reading a history may take.
@@ -31,7 +31,7 @@ pub(super) fn limit_reading(bytes: u64) {
 }
 
 /// Fails if the history of a run will not fit into memory. A run whose length cannot be foreseen passes.
-pub(super) fn ensure_for_run(workload: &Workload, seed: Seed, world: WorldKind) -> Result<()> {
+pub(super) fn ensure_for_run(workload: &RunSpec, seed: Seed, world: WorldKind) -> Result<()> {
     let Some(limit) = Memory::now().tightest() else { return Ok(()) };
     let is_too_large = |extent: &Extent| extent.bytes(workload) > limit.room();
     if workload.script.is_some() || !is_too_large(&Extent::at_most(workload)) {

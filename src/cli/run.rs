@@ -34,16 +34,16 @@ use crate::runs::record::Recorder;
 use crate::runs::run::{
     self, Bounds, Cut, GRACE, Run, RunError, Stage, run_live_with_notices, simulate_with,
 };
-use crate::runs::store::{HistoryFile, RunDir, RunInfo, Status};
+use crate::runs::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
 use crate::runs::timing::Timing;
 use crate::support::escape::{shell_path, shell_word};
 use crate::support::memory::{Limit, Memory};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration, show_duration};
-use crate::workloads::{Caveats, Overrides, Target, Workload};
+use crate::workloads::{Caveats, Overrides, RunSpec};
 use crate::worlds::live::{LiveError, RemoteSettings, RunPaths, enter_own_mounts};
 use crate::worlds::sim::Detail;
-use crate::worlds::{Traffic, WorldError, WorldKind};
+use crate::worlds::{Target, Traffic, WorldError, WorldKind};
 
 /// More operations than any run has time for.
 const OPS_UNLIMITED: i64 = 1_000_000_000;
@@ -172,7 +172,7 @@ impl RunArgs {
     }
 
     /// Writes the files that were asked for, besides those in the directory of the run.
-    fn write_files(&self, dir: &RunDir, workload: &Workload, result: &VerdictFile) -> Result<()> {
+    fn write_files(&self, dir: &RunDir, workload: &RunSpec, result: &VerdictFile) -> Result<()> {
         if let Some(path) = &self.html {
             super::report::copy_page(dir.path(), path)?;
         }
@@ -237,14 +237,14 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
 /// user, that is a violation; for other nodes, scripts rely on the exit code of the error.
 fn failed(
     args: &RunArgs,
-    workload: &Workload,
+    workload: &RunSpec,
     (dir, mut info): (&RunDir, RunInfo),
     error: Error,
 ) -> Result<Exit> {
     let has_begun = dir.file("history.jsonl").metadata().is_ok_and(|history| history.len() > 0);
     let failure = match error.downcast_ref() {
         Some(RunError::World(WorldError::Live(node @ LiveError::Node { .. })))
-            if has_begun && !workload.target().is_existing() && !args.keep.record_only =>
+            if has_begun && !workload.target.is_existing() && !args.keep.record_only =>
         {
             failure_of_node(node)
         }
@@ -287,14 +287,9 @@ fn random_seed() -> Result<Seed> {
 }
 
 /// Makes sure that this machine can run the workload, before any file is written.
-fn prepare_machine(
-    args: &RunArgs,
-    workload: &Workload,
-    seed: Seed,
-    world: WorldKind,
-) -> Result<()> {
+fn prepare_machine(args: &RunArgs, workload: &RunSpec, seed: Seed, world: WorldKind) -> Result<()> {
     enter_namespace_of_user(workload)?;
-    if let Target::Installed(choice) = workload.target() {
+    if let Target::Installed(choice) = &workload.target {
         choice.find()?;
     }
     if world != WorldKind::Sim {
@@ -305,7 +300,7 @@ fn prepare_machine(
     if !args.keep.record_only && !args.keep.until_violation {
         ensure_for_run(workload, seed, world)?;
     }
-    if matches!(workload.target(), Target::Installed(_))
+    if matches!(&workload.target, Target::Installed(_))
         && workload.hazards_to_prepare().lost_unsynced
     {
         enter_own_mounts()
@@ -316,9 +311,11 @@ fn prepare_machine(
 }
 
 /// Creates the directory of a run. It counts as unfinished until its result replaces that gap.
-fn create_dir(args: &RunArgs, workload: &Workload, info: &RunInfo) -> Result<RunDir> {
+fn create_dir(args: &RunArgs, workload: &RunSpec, info: &RunInfo) -> Result<RunDir> {
     let dir = RunDir::create(&args.store, &workload.name, info)?;
-    dir.replace("workload.toml", |out| out.write_all(workload.to_toml().as_bytes()))?;
+    dir.replace("workload.toml", |out| {
+        out.write_all(workload_file::text(&workload, None).as_bytes())
+    })?;
     save_gaps(&dir, &[Gap::Unfinished])?;
     dir.save_info(info)?;
     tracing::info!(dir = %dir.path().display(), "run started");
@@ -327,7 +324,7 @@ fn create_dir(args: &RunArgs, workload: &Workload, info: &RunInfo) -> Result<Run
 
 /// A run whose history has been checked.
 struct CheckedRun<'a> {
-    workload: &'a Workload,
+    workload: &'a RunSpec,
     info: &'a RunInfo,
     duration: Nanos,
     traffic: Traffic,
@@ -346,7 +343,7 @@ impl<'a> CheckedRun<'a> {
     /// Checks the history until it is decided, the time is up, or the user interrupts once more.
     fn check(
         args: &RunArgs,
-        workload: &'a Workload,
+        workload: &'a RunSpec,
         info: &'a RunInfo,
         run: Run,
         cut: Option<Cut>,
@@ -391,7 +388,7 @@ impl<'a> CheckedRun<'a> {
         trace: TraceBuilder,
     ) -> Result<(VerdictFile, Contexts)> {
         let Self { result, grounds, .. } = self;
-        let verdict = VerdictFile::of_run(
+        let verdict = VerdictFile::of_judged(
             self.workload,
             self.info.seed,
             self.duration,
@@ -457,7 +454,7 @@ impl<'a> CheckedRun<'a> {
             }
         }
         let (path, mut again) = (dir.path().display(), again(dir, info));
-        if workload.target().is_existing() {
+        if workload.target.is_existing() {
             again = again.replace(" --world processes", "");
         }
         text.push('\n');
@@ -512,7 +509,7 @@ fn with_cut(gaps: &[Gap], cut: Option<Cut>) -> Vec<Gap> {
 /// Prints the result of a run whose history is not in memory.
 fn recorded_only(
     dir: &RunDir,
-    workload: &Workload,
+    workload: &RunSpec,
     run: &Run,
     cut: Option<Cut>,
     quiet: bool,
@@ -577,7 +574,7 @@ fn pace_and_faults(now: run::Progress, passed: Duration) -> String {
 /// Runs the workload, and records its history on disk. Also returns why it was cut short, if it was.
 fn record(
     args: &RunArgs,
-    workload: &Workload,
+    workload: &RunSpec,
     dir: &RunDir,
     info: &mut RunInfo,
     interrupt: Interrupt,
@@ -640,7 +637,7 @@ pub(super) fn this_program() -> PathBuf {
 /// Runs the workload in its world.
 fn go(
     args: &RunArgs,
-    workload: &Workload,
+    workload: &RunSpec,
     (dir, info): (&RunDir, &RunInfo),
     recorder: Recorder<'_>,
     cancel: Cancel,
@@ -654,7 +651,7 @@ fn go(
     let remote = args.remote();
     let place = RunPaths { remote, cancel, ..RunPaths::new(this_program(), dir.path().to_owned()) };
     // Only these runs take their length from the cluster, so the user cannot know it.
-    let notices = workload.target().is_existing().then_some(notices);
+    let notices = workload.target.is_existing().then_some(notices);
     run_live_with_notices(&place, world, recorder, workload, seed, notices, watch)
 }
 

@@ -10,9 +10,10 @@ use super::output::replace_file;
 use crate::output::report::{entry, explanation, script_picture};
 use crate::runs::judge::judge;
 use crate::runs::run::simulate;
+use crate::runs::store::workload_file;
 use crate::support::escape;
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The files of a saved script.
 #[derive(Debug, Serialize)]
@@ -24,8 +25,8 @@ pub(super) struct Saved {
 }
 
 /// Saves a workload with a script, and a picture of the violation next to it.
-pub(super) fn save(workload: &Workload, path: PathBuf) -> Result<Saved> {
-    replace_file(&path, &workload.to_toml())?;
+pub(super) fn save(workload: &RunSpec, path: PathBuf) -> Result<Saved> {
+    replace_file(&path, &workload_file::text(&workload, None))?;
     let Some(svg) = script_picture(workload) else { return Ok(Saved { path, picture: None }) };
     let picture = path.with_extension("svg");
     replace_file(&picture, &svg)?;
@@ -33,7 +34,7 @@ pub(super) fn save(workload: &Workload, path: PathBuf) -> Result<Saved> {
 }
 
 /// The result, the steps and the violations of a saved script as text.
-pub(super) fn script_text(workload: &Workload, saved: &Saved) -> String {
+pub(super) fn script_text(workload: &RunSpec, saved: &Saved) -> String {
     let mut text = String::new();
     let run = simulate(workload, Seed(0), None, &mut |_| true);
     let run = run.expect("nothing is written, and the history is short");

@@ -23,7 +23,7 @@ use crate::runs::store::RunDir;
 use crate::support::escape;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{Clients, Workload, slug};
+use crate::workloads::{Clients, RunSpec, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate shrink store/20261123T201500-stale-read-7
@@ -70,11 +70,11 @@ fn anomaly(name: &str) -> Result<Anomaly, String> {
 
 impl ShrinkArgs {
     /// The workload and seed to shrink.
-    fn subject(&self) -> Result<(Workload, Seed)> {
+    fn subject(&self) -> Result<(RunSpec, Seed)> {
         if self.path.is_dir() {
             let dir = RunDir::open(&self.path)?;
             let seed = dir.info()?.seed;
-            let mut workload = load(&dir.file("workload.toml"))?.resolve_to_run()?;
+            let mut workload = load(&dir.file("workload.toml"))?.to_spec()?;
             let name = self.path.file_name().map(|name| name.to_string_lossy().into_owned());
             workload.name = name.unwrap_or(workload.name);
             if self.seed.is_some() {
@@ -85,7 +85,7 @@ impl ShrinkArgs {
             return Ok((workload, seed));
         }
         let file = load(&self.path)?;
-        let workload = file.resolve()?;
+        let workload = file.to_simulated_spec()?;
         match (self.seed.or(file.seed()), &workload.script) {
             (Some(seed), _) => Ok((workload, seed)),
             (None, Some(_)) => Ok((workload, Seed(0))),
@@ -94,7 +94,7 @@ impl ShrinkArgs {
     }
 
     /// The file for the result.
-    fn target(&self, result: &Workload) -> PathBuf {
+    fn target(&self, result: &RunSpec) -> PathBuf {
         self.save.clone().unwrap_or_else(|| PathBuf::from(format!("{}.toml", slug(&result.name))))
     }
 }
@@ -102,7 +102,7 @@ impl ShrinkArgs {
 /// Shrinks a run without a violation, if some client is unavailable after the last fault.
 fn shrink_stuck(
     args: &ShrinkArgs,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     interrupt: Interrupt,
 ) -> Result<Exit> {
@@ -148,7 +148,7 @@ fn shrink_stuck(
 }
 
 /// Prints why the run was not shrunk.
-fn not_shrunk(workload: &Workload, seed: Seed, why: &Unshrinkable) -> Result<Exit> {
+fn not_shrunk(workload: &RunSpec, seed: Seed, why: &Unshrinkable) -> Result<Exit> {
     print(&format!("{}, seed {seed}: {why}\n", workload.name))?;
     Ok(if *why == Unshrinkable::Interrupted { Exit::Unknown } else { Exit::NotAsExpected })
 }
@@ -165,7 +165,7 @@ fn exit(interrupt: Interrupt) -> Exit {
 }
 
 /// The size of a workload as text.
-fn loaded(workload: &Workload) -> String {
+fn loaded(workload: &RunSpec) -> String {
     let Clients { ops, count, .. } = workload.clients;
     let faults = workload.nemesis.len() as u64;
     format!(
@@ -206,7 +206,7 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
 }
 
 /// Reproduces the anomaly of a real system's run in the model of that system.
-fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Result<Exit> {
+fn shrink_real(args: &ShrinkArgs, real: &RunSpec, interrupt: Interrupt) -> Result<Exit> {
     let path = args.path.join("verdict.json");
     let verdict = VerdictFile::read(&path).context("expected a run that has ended")?;
     let without_script = |why: String, exit| {
@@ -260,7 +260,7 @@ fn shrink_real(args: &ShrinkArgs, real: &Workload, interrupt: Interrupt) -> Resu
 /// Saves and prints the script for the run with this seed or, without one, for the model of a real system.
 fn report(
     args: &ShrinkArgs,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Option<Seed>,
     shrunk: &Shrunk,
     interrupt: Interrupt,
@@ -284,7 +284,7 @@ fn report(
     Ok(exit(interrupt))
 }
 
-fn as_text(workload: &Workload, seed: Option<Seed>, shrunk: &Shrunk, saved: &Saved) -> String {
+fn as_text(workload: &RunSpec, seed: Option<Seed>, shrunk: &Shrunk, saved: &Saved) -> String {
     let config = configuration(&workload.config);
     let mut text = match seed {
         Some(seed) => format!("{}: {config}; seed {seed}\n\n", workload.name),

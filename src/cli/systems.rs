@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::Exit;
 use super::output::OutputArgs;
 use crate::cluster::Replication;
-use crate::databases::internals::Internals;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{
-    BuildError, Mode, Modes, Release, System, SystemInfo, SystemWithModes, named,
+    BuildError, Mode, Modes, RealCluster, Release, System, SystemInfo, named,
 };
 use crate::databases::{Access, MODELLED_SYSTEMS, ModeNames, SERVER_SYSTEMS};
 use crate::model::nemesis::{FaultKind, NodeKind};
@@ -64,10 +64,10 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
     if let Some(Action::Install { systems, output }) = &args.action {
         return install(systems, *output);
     }
-    let chosen = |system: &&dyn System| {
+    let chosen = |system: &&System| {
         args.system.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(system.facts().name))
     };
-    let chosen: Vec<&dyn System> = SERVER_SYSTEMS.iter().copied().filter(chosen).collect();
+    let chosen: Vec<&System> = SERVER_SYSTEMS.iter().copied().filter(chosen).collect();
     if chosen.is_empty() {
         return Err(unknown(args.system.as_deref().unwrap_or_default()));
     }
@@ -79,8 +79,8 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
 }
 
 /// One line for each database.
-fn overview(systems: &[&dyn System]) -> String {
-    let line = |system: &&dyn System| {
+fn overview(systems: &[&System]) -> String {
+    let line = |system: &&System| {
         let (facts, found) = (system.facts(), system.facts().find());
         let state = found.map_or_else(
             |_| "not installed".to_owned(),
@@ -177,13 +177,17 @@ impl Package {
 }
 
 /// Every pair of modes.
-fn all_modes(system: &dyn System) -> impl Iterator<Item = (&'static Mode, &'static Mode, Modes)> {
+fn all_modes(
+    system: &'static System,
+) -> impl Iterator<Item = (&'static Mode, &'static Mode, Modes)> {
     let facts = system.facts();
     let all = facts.writes.iter().flat_map(|write| {
         let modes = |read: &Mode| Modes { read: read.name, write: write.name, isolation: None };
         facts.reads.iter().map(move |read| (read, write, modes(read)))
     });
-    all.filter(move |(.., modes)| system.check(*modes, system.setup(), NODE_COUNT_MAX).is_ok())
+    all.filter(move |(.., modes)| {
+        system.db.check(*modes, &ClusterSpec::default(), NODE_COUNT_MAX).is_ok()
+    })
 }
 
 /// What each of some read modes guarantees together with each of some write modes.
@@ -194,12 +198,14 @@ struct Guaranteed {
 }
 
 /// The guarantees of all pairs of modes. If there are many, those with the same guarantee are joined.
-fn guarantees(system: &'static dyn System) -> Vec<Guaranteed> {
+fn guarantees(system: &'static System) -> Vec<Guaranteed> {
     const FEW: usize = 12;
     let one = |(read, write, modes): (&Mode, &Mode, Modes)| {
-        let guarantee = match (SystemWithModes { system, modes }).conditional_guarantee() {
+        let guarantee = match (RealCluster { modes, ..RealCluster::of(system) })
+            .conditional_guarantee()
+        {
             Some((condition, assumption)) => format!("{} if {assumption}", condition.name()),
-            None => system.promise(modes).condition.name().to_owned(),
+            None => system.db.promise(modes, &ClusterSpec::default()).condition.name().to_owned(),
         };
         Guaranteed { reads: vec![read.name], writes: vec![write.name], guarantee }
     };
@@ -228,14 +234,14 @@ fn guarantees(system: &'static dyn System) -> Vec<Guaranteed> {
 }
 
 /// A mode as the vendor writes it; `None` if the vendor has no other name for it.
-fn vendor_name(system: &dyn System, access: Access, mode: &Mode) -> Option<String> {
+fn vendor_name(system: &'static System, access: Access, mode: &Mode) -> Option<String> {
     let (names, n) = (ModeNames::of(system, access)?, Replication::default().total());
     let name = names.vendor_name(mode.name, n)?;
     let depends_on_nodes = names.vendor_name(mode.name, n + 2).as_ref() != Some(&name);
     Some(if depends_on_nodes { format!("{name} on {n} nodes") } else { name })
 }
 
-fn as_text(system: &'static dyn System, with_errors: bool) -> String {
+fn as_text(system: &'static System, with_errors: bool) -> String {
     let facts = system.facts();
     let mut text = String::new();
     entry(&mut text, facts.name, facts.about);
@@ -253,17 +259,20 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
             entry(&mut text, access.option(), &format!("{name}: {}", mode.about));
         }
     }
-    for setting in system.settings() {
+    for setting in system.db.settings() {
         let option = if setting.has_option() { "--" } else { "--set " };
         entry(&mut text, "setting", &format!("{option}{}: {}", setting.name, setting.about));
     }
-    let internals = Internals::of(system);
+    let internals = system.internals;
     for setting in internals.settings.unwrap_or_default() {
         entry(&mut text, "setting", &format!("--set {}: {}", setting.name, setting.about));
     }
     let is_of_servers = |kind: &&&FaultKind| {
         kind.unsupported_by(NodeKind::Embedded).is_some()
-            && kind.unsupported_by(NodeKind::System).or(internals.lacks(kind)).is_none()
+            && kind
+                .unsupported_by(NodeKind::System)
+                .or(RealCluster::of(system).lacks(kind))
+                .is_none()
             && !(kind.damages_files && internals.checksummed_files.is_empty())
     };
     let faults: Vec<&str> =
@@ -278,7 +287,7 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
         let of = if of.is_empty() { String::new() } else { format!("{}: ", of.join(joint)) };
         entry(&mut text, "guarantees", &format!("{of}{guarantee}"));
     }
-    for isolation in system.isolations() {
+    for isolation in system.db.isolations() {
         let guarantee = format!("isolation {}: {}", isolation.name, isolation.level.name());
         entry(&mut text, "guarantees", &guarantee);
     }
@@ -289,7 +298,7 @@ fn as_text(system: &'static dyn System, with_errors: bool) -> String {
     text
 }
 
-fn as_json(system: &'static dyn System) -> Value {
+fn as_json(system: &'static System) -> Value {
     let facts = system.facts();
     let found = facts.find();
     let modes = |access: Access| {
@@ -300,13 +309,14 @@ fn as_json(system: &'static dyn System) -> Value {
         access.modes(facts).iter().map(mode).collect::<Vec<_>>()
     };
     let promise = |(read, write, modes): (&Mode, &Mode, Modes)| {
-        let conditional = (SystemWithModes { system, modes }).conditional_guarantee();
+        let conditional =
+            (RealCluster { modes, ..RealCluster::of(system) }).conditional_guarantee();
         let conditional = conditional.map(
             |(condition, assumption)| json!({ "condition": condition, "assumption": assumption }),
         );
-        json!({ "read": read.name, "write": write.name, "promise": system.promise(modes), "conditional": conditional })
+        json!({ "read": read.name, "write": write.name, "promise": system.db.promise(modes, &ClusterSpec::default()), "conditional": conditional })
     };
-    let isolations = system.isolations().iter();
+    let isolations = system.db.isolations().iter();
     let isolations = isolations.map(|one| json!({ "name": one.name, "promise": one.level.name() }));
     let errors = facts.errors.iter().map(|error| {
         json!({

@@ -15,13 +15,12 @@ use super::requirements::share;
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
-use crate::cluster::setup::Aspect;
 use crate::databases::live::{Modes, commands_of};
 use crate::model::generator::Pace;
 use crate::output::report::entry;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, SECOND, exact_duration, parse_duration, show_duration};
-use crate::workloads::{File, Overrides, Workload};
+use crate::workloads::{Aspect, File, Overrides, RunSpec};
 use crate::worlds::WorldKind;
 
 #[derive(Debug, Clone, Args)]
@@ -109,7 +108,7 @@ pub(super) struct TargetArgs {
 
 /// A workload with the options applied.
 pub(super) struct Resolved {
-    pub(super) workload: Workload,
+    pub(super) workload: RunSpec,
     /// The database that its cluster models, if any.
     pub(super) modelled: Option<Modelled>,
     /// The seed in its file, if any.
@@ -316,7 +315,7 @@ impl TargetArgs {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }
         // Whatever is wrong without the cluster is found before it is contacted.
-        let mut workload = file.resolve_to_run()?;
+        let mut workload = file.to_spec()?;
         if let Some(path) = &self.latencies {
             let world = world_of(world, &workload)?;
             if workload.script.is_some()
@@ -328,16 +327,15 @@ impl TargetArgs {
             }
             apply(&mut workload, path, &measured(path)?)?;
         }
-        let Some(existing) = workload.existing.as_ref().filter(|_| !self.dry_run) else {
-            let mut open =
-                workload.system.map(|real| file.open_aspects(real.system)).unwrap_or_default();
+        let Some(existing) = workload.existing().filter(|_| !self.dry_run) else {
+            let mut open = workload.real().map(|real| file.open_aspects(real)).unwrap_or_default();
             open.retain(|aspect| *aspect != Aspect::Faults || self.nemesis.is_none());
             return Ok(Resolved { workload, modelled, seed: file.seed(), open });
         };
         reject_unsupported(&workload, world_of(world, &workload)?)?;
-        file.set_discovered(discover_for_test(existing, !workload.nemesis.is_empty())?);
+        file.use_discovered(discover_for_test(existing, !workload.nemesis.is_empty())?);
         Ok(Resolved {
-            workload: file.resolve_to_run()?,
+            workload: file.to_spec()?,
             modelled,
             seed: file.seed(),
             open: BTreeSet::new(),
@@ -357,15 +355,15 @@ fn faults(named: &[String]) -> Result<Option<Vec<String>>> {
 }
 
 /// Prints what a run would do in a cluster that already runs.
-pub(super) fn plan(workload: &Workload) -> Result<Exit> {
-    let Some(existing) = &workload.existing else {
+pub(super) fn plan(workload: &RunSpec) -> Result<Exit> {
+    let Some(existing) = workload.existing() else {
         bail!("--dry-run only applies to a cluster that already runs; expected --connect as well");
     };
     let mut text = String::new();
     entry(&mut text, "connect", &format!("to {}", existing.url));
     let members = if existing.tests_all_members() { ", and test all members" } else { "" };
     entry(&mut text, "discover", &format!("the members, the version and the settings{members}"));
-    let home = existing.system.test_data().map_or("", |test_data| test_data.home());
+    let home = existing.real.system.test_data.map_or("", |test_data| test_data.home());
     if let Some(command) = workload.client_program() {
         entry(
             &mut text,
@@ -382,7 +380,7 @@ pub(super) fn plan(workload: &Workload) -> Result<Exit> {
             &format!("{home}; remove this at the end, and touch no other data"),
         );
     }
-    if let Some(choice) = &workload.system {
+    if let Some(choice) = workload.real() {
         let Modes { read, write, isolation } = choice.modes;
         let isolation = isolation.map(|isolation| format!(", isolation = {}", isolation.name));
         let modes = format!("read = {read}, write = {write}{}", isolation.unwrap_or_default());

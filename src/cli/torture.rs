@@ -23,11 +23,11 @@ use crate::campaigns::torture::live::LiveCampaign;
 use crate::campaigns::torture::{
     self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
 };
-use crate::cluster::setup::Aspect;
 use crate::output::report::{counted, detection_power};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{Caveats, Expectation, Overrides, Target, Workload, slug};
+use crate::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
+use crate::worlds::Target;
 
 const EXAMPLES: &str = "Examples:
   quorate torture cassandra --rf 3 --runs 200 --archive nights
@@ -105,19 +105,19 @@ pub(super) struct TortureArgs {
 impl TortureArgs {
     /// A workload with the options applied. Without a file, a database is only expected to keep its guarantee, and
     /// whatever no option has set varies. So does whatever the file of a server of the user leaves open.
-    fn resolve(&self, path: Option<&Path>) -> Result<(Workload, Caveats)> {
+    fn resolve(&self, path: Option<&Path>) -> Result<(RunSpec, Caveats)> {
         let expect = (self.target.is_model() && path.is_none()).then(|| "promise".to_owned());
         let more = Overrides { expect, ..Overrides::default() };
         let Resolved { mut workload, mut open, modelled, .. } =
             self.target.resolve(path, more, None)?;
         open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
-        if path.is_none() && matches!(workload.target(), Target::Installed(_)) {
+        if path.is_none() && matches!(&workload.target, Target::Installed(_)) {
             workload.vary(open.clone());
             if self.target.expect.is_none() {
                 workload.expect = Expectation::Promise;
             }
         }
-        if workload.own_server().is_some() && workload.varied().is_empty() {
+        if workload.own_server().is_some() && workload.varied.is_empty() {
             workload.vary(open);
         }
         let caveats = workload.caveats(modelled.as_ref().map(|Modelled(database)| database));
@@ -125,7 +125,7 @@ impl TortureArgs {
             return Ok((workload, caveats));
         }
         let stem = path.and_then(Path::file_stem).unwrap_or_default().to_string_lossy();
-        Ok((Workload { name: slug(&format!("{stem} {}", workload.name)), ..workload }, caveats))
+        Ok((RunSpec { name: slug(&format!("{stem} {}", workload.name)), ..workload }, caveats))
     }
 
     /// The plan, and the caveats of each of its workloads.
@@ -186,7 +186,7 @@ impl TortureArgs {
     fn store(&self, plan: &mut Plan, nights: &Nights) -> Result<(PathBuf, Lock)> {
         if let (Some(archive), None) = (nights.target(), &self.store) {
             let (manifest, label) =
-                (CampaignManifest::of(plan), nights.label().unwrap_or_default());
+                (CampaignManifest::of_plan(plan), nights.label().unwrap_or_default());
             let (dir, lock, first) = archive.begin(&manifest, self.seed_from.is_some(), label)?;
             plan.first = first;
             return Ok((dir, lock));
@@ -303,7 +303,8 @@ fn reopen(
     about: &About,
     quiet: bool,
 ) -> Result<(CampaignStore, Vec<AssessedRow>)> {
-    let (store, rows) = CampaignStore::salvage(dir, &CampaignManifest::of(plan), &plan.workloads)?;
+    let (store, rows) =
+        CampaignStore::salvage(dir, &CampaignManifest::of_plan(plan), &plan.workloads)?;
     if !quiet && plan.trial_count().is_some_and(|count| rows.len() as u64 >= count) {
         tracing::warn!("{} has all these runs already, so none is run again", dir.display());
     }
@@ -337,7 +338,7 @@ impl Trials<'_> {
     fn shrink_from(&self) -> Option<Instant> {
         let shrinks = self.args.runs.is_none()
             && self.args.shrink_runs != Some(0)
-            && !self.plan.workloads.iter().any(|workload| workload.target().is_existing());
+            && !self.plan.workloads.iter().any(|workload| workload.target.is_existing());
         self.time_limit()
             .filter(|_| shrinks)
             .map(|time| self.begun + time.saturating_sub((time / 4).min(SHRINKING_MAX)))
@@ -453,6 +454,6 @@ fn far(plan: &Plan, tally: &Tally, before: u64, elapsed: Duration) -> String {
 /// How likely these runs were to catch bugs.
 fn power(calibration: &Power, plan: &Plan, tally: &Tally) -> Vec<String> {
     let runs = tally.trials / plan.workloads.len() as u64;
-    let quote = |workload: &Workload| detection_power(calibration, &workload.name, plan.ops, runs);
+    let quote = |workload: &RunSpec| detection_power(calibration, &workload.name, plan.ops, runs);
     plan.workloads.iter().flat_map(quote).collect()
 }

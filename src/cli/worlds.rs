@@ -4,15 +4,15 @@ use anyhow::{Context, Result, bail};
 
 use crate::model::nemesis::Part;
 use crate::support::feature::MissingFeature;
-use crate::workloads::{Target, Workload};
-use crate::worlds::WorldKind;
+use crate::workloads::RunSpec;
 use crate::worlds::live::{LiveSettings, enter_user_namespace, is_rootless};
 use crate::worlds::machine::missing_for_namespaces;
 use crate::worlds::program::Interface;
+use crate::worlds::{Target, WorldKind};
 
 /// The world in which a workload runs.
-pub(super) fn world_of(asked: Option<WorldKind>, workload: &Workload) -> Result<WorldKind> {
-    match (workload.target(), asked) {
+pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<WorldKind> {
+    match (&workload.target, asked) {
         (Target::Simulated, world) => Ok(world.unwrap_or_default()),
         (Target::Installed(_), None | Some(WorldKind::Netns)) => Ok(WorldKind::Netns),
         (Target::Installed(system), Some(world)) => {
@@ -32,7 +32,7 @@ pub(super) fn world_of(asked: Option<WorldKind>, workload: &Workload) -> Result<
 
 /// Lets a server of the user run without root, by executing this program again in a user namespace. Built-in systems change
 /// their user, which is not possible there.
-pub(super) fn enter_namespace_of_user(workload: &Workload) -> Result<()> {
+pub(super) fn enter_namespace_of_user(workload: &RunSpec) -> Result<()> {
     if workload.own_server().is_none() {
         return Ok(());
     }
@@ -47,15 +47,14 @@ pub(super) fn enter_namespace_of_user(workload: &Workload) -> Result<()> {
 }
 
 /// Fails if a workload needs something that only the simulator, or another world, supports.
-pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Result<()> {
+pub(super) fn reject_unsupported(workload: &RunSpec, world: WorldKind) -> Result<()> {
     if workload.script.is_some() {
         bail!("a script controls every message; expected --world sim");
     }
     if workload.schedule.is_set() {
         bail!("[schedule] controls the steps of nodes; expected --world sim");
     }
-    if workload.program.as_ref().is_some_and(|one| matches!(one.interface, Interface::Maelstrom(_)))
-    {
+    if workload.program().is_some_and(|one| matches!(one.interface, Interface::Maelstrom(_))) {
         // All its messages pass through Quorate.
         return Ok(());
     }
@@ -75,7 +74,7 @@ pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Resul
         );
     }
     let slows_links = workload.nemesis.iter().any(|fault| fault.kind.part == Part::LinkSpeed);
-    if slows_links && world != WorldKind::Processes && !workload.target().is_database() {
+    if slows_links && world != WorldKind::Processes && !workload.target.is_database() {
         let world = world.name();
         bail!("--world {world} cannot slow links down; expected --world processes or sim");
     }
@@ -105,7 +104,7 @@ pub(super) fn reject_unsupported(workload: &Workload, world: WorldKind) -> Resul
 }
 
 /// Checks that a remote world has a host for each node, and other worlds have none.
-pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &Workload) -> Result<()> {
+pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &RunSpec) -> Result<()> {
     let (hosts, nodes) = (hosts.len(), workload.node_names.len());
     match world {
         WorldKind::Remote if hosts != nodes => {
@@ -127,7 +126,7 @@ mod tests {
 
     #[test]
     fn only_what_a_world_lacks_is_blamed() {
-        let mut workload = File::standard().resolve().expect("it is valid");
+        let mut workload = File::standard().to_simulated_spec().expect("it is valid");
         (workload.sim.network.loss, workload.sim.network.duplication) = (0.1, 0.2);
         let error = |world| reject_unsupported(&workload, world).expect_err("messages").to_string();
         assert!(error(WorldKind::Processes).contains("network.loss = 0.1;"));

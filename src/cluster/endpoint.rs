@@ -1,5 +1,7 @@
 //! The servers that clients connect to, which may need a login or TLS.
 
+use crate::cluster::spec::ClusterSpec;
+
 #[cfg(feature = "tls")]
 mod tls;
 
@@ -15,8 +17,6 @@ use tokio::net::TcpStream;
 
 #[cfg(feature = "tls")]
 use tls::Tls;
-
-use crate::cluster::setup::Setup;
 
 /// A server, and how clients get access to it.
 #[derive(Debug, Clone)]
@@ -41,8 +41,8 @@ pub struct Access {
     pub(crate) ipv6: Option<Ipv6Addr>,
     /// The address of a server that has moved since it was first reached.
     moved_to: Arc<RwLock<Option<IpAddr>>>,
-    /// The setup of its cluster. It is here because programs construct clusters and members field by field.
-    pub(crate) setup: Option<&'static Setup>,
+    /// The description of its cluster. It is here because programs construct clusters and members field by field.
+    pub(crate) spec: Option<Arc<ClusterSpec>>,
 }
 
 /// A user and the password. Neither [`fmt::Debug`] nor anything else prints the password.
@@ -106,7 +106,7 @@ impl Access {
 
     /// Whether the caller only looks at the cluster, as `explain` does, and so needs to know how healthy it is.
     pub(crate) fn is_inspection(&self) -> bool {
-        self.setup.is_some_and(|setup| setup.is_read_only)
+        self.spec.as_ref().is_some_and(|spec| spec.is_read_only)
     }
 
     /// The access to the server `host`, whose certificate must have that name if `files` are given.
@@ -129,8 +129,8 @@ impl Access {
     }
 
     /// The access to the nodes of a cluster that Quorate starts.
-    pub(crate) fn of_setup(setup: &'static Setup) -> Self {
-        Self { setup: Some(setup), ..Self::default() }
+    pub(crate) fn of_cluster(spec: Arc<ClusterSpec>) -> Self {
+        Self { spec: Some(spec), ..Self::default() }
     }
 
     /// The value of an option of the URL.

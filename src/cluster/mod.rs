@@ -7,7 +7,9 @@ mod knowledge;
 pub(crate) mod own_server;
 mod published;
 mod replication;
-pub mod setup;
+pub(crate) mod site;
+pub(crate) mod spec;
+pub(crate) mod view;
 
 pub use description::{Dataset, Deployment};
 pub(crate) use knowledge::{

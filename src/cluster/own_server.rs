@@ -2,9 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
+use crate::compat::interned;
 use crate::model::client::KnownError;
-use crate::model::nemesis::{FaultKind, Trigger};
+use crate::model::nemesis::Moment;
+use crate::support::escape::file_name;
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct OwnServer {
@@ -18,20 +21,20 @@ pub(crate) struct OwnServer {
     pub(crate) peer: String,
     pub(crate) interface: ServerInterface,
     /// A part of the line that a node logs when it becomes the leader.
-    pub(crate) leader_log: Option<&'static str>,
+    pub(crate) leader_log: Option<String>,
     /// Whether it syncs a write to disk before it acknowledges it.
     pub(crate) syncs: bool,
     /// The patterns of its files with checksums.
-    pub(crate) files: &'static [&'static str],
-    pub(crate) moments: Vec<KillMoment>,
+    pub(crate) files: Vec<String>,
+    pub(crate) moments: Vec<Moment>,
     /// The writes after which a follower needs a snapshot, and a part of the line that it logs when it gets one.
-    pub(crate) snapshot_transfer: Option<(u64, &'static str)>,
+    pub(crate) snapshot_transfer: Option<(u64, String)>,
 }
 
 /// How clients talk to a server.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ServerInterface {
-    Http(Box<HttpApi>),
+    Http(Arc<HttpApi>),
     /// The protocol of a built-in system.
     Protocol {
         name: &'static str,
@@ -39,18 +42,8 @@ pub(crate) enum ServerInterface {
         password: Option<String>,
         database: String,
     },
-    /// The client program of the setup.
+    /// The client program of the cluster.
     Program,
-}
-
-/// A moment at which campaigns kill a node.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct KillMoment {
-    pub(crate) trigger: Trigger,
-    /// The fault that brings it about.
-    pub(crate) cause: &'static FaultKind,
-    /// Whether it comes after that fault, and not during it.
-    pub(crate) is_after: bool,
 }
 
 /// The requests of an HTTP server, and the meaning of its responses.
@@ -90,7 +83,22 @@ pub(crate) enum ResponsePattern {
 }
 
 /// An error that the user has classified.
-pub(crate) type ErrorRule = (ResponsePattern, &'static KnownError);
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ErrorRule {
+    pub(crate) pattern: ResponsePattern,
+    /// Whether an operation with this error never takes effect.
+    pub(crate) is_definite: bool,
+}
+
+impl ErrorRule {
+    /// The error for a response with this text. It is named after the pattern.
+    pub(crate) fn error(&self, text: &str) -> &'static KnownError {
+        static FAIL: KnownError = KnownError::fail("", "failed", "the workload says so");
+        static INFO: KnownError = KnownError::info("", "unknown", "the workload says so");
+        let general = if self.is_definite { &FAIL } else { &INFO };
+        general.with_name_and_text(interned::text(&file_name(&self.pattern.to_string())), text)
+    }
+}
 
 impl OwnServer {
     pub(crate) fn command(&self, name: &str) -> Option<&str> {

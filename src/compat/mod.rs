@@ -5,6 +5,7 @@
 
 pub mod api;
 pub(crate) mod database;
+pub(crate) mod interned;
 pub(crate) mod names;
 pub(crate) mod release;
 pub(crate) mod run;

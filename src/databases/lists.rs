@@ -3,7 +3,7 @@
 use super::{DATABASES, live, settings};
 
 /// All systems that Quorate can start.
-pub const SERVER_SYSTEMS: &[&dyn live::System] = SERVERS.0.split_at(SERVERS.1).0;
+pub(crate) const SERVER_SYSTEMS: &[&live::System] = SERVERS.0.split_at(SERVERS.1).0;
 
 /// All systems whose settings can be translated.
 pub static MODELLED_SYSTEMS: &[&settings::System] = MODELLED.0.split_at(MODELLED.1).0;
@@ -12,15 +12,15 @@ pub static MODELLED_SYSTEMS: &[&settings::System] = MODELLED.0.split_at(MODELLED
 const CAPACITY: usize = 4 * DATABASES.len();
 
 /// An array, and how much of it is filled.
-const SERVERS: (&[&dyn live::System], usize) = {
-    const FILLED: ([&dyn live::System; CAPACITY], usize) = {
+const SERVERS: (&[&live::System], usize) = {
+    const FILLED: ([&live::System; CAPACITY], usize) = {
         let (mut all, mut count) = ([FIRST_SERVER; CAPACITY], 0);
         let mut databases = DATABASES;
         while let [database, later @ ..] = databases {
             let mut servers = database.servers;
             while let [server, later @ ..] = servers {
-                if server.can_start {
-                    all[count] = server.system;
+                if server.lifecycle.is_some() {
+                    all[count] = server;
                     count += 1;
                 }
                 servers = later;
@@ -51,5 +51,5 @@ const MODELLED: (&[&settings::System], usize) = {
 };
 
 // An array needs a value for the places that stay unused.
-const FIRST_SERVER: &dyn live::System = super::etcd::DATABASE.servers[0].system;
+const FIRST_SERVER: &live::System = &super::etcd::DATABASE.servers[0];
 const FIRST_MODELLED: &settings::System = super::etcd::DATABASE.settings[0];

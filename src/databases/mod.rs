@@ -34,10 +34,11 @@ mod redis;
 mod zookeeper;
 
 pub(crate) use common::{
-    Access, Compatible, Database, HelperKind, ModeNames, Server, config_in_modes, files, given,
+    Access, Compatible, Database, HelperKind, ModeNames, System, config_in_modes, files, given,
     internals, live, manifests, own, settings, settings_of,
 };
-pub use lists::{MODELLED_SYSTEMS, SERVER_SYSTEMS};
+pub use lists::MODELLED_SYSTEMS;
+pub(crate) use lists::SERVER_SYSTEMS;
 
 /// All databases, in the order in which help and errors list them.
 const DATABASES: &[&Database] = &[

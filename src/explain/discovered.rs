@@ -1,6 +1,6 @@
 //! The deployment that a cluster has reported.
 
-use crate::cluster::setup::{Peer, Stored, View};
+use crate::cluster::view::{Peer, Stored, View};
 use crate::cluster::{Dataset, Deployment, Knowledge, Source};
 use crate::databases::settings::System;
 use crate::model::topology::{Node, Origin, Topology};

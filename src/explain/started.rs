@@ -2,7 +2,7 @@
 
 use super::facts::name;
 use crate::cluster::Deployment;
-use crate::databases::live::{Setting, System, SystemWithModes};
+use crate::databases::live::{RealCluster, Setting, System};
 use crate::databases::settings::{DatabaseConfig, DatabaseSetting, Value};
 use crate::model::topology::{Domain, Node, Origin, Role};
 use crate::support::wording::list;
@@ -39,7 +39,7 @@ struct Difference {
 impl Deployment {
     /// Gives the installed system of a workload the replicas and the settings of this deployment. Returns a sentence on
     /// what the run leaves out. A setting of the guarantee is never left out, since the result would be about another cluster.
-    pub(crate) fn start(&self, system: &dyn System, file: &mut File) -> Result<String, StartError> {
+    pub(crate) fn start(&self, system: &System, file: &mut File) -> Result<String, StartError> {
         let dataset = self.only_dataset().map_err(StartError::Deployment)?;
         let wanted = self.config(&dataset).map_err(StartError::Deployment)?;
         if can_set(system, Setting::REPLICAS) {
@@ -84,7 +84,7 @@ impl Deployment {
     }
 
     /// The nodes that are no plain voters, as `--node` describes them.
-    fn roles(&self, system: &dyn System) -> Result<Vec<String>, StartError> {
+    fn roles(&self, system: &System) -> Result<Vec<String>, StartError> {
         let mut described = Vec::new();
         for (index, node) in self.topology.nodes.iter().filter(|node| node.is_member()).enumerate()
         {
@@ -139,8 +139,8 @@ fn native(difference: &Difference) -> String {
 
 /// The settings in which the cluster that a workload starts differs from the wanted one.
 fn differences(wanted: &DatabaseConfig, file: &File) -> Result<Vec<Difference>, StartError> {
-    let workload = file.resolve_to_run()?;
-    let Some(real @ SystemWithModes { system, .. }) = workload.system else {
+    let workload = file.to_spec()?;
+    let Some(real @ RealCluster { system, .. }) = workload.real() else {
         return Ok(Vec::new());
     };
     let undescribed = || StartError::Undescribed(system.facts().name);
@@ -164,13 +164,13 @@ mod tests {
     use crate::explain::Options;
 
     /// The deployment that Quorate starts for the one that options describe.
-    fn started(system: &dyn System, options: &Options) -> Result<Deployment, StartError> {
+    fn started(system: &System, options: &Options) -> Result<Deployment, StartError> {
         let mut file = File::default();
         let name = Some(system.facts().name.to_owned());
         file.apply_overrides(Overrides { system: name, ..Overrides::default() });
         options.deployment().map_err(StartError::Deployment)?.start(system, &mut file)?;
-        let workload = file.resolve_to_run()?;
-        Ok(workload.system.unwrap().deployment(&workload.node_names).unwrap())
+        let workload = file.to_spec()?;
+        Ok(workload.real().unwrap().deployment(&workload.node_names).unwrap())
     }
 
     #[test]

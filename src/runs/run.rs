@@ -14,8 +14,9 @@ pub use assignment::NodeAssignment;
 pub(crate) use bounds::{Bounds, Cut, Extent, GRACE};
 pub use faults::FaultWindow;
 pub(crate) use faults::{COUNTED_KINDS, Faults};
+pub(crate) use runner::SimulatedRun;
 pub(crate) use runner::{Ended, Load, Observed, Routing, Served, offer};
-pub use runner::{FinalReads, Recovery, SimulatedRun};
+pub use runner::{FinalReads, Recovery};
 
 use std::io::Write;
 use std::sync::mpsc::Sender;
@@ -25,13 +26,14 @@ use runner::Runner;
 use script::perform;
 
 use crate::model::client::{Action, KnownError, Response};
+use crate::model::nemesis::Directions;
 pub use crate::model::object::ObjectOp;
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::Timing;
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
-use crate::workloads::{Clients, Target, Workload};
-use crate::worlds::live::{Live, LiveError, LiveNodes, RunPaths};
+use crate::workloads::{Clients, RunSpec};
+use crate::worlds::live::{Live, LiveError, RunPaths};
 use crate::worlds::program::http::{NO_DECIMAL_INTEGER, PRECONDITION_FAILED};
 use crate::worlds::sim::{Coverage, Detail};
 use crate::worlds::trace::Recording;
@@ -70,6 +72,13 @@ pub struct Run {
     pub trace: Option<Recording>,
     /// The behavior that the run covered, with [`Detail::Coverage`]; `None` for scripts.
     pub coverage: Option<Coverage>,
+}
+
+impl Run {
+    pub(crate) fn directions_of(&self, fault: &FaultWindow) -> &Directions {
+        let directed = &self.timing.service.directed_faults;
+        directed.get(&(fault.kind.name, fault.from)).unwrap_or(&Directions::NONE)
+    }
 }
 
 /// Numbers of responses that decide what a run tested.
@@ -151,8 +160,8 @@ impl Progress {
 ///
 /// Writes `history.jsonl` to `file` during the run. `watch` is called regularly, and stops the run early by returning
 /// false; all faults are healed even then.
-pub fn simulate(
-    workload: &Workload,
+pub(crate) fn simulate(
+    workload: &RunSpec,
     seed: Seed,
     file: Option<&mut dyn Write>,
     watch: &mut dyn FnMut(Progress) -> bool,
@@ -165,8 +174,8 @@ pub fn simulate(
 ///
 /// # Panics
 /// If the workload was not resolved and its script is invalid.
-pub fn simulate_with(
-    workload: &Workload,
+pub(crate) fn simulate_with(
+    workload: &RunSpec,
     seed: Seed,
     recorder: Recorder<'_>,
     detail: Detail,
@@ -182,8 +191,8 @@ pub fn simulate_with(
 ///
 /// # Panics
 /// If the workload was not resolved and its script is invalid.
-pub fn simulate_recording(
-    workload: &Workload,
+pub(crate) fn simulate_recording(
+    workload: &RunSpec,
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<(Run, Recording), RunError> {
@@ -194,11 +203,11 @@ pub fn simulate_recording(
 }
 
 /// Runs a workload in a live world of this `kind`, or on the system or program that the workload names.
-pub fn run_live(
+pub(crate) fn run_live(
     place: &RunPaths,
     kind: WorldKind,
     recorder: Recorder<'_>,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
@@ -210,7 +219,7 @@ pub(crate) fn run_live_with_notices(
     place: &RunPaths,
     kind: WorldKind,
     recorder: Recorder<'_>,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     notices: Option<Sender<String>>,
     watch: &mut dyn FnMut(Progress) -> bool,
@@ -223,13 +232,13 @@ pub(crate) fn run_live_with_notices(
 #[cfg(test)]
 pub(crate) static STAND_IN: std::sync::OnceLock<StartStore> = std::sync::OnceLock::new();
 #[cfg(test)]
-type StartStore = fn(&Workload) -> Box<dyn World>;
+type StartStore = fn(&RunSpec) -> Box<dyn World>;
 
 /// Like [`start_live`], for the commands that tests run on stores of their own.
 pub(crate) fn start_world(
     place: &RunPaths,
     kind: WorldKind,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
 ) -> Result<Box<dyn World>, LiveError> {
     #[cfg(test)]
@@ -240,29 +249,20 @@ pub(crate) fn start_world(
 }
 
 /// Starts the cluster for [`run_live`].
-pub fn start_live(
+pub(crate) fn start_live(
     place: &RunPaths,
     kind: WorldKind,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
 ) -> Result<Live, LiveError> {
-    let Workload { node_names: names, sim, live, .. } = workload;
-    let nodes = match workload.target() {
-        Target::Existing(choice, existing) => LiveNodes::Existing(choice, existing),
-        Target::Installed(choice) => {
-            LiveNodes::System { choice, hazards: workload.hazards_to_prepare() }
-        }
-        Target::Program(program) => LiveNodes::Program(program),
-        Target::Simulated => LiveNodes::Embedded(kind),
-    };
-    Live::start(place, nodes, names, workload.clients.count, sim, *live, seed)
+    Live::launch(place, workload.for_world(kind), seed)
 }
 
 /// Runs a workload without a script in any world.
 pub(crate) fn run_in(
     world: &mut impl World,
     recorder: Recorder<'_>,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {

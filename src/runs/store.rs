@@ -5,6 +5,8 @@
 //! `report.html` and `plots/`, or only `evidence.json` if it is not checked; for live runs also `log/` and, during the run, `disks/`. All files but the history are
 //! replaced atomically, so the directory of a killed run is readable up to the last flushed event.
 
+pub(crate) mod workload_file;
+
 use std::cell::Cell;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};

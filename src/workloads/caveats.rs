@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Target, Workload};
-use crate::databases::Server;
+use super::RunSpec;
+use crate::databases::live::Existing;
 use crate::databases::settings::{Assumption, DatabaseConfig};
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Hazards, promise};
 use crate::model::protocol::Durability;
+use crate::worlds::Target;
 
 /// A power failure is a crash that tests more, so it is a kind of fault of its own.
 pub(crate) const POWER_FAILURE: &str = "power failure";
@@ -29,7 +30,7 @@ pub(crate) struct Caveats {
     pub(crate) assumes: Vec<String>,
 }
 
-impl Workload {
+impl RunSpec {
     /// The caveats that all runs of this workload have. `database` is what its cluster simulates, if that is known.
     pub(crate) fn caveats(&self, database: Option<&DatabaseConfig>) -> Caveats {
         let mut not_tested = Vec::new();
@@ -37,8 +38,7 @@ impl Workload {
             not_tested.push(UNSYNCED_WRITES.to_owned());
         }
         if self.nemesis.iter().any(|fault| *fault.kind == FaultKind::PARTITION)
-            && let Some(electors) =
-                self.system.and_then(|real| Server::unreached_electors(real.system))
+            && let Some(electors) = self.real().and_then(|real| real.unreached_electors())
         {
             not_tested.push(format!("partitions from {electors}, which were out of reach"));
         }
@@ -57,14 +57,14 @@ impl Workload {
         let of_database = |config: &DatabaseConfig, hazards: Hazards| {
             config.choice().map(|choice| choice.assumptions(hazards)).unwrap_or_default()
         };
-        let mut all = match (self.target(), database) {
+        let mut all = match (&self.target, database) {
             (Target::Simulated, Some(database)) => return of_database(database, hazards),
             (Target::Simulated, None) => Assumption::general(hazards, |hazards| {
                 Some(promise(&self.config, hazards).condition)
             }),
             // Each run of a varied workload has a guarantee of its own.
-            (Target::Installed(real) | Target::Existing(real, _), _)
-                if self.varied().is_empty() =>
+            (Target::Installed(real) | Target::Existing(Existing { real, .. }), _)
+                if self.varied.is_empty() =>
             {
                 let of_settings =
                     real.terms(self.config.n).map(|config| of_database(&config, hazards));

@@ -1,16 +1,14 @@
 //! The fields that the tables `server` and `system` share for a client of the user: its program, the guarantee that it
 //! should see, and what its errors mean.
 
+use super::RunSpec;
 use super::file::{Field, File};
 use super::program::word;
 use super::resolve::{Resolved, one_of};
-use super::{Workload, slug};
-use crate::cluster::own_server::ResponsePattern;
-use crate::cluster::setup::Setup;
+use crate::cluster::own_server::{ErrorRule, ResponsePattern};
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::Existing;
 use crate::databases::own::TCP;
-use crate::model::client::KnownError;
-use crate::model::protocol::Object;
 use crate::support::toml_text::TomlText as _;
 use crate::worlds::program::Interface;
 
@@ -18,7 +16,7 @@ use crate::worlds::program::Interface;
 pub(super) const FIELDS: [&str; 2] = ["client", "promise"];
 
 /// Adds the fields of a table to a setup. Options are in the table `system`, and take precedence.
-pub(super) fn read(file: &File, table: &str, setup: &mut Setup) -> Resolved<()> {
+pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved<()> {
     let field = |name: &str| -> Resolved<Option<(String, Field<String>)>> {
         let names = ["system", table].map(|table| format!("{table}.{name}"));
         let Some((name, _)) = file.first(names.iter().map(String::as_str)) else { return Ok(None) };
@@ -32,10 +30,10 @@ pub(super) fn read(file: &File, table: &str, setup: &mut Setup) -> Resolved<()> 
                 "empty command; expected one such as \"python3 client.py\"",
             ));
         }
-        setup.client_program = Some(value);
+        spec.clients.program = Some(value);
     }
     let guarantees = Interface::Http.guarantees();
-    setup.promised = match field("promise")? {
+    spec.promised = match field("promise")? {
         Some((name, field)) => {
             Some(one_of(&file.source, &field, &name, guarantees.iter().copied(), word)?)
         }
@@ -47,10 +45,7 @@ pub(super) fn read(file: &File, table: &str, setup: &mut Setup) -> Resolved<()> 
         for pattern in
             patterns(value).map_err(|problem| file.source.error(&place, name, problem))?
         {
-            let name = slug(&pattern.to_string()).leak();
-            let error =
-                KnownError { pattern: "", name, is_definite, reason: "the workload says so" };
-            setup.error_rules.push((pattern, Box::leak(Box::new(error))));
+            spec.clients.error_rules.push(ErrorRule { pattern, is_definite });
         }
     }
     Ok(())
@@ -60,12 +55,12 @@ pub(super) fn read(file: &File, table: &str, setup: &mut Setup) -> Resolved<()> 
 pub(super) fn read_for_system(
     file: &File,
     existing: Option<&Existing>,
-    setup: &mut Setup,
+    spec: &mut ClusterSpec,
 ) -> Resolved<()> {
-    read(file, "system", setup)?;
-    let tcp = existing.filter(|it| it.system.facts().name == TCP.facts().name);
+    read(file, "system", spec)?;
+    let tcp = existing.filter(|it| it.real.system.facts().name == TCP.facts().name);
     let (field, problem) = match tcp {
-        Some(_) if setup.client_program.is_none() => (
+        Some(_) if spec.clients.program.is_none() => (
             "system.url",
             "Quorate does not know the protocol of tcp://; expected --client, or `client` in [system]",
         ),
@@ -73,7 +68,7 @@ pub(super) fn read_for_system(
             ("system.url", "tcp:// has no usual port; expected HOST:PORT for each node")
         }
         Some(_) => {
-            setup.promised.get_or_insert(Interface::Http.guarantees()[0]);
+            spec.promised.get_or_insert(Interface::Http.guarantees()[0]);
             return Ok(());
         }
         None => (
@@ -97,13 +92,11 @@ pub(super) fn patterns(given: Vec<toml::Value>) -> Result<Vec<ResponsePattern>, 
 }
 
 /// Rejects what a client program is not asked to do.
-pub(super) fn check(file: &File, workload: &Workload) -> Resolved<()> {
-    if workload.system.is_none_or(|real| real.system.setup().client_program.is_none()) {
+pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
+    if workload.client_program().is_none() {
         return Ok(());
     }
-    let is_built_from_registers =
-        matches!(workload.clients.registers.object, Object::Register | Object::FencedMutex);
-    let object = Some("clients.object").filter(|_| !is_built_from_registers);
+    let object = (!workload.only_needs_registers()).then_some("clients.object");
     let is_foreign = |name: &str| {
         name.starts_with("sql.")
             || ["system.value_size", "system.batch_size"].contains(&name)
@@ -123,7 +116,7 @@ pub(super) fn check(file: &File, workload: &Workload) -> Resolved<()> {
 }
 
 /// Writes the fields, except for those of errors, which only a server has.
-pub(super) fn write(setup: &Setup, out: &mut String) {
-    out.optional_field("client", setup.client_program.as_ref());
-    out.optional_field("promise", setup.promised.map(word));
+pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
+    out.optional_field("client", spec.clients.program.as_ref());
+    out.optional_field("promise", spec.promised.map(word));
 }

@@ -32,7 +32,7 @@ pub(super) fn read(
         }
         field => Ok(field),
     };
-    let kept = |field: Field<String>| &*field.value.leak();
+
     let after = match text("after")? {
         Some(field) if !has_previous => {
             return wrong(
@@ -63,16 +63,18 @@ pub(super) fn read(
         (Some(_), Some(log)) => {
             return wrong(&log, "when_log", "conflicts with `when_file`; expected one of the two");
         }
-        (file, log) => file.map(kept).map(Trigger::File).or(log.map(kept).map(Trigger::Log)),
+        (file, log) => file
+            .map(|pattern| Trigger::File(pattern.value.into()))
+            .or(log.map(|line| Trigger::Log(line.value.into()))),
     };
-    Ok(Directions { after, role, trigger, files: text("files")?.map(kept) })
+    Ok(Directions { after, role, trigger, files: text("files")?.map(|pattern| pattern.value) })
 }
 
-pub(super) fn write(Directions { after, role, trigger, files }: Directions, out: &mut String) {
+pub(super) fn write(Directions { after, role, trigger, files }: &Directions, out: &mut String) {
     out.optional_field("after", after.map(After::name));
     out.optional_field("role", role.map(NodeRole::name));
-    if let Some((name, value)) = trigger.map(Trigger::field) {
+    if let Some((name, value)) = trigger.as_ref().map(Trigger::field) {
         out.field(name, value);
     }
-    out.optional_field("files", files);
+    out.optional_field("files", files.as_ref());
 }

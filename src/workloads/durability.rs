@@ -3,11 +3,12 @@
 use quorate_checker::{Anomaly, Isolation};
 
 use super::file::File;
-use super::{Expectation, Target, Workload, WorkloadError};
-use crate::databases::internals::Internals;
+use super::{Expectation, RunSpec, WorkloadError};
+use crate::databases::live::Existing;
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Condition, keeps_acknowledged, reads_meet_writes};
 use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting};
+use crate::worlds::Target;
 
 /// What a cluster says about acknowledged writes, under the faults of a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -43,7 +44,7 @@ impl DurabilityTest {
     }
 }
 
-impl Workload {
+impl RunSpec {
     /// What is guaranteed and expected of acknowledged writes.
     pub(crate) fn durability(&self) -> DurabilityTest {
         let condition = self.promise().condition;
@@ -91,8 +92,8 @@ impl Workload {
 
     /// The simulated cluster, or the one by which `quorate explain` answers for a real system.
     fn modelled_config(&self) -> Option<Configuration> {
-        match self.target() {
-            Target::Installed(real) | Target::Existing(real, _) => {
+        match &self.target {
+            Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
                 real.terms(self.config.n)?.choice().ok()?.config().ok()
             }
             Target::Program(_) => None,
@@ -105,7 +106,7 @@ impl Workload {
     fn model_has_guarantee(&self) -> bool {
         let mut hazards = self.hazards();
         hazards.lost_unsynced |= self.kills_deferred_writes();
-        let explained = || self.system?.terms(self.config.n)?.choice().ok()?.promise(hazards);
+        let explained = || self.real()?.terms(self.config.n)?.choice().ok()?.promise(hazards);
         explained().is_none_or(|promise| promise.condition > Condition::WrittenValues)
     }
 
@@ -119,7 +120,7 @@ impl Workload {
     /// Whether it kills nodes of a real system whose settings let it keep the latest writes in memory.
     pub(crate) fn kills_buffered_writes(&self) -> bool {
         let buffers = || {
-            let config = self.system?.terms(self.config.n)?;
+            let config = self.real()?.terms(self.config.n)?;
             Some(config.choice().ok()?.translate().ok()?.differences.buffers_writes)
         };
         self.kills_deferred_writes() || self.kills() && buffers() == Some(true)
@@ -128,9 +129,7 @@ impl Workload {
     /// Whether it kills nodes of a real system that may not have handed an acknowledged write to the kernel yet.
     fn kills_deferred_writes(&self) -> bool {
         self.kills()
-            && self
-                .system
-                .is_some_and(|real| (Internals::of(real.system).defers_writes)(real.system.setup()))
+            && self.real().is_some_and(|real| (real.system.internals.defers_writes)(real.spec()))
     }
 
     /// Whether every read finds what a write quorum holds, whichever node it goes through.
@@ -156,17 +155,20 @@ impl Workload {
 }
 
 /// Rejects `expect = "durable"` for a workload whose runs could not show a loss.
-pub(super) fn check(file: &File, workload: &Workload) -> Result<(), WorkloadError> {
-    let Some(place) = file.place("expect").filter(|_| workload.expect == Expectation::DURABLE)
-    else {
-        return Ok(());
-    };
+pub(super) fn check(file: &File, workload: &RunSpec) -> Result<(), WorkloadError> {
+    why_untestable(workload).map_or(Ok(()), |problem| Err(file.error("expect", problem)))
+}
+
+pub(super) fn why_untestable(workload: &RunSpec) -> Option<String> {
+    if workload.expect != Expectation::DURABLE {
+        return None;
+    }
     let problem = match workload.clients.registers.object {
-        Object::Queue | Object::Log => return Ok(()),
+        Object::Queue | Object::Log => return None,
         Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister
             if workload.clients.final_reads =>
         {
-            return Ok(());
+            return None;
         }
         Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister => {
             "only final reads can show a lost write; expected final_reads = true in [clients]"
@@ -177,7 +179,7 @@ pub(super) fn check(file: &File, workload: &Workload) -> Result<(), WorkloadErro
             object.name()
         ),
     };
-    Err(file.source.error(place, "expect", problem))
+    Some(problem)
 }
 
 #[cfg(test)]
@@ -191,7 +193,7 @@ mod tests {
                 "[system]\nname = \"postgresql\"\nwrite = \"{write}\"\n[[nemesis]]\nfault = \"{fault}\""
             );
             let file = File::parse(std::path::Path::new("test.toml"), &text).unwrap();
-            file.resolve_to_run().unwrap().kills_buffered_writes()
+            file.to_spec().unwrap().kills_buffered_writes()
         };
         assert!(may("off", "crash"));
         assert!(!may("off", "pause") && !may("local", "crash") && !may("on", "crash"));

@@ -9,7 +9,7 @@ use crate::compat::release::before_0_2;
 use crate::compat::run::simulator_of;
 use crate::model::promise::{Condition, reads_meet_writes, writes_meet_writes};
 use crate::model::protocol::{Configuration, Contact, Object};
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 
 /// The setting that releases before 0.2.0 lack.
 const QUERY: &str = "cluster.query";
@@ -80,7 +80,7 @@ pub(crate) fn has_gentle_rate(path: &Path) -> bool {
 }
 
 /// Whether a real run of a campaign ends at its first violation of linearizability, as in releases before 0.2.0.
-pub(crate) fn stops_at_violation(workload: &Workload) -> bool {
+pub(crate) fn stops_at_violation(workload: &RunSpec) -> bool {
     before_0_2()
         && workload.clients.registers.object == Object::Register
         && !workload.expect.is_found()

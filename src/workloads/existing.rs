@@ -3,16 +3,16 @@
 
 use std::path::PathBuf;
 
-use super::Workload;
+use super::RunSpec;
 use super::file::{Field, File, Place, RawFault};
 use super::resolve::{NodeTraits, Resolved, default, time};
-use crate::cluster::setup::{Helper, Located, Location, Setup};
+use crate::cluster::site::{Helper, Located, Location};
+use crate::cluster::spec::ClusterSpec;
 use crate::compat::release::before_0_2;
-use crate::databases::Server;
 use crate::databases::live::{Address, Existing, commands_of};
 use crate::model::nemesis::{FaultKind, FaultSchedule, Targets};
 use crate::support::text::warn_once;
-use crate::support::time::{Nanos, SECOND, exact_duration, show_duration};
+use crate::support::time::{Nanos, SECOND, show_duration};
 use crate::support::toml_text::TomlText as _;
 
 /// Their names in the table `system`.
@@ -78,15 +78,15 @@ impl File {
     }
 }
 
-impl Workload {
+impl RunSpec {
     /// Whether a fault waits for the end of those of other kinds. Otherwise two may take a majority between them, and
     /// neither has a downtime of its own.
     pub(crate) fn has_one_fault_at_a_time(&self) -> bool {
-        self.existing.as_ref().is_some_and(|existing| {
-            let setup = existing.system.setup();
+        self.existing().is_some_and(|existing| {
+            let spec = existing.spec();
             let is_slow = failover(existing).is_some_and(|time| time > QUICK_FAILOVER);
-            setup.overlap.map_or(
-                is_slow || setup.location.is_some() || setup.max_downtime.is_some(),
+            self.overlap.map_or(
+                is_slow || spec.site.location.is_some() || self.max_downtime.is_some(),
                 |overlap| !overlap,
             )
         })
@@ -96,7 +96,7 @@ impl Workload {
     /// of partitions, test something else than a failover.
     pub(crate) fn has_faults_for_the_leader(&self) -> bool {
         let may_hit = |fault: &FaultSchedule| {
-            fault.kind.directions.role.is_none()
+            fault.directions.role.is_none()
                 && fault.targets.iter().any(|targets| {
                     matches!(
                         targets,
@@ -110,17 +110,13 @@ impl Workload {
     /// The restart timeout for nodes that already respond again. The default for pods also covers the delays of the
     /// kubelet, which are over by then.
     pub(crate) fn catch_up_timeout(&self) -> Nanos {
-        let location = self.system.and_then(|real| real.system.setup().location.as_ref());
+        let location = self.real().and_then(|real| real.spec().site.location.as_ref());
         match (location, self.clients.restart_timeout) {
             (Some(Location::Kubernetes { .. }), default::POD_RESTART_TIMEOUT) => {
                 default::RESTART_TIMEOUT
             }
             (_, timeout) => timeout,
         }
-    }
-
-    pub(crate) fn max_downtime(&self) -> Option<Nanos> {
-        self.system?.system.setup().max_downtime
     }
 }
 
@@ -139,18 +135,19 @@ fn listed(helpers: &[Helper]) -> Option<String> {
 }
 
 /// Adds the fields to a setup.
-pub(super) fn read(file: &File, existing: Option<&Existing>, setup: &mut Setup) -> Resolved<()> {
+pub(super) fn read(
+    file: &File,
+    existing: Option<&Existing>,
+    spec: &mut ClusterSpec,
+) -> Resolved<()> {
     let fields = FIELDS.map(|name| format!("system.{name}"));
     if let (None, Some((name, place))) = (existing, file.first(fields.iter().map(String::as_str))) {
         return Err(file.source.error(place, name, "applies to a cluster that already runs; expected --connect, --compose or --kubernetes, or a field `url`"));
     }
-    (setup.location, setup.helper_image) = (file.location()?, file.text_of_system("helper_image")?);
-    setup.located = file.located.as_ref().map(|(_, located)| located.clone());
-    setup.overlap = file.get("system.overlap")?.map(|field| field.value);
-    setup.max_downtime = file
-        .place("system.max_downtime")
-        .map(|_| time(file, "system.max_downtime", 0))
-        .transpose()?;
+    (spec.site.location, spec.site.helper_image) =
+        (file.location()?, file.text_of_system("helper_image")?);
+    spec.site.located = file.located.as_ref().map(|(_, located)| located.clone());
+
     if let Some(Field { value, place }) = file.get::<String>("system.helpers")? {
         let helper = |text: &str| {
             Address::parse(text.trim()).map(|Address { name, host, port }| Helper {
@@ -160,24 +157,25 @@ pub(super) fn read(file: &File, existing: Option<&Existing>, setup: &mut Setup) 
             })
         };
         let helpers = value.split(',').map(helper).collect::<Result<_, String>>();
-        setup.helpers =
+        spec.site.helpers =
             helpers.map_err(|problem| file.source.error(&place, "system.helpers", problem))?;
     }
     Ok(())
 }
 
-pub(super) fn write(setup: &Setup, out: &mut String) {
-    for (name, value) in setup.location.iter().flat_map(fields_of) {
+pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
+    for (name, value) in spec.site.location.iter().flat_map(fields_of) {
         out.optional_field(name, value);
     }
-    out.optional_field("helper_image", setup.helper_image.as_ref());
-    out.optional_field("helpers", listed(&setup.helpers).filter(|_| setup.location.is_none()));
-    out.optional_field("overlap", setup.overlap);
-    out.optional_field("max_downtime", setup.max_downtime.map(exact_duration));
+    out.optional_field("helper_image", spec.site.helper_image.as_ref());
+    out.optional_field(
+        "helpers",
+        listed(&spec.site.helpers).filter(|_| spec.site.location.is_none()),
+    );
 }
 
 fn failover(existing: &Existing) -> Option<Nanos> {
-    Server::failover_of(existing.system).filter(|_| !before_0_2())
+    existing.real.failover().filter(|_| !before_0_2())
 }
 
 /// Makes faults outlast a failover, though each may be half as long as its mean. The run then has time for each kind, and
@@ -224,8 +222,8 @@ mod tests {
     use super::*;
     use crate::databases::live::EXISTS;
 
-    fn parsed(text: &str) -> Workload {
-        File::parse("w.toml".as_ref(), text).unwrap().resolve_to_run().unwrap()
+    fn parsed(text: &str) -> RunSpec {
+        File::parse("w.toml".as_ref(), text).unwrap().to_spec().unwrap()
     }
 
     #[test]
@@ -239,7 +237,7 @@ mod tests {
             let text =
                 format!("[system]\nurl = 'etcd://a,b,c'\n{fields}\n[[nemesis]]\nfault = '{fault}'");
             assert_eq!(
-                parsed(&text).existing.unwrap().commands.contains_key(EXISTS),
+                parsed(&text).existing().unwrap().commands.contains_key(EXISTS),
                 is_checked,
                 "{text}"
             );
@@ -250,8 +248,8 @@ mod tests {
     fn a_stored_workload_keeps_its_helpers() {
         let text = "[system]\nurl = 'redis://a,b'\nhelpers = 's1=h:26379, h2,s3=[::1]:7'";
         let stored = parsed(&parsed(text).to_toml());
-        let setup = stored.system.unwrap().system.setup();
-        let helpers: Vec<String> = setup.helpers.iter().map(ToString::to_string).collect();
+        let spec = stored.real().unwrap().spec();
+        let helpers: Vec<String> = spec.site.helpers.iter().map(ToString::to_string).collect();
         assert_eq!(helpers, ["s1=h:26379", "h2=h2", "s3=[::1]:7"]);
     }
 
@@ -271,17 +269,17 @@ mod tests {
             is_forwarded: true,
         };
         file.set_located(&location, &existing, &[], &located);
-        let stored = parsed(&file.resolve_to_run().unwrap().to_toml());
+        let stored = parsed(&file.to_spec().unwrap().to_toml());
         assert_eq!(
-            (stored.max_downtime(), stored.has_one_fault_at_a_time()),
+            (stored.max_downtime, stored.has_one_fault_at_a_time()),
             (Some(5 * SECOND), true)
         );
         assert_eq!(
             (stored.clients.restart_timeout, stored.catch_up_timeout()),
             (360 * SECOND, 60 * SECOND)
         );
-        let Existing { system, url, commands, .. } = stored.existing.unwrap();
+        let Existing { real, url, commands, .. } = stored.existing().unwrap().clone();
         assert_eq!((&*url, commands), ("etcd://etcd-0:2379", [("kill", "own".to_owned())].into()));
-        assert_eq!(system.setup().location, Some(location));
+        assert_eq!(real.spec.site.location, Some(location));
     }
 }

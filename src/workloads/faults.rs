@@ -79,14 +79,7 @@ pub(super) fn fault(
         _ => time("interval", usual_interval)?,
     };
     let duration = time("duration", usual_duration)?;
-    Ok(FaultSchedule {
-        kind: kind.directed(directions),
-        targets,
-        value,
-        interval,
-        duration,
-        at_message,
-    })
+    Ok(FaultSchedule { kind, directions, targets, value, interval, duration, at_message })
 }
 
 fn kind(source: &Source, raw: &RawFault, traits: &NodeTraits) -> Resolved<&'static FaultKind> {
@@ -96,7 +89,7 @@ fn kind(source: &Source, raw: &RawFault, traits: &NodeTraits) -> Resolved<&'stat
     let is_offered = |kind: &&FaultKind| {
         let is_supported = |nodes| kind.unsupported_by(nodes).is_none();
         is_supported(NodeKind::Embedded)
-            || is_supported(nodes) && traits.internals.lacks(kind).is_none()
+            || is_supported(nodes) && traits.lacks(kind).is_none()
             || kind.name == name
     };
     let offered: Vec<_> = FaultKind::KINDS.iter().copied().filter(is_offered).collect();
@@ -206,7 +199,7 @@ fn refuse_impossible(
     };
     let why_not = |kind: &FaultKind| match kind.part {
         Part::Clocks if traits.clock_skew_unsupported.is_some() => traits.clock_skew_unsupported,
-        _ => kind.unsupported_by(node_kind(traits)).or(traits.internals.lacks(kind)),
+        _ => kind.unsupported_by(node_kind(traits)).or(traits.lacks(kind)),
     };
     if let Some(why) = why_not(fault) {
         let able = FaultKind::KINDS.iter().filter(|kind| why_not(kind).is_none());

@@ -10,7 +10,8 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _};
 use toml::Spanned;
 
 use super::like_table::LikeTable;
-use crate::cluster::setup::Located;
+use super::saved_run::Part;
+use crate::cluster::site::Located;
 use crate::compat;
 use crate::databases::live::{COMMANDS, Existing, QUERIES, STATEMENTS};
 use crate::databases::settings::{DatabaseConfig, Model};
@@ -41,7 +42,7 @@ pub struct File {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Source {
     pub(super) path: PathBuf,
-    text: String,
+    pub(super) text: String,
 }
 
 /// An error in a workload, with its location, the problem and what was expected.
@@ -55,7 +56,8 @@ pub struct WorkloadError {
 impl File {
     /// Parses the text of a workload file. `path` is used only in errors.
     pub fn parse(path: &Path, text: &str) -> Result<Self, WorkloadError> {
-        let file = Self::parse_exactly(path, &crate::support::text::with_lower_case_keys(text))?;
+        let file =
+            Self::parse_part(path, &crate::support::text::with_lower_case_keys(text), Part::Whole)?;
         let is_empty =
             text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with('#'));
         if is_empty && !path.as_os_str().is_empty() {
@@ -67,16 +69,16 @@ impl File {
         Ok(file)
     }
 
-    fn parse_exactly(path: &Path, text: &str) -> Result<Self, WorkloadError> {
+    pub(super) fn parse_part(path: &Path, text: &str, part: Part) -> Result<Self, WorkloadError> {
         let source = Source { path: path.to_owned(), text: text.to_owned() };
         let wrong = |error: toml::de::Error| WorkloadError {
             place: source.place(error.span()),
             problem: in_plain_words(error.message())
                 + crate::support::text::toml_hint(text, &error),
         };
-        let raw: RawWorkload = toml::from_str(text).map_err(wrong)?;
+        let raw: RawWorkload = part.parse(text).map_err(wrong)?;
         let links = if raw.network.contains_key("links") {
-            toml::from_str::<Linked>(text).map_err(wrong)?.network.links
+            part.parse::<Linked>(text).map_err(wrong)?.network.links
         } else {
             Vec::new()
         };
@@ -154,7 +156,7 @@ impl File {
         let model = terms.choice().and_then(|choice| choice.model());
         let model = model.map_err(|problem| WorkloadError { place: String::new(), problem })?;
         let meant = Self::of_model(format!("as {}", terms.system), &model);
-        let durability = meant.resolve()?.config.durability;
+        let durability = meant.to_simulated_spec()?.config.durability;
         let is_standard = self.source.path.as_os_str().is_empty();
         let needs_power_failure =
             durability == Durability::AckBeforeSync && !model.differences.buffers_writes;
@@ -210,6 +212,10 @@ impl File {
         self.fields.get(name).map(|field| &field.place)
     }
 
+    pub(super) fn error(&self, field: &str, problem: impl fmt::Display) -> WorkloadError {
+        self.source.error(self.place(field).unwrap_or(&Place::Default), field, problem)
+    }
+
     /// The first of these fields that is present, and its origin.
     pub(super) fn first<'a>(
         &self,
@@ -248,7 +254,7 @@ impl File {
     }
 
     /// Replaces the cluster of the URL by what was discovered from it.
-    pub fn set_discovered(&mut self, existing: Existing) {
+    pub(crate) fn use_discovered(&mut self, existing: Existing) {
         self.discovered = Some(existing);
     }
 
@@ -352,7 +358,7 @@ fn fields_of(table: &str) -> Vec<&'static str> {
                 "isolation",
             ];
             own.into_iter()
-                .chain(super::setup::FIELDS)
+                .chain(super::cluster_fields::FIELDS)
                 .chain(super::servers::FIELDS)
                 .chain(super::client_program::FIELDS)
                 .chain(commands)

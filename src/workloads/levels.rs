@@ -1,8 +1,8 @@
 //! The guarantees of a real system whose test data follows a rule with consistency levels: across data centres, and
 //! within each.
 
-use super::Workload;
-use crate::databases::live::SystemWithModes;
+use super::RunSpec;
+use crate::databases::live::RealCluster;
 use crate::databases::settings::DatabaseConfig;
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{
@@ -10,25 +10,26 @@ use crate::model::promise::{
 };
 use crate::model::protocol::{Configuration, Object};
 
-impl Workload {
+impl RunSpec {
     /// Whether it kills nodes of a real system that keep acknowledged writes in memory.
     pub(super) fn kills_buffers(&self) -> bool {
-        let is_buffered = |SystemWithModes { system, modes }| {
-            system.test_data().is_some_and(|data| data.is_buffered(modes, system.setup()))
+        let is_buffered = |RealCluster { system, modes, spec }: &RealCluster| {
+            system.test_data.is_some_and(|data| data.is_buffered(*modes, spec))
         };
         self.nemesis.iter().any(|fault| *fault.kind == FaultKind::CRASH)
-            && self.system.is_some_and(is_buffered)
+            && self.real().is_some_and(is_buffered)
     }
 
     /// The replicas of the test data as a simulated cluster, and the hazards for that; `None` if its guarantees do not
     /// carry over. There may be fewer replicas than nodes, and some on nodes that are not tested.
-    fn replicas(&self, real: SystemWithModes) -> Option<(Configuration, Hazards)> {
-        let (SystemWithModes { system, modes }, hazards) = (real, self.hazards());
+    fn replicas(&self, real: &RealCluster) -> Option<(Configuration, Hazards)> {
+        let (RealCluster { system, modes, spec }, hazards) = (real, self.hazards());
         // A compare-and-set is ordered by other means than plain writes, and other objects are built from it.
         let is_plain = hazards.object == Object::Register && self.clients.registers.mix.cas == 0;
-        let is_lost = hazards.wiped || hazards.lost_unsynced && system.unsynced(modes).is_some();
-        let data = system.test_data().filter(|_| is_plain && !is_lost)?;
-        let stored = data.dataset(modes, system.setup(), self.node_names.len())?;
+        let is_lost =
+            hazards.wiped || hazards.lost_unsynced && system.db.unsynced(*modes, spec).is_some();
+        let data = system.test_data.filter(|_| is_plain && !is_lost)?;
+        let stored = data.dataset(*modes, spec, self.node_names.len())?;
         let terms = DatabaseConfig {
             system: system.facts().name.to_owned(),
             replicas: stored.replicas?.parse().ok()?,
@@ -39,7 +40,7 @@ impl Workload {
     }
 
     /// What a real system guarantees to all clients.
-    pub(super) fn promise_of_system(&self, real: SystemWithModes) -> Promise {
+    pub(super) fn promise_of_system(&self, real: &RealCluster) -> Promise {
         let own = real.promise(self.hazards());
         if self.kills_buffers() {
             let because =
@@ -48,7 +49,7 @@ impl Workload {
         }
         let Some((config, hazards)) = self.replicas(real) else { return own };
         let ruled = promise(&config, hazards);
-        let regions = || real.system.setup().nodes.iter().map(|node| &node.region);
+        let regions = || real.spec().nodes.iter().map(|node| &node.region);
         let only = regions().next().filter(|first| regions().all(|region| region == *first));
         let within = data_centre_guarantees(&config, hazards).into_iter().find(|one| {
             only == Some(&config.data_centres[one.data_centre].name) && one.finds[one.data_centre]
@@ -90,7 +91,7 @@ impl Workload {
 
     /// The guarantees for the clients in each of its data centres that are stronger than the one for all clients.
     pub(crate) fn stronger_guarantees(&self) -> Vec<DataCentreGuarantee> {
-        let replicas = match self.system {
+        let replicas = match self.real() {
             Some(real) => self.replicas(real),
             None => Some((self.config.clone(), self.hazards())),
         };
@@ -131,7 +132,7 @@ mod tests {
         let text = format!(
             "[system]\nname = \"cassandra\"\nrf = \"dc1=2,dc2=3\"\nread = \"LOCAL_QUORUM\"\nwrite = \"{write}\"\n{more}"
         );
-        let workload = File::parse(Path::new(""), &text).and_then(|file| file.resolve_to_run());
+        let workload = File::parse(Path::new(""), &text).and_then(|file| file.to_spec());
         let workload = workload.expect("it is valid");
         let within = workload.stronger_guarantees().into_iter().map(|one| one.condition);
         (workload.promise().condition, within.collect())

@@ -1,8 +1,8 @@
 //! The simulated cluster that models a database with its settings, and what that cluster guarantees.
 
-use super::{File, Remedies, Workload};
+use super::{File, Remedies, RunSpec};
 use crate::databases::config_in_modes;
-use crate::databases::live::SystemWithModes;
+use crate::databases::live::RealCluster;
 use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, Differences};
 use crate::model::nemesis::{FaultKind, Targets};
 use crate::model::promise::{Condition, Hazards, Promise, Survived};
@@ -27,7 +27,8 @@ impl DatabaseSettings<'_> {
     /// # Errors
     /// If the configuration is impossible.
     pub fn config(&self) -> Result<Configuration, String> {
-        let workload = File::of_model(self.system.name.to_owned(), &self.model()?).resolve();
+        let workload =
+            File::of_model(self.system.name.to_owned(), &self.model()?).to_simulated_spec();
         workload.map(|workload| workload.config).map_err(|error| error.to_string())
     }
 
@@ -44,7 +45,7 @@ impl DatabaseSettings<'_> {
     }
 }
 
-impl Workload {
+impl RunSpec {
     /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
     pub(super) fn set_like(&mut self, terms: &DatabaseConfig) {
         if let Ok(choice) = terms.choice()
@@ -61,16 +62,16 @@ impl Workload {
     ///
     /// # Errors
     /// If there is no such model, with the reason as a clause.
-    pub fn model(&self) -> Result<Self, String> {
-        let Some(real @ SystemWithModes { system, modes }) = self.system else {
+    pub(crate) fn model(&self) -> Result<Self, String> {
+        let Some(real @ RealCluster { system, modes, .. }) = self.real() else {
             return Err("the protocol of an external program is unknown".to_owned());
         };
         let name = system.facts().name;
-        let terms = config_in_modes(real, self.config.n).ok_or_else(|| {
+        let terms = config_in_modes(&real, self.config.n).ok_or_else(|| {
             format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
         })?;
         let mut file = File::default();
-        let model = file.like(&terms).and_then(|_| file.resolve());
+        let model = file.like(&terms).and_then(|_| file.to_simulated_spec());
         let mut model = model.map_err(|error| error.to_string())?;
         let buffers = model.like.as_ref().is_some_and(|like| like.differences.buffers_writes);
         model.nemesis.clone_from(&self.nemesis);
@@ -85,11 +86,12 @@ impl Workload {
     }
 }
 
-impl SystemWithModes {
+impl RealCluster {
     /// The strongest guarantee that the system documents or its settings allow, and the assumption on which the one
     /// differs from the other; `None` if they are the same.
-    pub fn conditional_guarantee(&self) -> Option<(Condition, Assumption)> {
-        let (config, own) = (self.database_config()?, self.system.promise(self.modes).condition);
+    pub(crate) fn conditional_guarantee(&self) -> Option<(Condition, Assumption)> {
+        let (config, own) =
+            (self.database_config()?, self.system.db.promise(self.modes, &self.spec).condition);
         let choice = config.choice().ok()?;
         let explained = choice.promise(Hazards::default())?.condition;
         if let Some(assumption) = self.relied_on().filter(|_| own > explained) {
@@ -131,7 +133,7 @@ mod tests {
                 for choice in config.choice().unwrap().variations(levels) {
                     let Ok(translation) = choice.translate() else { continue };
                     let text = format!("[cluster]\n{}", translation.cluster);
-                    let workload = File::parse("".as_ref(), &text).unwrap().resolve();
+                    let workload = File::parse("".as_ref(), &text).unwrap().to_simulated_spec();
                     let config = workload.ok().map(|workload| workload.config);
                     assert_eq!(config, choice.config().ok(), "{choice}");
                 }

@@ -3,8 +3,8 @@
 use serde::Deserialize;
 use toml::Value;
 
+use super::cluster_fields::text;
 use super::file::{Field, File, WorkloadError};
-use super::setup::text;
 use crate::databases::settings::DatabaseConfig;
 
 #[derive(Debug, Deserialize)]

@@ -3,9 +3,11 @@
 //! A workload is a small TOML file. Every field has a default and can be overridden on the command line
 //! ([`Overrides`]). Errors are reported before the run starts, with the line or option at fault.
 
+mod aspect;
 mod builtin;
 mod caveats;
 mod client_program;
+mod cluster_fields;
 mod data_centres;
 mod directions;
 mod durability;
@@ -24,78 +26,40 @@ mod program;
 mod quorums;
 mod remedies;
 mod resolve;
+mod saved_run;
 mod schedule;
 mod servers;
-mod setup;
+mod spec;
 mod standard;
 mod symptom;
 mod system;
-mod target;
 mod tls;
+mod variation;
 mod write;
 
 use std::fmt;
 
+pub(crate) use aspect::Aspect;
 pub use builtin::BuiltIn;
 pub(crate) use caveats::{Caveats, POWER_FAILURE};
+pub(crate) use cluster_fields::can_set;
 pub(crate) use durability::{DurabilityPromise, DurabilityTest};
 pub use file::{File, Overrides, WorkloadError};
 pub use like::ModeledSystem;
 pub use name::slug;
 pub use remedies::{Remedies, Remedy};
+pub(crate) use saved_run::CLUSTER_TABLES;
 pub use schedule::{Branch, Schedule};
 pub(crate) use servers::{server_settings, unknown_settings, unknown_settings_caveat};
-pub(crate) use setup::can_set;
+pub(crate) use spec::RunSpec;
 pub use symptom::{Symptom, Symptoms};
-pub(crate) use target::Target;
+pub(crate) use variation::Conflict;
 
 use quorate_checker::Anomaly;
 
-use crate::databases::live;
-use crate::model::generator::{Pace, RegisterSettings, Writers};
-use crate::model::nemesis::{FaultKind, FaultSchedule};
-use crate::model::promise::{Hazards, Promise, Survived, promise, survived};
-use crate::model::protocol::{Configuration, NodeId, Object};
+use crate::model::generator::{Pace, RegisterSettings};
+use crate::model::protocol::NodeId;
 use crate::support::time::Nanos;
-use crate::worlds::live::LiveSettings;
-use crate::worlds::program::Program;
-use crate::worlds::scheduler::{Script, ScriptLine};
-use crate::worlds::sim::SimSettings;
-
-/// A resolved workload, with a value for every setting.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Workload {
-    /// The name: from the file, the file name, or the configuration that was requested.
-    pub name: String,
-    /// A description in a sentence or two.
-    pub about: String,
-    /// The expected outcome.
-    pub expect: Expectation,
-    /// The installed system to run; `None` for embedded nodes or a program.
-    pub system: Option<live::SystemWithModes>,
-    /// The cluster of that system that already runs; `None` to start one.
-    pub existing: Option<live::Existing>,
-    /// The external program to run as nodes; `None` for embedded nodes or an installed system.
-    pub program: Option<Program>,
-    /// The configuration of the cluster. For an installed system or a program, only the number of nodes matters.
-    pub config: Configuration,
-    /// The configuration of a real system that the cluster models, if any.
-    pub like: Option<ModeledSystem>,
-    /// The names of the nodes.
-    pub node_names: Vec<String>,
-    /// What the clients do.
-    pub clients: Clients,
-    /// The settings of the simulator.
-    pub sim: SimSettings,
-    /// The settings for real processes.
-    pub live: LiveSettings,
-    /// The faults to inject.
-    pub nemesis: Vec<FaultSchedule>,
-    /// What steers the simulator besides the seed.
-    pub schedule: Schedule,
-    /// A script of the whole run. If there is one, clients, simulator settings and faults are ignored.
-    pub script: Option<Script>,
-}
 
 /// What the clients do, and for how long.
 #[derive(Debug, Clone, PartialEq)]
@@ -218,80 +182,4 @@ impl fmt::Display for Expectation {
 pub struct NeedsRegisters {
     what: String,
     object: &'static str,
-}
-
-impl Workload {
-    /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
-    pub fn promise(&self) -> Promise {
-        objects::promise(&self.clients, self.promise_of_store())
-    }
-
-    fn promise_of_store(&self) -> Promise {
-        match self.target() {
-            Target::Installed(system) | Target::Existing(system, _) => {
-                self.promise_of_system(system)
-            }
-            Target::Program(program) => program.promise(),
-            Target::Simulated => {
-                let promise = promise(&self.config, self.hazards());
-                let remedy = self.like.as_ref().map(|like| like.remedies.to_string());
-                let remedy = remedy.filter(|_| self.config.levels.is_none());
-                let differences = self.like.as_ref().map(|like| like.differences);
-                let promise = differences.unwrap_or_default().apply(promise);
-                Promise { remedy: remedy.unwrap_or(promise.remedy), ..promise }
-            }
-        }
-    }
-
-    /// Whether the nodes are those of a real system or an external program, which cannot be simulated.
-    pub fn is_real(&self) -> bool {
-        !matches!(self.target(), Target::Simulated)
-    }
-
-    /// How many failures the cluster survives; `None` if it has too many quorums to compute this.
-    pub fn survived(&self) -> Option<Survived> {
-        self.like.as_ref().map_or_else(|| survived(&self.config), |like| like.survived)
-    }
-
-    /// Whether the name already describes the cluster, so that a title need not repeat it.
-    pub fn is_named_after_cluster(&self) -> bool {
-        self.like.is_some() || self.name == name::of_cluster(&self.config)
-    }
-
-    /// Fails if clients operate on anything but registers. `what` names the feature that needs them.
-    pub fn need_registers(&self, what: &str) -> Result<(), NeedsRegisters> {
-        match self.clients.registers.object {
-            Object::Register => Ok(()),
-            object => Err(NeedsRegisters { what: what.to_owned(), object: object.name() }),
-        }
-    }
-
-    /// The hazards that a real system is started for. Disks can only fill up if each node has its own, as for power
-    /// failures.
-    pub(crate) fn hazards_to_prepare(&self) -> Hazards {
-        let (hazards, fills) =
-            (self.hazards(), self.nemesis.iter().any(|it| *it.kind == FaultKind::FULL_DISKS));
-        Hazards { lost_unsynced: hazards.lost_unsynced || fills, ..hazards }
-    }
-
-    /// The hazards in this workload that affect what is guaranteed.
-    pub fn hazards(&self) -> Hazards {
-        let many_writers = self.clients.registers.writers == Writers::All;
-        let object = self.clients.registers.object;
-        let lost_unsynced = self.like.as_ref().is_some_and(|like| like.differences.buffers_writes)
-            || self.kills_buffers();
-        let mut hazards = Hazards { lost_unsynced, many_writers, object, ..Hazards::default() };
-        for line in self.script.iter().flat_map(Script::lines) {
-            match line {
-                ScriptLine::Crash { lose_unsynced, .. } => hazards.lost_unsynced |= lose_unsynced,
-                ScriptLine::Wipe(_) => hazards.wiped = true,
-                ScriptLine::SetClock { .. } => hazards.clock_skew = true,
-                _ => {}
-            }
-        }
-        for fault in &self.nemesis {
-            (fault.kind.endangers)(&mut hazards, fault.value);
-        }
-        hazards
-    }
 }

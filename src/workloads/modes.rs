@@ -1,8 +1,8 @@
 //! Selects the modes of a real system, by their own names or by the vendor's settings.
 
 use super::file::{Field, File, Place};
-use super::{WorkloadError, resolve, setup};
-use crate::cluster::setup::Setup;
+use super::{WorkloadError, cluster_fields, resolve};
+use crate::cluster::spec::ClusterSpec;
 use crate::compat::release::before_0_2;
 use crate::databases::live::{Existing, Mode, System};
 use crate::databases::{Access, ModeNames, settings_of};
@@ -12,9 +12,9 @@ use crate::support::text::warn_once;
 /// What selects the mode of reads or of writes.
 pub(super) struct Selection<'a> {
     pub(super) file: &'a File,
-    pub(super) system: &'static dyn System,
+    pub(super) system: &'static System,
     pub(super) existing: Option<&'a Existing>,
-    pub(super) setup: &'a Setup,
+    pub(super) spec: &'a ClusterSpec,
     pub(super) access: Access,
 }
 
@@ -25,8 +25,9 @@ impl Selection<'_> {
         let field = format!("system.{}", self.access.option());
         // Some modes are numbers, such as Kafka's `1`.
         let given = self.file.get::<toml::Value>(&field)?;
-        let given = given.map(|Field { value, place }| Field { value: setup::text(&value), place });
-        let mut settings = setup::of_modes(self.file, self.system, self.access)?;
+        let given = given
+            .map(|Field { value, place }| Field { value: cluster_fields::text(&value), place });
+        let mut settings = cluster_fields::of_modes(self.file, self.system, self.access)?;
         let mode = match given.clone().or_else(|| self.of_cluster()) {
             None => self.access.modes(self.system.facts())[0].name,
             Some(Field { value, place }) => self.named(&value)?.ok_or_else(|| {
@@ -59,7 +60,7 @@ impl Selection<'_> {
         let in_url = in_url.into_iter().find(|(name, _)| *name == self.access.option());
         // Release 7e51d23 has the same default modes for every cluster.
         let reported =
-            self.setup.view().filter(|_| !before_0_2()).and_then(|view| match self.access {
+            self.spec.view().filter(|_| !before_0_2()).and_then(|view| match self.access {
                 Access::Read => view.read,
                 Access::Write => view.write,
             });
@@ -102,7 +103,7 @@ impl Selection<'_> {
         let mut sizes = if self.existing.is_some() && self.file.discovered.is_none() {
             1..=NODE_COUNT_MAX as u16
         } else {
-            let needed = setup::node_count(self.setup);
+            let needed = cluster_fields::node_count(self.spec);
             let (config, _) = resolve::cluster(self.file, self.existing, needed)?;
             config.n..=config.n
         };
@@ -135,8 +136,8 @@ mod tests {
         let others: toml::Table =
             others.map(|(name, value)| (name.clone(), value.clone().into())).collect();
         file.set_of_system("settings", "--set", Some(others));
-        let workload = file.resolve_to_run().map_err(|error| error.to_string())?;
-        Ok(workload.system.unwrap().modes)
+        let workload = file.to_spec().map_err(|error| error.to_string())?;
+        Ok(workload.real().unwrap().modes)
     }
 
     #[test]

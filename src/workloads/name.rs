@@ -1,7 +1,7 @@
 //! The name of a workload in titles, reports and run directories.
 
 use super::file::File;
-use crate::databases::live::SystemWithModes;
+use crate::databases::live::RealCluster;
 use crate::model::protocol::{Configuration, Protocol, Setting};
 pub use crate::support::escape::file_name as slug;
 use crate::worlds::program::Program;
@@ -9,7 +9,7 @@ use crate::worlds::program::Program;
 /// The name from the file, or the file name; if there is neither, the name of the system, program or cluster.
 pub(super) fn name(
     file: &File,
-    system: Option<&SystemWithModes>,
+    system: Option<&RealCluster>,
     program: Option<&Program>,
     config: &Configuration,
 ) -> String {

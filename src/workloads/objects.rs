@@ -109,6 +109,10 @@ pub(super) fn weights(object: Object, mix: Mix) -> impl Iterator<Item = (&'stati
     functions.iter().copied().zip(weights)
 }
 
+pub(super) fn default_mix(object: Object) -> Mix {
+    Mix { read: (object.kind().functions.len() > 1).into(), write: 1, cas: 0 }
+}
+
 /// The weights of the functions.
 pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mix, WorkloadError> {
     type Weights = BTreeMap<String, i64>;
@@ -117,7 +121,7 @@ pub(super) fn mix(file: &File, traits: &NodeTraits, object: Object) -> Result<Mi
     // Objects with a single function have no reads.
     let has_reads = functions.len() > 1;
     let Some(Field { value: said, place }) = file.get::<Weights>("clients.mix")? else {
-        return Ok(Mix { read: has_reads.into(), write: 1, cas: 0 });
+        return Ok(default_mix(object));
     };
     let wrong = |problem: String| Err(file.source.error(&place, "clients.mix", problem));
     if let Some((name, weight)) =

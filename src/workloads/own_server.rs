@@ -9,14 +9,14 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::file::{Field, File, Place};
-use super::resolve::{Resolved, many_of, one_of, within};
+use super::resolve::{Resolved, one_of, within};
 use super::system::besides_nodes;
-use super::{WorkloadError, client_program, setup};
-use crate::cluster::own_server::{KillMoment, OwnServer, ServerInterface, variables_in};
-use crate::cluster::setup::{Aspect, Setup};
-use crate::databases::live::{Mode, Modes, SystemWithModes};
+use super::{Aspect, WorkloadError, client_program, cluster_fields};
+use crate::cluster::own_server::{OwnServer, ServerInterface, variables_in};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::{Mode, Modes, RealCluster};
 use crate::databases::{Access, own};
-use crate::model::nemesis::{FaultKind, Trigger};
+use crate::model::nemesis::{Cause, FaultKind, Moment, Trigger};
 use crate::support::toml_text::TomlText as _;
 use crate::support::wording::list;
 
@@ -60,8 +60,8 @@ pub(super) fn fields() -> Vec<&'static str> {
     commands().chain(OTHERS).collect()
 }
 
-/// The server that the workload describes, if any, with its setup.
-pub(super) fn choice(file: &File) -> Resolved<Option<(SystemWithModes, Setup)>> {
+/// The server that the workload describes, if any.
+pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     let Some((any, place)) = file.given().find(|(name, _)| name.starts_with("server.")) else {
         return Ok(None);
     };
@@ -84,24 +84,20 @@ pub(super) fn choice(file: &File) -> Resolved<Option<(SystemWithModes, Setup)>> 
         ));
     }
     besides_nodes(file, "a server")?;
-    let mut setup = Setup::default();
-    client_program::read(file, "server", &mut setup)?;
-    let mut server = description(file, setup.client_program.is_some())?;
+    let mut spec = ClusterSpec::default();
+    client_program::read(file, "server", &mut spec)?;
+    let mut server = description(file, spec.clients.program.is_some())?;
     let system = own::system(&server);
     let [read, write] = Access::BOTH.map(|access| mode(file, access, access.modes(system.facts())));
     let modes = Modes { read: read?, write: write?, isolation: None };
     // These are written from the setup and the modes, since options may have changed them.
     server.fields.retain(|name, _| !["client", "promise", "read", "write", "vary"].contains(&name));
-    if let Some(field) = file.get("server.vary")? {
-        setup.varied = many_of(&file.source, &field, "server.vary", &VARIABLE, Aspect::name)?
-            .into_iter()
-            .collect();
-    }
+
     let upgrades = file.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
-    setup.upgrade_to =
+    spec.programs.upgrade_to =
         server.command("upgrade").filter(|_| upgrades).map(|_| "another version".to_owned());
-    setup.server = Some(Arc::new(server));
-    Ok(Some((SystemWithModes { system, modes }, setup)))
+    spec.server = Some(Arc::new(server));
+    Ok(Some(RealCluster { system, modes, spec: Arc::new(spec) }))
 }
 
 fn mode(file: &File, access: Access, all: &'static [Mode]) -> Resolved<&'static str> {
@@ -113,7 +109,7 @@ fn mode(file: &File, access: Access, all: &'static [Mode]) -> Resolved<&'static 
         let problem = "names a mode, and this client has only one; the template of a request belongs in [server.http]";
         return Err(file.source.error(place, name, problem));
     }
-    let value = setup::text(&file.get_or(name, toml::Value::from(""))?);
+    let value = cluster_fields::text(&file.get_or(name, toml::Value::from(""))?);
     one_of(
         &file.source,
         &Field { value, place: place.clone() },
@@ -200,9 +196,9 @@ fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
         port: within(&file.source, &place, "server.port", value, 1, 65_535)? as u16,
         peer,
         interface: interface(file, has_client_program)?,
-        leader_log: text(file, "leader_log")?.map(|line| &*line.leak()),
+        leader_log: text(file, "leader_log")?,
         syncs: file.get_or("server.syncs", true)?,
-        files: Vec::leak(files.into_iter().map(|pattern| &*pattern.leak()).collect()),
+        files,
         moments: moments(file)?,
         snapshot_transfer: snapshot_transfer(file)?,
     })
@@ -225,9 +221,9 @@ fn interface(file: &File, has_client_program: bool) -> Resolved<ServerInterface>
         return Ok(ServerInterface::Program);
     }
     let Some(field) = protocol else {
-        return Ok(ServerInterface::Http(Box::new(http::api(file)?)));
+        return Ok(ServerInterface::Http(Arc::new(http::api(file)?)));
     };
-    let names = own::protocols().map(|(row, _)| row.system.facts().name);
+    let names = own::protocols().map(|(row, _)| row.facts().name);
     let name = one_of(&file.source, &field, "server.protocol", names, |name| name)?;
     Ok(ServerInterface::Protocol {
         name,
@@ -237,7 +233,7 @@ fn interface(file: &File, has_client_program: bool) -> Resolved<ServerInterface>
     })
 }
 
-fn moments(file: &File) -> Resolved<Vec<KillMoment>> {
+fn moments(file: &File) -> Resolved<Vec<Moment>> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
     struct Raw {
@@ -248,8 +244,8 @@ fn moments(file: &File) -> Resolved<Vec<KillMoment>> {
     }
     let moment = |Raw { when_log, when_file, during, after }| {
         let trigger = match (when_log, when_file) {
-            (Some(line), None) if !line.is_empty() => Trigger::Log(line.leak()),
-            (None, Some(pattern)) if !pattern.is_empty() => Trigger::File(pattern.leak()),
+            (Some(line), None) if !line.is_empty() => Trigger::Log(line.into()),
+            (None, Some(pattern)) if !pattern.is_empty() => Trigger::File(pattern.into()),
             _ => return Err("expected either `when_log` or `when_file` in each moment".to_owned()),
         };
         let (name, is_after) = match (during, after) {
@@ -278,7 +274,10 @@ fn moments(file: &File) -> Resolved<Vec<KillMoment>> {
                 list(&causes.iter().map(|it| it.name).collect::<Vec<_>>())
             )
         })?;
-        Ok(KillMoment { trigger, cause, is_after })
+        Ok(Moment {
+            trigger,
+            cause: if is_after { Cause::After(cause) } else { Cause::During(cause) },
+        })
     };
     let all: Vec<Raw> = file.get_or("server.moments", Vec::new())?;
     all.into_iter()
@@ -286,7 +285,7 @@ fn moments(file: &File) -> Resolved<Vec<KillMoment>> {
         .collect()
 }
 
-fn snapshot_transfer(file: &File) -> Resolved<Option<(u64, &'static str)>> {
+fn snapshot_transfer(file: &File) -> Resolved<Option<(u64, String)>> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
     struct Raw {
@@ -299,22 +298,19 @@ fn snapshot_transfer(file: &File) -> Resolved<Option<(u64, &'static str)>> {
             "snapshot_transfer",
             "expected `writes` above 0, and a part of a line in `log`",
         )),
-        raw => Ok(raw.map(|Raw { writes, log }| (writes, &*log.leak()))),
+        raw => Ok(raw.map(|Raw { writes, log }| (writes, log))),
     }
 }
 
 /// Writes the table.
-pub(super) fn write(server: &OwnServer, choice: SystemWithModes, out: &mut String) {
-    let setup = choice.system.setup();
+pub(super) fn write(server: &OwnServer, choice: &RealCluster, out: &mut String) {
+    let spec = choice.spec();
     out.table("server");
     for (name, value) in &server.fields {
         out.formatted_field(name, &value.to_string());
     }
-    client_program::write(setup, out);
+    client_program::write(spec, out);
     for access in Access::BOTH.into_iter().filter(|it| it.modes(choice.system.facts()).len() > 1) {
         out.field(access.option(), access.of(choice.modes));
-    }
-    if !setup.varied.is_empty() {
-        out.field("vary", setup.varied.iter().map(|aspect| aspect.name()).collect::<Vec<_>>());
     }
 }

@@ -6,27 +6,26 @@ use std::sync::Arc;
 use super::faults::fault;
 use super::file::{Duration, Field, File, Nodes, Place, Source, is_foreign};
 use super::{
-    Clients, Expectation, Workload, WorkloadError, data_centres, name, objects, program, quorums,
-    schedule, setup, system, tls,
+    Clients, Expectation, RunSpec, WorkloadError, cluster_fields, data_centres, name, objects,
+    program, quorums, schedule, system, tls,
 };
-use crate::cluster::setup::Location;
-use crate::databases::internals::Internals;
-use crate::databases::live::{Existing, System};
+use crate::cluster::site::Location;
+use crate::databases::live::{Existing, RealCluster};
 use crate::model::client::Action;
 use crate::model::generator::{Pace, RegisterSettings, Values, Writers, interval_of_rate};
 use crate::model::latency::Latency;
-use crate::model::nemesis::FaultSchedule;
+use crate::model::nemesis::{FaultKind, FaultSchedule};
 use crate::model::promise::{self, Impossible};
 use crate::model::protocol::{self, Configuration, NODE_COUNT_MAX, NodeId, Object, Protocol};
 use crate::model::quorum::Rule;
 use crate::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
 use crate::support::wording::list;
-use crate::worlds::Bandwidth;
 use crate::worlds::live::{Cut, LiveSettings};
 use crate::worlds::program::maelstrom::MaelstromWorkload;
 use crate::worlds::program::{Interface, Program};
 use crate::worlds::scheduler::{Script, ScriptError};
 use crate::worlds::sim::{NetworkSettings, SimSettings};
+use crate::worlds::{Bandwidth, Target};
 
 pub(super) type Resolved<T> = Result<T, WorkloadError>;
 
@@ -68,8 +67,8 @@ pub(super) struct NodeTraits {
     pub(super) has_leader: bool,
     /// Why clocks cannot be skewed, if so.
     pub(super) clock_skew_unsupported: Option<&'static str>,
-    /// What Quorate knows of the servers of a real system.
-    pub(super) internals: &'static Internals,
+    /// `None` unless the nodes are those of a real system.
+    pub(super) real: Option<RealCluster>,
     ops: i64,
     pub(super) time_limit: Nanos,
     timeout: Nanos,
@@ -89,6 +88,10 @@ pub(super) enum Kind {
 }
 
 impl NodeTraits {
+    pub(super) fn lacks(&self, kind: &FaultKind) -> Option<&'static str> {
+        self.real.as_ref()?.lacks(kind)
+    }
+
     /// Embedded nodes with a protocol.
     fn own(protocol: Protocol) -> Self {
         let facts = protocol.facts();
@@ -102,7 +105,7 @@ impl NodeTraits {
             is_in_pods: false,
             has_leader: false,
             clock_skew_unsupported: None,
-            internals: &Internals::UNKNOWN,
+            real: None,
             ops: 10_000,
             time_limit: 60 * SECOND,
             timeout: 100 * MILLISECOND,
@@ -112,8 +115,8 @@ impl NodeTraits {
     }
 
     /// An installed system. The defaults allow for failure detection and recovery that take seconds.
-    fn installed(system: &dyn System) -> Self {
-        let facts = system.facts();
+    fn installed(real: &RealCluster) -> Self {
+        let facts = real.system.facts();
         Self {
             name: facts.name.to_owned(),
             has_cas: facts.has_cas,
@@ -121,10 +124,10 @@ impl NodeTraits {
             single_writer: false,
             only_object: None,
             kind: Kind::Installed,
-            is_in_pods: matches!(system.setup().location, Some(Location::Kubernetes { .. })),
-            has_leader: Internals::of(system).has_leader,
-            clock_skew_unsupported: system.clock_skew_unsupported(),
-            internals: Internals::of(system),
+            is_in_pods: matches!(real.spec.site.location, Some(Location::Kubernetes { .. })),
+            has_leader: real.has_leader(),
+            clock_skew_unsupported: real.system.db.clock_skew_unsupported(),
+            real: Some(real.clone()),
             ops: 1_000_000,
             time_limit: 30 * SECOND,
             timeout: SECOND,
@@ -148,7 +151,7 @@ impl NodeTraits {
             is_in_pods: false,
             has_leader: program.has_leader(),
             clock_skew_unsupported: Some("how it reads the clock is unknown"),
-            internals: &Internals::UNKNOWN,
+            real: None,
             ops: 1_000_000,
             time_limit: 30 * SECOND,
             timeout: SECOND,
@@ -161,32 +164,50 @@ impl NodeTraits {
 impl File {
     /// Fills in defaults and validates everything, for simulation. Rejects installed systems and external programs,
     /// which cannot be simulated.
-    pub fn resolve(&self) -> Resolved<Workload> {
+    pub(crate) fn to_simulated_spec(&self) -> Resolved<RunSpec> {
         system::refuse(self)?;
         program::refuse(self)?;
-        self.resolve_to_run()
+        self.to_spec()
     }
 
-    /// Like [`File::resolve`], but for a run, which may use an installed system or an external program.
-    pub fn resolve_to_run(&self) -> Resolved<Workload> {
-        let source = &self.source;
-        let mut existing = system::existing(self)?;
-        let system = system::choice(self, existing.as_ref())?;
-        let needed = system.as_ref().and_then(|(_, setup)| setup::node_count(setup));
+    /// Like [`Self::to_simulated_spec`], but the nodes may also be real ones.
+    pub(crate) fn to_spec(&self) -> Resolved<RunSpec> {
+        let existing = system::existing(self)?;
+        let mut real = system::choice(self, existing.as_ref())?;
+        let needed = real.as_ref().and_then(|real| cluster_fields::node_count(&real.spec));
         let (mut config, node_names) = cluster(self, existing.as_ref(), needed)?;
-        let system =
-            system.map(|choice| system::configure(self, choice, &node_names)).transpose()?;
-        if let Some(choice) = system {
-            setup::add_regions(choice.system.setup(), &mut config);
-            existing = existing.map(|existing| Existing { system: choice.system, ..existing });
+        if let Some(real) = &mut real {
+            if existing.is_none() {
+                cluster_fields::read_nodes(self, real, &node_names)?;
+            }
+            real.check(node_names.len()).map_err(|problem| self.source.problem(problem))?;
+            cluster_fields::add_regions(&real.spec, &mut config);
         }
-        let program = program::program(self)?;
-        let mut traits = match (&system, &program) {
-            (Some(choice), _) => NodeTraits::installed(choice.system),
-            (None, Some(program)) => NodeTraits::program(program),
-            (None, None) => NodeTraits::own(config.protocol),
+        let target = match (real, existing, program::program(self)?) {
+            (Some(real), Some(existing), _) => Target::Existing(Existing { real, ..existing }),
+            (Some(real), None, _) => Target::Installed(real),
+            (None, _, Some(program)) => Target::Program(program),
+            (None, _, None) => Target::Simulated,
         };
-        if let Some(existing) = &existing {
+        self.with_cluster(target, config, node_names)
+    }
+
+    /// Resolves the load and the faults for a cluster.
+    pub(super) fn with_cluster(
+        &self,
+        target: Target,
+        config: Configuration,
+        node_names: Vec<String>,
+    ) -> Resolved<RunSpec> {
+        let source = &self.source;
+        let mut traits = match &target {
+            Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
+                NodeTraits::installed(real)
+            }
+            Target::Program(program) => NodeTraits::program(program),
+            Target::Simulated => NodeTraits::own(config.protocol),
+        };
+        if let Target::Existing(existing) = &target {
             super::existing::allow_for_failover(self, existing, &mut traits);
         }
         let object = objects::object(self, &traits)?;
@@ -200,20 +221,24 @@ impl File {
         let timeout = time(self, "clients.timeout", traits.timeout)?;
         let script = script(self, &config, &node_names)?;
         let network = network(self, &config, &node_names)?;
-        let is_undiscovered = existing.is_some() && self.discovered.is_none();
+        let is_undiscovered = target.is_existing() && self.discovered.is_none();
         let has_data_centres = config.data_centres.len() > 1 || is_undiscovered;
         if let Some(raw) = self.nemesis.get(FAULTS_MAX) {
             let problem = format!("{} faults; expected at most {FAULTS_MAX}", self.nemesis.len());
             return Err(source.error(&raw.fault.place, "nemesis.fault", problem));
         }
-        let mut workload = Workload {
-            name: name::name(self, system.as_ref(), program.as_ref(), &config),
+        let mut workload = RunSpec {
+            name: name::name(self, target.real(), target.program(), &config),
             about: self.get_or("about", String::new())?,
             expect,
             clients: clients(self, &traits, object, timeout)?,
-            system,
-            existing,
-            program,
+            varied: super::servers::varied(self, &target)?,
+            overlap: self.get("system.overlap")?.map(|field| field.value),
+            max_downtime: self
+                .place("system.max_downtime")
+                .map(|_| time(self, "system.max_downtime", 0))
+                .transpose()?,
+            target,
             config,
             like: None,
             sim: SimSettings {
@@ -238,7 +263,7 @@ impl File {
             script,
         };
         workload.clients.recovery_without = recovery_without(self, &workload, traits.kind)?;
-        if let Some(existing) = &workload.existing {
+        if let Target::Existing(existing) = &workload.target {
             for (raw, fault) in self.nemesis.iter().zip(&mut workload.nemesis) {
                 let checked = existing.check(fault);
                 checked.map_err(|why| source.error(&raw.fault.place, "nemesis.fault", why))?;
@@ -250,6 +275,7 @@ impl File {
         if let Some(terms) = &self.terms {
             workload.set_like(terms);
         }
+        workload.prepare_for_faults();
         super::durability::check(self, &workload)?;
         super::client_program::check(self, &workload)?;
         super::servers::check(self, &workload)?;
@@ -400,7 +426,7 @@ fn script(file: &File, config: &Configuration, names: &[String]) -> Resolved<Opt
     }
 }
 
-fn numbered(count: i64) -> Vec<String> {
+pub(super) fn numbered(count: i64) -> Vec<String> {
     (1..=count).map(|number| format!("n{number}")).collect()
 }
 
@@ -521,12 +547,12 @@ fn not_too_frequent(
 }
 
 /// The nodes that stay isolated during the check of recovery.
-fn recovery_without(file: &File, workload: &Workload, kind: Kind) -> Resolved<Vec<NodeId>> {
+fn recovery_without(file: &File, workload: &RunSpec, kind: Kind) -> Resolved<Vec<NodeId>> {
     const NAME: &str = "clients.recovery_without";
     let Some(Field { value, place }) = file.get::<Vec<String>>(NAME)? else {
         return Ok(Vec::new());
     };
-    let Workload { clients, node_names: names, .. } = workload;
+    let RunSpec { clients, node_names: names, .. } = workload;
     let problem = if let Some(unknown) = value.iter().find(|name| !names.contains(name)) {
         format!("unknown node \"{unknown}\"; expected {}", list(names))
     } else if kind != Kind::ProtocolSettings {

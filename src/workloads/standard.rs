@@ -53,8 +53,9 @@ mod tests {
     #[test]
     fn the_standard_workload_is_the_first_of_the_first_steps() {
         let text = include_str!("../../workloads/first-steps/majority-abd.toml");
-        let first = File::parse(Path::new("majority-abd.toml"), text).unwrap().resolve().unwrap();
-        let standard = File::standard().resolve().unwrap();
-        assert_eq!(super::super::Workload { about: first.about.clone(), ..standard }, first);
+        let first =
+            File::parse(Path::new("majority-abd.toml"), text).unwrap().to_simulated_spec().unwrap();
+        let standard = File::standard().to_simulated_spec().unwrap();
+        assert_eq!(super::super::RunSpec { about: first.about.clone(), ..standard }, first);
     }
 }

@@ -1,35 +1,35 @@
 //! The table `system` of a workload, which selects an installed system, or a cluster that already runs.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use super::file::{Field, File, RawFault, Source};
 use super::modes::Selection;
-use super::{WorkloadError, client_program, own_server, setup};
+use super::{WorkloadError, client_program, cluster_fields, own_server};
 use crate::cluster::endpoint::TlsFiles;
-use crate::cluster::setup::Setup;
 use crate::databases::live::{
-    COMMAND_SETS, COMMANDS, EXISTS, Existing, HOSTNAME, IsolationMode, Modes, QUERIES, STATEMENTS,
-    Statements, System, SystemWithModes, configured,
+    COMMAND_SETS, COMMANDS, EXISTS, Existing, HOSTNAME, IsolationMode, Modes, QUERIES, RealCluster,
+    STATEMENTS, Statements, System, TestData,
 };
-use crate::databases::{Access, SERVER_SYSTEMS, Server, own};
+use crate::databases::{Access, SERVER_SYSTEMS, own};
 use crate::model::nemesis::FaultKind;
 use crate::model::protocol::Object;
 use crate::support::wording::list;
 
-/// The system that the workload selects, if any, and its setup apart from the nodes that it starts.
+/// The system that the workload selects, if any, apart from the nodes that it starts.
 pub(super) fn choice(
     file: &File,
     existing: Option<&Existing>,
-) -> Result<Option<(SystemWithModes, Setup)>, WorkloadError> {
-    if let Some((choice, mut setup)) = own_server::choice(file)? {
-        let protocol = setup.server.as_deref().and_then(own::protocol_of);
-        setup.statements =
-            statements(file, protocol.map_or(choice.system, |(row, _)| row.system))?.0;
-        return Ok(Some((choice, setup)));
+) -> Result<Option<RealCluster>, WorkloadError> {
+    if let Some(mut real) = own_server::choice(file)? {
+        let protocol = real.spec.server.as_deref().and_then(own::protocol_of);
+        real.spec_mut().clients.statements =
+            statements(file, protocol.map_or(real.system, |(system, _)| system))?.0;
+        return Ok(Some(real));
     }
     let source = &file.source;
     let (system, release) = match (file.get("system.name")?, existing) {
-        (None, Some(existing)) => (existing.system, None),
+        (None, Some(existing)) => (existing.real.system, None),
         (Some(name), None) => find(source, &name)?,
         (Some(Field { place, .. }), Some(_)) => {
             let problem = "conflicts with `url`, which names the system; expected one of the two";
@@ -45,46 +45,34 @@ pub(super) fn choice(
             );
         }
     };
-    let with = |system: &'static dyn System| {
-        let (facts, mut setup) = (system.facts(), system.setup().clone());
-        besides_nodes(file, facts.name)?;
-        setup.release.clone_from(&release);
-        setup::read(file, system, existing, &mut setup)?;
-        super::existing::read(file, existing, &mut setup)?;
-        client_program::read_for_system(file, existing, &mut setup)?;
+    let with = |system: &'static System| {
+        let mut spec = existing.map(Existing::spec).cloned().unwrap_or_default();
+        besides_nodes(file, system.facts().name)?;
+        spec.programs.release.clone_from(&release);
+        cluster_fields::read(file, system, existing, &mut spec)?;
+        super::existing::read(file, existing, &mut spec)?;
+        client_program::read_for_system(file, existing, &mut spec)?;
         let [read, write] = Access::BOTH
-            .map(|access| Selection { file, system, existing, setup: &setup, access }.mode());
+            .map(|access| Selection { file, system, existing, spec: &spec, access }.mode());
         let (read, write) = (read?, write?);
         let isolation = isolation(file, system)?;
-        Ok(Some((SystemWithModes { system, modes: Modes { read, write, isolation } }, setup)))
+        Ok(Some(RealCluster {
+            system,
+            modes: Modes { read, write, isolation },
+            spec: Arc::new(spec),
+        }))
     };
     // Which system a URL leads to only shows once the cluster is discovered.
-    let data = system.test_data().filter(|_| existing.is_some() && file.discovered.is_none());
-    let variants = data.map_or(&[][..], |data| data.variants());
+    let data = system.test_data.filter(|_| existing.is_some() && file.discovered.is_none());
+    let variants = data.map(TestData::variants).unwrap_or_default();
     with(system)
-        .or_else(|error| variants.iter().find_map(|variant| with(*variant).ok()).ok_or(error))
-}
-
-/// Gives the system its complete setup, and checks that.
-pub(super) fn configure(
-    file: &File,
-    (choice, mut setup): (SystemWithModes, Setup),
-    names: &[String],
-) -> Result<SystemWithModes, WorkloadError> {
-    if file.place("system.url").is_none() {
-        setup::place_nodes(file, choice.system, names, &mut setup)?;
-    }
-    choice
-        .system
-        .check(choice.modes, &setup, names.len())
-        .map_err(|problem| file.source.problem(problem))?;
-    Ok(SystemWithModes { system: configured(choice.system, setup), ..choice })
+        .or_else(|error| variants.iter().find_map(|variant| with(variant).ok()).ok_or(error))
 }
 
 /// The selected isolation level, or the default, if clients use transactions.
 fn isolation(
     file: &File,
-    system: &dyn System,
+    system: &System,
 ) -> Result<Option<&'static IsolationMode>, WorkloadError> {
     const FIELD: &str = "system.isolation";
     let object = file.get::<String>("clients.object")?.map(|field| field.value);
@@ -92,7 +80,7 @@ fn isolation(
         one.has_transactions()
             && object.as_ref().is_some_and(|it| it.eq_ignore_ascii_case(one.name()))
     });
-    let (levels, said) = (system.isolations(), file.get::<String>(FIELD)?);
+    let (levels, said) = (system.db.isolations(), file.get::<String>(FIELD)?);
     let Some(Field { value, place }) = said else {
         return Ok(levels.first().filter(|_| are_transactions));
     };
@@ -169,7 +157,7 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
         }
         existing.set_option(HOSTNAME, "skip").map_err(wrong)?;
     }
-    existing.statements = statements(file, existing.system)?;
+    existing.statements = statements(file, existing.real.system)?;
     for (name, field) in &fields {
         if let Some(Field { value, .. }) = file.get(field)? {
             existing.commands.insert(name, value);
@@ -179,12 +167,12 @@ pub(super) fn existing(file: &File) -> Result<Option<Existing>, WorkloadError> {
 }
 
 /// SQL statements that replace those of Quorate.
-fn statements(file: &File, system: &dyn System) -> Result<Statements, WorkloadError> {
+fn statements(file: &File, system: &System) -> Result<Statements, WorkloadError> {
     let mut statements = Statements::default();
     for (name, _) in STATEMENTS {
         let field = format!("sql.{name}");
         let Some(Field { value, place }) = file.get(&field)? else { continue };
-        if !Server::of(system).is_some_and(|server| server.has_sql) {
+        if !system.has_sql {
             let problem = if file.place("server.start").is_some() {
                 "needs a database with SQL; expected protocol = \"postgresql\" or \"mysql\""
             } else {
@@ -235,8 +223,8 @@ pub(super) fn refuse(file: &File) -> Result<(), WorkloadError> {
     })
 }
 
-fn find(source: &Source, name: &Field<String>) -> Result<setup::Selected, WorkloadError> {
-    let system = setup::release(&name.value)
+fn find(source: &Source, name: &Field<String>) -> Result<cluster_fields::Selected, WorkloadError> {
+    let system = cluster_fields::release(&name.value)
         .map_err(|problem| source.error(&name.place, "system.name", problem))?;
     system.ok_or_else(|| {
         let names: Vec<&str> = SERVER_SYSTEMS.iter().map(|system| system.facts().name).collect();

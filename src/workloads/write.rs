@@ -10,9 +10,9 @@ mod tests;
 use std::collections::BTreeMap;
 
 use super::program::word;
-use super::{Workload, client_program, data_centres, objects, own_server, setup, slug};
+use super::{RunSpec, client_program, cluster_fields, data_centres, objects, own_server, slug};
 use crate::cluster::endpoint::TlsFiles;
-use crate::databases::live::SystemWithModes;
+use crate::databases::live::RealCluster;
 use crate::model::generator::{Pace, Values};
 use crate::model::nemesis::Part;
 use crate::model::nemesis::{FaultSchedule, SettingUnit};
@@ -23,12 +23,12 @@ use crate::support::toml_text::{InlineTable, Lines, QuotedKey, TomlText as _};
 use crate::worlds::Bandwidth;
 use crate::worlds::program::{Interface, Program};
 
-impl Workload {
+impl RunSpec {
     /// The text of a workload file that resolves to this workload.
     ///
     /// # Panics
     /// Never: writing to memory succeeds.
-    pub fn to_toml(&self) -> String {
+    pub(crate) fn to_toml(&self) -> String {
         let mut out = String::new();
         if slug(&self.name) != self.name {
             // No file has this name, so it would not be restored from the file name.
@@ -37,10 +37,10 @@ impl Workload {
         out.field("about", &self.about);
         out.field("expect", self.expect.to_string());
         out.optional_field("script", self.script.as_ref().map(|script| Lines(script.text())));
-        if let Some(system) = &self.system {
+        if let Some(system) = self.real() {
             self.write_system(system, &mut out);
         }
-        if let Some(program) = &self.program {
+        if let Some(program) = self.program() {
             write_program(program, &mut out);
         }
         self.write_cluster(&mut out);
@@ -73,15 +73,17 @@ impl Workload {
         out + &self.to_toml()
     }
 
-    fn write_system(&self, SystemWithModes { system, modes }: &SystemWithModes, out: &mut String) {
-        if let Some(server) = &system.setup().server {
-            own_server::write(server, SystemWithModes { system: *system, modes: *modes }, out);
-            return write_statements(&system.setup().statements, out);
+    fn write_system(&self, real: &RealCluster, out: &mut String) {
+        let (spec, modes) = (real.spec(), real.modes);
+        if let Some(server) = &spec.server {
+            own_server::write(server, real, out);
+            self.write_varied(out);
+            return write_statements(&spec.clients.statements, out);
         }
-        let (existing, located) = (self.existing.as_ref(), system.setup().located.as_ref());
+        let (existing, located) = (self.existing(), spec.site.located.as_ref());
         out.table("system");
         match existing {
-            None => out.field("name", setup::name(*system)),
+            None => out.field("name", cluster_fields::name(real)),
             Some(existing) => out.field(
                 "url",
                 located
@@ -95,19 +97,28 @@ impl Workload {
                 out.field("tls_key", key.to_string_lossy());
             }
         }
-        setup::write(*system, existing.is_none(), out);
-        super::existing::write(system.setup(), out);
+        cluster_fields::write(real, existing.is_none(), out);
+        self.write_varied(out);
+        super::existing::write(spec, out);
+        out.optional_field("overlap", self.overlap);
+        out.optional_field("max_downtime", self.max_downtime.map(exact_duration));
         for (name, command) in existing.iter().flat_map(|one| &one.commands) {
             if located.is_none_or(|it| it.commands.get(name) != Some(command)) {
                 out.field(name, command);
             }
         }
-        client_program::write(system.setup(), out);
+        client_program::write(spec, out);
         out.field("read", modes.read);
         out.field("write", modes.write);
         out.optional_field("isolation", modes.isolation.map(|isolation| isolation.name));
         if let Some(existing) = existing {
             write_statements(&existing.statements.0, out);
+        }
+    }
+
+    fn write_varied(&self, out: &mut String) {
+        if !self.varied.is_empty() {
+            out.field("vary", self.varied.iter().map(|aspect| aspect.name()).collect::<Vec<_>>());
         }
     }
 
@@ -117,10 +128,10 @@ impl Workload {
         if is_embedded {
             out.field("protocol", self.config.protocol.name());
         }
-        if self.existing.is_none() {
+        if self.existing().is_none() {
             out.field("nodes", &self.node_names);
         }
-        if !self.config.data_centres.is_empty() && self.system.is_none() {
+        if !self.config.data_centres.is_empty() && self.real().is_none() {
             let centres = self.config.data_centres.iter().map(|zone| {
                 let nodes: Vec<_> = zone.nodes.iter().map(|node| &self.node_names[node]).collect();
                 (QuotedKey(&zone.name), nodes)
@@ -190,7 +201,7 @@ impl Workload {
             Interface::Maelstrom(workload) => workload.has_one_object(),
             Interface::Http => false,
         };
-        if !self.program.as_ref().is_some_and(has_one_object) {
+        if !self.program().is_some_and(has_one_object) {
             out.field("keys", registers.keys);
         }
         out.optional_field("ops_per_key", registers.ops_per_key);
@@ -212,9 +223,9 @@ impl Workload {
     fn write_network(&self, out: &mut String) {
         let network = &self.sim.network;
         out.table("network");
-        let has_delays = self.system.is_some_and(|real| real.system.setup().delays_links)
+        let has_delays = self.real().is_some_and(|real| real.spec().delays_links)
             || self.nemesis.iter().any(|fault| fault.kind.part == Part::LinkSpeed);
-        if self.system.is_some() && !has_delays {
+        if self.real().is_some() && !has_delays {
             return out.field("loss", network.loss);
         }
         out.field("latency", network.latency.to_string());
@@ -263,7 +274,7 @@ fn write_program(program: &Program, out: &mut String) {
 }
 
 fn write_fault(fault: &FaultSchedule, out: &mut String) {
-    let FaultSchedule { kind, targets, value, interval, duration, at_message } = fault;
+    let FaultSchedule { kind, targets, value, interval, duration, at_message, directions } = fault;
     out.array_table(&["nemesis"]);
     out.field("fault", kind.name);
     out.field(kind.field, targets.iter().map(|targets| targets.name()).collect::<Vec<_>>());
@@ -274,7 +285,7 @@ fn write_fault(fault: &FaultSchedule, out: &mut String) {
             SettingUnit::Time => out.field(setting.name, exact_duration(*value)),
         }
     }
-    super::directions::write(kind.directions, out);
+    super::directions::write(directions, out);
     out.field("interval", exact_duration(*interval));
     out.field("duration", exact_duration(*duration));
     if *at_message {

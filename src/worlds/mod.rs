@@ -9,10 +9,12 @@ pub(crate) mod program;
 pub mod scheduler;
 pub(crate) mod servers;
 pub mod sim;
+mod target;
 pub(crate) mod trace;
 mod traffic_timeline;
 
 pub use bandwidth::Bandwidth;
+pub(crate) use target::Target;
 pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
 use self::servers::Servers;

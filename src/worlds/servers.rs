@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::databases::internals::Replica;
+use crate::databases::live::capabilities::Replica;
 use crate::model::protocol::{NodeId, NodeSet};
 
 pub(crate) trait Servers {

@@ -150,6 +150,15 @@ def test_a_kill_does_not_empty_a_tmpfs_with_the_data(host: Containers) -> None:
     assert state(host) == before
 
 
+def test_a_kill_does_not_break_a_sidecar(host: Containers) -> None:
+    sidecar = service("exec sleep 9999", network_mode="service:a")
+    host.compose("up", "-d", file=describe(host, "shop/compose.yaml", etcd("a") | {"sidecar": sidecar}))
+    before = state(host)
+    run = host.judged("--compose", "shop/compose.yaml", *KILLS)
+    assert run.code == 254 and "shares a namespace" in run.text, run
+    assert state(host) == before
+
+
 def test_a_helper_image_cuts_links_and_leaves_nothing(host: Containers) -> None:
     before, file = state(host), describe(host, "shop/compose.yaml", etcd("abc"))
     workload = host.write("long.toml", "[[nemesis]]\nfault = 'partition'\nduration = '15s'\n")

@@ -7,14 +7,16 @@ use anyhow::{Result, bail};
 use super::DetectionRate;
 use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::campaigns::torture::{Row, UNAVAILABLE, wants_violation};
+use crate::compat::interned;
 use crate::support::statistics::{Estimate, trials_for_99_percent};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
+use crate::worlds::Target;
 
 /// A workload with a known bug, or without one to reveal false alarms.
 #[derive(Debug, Clone)]
-pub struct Subject {
+pub(crate) struct Subject {
     /// What runs.
-    pub workload: Workload,
+    pub(crate) workload: RunSpec,
     /// Index of the workload that it derives from.
     origin: usize,
     bug: Option<&'static str>,
@@ -24,23 +26,21 @@ pub struct Subject {
 ///
 /// # Errors
 /// If there is no known bug, or `bugs` do not apply to a workload.
-pub fn subjects(workloads: &[Workload], bugs: &[String]) -> Result<Vec<Subject>> {
-    // Results name bugs by constants, as those of the simulator are.
-    let constant = |name: &String| -> &'static str { name.clone().leak() };
+pub(crate) fn subjects(workloads: &[RunSpec], bugs: &[String]) -> Result<Vec<Subject>> {
     let mut all = Vec::new();
     for (origin, base) in workloads.iter().enumerate() {
-        let known = wants_violation(base).then(|| constant(&base.name));
+        let known = wants_violation(base).then(|| interned::text(&base.name));
         all.push(Subject { workload: base.clone(), origin, bug: known });
         for bug in bugs {
-            let mut workload = Workload { name: format!("{}-{bug}", base.name), ..base.clone() };
-            let Some(program) = workload.program.as_mut().filter(|_| known.is_none()) else {
+            let mut workload = RunSpec { name: format!("{}-{bug}", base.name), ..base.clone() };
+            let (Target::Program(program), None) = (&mut workload.target, known) else {
                 bail!(
                     "--bugs does not apply to {}; expected a correct external program",
                     base.name
                 );
             };
             program.start = format!("{} --bug {bug}", program.start.trim_end());
-            all.push(Subject { workload, origin, bug: Some(constant(bug)) });
+            all.push(Subject { workload, origin, bug: Some(interned::text(bug)) });
         }
     }
     if all.iter().all(|subject| subject.bug.is_none()) {
@@ -50,7 +50,7 @@ pub fn subjects(workloads: &[Workload], bugs: &[String]) -> Result<Vec<Subject>>
 }
 
 /// The detection rates in a campaign of these subjects, with `runs` runs of each.
-pub fn rates(subjects: &[Subject], rows: &[Row], runs: u64) -> Vec<DetectionRate> {
+pub(crate) fn rates(subjects: &[Subject], rows: &[Row], runs: u64) -> Vec<DetectionRate> {
     let rate = |(place, Subject { workload, origin, bug }): (usize, &Subject)| {
         let rows: Vec<&Row> = rows.iter().filter(|row| row.workload == place).collect();
         let is_expected = |found: &String| {

@@ -1,7 +1,7 @@
 //! Measures the detection power of workloads: how often a run catches each mutant, a protocol with one known bug.
 
 mod headline;
-pub mod live;
+pub(crate) mod live;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -16,23 +16,23 @@ use super::torture::{Search, run_trial};
 use crate::model::protocol::{Mutant, MutantClass};
 use crate::support::rng::Seed;
 use crate::support::statistics::{Estimate, at_least_once, trials_for_99_percent};
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 
 /// The parameters of a calibration.
 #[derive(Debug, Clone)]
-pub struct CalibrationPlan {
+pub(crate) struct CalibrationPlan {
     /// The workloads, without mutants.
-    pub workloads: Vec<Workload>,
+    pub(crate) workloads: Vec<RunSpec>,
     /// The mutants, tried where they apply.
-    pub mutants: Vec<Mutant>,
+    pub(crate) mutants: Vec<Mutant>,
     /// Runs of each workload with each mutant.
-    pub runs: u64,
+    pub(crate) runs: u64,
     /// Maximum number of runs until a mutant is first caught.
-    pub most: u64,
+    pub(crate) most: u64,
     /// Operations per run.
-    pub ops: u64,
+    pub(crate) ops: u64,
     /// The first seed; each further run adds 1.
-    pub first: Seed,
+    pub(crate) first: Seed,
 }
 
 /// How often the runs of a workload caught a mutant.
@@ -70,7 +70,7 @@ pub struct DetectionRate {
 ///
 /// # Panics
 /// If a run panics.
-pub fn calibrate(
+pub(crate) fn calibrate(
     plan: &CalibrationPlan,
     cancel: Cancel,
     watch: &mut (dyn FnMut(usize, usize) + Send),
@@ -140,8 +140,8 @@ fn examine(
 }
 
 /// The workload with this mutant, expected to satisfy the guarantee of the unmodified protocol.
-pub fn mutated(workload: &Workload, mutant: Option<Mutant>) -> Workload {
-    let mut workload = Workload { expect: Expectation::Promise, ..workload.clone() };
+pub(crate) fn mutated(workload: &RunSpec, mutant: Option<Mutant>) -> RunSpec {
+    let mut workload = RunSpec { expect: Expectation::Promise, ..workload.clone() };
     workload.config.mutant = mutant;
     workload
 }

@@ -88,7 +88,7 @@ impl Row {
 
     /// How far it is from the defaults of its database.
     fn changes(&self) -> usize {
-        let Some(real) = self.workload.system else {
+        let Some(real) = self.workload.real() else {
             let choice = self.answer.as_ref().and_then(|it| it.guarantee.config.choice().ok());
             return choice.map_or(0, |choice| choice.arguments().len());
         };
@@ -103,7 +103,7 @@ impl Row {
     /// How many arbitrary nodes may fail without stopping reads or writes, by the rule of its system if it has one.
     pub(crate) fn failures(&self) -> u16 {
         let workload = &self.workload;
-        let survived = match workload.system {
+        let survived = match workload.real() {
             Some(real) => {
                 real.terms(workload.config.n).and_then(|terms| terms.choice().ok()?.survived())
             }
@@ -118,7 +118,7 @@ impl Row {
     /// Whether a failover is known to lose acknowledged writes.
     pub(crate) fn loses_writes(&self) -> bool {
         let workload = &self.workload;
-        let keeps = match workload.system {
+        let keeps = match workload.real() {
             Some(real) => real
                 .terms(workload.config.n)
                 .and_then(|terms| keeps_acknowledged(&terms.choice().ok()?.config().ok()?)),
@@ -139,7 +139,7 @@ impl Row {
         if let Some(answer) = &self.answer {
             let mut answer = crate::explain::Answer::clone(answer);
             // A real cluster may guarantee more because nothing replaces its primary, but the failures that it survives rest on that.
-            let is_real = self.workload.target().is_database();
+            let is_real = self.workload.target.is_database();
             let is_weaker = is_real && answer.guarantee.promise.condition < condition;
             if is_real && !is_weaker {
                 answer.guarantee.promise.condition = condition;
@@ -162,7 +162,7 @@ impl Row {
                 unmet.into_iter().map(|it| (it.requirement.into(), it.why)).collect(),
             );
         }
-        let is_counted = !self.workload.target().is_database()
+        let is_counted = !self.workload.target.is_database()
             && super::is_counted(config)
             && config.system.is_none();
         let copies = usize::from(if is_counted { config.w } else { config.n / 2 + 1 });

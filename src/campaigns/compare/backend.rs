@@ -1,6 +1,5 @@
 //! Runs a comparison in the simulator or on real processes.
 
-use std::fs;
 use std::path::PathBuf;
 
 use quorate_checker::Cancel;
@@ -10,6 +9,7 @@ use super::sample::Sample;
 use super::{Benchmark, Scenario};
 use crate::runs::record::RecordError;
 use crate::runs::run::{RunError, offer, start_world};
+use crate::runs::store::workload_file;
 use crate::worlds::live::RunPaths;
 use crate::worlds::sim::{Detail, ServiceTimes, Simulation};
 use crate::worlds::{World, WorldError, WorldKind};
@@ -66,7 +66,7 @@ impl Backend {
                 let dir = tempfile::tempdir_in(scratch).map_err(RecordError::from)?;
                 let place =
                     RunPaths { cancel, ..RunPaths::new(program.clone(), dir.path().to_owned()) };
-                fs::write(&place.workload, workload.to_toml()).map_err(RecordError::from)?;
+                workload_file::write(&place.workload, &workload).map_err(RecordError::from)?;
                 let world = start_world(&place, WorldKind::Processes, &workload, trial.seed);
                 run(&mut *world.map_err(WorldError::from)?)?
             }

@@ -1,9 +1,9 @@
 //! The conditions under which configurations are compared.
 
 use crate::model::latency::Latency;
-use crate::model::nemesis::{Change, Fault, FaultKind, FaultSchedule, Targets};
+use crate::model::nemesis::{Change, Directions, Fault, FaultKind, FaultSchedule, Targets};
 use crate::model::protocol::NodeId;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Slowdown of the links of the slow node.
 const SLOWNESS: u64 = 10;
@@ -106,16 +106,23 @@ impl Scenario {
                 (&FaultKind::CRASH, Change::Kill { nodes: vec![node], lose_unsynced: false })
             }
         };
-        Some(Fault { kind, targets: Targets::One, is_end: false, change })
+        Some(Fault {
+            directions: Directions::NONE,
+            kind,
+            targets: Targets::One,
+            is_end: false,
+            change,
+        })
     }
 
     /// The workload with the faults of this scenario instead of its own, as far as a workload can have them.
-    pub(crate) fn impose(self, workload: &Workload) -> Workload {
-        let mut workload = Workload { nemesis: Vec::new(), ..workload.clone() };
+    pub(crate) fn impose(self, workload: &RunSpec) -> RunSpec {
+        let mut workload = RunSpec { nemesis: Vec::new(), ..workload.clone() };
         match self {
-            _ if workload.target().is_database() => {}
+            _ if workload.target.is_database() => {}
             Self::Healthy | Self::NodeDown => {}
             Self::Partitioned => workload.nemesis.push(FaultSchedule {
+                directions: Directions::NONE,
                 kind: &FaultKind::PARTITION,
                 targets: vec![Targets::One],
                 value: 0,
@@ -130,7 +137,7 @@ impl Scenario {
     }
 }
 
-fn slow_down_last(workload: &mut Workload) {
+fn slow_down_last(workload: &mut RunSpec) {
     let last = workload.config.n - 1;
     let network = &mut workload.sim.network;
     let others = (0..last).flat_map(|other| [(other, last), (last, other)]);

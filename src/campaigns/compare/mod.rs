@@ -41,24 +41,24 @@ use crate::model::quorum::{Zone, miss_probability};
 use crate::runs::run::RunError;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The parameters of a comparison.
 #[derive(Debug, Clone)]
-pub struct ComparisonPlan {
+pub(crate) struct ComparisonPlan {
     /// The configurations, with identical clients, network and disks. Their faults are replaced by those of the
     /// conditions.
-    pub candidates: Vec<Workload>,
+    pub(crate) candidates: Vec<RunSpec>,
     /// For each configuration, the zones of its nodes and their clients; empty if all nodes are in one place.
-    pub zones: Vec<Vec<Zone>>,
+    pub(crate) zones: Vec<Vec<Zone>>,
     /// The conditions to compare under.
-    pub conditions: Vec<FaultScenario>,
+    pub(crate) conditions: Vec<FaultScenario>,
     /// Simulator or real processes.
-    pub backend: Backend,
+    pub(crate) backend: Backend,
     /// Maximum number of rounds.
-    pub rounds: u32,
+    pub(crate) rounds: u32,
     /// The seed of the first round; each further round adds 1.
-    pub seed: Seed,
+    pub(crate) seed: Seed,
 }
 
 /// One configuration under one condition.
@@ -99,7 +99,7 @@ pub struct Comparison {
 ///
 /// # Panics
 /// If a run panics.
-pub fn compare(
+pub(crate) fn compare(
     question: &ComparisonPlan,
     cancel: Cancel,
     watch: &mut (dyn FnMut(u64) -> bool + Send),
@@ -137,7 +137,7 @@ pub fn compare(
 impl From<&ComparisonPlan> for Benchmark {
     fn from(plan: &ComparisonPlan) -> Self {
         let row =
-            |(workload, zones): (&Workload, &Vec<Zone>)| Row::new(workload.clone(), zones.clone());
+            |(workload, zones): (&RunSpec, &Vec<Zone>)| Row::new(workload.clone(), zones.clone());
         Self {
             scenarios: plan.conditions.iter().map(|condition| (*condition).into()).collect(),
             rounds: plan.rounds,
@@ -170,7 +170,7 @@ impl Comparison {
     }
 
     /// The fastest of the configurations that come nearest to the default requirements of `recommend`; `None` if fewer than two are eligible.
-    pub fn advice(&self, question: &ComparisonPlan) -> Option<Advice> {
+    pub(crate) fn advice_for(&self, question: &ComparisonPlan) -> Option<Advice> {
         let plan = Benchmark::from(question);
         self.results(&plan).advice(&plan)
     }
@@ -179,12 +179,12 @@ impl Comparison {
 /// The theoretical upper bound of the fraction of stale reads: 0 if fresh reads are guaranteed, otherwise that of
 /// random quorums without propagation beyond the write quorum (Bailis et al. 2012). `None` if there is no bound, as
 /// with unequal links: quorums of nearby nodes miss each other more often than random ones.
-pub fn stale_at_most(workload: &Workload, condition: FaultScenario) -> Option<f64> {
+pub(crate) fn stale_at_most(workload: &RunSpec, condition: FaultScenario) -> Option<f64> {
     stale_bound(workload, condition.into())
 }
 
 /// Like [`stale_at_most`], under any condition.
-pub(crate) fn stale_bound(workload: &Workload, scenario: Scenario) -> Option<f64> {
+pub(crate) fn stale_bound(workload: &RunSpec, scenario: Scenario) -> Option<f64> {
     let workload = &scenario.impose(workload);
     if workload.promise().condition.forbids(Anomaly::StaleRead) {
         return Some(0.0);
@@ -204,7 +204,7 @@ fn is_counted(config: &Configuration) -> bool {
 }
 
 /// What a configuration guarantees under a condition.
-pub fn promised(workload: &Workload, condition: FaultScenario) -> Promise {
+pub(crate) fn promised(workload: &RunSpec, condition: FaultScenario) -> Promise {
     Scenario::from(condition).impose(workload).promise()
 }
 

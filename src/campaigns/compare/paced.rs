@@ -18,9 +18,10 @@ use crate::model::quorum::Zone;
 use crate::runs::judge::Judgement;
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::run::{Run, RunError, run_live, simulate_with};
+use crate::runs::store::workload_file;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::WorldKind;
 use crate::worlds::live::RunPaths;
 use crate::worlds::sim::Detail;
@@ -61,7 +62,7 @@ pub(super) fn set_rates(
     for point in points.iter_mut().filter(|point| workload(point).clients.pace.is_none()) {
         let alike = latencies.iter().filter(|(scenario, _)| *scenario == point.scenario);
         let slowest = alike.map(|(_, latency)| *latency).max().unwrap_or(0);
-        let Workload { clients, sim, .. } = workload(point);
+        let RunSpec { clients, sim, .. } = workload(point);
         let interval = match Release::asked() {
             Release::First => slowest / u64::from(clients.count),
             _ => (IDLE * slowest / u64::from(clients.count))
@@ -73,7 +74,7 @@ pub(super) fn set_rates(
 }
 
 /// The mean latency of the slowest client.
-fn slowest_client(workload: &Workload, run: &Run) -> Nanos {
+fn slowest_client(workload: &RunSpec, run: &Run) -> Nanos {
     let count = workload.clients.count as usize;
     let mut clients = vec![(0, 0); count];
     for op in run.history.keys.iter().flat_map(|key| &key.ops) {
@@ -97,7 +98,7 @@ pub(super) fn run(
     if workload.clients.pace.is_none() && Release::asked() != Release::First {
         workload.clients.pace = Some(Pace::Poisson((SECOND as f64 / trial.rate).round() as Nanos));
     }
-    let sample_of = |workload: &Workload| {
+    let sample_of = |workload: &RunSpec| {
         let run = run_once(&plan.backend, workload, trial.seed, cancel)?;
         Ok::<_, RunError>(sample(workload, &trial.row.zones, run, cancel))
     };
@@ -117,7 +118,7 @@ pub(super) fn run(
 
 fn run_once(
     backend: &Backend,
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     cancel: Cancel,
 ) -> Result<Run, RunError> {
@@ -127,12 +128,12 @@ fn run_once(
     };
     let dir = tempfile::tempdir_in(scratch).map_err(RecordError::from)?;
     let place = RunPaths { cancel, ..RunPaths::new(program.clone(), dir.path().to_owned()) };
-    std::fs::write(&place.workload, workload.to_toml()).map_err(RecordError::from)?;
+    workload_file::write(&place.workload, &workload).map_err(RecordError::from)?;
     run_live(&place, WorldKind::Processes, recorder, workload, seed, goes_on)
 }
 
 /// The figures and the verdict of a run; `None` if it was cancelled.
-fn sample(workload: &Workload, zones: &[Zone], run: Run, cancel: Cancel) -> Option<Sample> {
+fn sample(workload: &RunSpec, zones: &[Zone], run: Run, cancel: Cancel) -> Option<Sample> {
     if run.stopped_at.is_some() {
         return None;
     }

@@ -5,7 +5,7 @@ use quorate_checker::Consistency;
 use std::sync::Arc;
 
 use super::{Backend, Demands, Gate, NodeModel, Rates, Scenario};
-use crate::databases::live::{Shards, UnderLoad};
+use crate::databases::live::Shards;
 use crate::databases::settings::Assumption;
 use crate::explain::Answer;
 use crate::model::generator::{Arrivals, Pace, Shape};
@@ -15,7 +15,7 @@ use crate::model::quorum::Zone;
 use crate::runs::run::{Load, Routing};
 use crate::support::rng::Seed;
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::sim::ServiceTimes;
 
 /// Operations per second on a real system that Quorate starts.
@@ -37,7 +37,7 @@ const OPS_MOST: [u64; 2] = [1_000_000, 100_000];
 #[derive(Debug, Clone)]
 pub(crate) struct Row {
     /// Its faults are replaced by those of the conditions.
-    pub(crate) workload: Workload,
+    pub(crate) workload: RunSpec,
     /// The zones of its nodes and their clients; empty if all nodes are in one place.
     pub(crate) zones: Vec<Zone>,
     /// The settings of a real system, in its own terms.
@@ -123,7 +123,7 @@ pub(super) struct Trial<'b> {
 
 impl Row {
     /// A workload that has a rate keeps its clients.
-    pub(crate) fn new(workload: Workload, zones: Vec<Zone>) -> Self {
+    pub(crate) fn new(workload: RunSpec, zones: Vec<Zone>) -> Self {
         let connections = workload.clients.pace.map(|_| workload.clients.count);
         Self {
             workload,
@@ -155,8 +155,8 @@ impl Row {
 
     /// The median latency of its slowest link.
     fn distance(&self) -> Nanos {
-        let Workload { system, sim, .. } = &self.workload;
-        let is_delayed = system.is_none_or(|real| real.system.setup().delays_links);
+        let (system, sim) = (self.workload.real(), &self.workload.sim);
+        let is_delayed = system.is_none_or(|real| real.spec().delays_links);
         let links = sim.network.links.iter().filter(|_| is_delayed);
         links.map(|(.., latency)| latency.middle()).max().unwrap_or(0)
     }
@@ -165,7 +165,7 @@ impl Row {
     fn client_nodes(&self) -> NodeSet {
         let (n, clients) = (self.workload.config.n, self.workload.clients.count);
         // A workload with fewer clients than nodes has them at the first ones.
-        let usual = if self.workload.target().is_database() { n.into() } else { clients };
+        let usual = if self.workload.target.is_database() { n.into() } else { clients };
         let nodes = NodeSet::first(self.connections.unwrap_or(usual).min(n.into()) as u16);
         let is_in = |node: &NodeId| {
             self.clients_in.as_ref().is_none_or(|zone| zone.nodes.contains((*node).into()))
@@ -210,13 +210,13 @@ impl Benchmark {
 
     /// Whether the nodes are those of a real system.
     pub(crate) fn is_real(&self) -> bool {
-        let has_system = |row: &Row| row.workload.target().is_database();
+        let has_system = |row: &Row| row.workload.target.is_database();
         !self.is_simulated() && self.rows.iter().chain(&self.probes).any(has_system)
     }
 
     /// The rate of its workload, or else one that follows from its timeout and its links.
     pub(crate) fn usual_rate(&self, row: &Row) -> f64 {
-        let Workload { clients, sim, .. } = &row.workload;
+        let RunSpec { clients, sim, .. } = &row.workload;
         let interval = match clients.pace {
             Some(Pace::Fixed(interval) | Pace::Poisson(interval)) => interval,
             None if self.is_real() => return REAL_RATE,
@@ -235,7 +235,7 @@ impl Benchmark {
         let during = |time: Nanos| (rate * time as f64 / SECOND as f64).ceil() as u32;
         let share = during(workload.sim.timeout) / u32::from(row.client_nodes().len().max(1));
         let real = during(50 * MILLISECOND + 4 * row.distance());
-        let per_node = match &workload.existing {
+        let per_node = match workload.existing() {
             _ if self.is_simulated() => share.min(1020) + 4,
             _ if !self.is_real() => share.clamp(4, 16),
             Some(_) => real.clamp(8, 32),
@@ -246,7 +246,7 @@ impl Benchmark {
 
     /// The number of runs in a round, and the measured operations of each.
     pub(crate) fn runs(&self, row: &Row, rate: f64) -> (u64, u64) {
-        let Workload { clients, sim, .. } = &row.workload;
+        let RunSpec { clients, sim, .. } = &row.workload;
         let during = |time: Nanos| (rate * time as f64 / SECOND as f64).round() as u64;
         let ops = match self.length {
             Length::Operations => clients.ops,
@@ -261,7 +261,7 @@ impl Benchmark {
     }
 
     /// The workload and the load of a run, whose keys begin at 0.
-    pub(super) fn load(&self, trial: &Trial<'_>) -> (Workload, Load) {
+    pub(super) fn load(&self, trial: &Trial<'_>) -> (RunSpec, Load) {
         let Trial { row, scenario, rate, seed, .. } = *trial;
         let mut workload = scenario.impose(&row.workload);
         let (is_real, timeout) = (self.is_real(), workload.sim.timeout);
@@ -292,17 +292,14 @@ impl Benchmark {
                 (true, false) => TIMEOUTS * timeout,
             },
             // Others may use a cluster that already runs.
-            preload_interval: workload
-                .existing
-                .as_ref()
-                .map_or(0, |_| (SECOND as f64 / rate) as Nanos),
+            preload_interval: workload.existing().map_or(0, |_| (SECOND as f64 / rate) as Nanos),
             grace: if is_real { timeout.min(SECOND) } else { Nanos::MAX },
         };
         (workload, load)
     }
 
     fn routing(&self, &Trial { row, scenario, victim, .. }: &Trial<'_>) -> Routing {
-        let (config, real) = (&row.workload.config, row.workload.system.filter(|_| self.is_real()));
+        let (config, real) = (&row.workload.config, row.workload.real().filter(|_| self.is_real()));
         let is_down = scenario == Scenario::NodeDown;
         let is_unreachable = is_down || scenario == Scenario::Partitioned && real.is_some();
         let all = row.client_nodes();
@@ -321,7 +318,7 @@ impl Benchmark {
         Routing {
             nodes: others.unwrap_or(all),
             groups,
-            shards: real.map_or(Shards::One, |real| UnderLoad::of(real.system).shards),
+            shards: real.map_or(Shards::One, |real| real.system.under_load.shards),
             unreachable: is_unreachable.then_some(victim).into_iter().collect(),
         }
     }

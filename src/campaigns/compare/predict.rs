@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{Backend, Benchmark, Length, Measurements, Point, Rates, Results, Row, Scenario};
 use crate::model::latency::Latency;
 use crate::support::time::{MILLISECOND, Nanos};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::sim::ServiceTimes;
 
 /// A low load does not show how much a node does at once, so this is assumed.
@@ -47,7 +47,7 @@ impl NodeModel {
     }
 
     /// Removes the latencies from a simulated workload that these times include.
-    pub(crate) fn prepare(workload: &mut Workload) {
+    pub(crate) fn prepare(workload: &mut RunSpec) {
         workload.sim.network.latency = Latency::Constant(NEARBY);
         workload.sim.client_latency = Latency::Constant(0);
         workload.sim.sync_latency = Latency::Constant(0);

@@ -8,13 +8,13 @@ use quorate_checker::Cancel;
 use super::plan::Trial;
 use super::sample::{Bottleneck, Sample};
 use super::{Benchmark, Row, Scenario};
-use crate::databases::live::{SystemWithModes, UnderLoad};
+use crate::databases::live::RealCluster;
 use crate::model::nemesis::Fault;
 use crate::model::protocol::{Key, NodeId};
 use crate::runs::run::{Faults, Load, RunError, offer};
 use crate::support::machine;
 use crate::worlds::live::{LiveError, RunPaths, Testbed};
-use crate::worlds::{World as _, WorldError};
+use crate::worlds::{World as _, WorldError, WorldKind};
 
 /// Systems prepare their first key when they start.
 const FIRST_KEY: Key = 1;
@@ -23,7 +23,7 @@ const LAST_KEY: Key = 1 << 30;
 
 /// The cluster of a benchmark.
 #[derive(Debug)]
-pub(super) struct RealCluster<'b> {
+pub(super) struct BenchmarkCluster<'b> {
     plan: &'b Benchmark,
     place: RunPaths,
     running: Option<Running<'b>>,
@@ -53,8 +53,8 @@ impl Running<'_> {
     }
 }
 
-fn system(row: &Row) -> SystemWithModes {
-    row.workload.system.expect("all rows of a benchmark are real, or none")
+fn system(row: &Row) -> &RealCluster {
+    row.workload.real().expect("all rows of a benchmark are real, or none")
 }
 
 /// Whether the cluster of one configuration can serve the clients of another.
@@ -62,11 +62,11 @@ fn can_share(one: &Row, other: &Row) -> bool {
     let (own, others) = (system(one), system(other));
     one.workload.node_names == other.workload.node_names
         && one.build == other.build
-        && own.system.setup().replicas == others.system.setup().replicas
-        && (own == others || UnderLoad::of(own.system).shares_cluster)
+        && own.spec().replicas == others.spec().replicas
+        && (own == others || own.system.under_load.shares_cluster)
 }
 
-impl<'b> RealCluster<'b> {
+impl<'b> BenchmarkCluster<'b> {
     /// Nothing starts before the first run.
     pub(super) fn new(plan: &'b Benchmark, program: &Path, scratch: &Path, cancel: Cancel) -> Self {
         let place =
@@ -79,7 +79,7 @@ impl<'b> RealCluster<'b> {
     pub(super) fn run(&mut self, trial: Trial<'b>) -> Result<Option<Sample>, RunError> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         // Nodes on this machine need cores, too.
-        let most = if trial.row.workload.target().is_existing() { cores } else { cores / 2 };
+        let most = if trial.row.workload.target.is_existing() { cores } else { cores / 2 };
         loop {
             let sample = self.run_once(trial)?;
             let is_slow =
@@ -132,16 +132,7 @@ impl<'b> RealCluster<'b> {
         let mut running = match self.running.take().filter(|_| is_kept) {
             Some(running) => running,
             None => {
-                let (existing, network) = (workload.existing.as_ref(), &workload.sim.network);
-                let names = &workload.node_names;
-                let testbed = Testbed::start(
-                    &self.place,
-                    system(row),
-                    existing,
-                    names,
-                    network,
-                    workload.live,
-                )?;
+                let testbed = Testbed::start(&self.place, workload.for_world(WorldKind::Netns))?;
                 Running {
                     testbed,
                     faults: Faults::default(),

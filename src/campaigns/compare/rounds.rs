@@ -7,7 +7,7 @@ use quorate_checker::Cancel;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::plan::Trial;
-use super::real::RealCluster;
+use super::real::BenchmarkCluster;
 use super::sample::Sample;
 use super::{Backend, Benchmark, Point, Rates, Results, Row, Scenario};
 use crate::runs::run::RunError;
@@ -35,7 +35,7 @@ struct Rounds<'b, 'w> {
     plan: &'b Benchmark,
     cancel: Cancel,
     watch: Mutex<Watch<'w>>,
-    real: Option<RealCluster<'b>>,
+    real: Option<BenchmarkCluster<'b>>,
     results: Results,
 }
 
@@ -68,7 +68,7 @@ impl Benchmark {
     pub(crate) fn run(&self, cancel: Cancel, watch: Watch<'_>) -> Results {
         let real = match &self.backend {
             Backend::Processes { program, scratch } if self.is_real() => {
-                Some(RealCluster::new(self, program, scratch, cancel))
+                Some(BenchmarkCluster::new(self, program, scratch, cancel))
             }
             _ => None,
         };
@@ -117,7 +117,7 @@ impl Rounds<'_, '_> {
                     return Ok(false);
                 }
             }
-            self.real.as_mut().map_or(Ok(()), RealCluster::heal).map_err(WorldError::from)?;
+            self.real.as_mut().map_or(Ok(()), BenchmarkCluster::heal).map_err(WorldError::from)?;
         }
         Ok(true)
     }

@@ -15,7 +15,7 @@ use crate::runs::run::{Ended, Load, Observed, Run, Served};
 use crate::support::machine::State;
 use crate::support::statistics::Estimate;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// A load is not sustained if the throughput falls short of it by this share.
 const SHORTFALL: f64 = 0.05;
@@ -104,7 +104,7 @@ impl Sample {
     /// Measures and checks a run; `None` if it was cancelled.
     pub(super) fn of(
         trial: &Trial<'_>,
-        (workload, load): (&Workload, &Load),
+        (workload, load): (&RunSpec, &Load),
         run: Run,
         observed: &Observed,
         cancel: Cancel,
@@ -135,7 +135,7 @@ impl Sample {
             duration: observed.window.end.saturating_sub(observed.window.start),
             throughput: throughput(observed, load, is_behind),
             all,
-            traffic: (!workload.target().is_database()).then_some(traffic),
+            traffic: (!workload.target.is_database()).then_some(traffic),
             behind,
             bottleneck: is_behind.then_some(Bottleneck::Cluster),
             errors,
@@ -161,7 +161,7 @@ impl Sample {
 /// Checks a run against its guarantee, and keeps its history if that was violated. `None` if the check was cancelled
 /// before it found a violation.
 pub(super) fn check(
-    workload: &Workload,
+    workload: &RunSpec,
     run: Run,
     cancel: Cancel,
 ) -> Option<(Summary, Assessment, Option<Recorded>)> {
@@ -178,7 +178,7 @@ pub(super) fn check(
 
 /// The measured reads whose staleness can be determined, and the most writes that one of them has missed.
 fn staleness(
-    workload: &Workload,
+    workload: &RunSpec,
     run: &Run,
     served: &[Served],
     window: &Range<Nanos>,

@@ -99,7 +99,7 @@ impl Rates {
         // Others may use a cluster that already runs, so it is not pushed beyond what was asked. A single miss of the
         // limit may be a hiccup, though.
         let is_borne = |point: &&&Point| point.is_borne(plan.objective);
-        let may_rise = !row.workload.target().is_existing()
+        let may_rise = !row.workload.target.is_existing()
             || highest.is_borne(plan.objective)
             || highest.is_borne(None) && points.len() == 1 + points.iter().filter(is_borne).count();
         if highest.measured.bottleneck().is_none() && is_served && may_rise && highest.rate < to {

@@ -16,21 +16,21 @@ const CANDIDATES: usize = 64;
 /// grow with their history.
 const REPLACED_UNTIL: u32 = 3000;
 
-type Snapshot<'w> = Rc<SimulatedRun<'w, 'static>>;
+type Snapshot = Rc<SimulatedRun<'static>>;
 
 /// One state for each feature.
 #[derive(Default)]
-pub(super) struct Corpus<'w> {
-    states: Vec<State<'w>>,
+pub(super) struct Corpus {
+    states: Vec<State>,
     by_feature: FxHashMap<u64, usize>,
     /// The number of branches so far.
     branch: u32,
 }
 
 /// Most states are never chosen, so they share the snapshot at the start of their branch until they are.
-struct State<'w> {
+struct State {
     /// A run that reaches the state after `step` steps.
-    snapshot: Snapshot<'w>,
+    snapshot: Snapshot,
     step: u32,
     /// The last branch that had the feature.
     branch: u32,
@@ -40,14 +40,14 @@ struct State<'w> {
     unit: f64,
 }
 
-impl<'w> Corpus<'w> {
+impl Corpus {
     /// Records that the current branch, which began at `start`, has a feature after `step` steps. Returns whether the
     /// feature is new.
     pub(super) fn visit(
         &mut self,
         feature: u64,
         closeness: u32,
-        start: &Snapshot<'w>,
+        start: &Snapshot,
         step: u32,
     ) -> bool {
         let (branch, next) = (self.branch, self.states.len());
@@ -68,7 +68,7 @@ impl<'w> Corpus<'w> {
     }
 
     /// Chooses a state, and starts a branch there; `None` if there are no states.
-    pub(super) fn branch(&mut self, rng: &mut Rng) -> Option<SimulatedRun<'w, 'static>> {
+    pub(super) fn branch(&mut self, rng: &mut Rng) -> Option<SimulatedRun<'static>> {
         let count = Some(self.states.len()).filter(|count| *count > 0)?;
         let candidates = (0..CANDIDATES).map(|_| rng.random_range(0..count));
         let chosen =

@@ -20,7 +20,7 @@ use crate::runs::judge::{Grounds, Judgement, Summary, summarize_with_grounds};
 use crate::runs::record::Recorder;
 use crate::runs::run::SimulatedRun;
 use crate::support::rng::{Rng, Seed};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::sim::{Detail, number};
 use corpus::Corpus;
 use near_miss::ClusterState;
@@ -44,7 +44,7 @@ pub(super) enum Check {
 /// A run that failed.
 pub(super) struct Failure {
     /// Repeats the run with `seed`.
-    pub(super) workload: Workload,
+    pub(super) workload: RunSpec,
     pub(super) seed: Seed,
     pub(super) summary: Summary,
     pub(super) grounds: Grounds,
@@ -54,7 +54,7 @@ pub(super) struct Failure {
 
 /// A search for a run that violates the guarantee or the expectation of a workload. Its seed determines it.
 pub(super) struct GuidedSearch<'w> {
-    base: &'w Workload,
+    base: &'w RunSpec,
     faults: Vec<FaultSchedule>,
     check: Check,
     rng: Rng,
@@ -71,7 +71,7 @@ pub(super) struct GuidedSearch<'w> {
 impl<'w> GuidedSearch<'w> {
     /// Prepares a search with these faults, in the cluster of a workload without a script.
     pub(super) fn new(
-        base: &'w Workload,
+        base: &'w RunSpec,
         faults: Vec<FaultSchedule>,
         check: Check,
         seed: Seed,
@@ -116,9 +116,9 @@ impl<'w> GuidedSearch<'w> {
     /// is not known to be linearizable.
     fn explore<'v>(
         &mut self,
-        mut run: SimulatedRun<'v, 'static>,
+        mut run: SimulatedRun<'static>,
         mut length: u32,
-    ) -> Option<SimulatedRun<'v, 'static>> {
+    ) -> Option<SimulatedRun<'static>> {
         let (mut corpus, mut state) = (Corpus::default(), ClusterState::default());
         let (mut left, mut near_misses) = (0_u32, Vec::new());
         let has_leader = run.world().log_statuses().any(|status| status.is_some());

@@ -14,7 +14,7 @@ use crate::model::promise::keeps_acknowledged;
 use crate::model::protocol::Object;
 use crate::support::rng::Rng;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::{Expectation, Schedule, Workload};
+use crate::workloads::{Expectation, RunSpec, Schedule};
 
 /// Settings that go together. Each list has the values to choose from; times are in client timeouts.
 struct Profile {
@@ -87,11 +87,11 @@ const BURSTS: Profile = Profile {
 
 /// Draws a variant with some of `faults`, and the number of its steps before the first branch.
 pub(super) fn draw(
-    base: &Workload,
+    base: &RunSpec,
     faults: &[FaultSchedule],
     check: Check,
     rng: &mut Rng,
-) -> (Workload, u32) {
+) -> (RunSpec, u32) {
     let has_leader = keeps_acknowledged(&base.config).is_some();
     let profile =
         if has_leader { pick(&[&ELECTIONS, &ELECTIONS, &RETRIES, &BURSTS], rng) } else { &RACES };
@@ -120,7 +120,7 @@ pub(super) fn draw(
     (drawn, size * pick(profile.steps, rng))
 }
 
-fn draw_clients(workload: &mut Workload, profile: &Profile, check: Check, rng: &mut Rng) {
+fn draw_clients(workload: &mut RunSpec, profile: &Profile, check: Check, rng: &mut Rng) {
     // A check of linearizability finds every loss, without the final reads that a test of durability has.
     if check == Check::Streaming && workload.expect == Expectation::DURABLE {
         workload.expect = Expectation::Promise;
@@ -159,6 +159,7 @@ fn draw_fault(
     };
     let duration = Some(pick(durations, rng)).filter(|duration| *duration > 0.0)?;
     Some(FaultSchedule {
+        directions: kind.directions.clone(),
         kind,
         targets: match rng.random_range(0..3_u32) {
             0 if targets.contains(&Targets::One) => vec![Targets::One],
@@ -191,7 +192,8 @@ mod tests {
     #[test]
     fn variants_can_be_saved_and_read() {
         let read = |text: &str| {
-            let file = File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve());
+            let file =
+                File::parse(Path::new("w.toml"), text).and_then(|file| file.to_simulated_spec());
             file.unwrap_or_else(|error| panic!("{error}\n{text}"))
         };
         for text in [

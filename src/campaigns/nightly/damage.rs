@@ -10,6 +10,7 @@ use anyhow::{Error, Result, anyhow};
 
 use super::{Campaign, Night, Regressions, Unreadable};
 use crate::campaigns::torture::read_manifest;
+use crate::runs::store::workload_file;
 use crate::support::format::NewerVersion;
 use crate::support::text::warn_once;
 use crate::workloads::File;
@@ -76,9 +77,9 @@ impl Campaign {
             return false;
         }
         let Ok(file) = File::parse(path, &text) else { return false };
-        let Ok(workload) = file.resolve_to_run() else { return false };
+        let Ok(workload) = file.to_spec() else { return false };
         // The defaults of the lost lines would follow. Another version may have written fewer fields.
-        let whole = file.seed().map_or(workload.to_toml(), |seed| workload.to_toml_with_seed(seed));
+        let whole = workload_file::text(&workload, file.seed());
         let is_cut_short = whole.len() > text.len() && whole.starts_with(&text);
         !is_cut_short || self.manifest.is_of_another_version()
     }

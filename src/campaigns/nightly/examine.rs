@@ -24,7 +24,7 @@ use crate::model::promise::{Hazards, promise};
 use crate::runs::judge::summarize_with_grounds;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
-use crate::workloads::{File, Workload, slug};
+use crate::workloads::{File, RunSpec, slug};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
 /// The number of simulated failures with the same anomaly that are repeated to see their faults. The others count for
@@ -54,7 +54,7 @@ pub(super) struct Observed {
 impl Observed {
     /// One failure with this row, to which the run of `base` with this seed has led.
     pub(super) fn new(
-        base: &Workload,
+        base: &RunSpec,
         (seed, ops): (Seed, u64),
         (row, anomaly): (&Row, &str),
         failure: Failure,
@@ -69,7 +69,7 @@ impl Observed {
     }
 
     /// A failure of which only its row and its variant of the workload are known.
-    fn unsaved(base: &Workload, variant: &Workload, seed: Seed, anomaly: &str) -> Self {
+    fn unsaved(base: &RunSpec, variant: &RunSpec, seed: Seed, anomaly: &str) -> Self {
         let signature = Signature::new(&base.name, variant, anomaly, "");
         Self { signature, failures: [seed.0].into(), seed, saved: None, run: None }
     }
@@ -129,7 +129,7 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
 
 /// A simulated finding with the most general signature that a search can show of it. Which faults a few failures had,
 /// and which anomaly came first, depends on their seeds; this search does not.
-fn generalised(base: &Workload, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
+fn generalised(base: &RunSpec, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
     let Some(saved) = one.saved.as_ref().filter(|_| !base.is_real()) else { return one };
     let mut candidates = one.signature.explained_by(false).split_off(1);
     candidates.sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
@@ -167,18 +167,18 @@ fn add(found: &mut Vec<Observed>, mut new: Observed) {
 
 /// The smallest reproduction of a simulated failure; `None` if its variant does not fail. `shrunk` may be known already.
 pub(super) fn of_simulated_run(
-    base: &Workload,
+    base: &RunSpec,
     trial: (Seed, u64),
     anomaly: &str,
-    (variant, seed): (Workload, Seed),
-    shrunk: Option<Workload>,
+    (variant, seed): (RunSpec, Seed),
+    shrunk: Option<RunSpec>,
     cancel: Cancel,
 ) -> Option<Observed> {
     let shrunk = shrunk.or_else(|| shrink_to_script(&variant, seed, anomaly, &mut |_| {}, cancel));
     // The row of a reproduction, and its finding, if it fails.
-    let observed = |workload: Workload| {
+    let observed = |workload: RunSpec| {
         let expecting =
-            Workload { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
+            RunSpec { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
         let (row, evidence) = simulated(&expecting, seed, cancel);
         let failure = row.is_failure().then_some(Failure { workload, seed, evidence })?;
         Some((Observed::new(base, trial, (&row, anomaly), failure), row))
@@ -198,7 +198,7 @@ pub(super) fn of_simulated_run(
 
 /// Whether a script fires timers in a cluster whose guarantee relies on time, as with leases. A script can fire them
 /// early, so it may fail without any bug.
-fn outruns_clocks(workload: &Workload) -> bool {
+fn outruns_clocks(workload: &RunSpec) -> bool {
     let with = |clock_skew| {
         promise(&workload.config, Hazards { clock_skew, ..workload.hazards() }).condition
     };
@@ -208,12 +208,12 @@ fn outruns_clocks(workload: &Workload) -> bool {
 
 /// The smallest script for a run with this anomaly; `None` if no script can show it. `watch` gets the steps left.
 pub(crate) fn shrink_to_script(
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     anomaly: &str,
     watch: &mut dyn FnMut(u64),
     cancel: Cancel,
-) -> Option<Workload> {
+) -> Option<RunSpec> {
     let anomaly = Anomaly::REGISTER.into_iter().find(|it| it.name() == anomaly)?;
     let begun = Instant::now();
     let mut attempt = |anomaly| {
@@ -231,7 +231,7 @@ pub(crate) fn shrink_to_script(
 }
 
 /// Simulates a workload as it is. Returns the result, and its evidence.
-pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (AssessedRow, String) {
+pub(super) fn simulated(workload: &RunSpec, seed: Seed, cancel: Cancel) -> (AssessedRow, String) {
     let run = simulate(workload, seed, None, &mut |_| !cancel.is_requested());
     let run = run.expect("no file to write to");
     let ops = run.op_count() as u64;
@@ -241,7 +241,7 @@ pub(super) fn simulated(workload: &Workload, seed: Seed, cancel: Cancel) -> (Ass
 }
 
 /// A failure of real nodes, from its files. Its workload is saved as far as it was shrunk.
-fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -> Result<Observed> {
+fn of_real_run(campaign: &Campaign, base: &RunSpec, row: &Row, anomaly: &str) -> Result<Observed> {
     let dir = &campaign.dir;
     // A run is shrunk for its first finding.
     let (seed, is_first) = (row.seed, row.finding() == Some(anomaly));
@@ -259,8 +259,8 @@ fn of_real_run(campaign: &Campaign, base: &Workload, row: &Row, anomaly: &str) -
     Ok(Observed { run: Some(run), ..Observed::new(base, (seed, 0), (row, anomaly), failure) })
 }
 
-fn read_workload(path: &Path) -> Result<Workload> {
-    Ok(File::parse(path, &fs::read_to_string(path)?)?.resolve_to_run()?)
+fn read_workload(path: &Path) -> Result<RunSpec> {
+    Ok(File::parse(path, &fs::read_to_string(path)?)?.to_spec()?)
 }
 
 #[cfg(test)]

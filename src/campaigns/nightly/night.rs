@@ -23,7 +23,7 @@ use crate::runs::judge::{Headline, Mark};
 use crate::runs::store::{date, now};
 use crate::support::format::Format;
 use crate::support::wording::plural;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The file with the summary, in the store of a campaign that has ended.
 pub(crate) const SUMMARY: &str = "summary.json";
@@ -38,7 +38,7 @@ const FORMAT: Format = Format {
 pub(crate) struct Campaign {
     pub(crate) dir: PathBuf,
     pub(crate) manifest: CampaignManifest,
-    pub(crate) workloads: Vec<Workload>,
+    pub(crate) workloads: Vec<RunSpec>,
     pub(crate) tally: Tally,
     /// The runs that failed.
     pub(crate) failed: Vec<Row>,
@@ -150,7 +150,7 @@ impl Campaign {
         let seen: BTreeSet<String> =
             before.keys().cloned().chain(tests.iter().map(|it| it.id.clone())).collect();
         let mut observed = identify([examine(self, cancel)?, of_tests].concat(), memory, &seen);
-        let of_workload = |(index, workload): (usize, &Workload)| {
+        let of_workload = |(index, workload): (usize, &RunSpec)| {
             let inconclusive =
                 self.tally.inconclusive.iter().filter(|it| it.workload_index == index);
             OfWorkload {
@@ -160,11 +160,15 @@ impl Campaign {
                 inconclusive: inconclusive.map(|it| it.count).sum(),
                 failed: self.failed.iter().filter(|row| row.workload == index).count() as u64,
                 guarantee: workload
-                    .varied()
+                    .varied
                     .is_empty()
                     .then(|| workload.promise().condition.name().to_owned()),
                 faults: self.tally.reach[index].by_fault.clone(),
-                headline: self.tally.headline_of(&self.workloads, index, self.missing.as_deref()),
+                headline: self.tally.workload_headline(
+                    &self.workloads,
+                    index,
+                    self.missing.as_deref(),
+                ),
             }
         };
         let mut night = Night {

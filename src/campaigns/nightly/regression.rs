@@ -24,7 +24,7 @@ use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
 use crate::support::wording::counted;
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, File, RunSpec};
 
 /// The fewest runs of real nodes.
 const REAL_RUNS_MIN: u64 = 3;
@@ -48,15 +48,17 @@ const FORMAT: Format = Format {
 pub(crate) struct RegressionTest {
     pub(crate) id: String,
     pub(crate) path: PathBuf,
+    /// The saved run as it was parsed. A cluster that already runs has yet to be discovered from it.
+    pub(crate) file: File,
     /// The name of the workload whose cluster it has, unless it has its own.
     pub(crate) against: Option<String>,
     saved: Option<Saved>,
     /// The run that failed, with its seed. `None` if it has no seed, or does not fit the cluster any more.
-    exact: Option<(Workload, Seed)>,
+    exact: Option<(RunSpec, Seed)>,
     /// The workload of all further runs.
-    pub(crate) workload: Workload,
+    pub(crate) workload: RunSpec,
     /// The workload from which further runs of real nodes draw other faults; `None` if there are no such runs.
-    pub(crate) varied: Option<Workload>,
+    pub(crate) varied: Option<RunSpec>,
     /// The anomaly that a file without the table `finding` expects.
     shows: Option<Expectation>,
     /// Whether the run that failed is left out, because it does not fit the cluster any more.
@@ -125,7 +127,7 @@ struct Runs {
 
 impl Runs {
     /// Adds a run of this workload that has not failed.
-    fn add(&mut self, row: &AssessedRow, workload: &Workload) {
+    fn add(&mut self, row: &AssessedRow, workload: &RunSpec) {
         let assessment = row.assessment(workload).into_owned();
         match assessment.conclusion() {
             Conclusion::Inconclusive(gap) => return self.untested = Some(gap.clone()),
@@ -293,7 +295,7 @@ impl RegressionTest {
         done: &mut Runs,
         runs: u64,
         (live, dir, kind): (&LiveCampaign, &Path, &str),
-        draw: &dyn Fn(u64) -> (Workload, Seed),
+        draw: &dyn Fn(u64) -> (RunSpec, Seed),
         watch: &mut dyn FnMut(u64),
     ) -> Result<()> {
         let (mut begun, attempts) = (0, (runs - done.passed + 1).saturating_mul(REAL_ATTEMPTS));

@@ -10,9 +10,10 @@ use toml::Table;
 
 use super::signature::Signature;
 use super::{create_dir, toml_files, unless_damaged, write};
+use crate::runs::store::workload_file;
 use crate::support::format::NewerVersion;
 use crate::support::rng::Seed;
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 
 /// Format version of the table `finding`.
 const VERSION: u32 = 1;
@@ -21,9 +22,6 @@ const VERSION: u32 = 1;
 /// these lines show that it was cut short. They are comments, since earlier releases refuse unknown fields.
 const BEGIN: &str = "# begin of a quorate finding";
 const END: &str = "# end of the finding";
-
-/// The tables of a workload file that say what is tested. The others say how.
-pub(super) const CLUSTER: [&str; 6] = ["cluster", "system", "server", "sql", "maelstrom", "http"];
 
 /// A saved finding.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -56,7 +54,7 @@ pub(crate) struct Record {
 
 /// A run that failed.
 pub(super) struct Failure {
-    pub(super) workload: Workload,
+    pub(super) workload: RunSpec,
     pub(super) seed: Seed,
     pub(super) evidence: String,
 }
@@ -76,18 +74,18 @@ impl Saved {
     pub(super) fn new(
         signature: Signature,
         failure: Failure,
-        base: &Workload,
+        base: &RunSpec,
         found_by: Seed,
         ops: u64,
     ) -> Self {
         let Failure { mut workload, seed, evidence } = failure;
         workload.script = workload.script.map(|script| script.lenient());
-        let mut search = if base.existing.is_some() || base.script.is_some() {
+        let search = if base.existing().is_some() || base.script.is_some() {
             Table::new()
         } else {
-            table(base)
+            workload_file::load_and_faults(base)
         };
-        search.retain(|name, value| !value.is_str() && !CLUSTER.contains(&name));
+
         let finding = Record {
             version: VERSION,
             signature,
@@ -99,7 +97,7 @@ impl Saved {
             counterexample: evidence,
             search,
         };
-        Self { workload: workload.to_toml_with_seed(seed), finding }
+        Self { workload: workload_file::text(&workload, Some(seed)), finding }
     }
 
     pub(crate) fn id(&self) -> String {
@@ -148,11 +146,6 @@ impl Saved {
 }
 
 /// What a workload expects of a cluster without a bug.
-pub(super) fn without_bug(workload: &Workload) -> Expectation {
+pub(super) fn without_bug(workload: &RunSpec) -> Expectation {
     if workload.expect.is_found() { Expectation::Promise } else { workload.expect }
-}
-
-/// The tables of a workload's file.
-pub(super) fn table(workload: &Workload) -> Table {
-    workload.to_toml().parse().expect("a workload is written as TOML")
 }

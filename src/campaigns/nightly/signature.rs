@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::model::nemesis::FaultKind;
 use crate::support::process::Crash;
-use crate::workloads::{Workload, slug};
+use crate::workloads::{RunSpec, slug};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
 /// The number of words of an error message that identify it.
@@ -33,7 +33,7 @@ impl Signature {
     /// The signature of a failure of `reproduction`, which is a variant of the workload with this name.
     pub(super) fn new(
         workload: &str,
-        reproduction: &Workload,
+        reproduction: &RunSpec,
         anomaly: &str,
         evidence: &str,
     ) -> Self {
@@ -117,7 +117,7 @@ impl Signature {
 }
 
 /// The names of the faults of a workload that change the state of a node.
-pub(super) fn state_faults(workload: &Workload) -> BTreeSet<String> {
+pub(super) fn state_faults(workload: &RunSpec) -> BTreeSet<String> {
     let of_script = workload.script.iter().flat_map(Script::lines).filter_map(|line| match line {
         ScriptLine::Crash { .. } => Some(&FaultKind::CRASH),
         ScriptLine::Wipe(_) => Some(&FaultKind::WIPE),

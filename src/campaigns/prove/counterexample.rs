@@ -5,18 +5,18 @@ use quorate_checker::Anomaly;
 use super::state::{Effect, Move, Setting, State, TICK};
 use crate::campaigns::shorten::{scripted, shorten};
 use crate::support::time::Nanos;
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::scheduler::{Envelope, Scheduler, ScriptLine, ScriptRecorder, Step};
 
 /// A violation found by the exploration.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Counterexample {
+pub(crate) struct Counterexample {
     /// The anomaly it shows.
-    pub anomaly: Anomaly,
+    pub(crate) anomaly: Anomaly,
     /// The cluster with a minimal script.
-    pub workload: Workload,
+    pub(crate) workload: RunSpec,
     /// Length of the path to the violation, in transitions.
-    pub moves: usize,
+    pub(crate) moves: usize,
 }
 
 impl Counterexample {
@@ -29,7 +29,7 @@ impl Counterexample {
             base.config.protocol.name(),
             base.name
         );
-        let workload = Workload {
+        let workload = RunSpec {
             name: format!("{}-shortest", base.name),
             about,
             expect: Expectation::Anomaly(anomaly),

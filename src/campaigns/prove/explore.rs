@@ -29,7 +29,7 @@ const STATE_BYTES: usize = size_of::<Node>() + 1_000;
 
 /// Explores all states within the bounds. `watch` receives the progress after each batch and ends the exploration by
 /// returning false; cancelling ends it immediately.
-pub fn prove(
+pub(crate) fn prove(
     question: &ExplorationPlan,
     cancel: Cancel,
     watch: &mut dyn FnMut(Progress) -> bool,

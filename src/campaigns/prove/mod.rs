@@ -25,22 +25,22 @@ use quorate_checker::{Assessment, Gap};
 use crate::model::client::Action;
 use crate::model::promise::{Hazards, Promise, promise};
 use crate::model::protocol::{NodeId, Object, Value};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
-pub use counterexample::Counterexample;
-pub use explore::prove;
+pub(crate) use counterexample::Counterexample;
+pub(crate) use explore::prove;
 
 /// What to explore.
 #[derive(Debug, Clone)]
-pub struct ExplorationPlan {
+pub(crate) struct ExplorationPlan {
     /// The cluster and the expected outcome. If an anomaly is expected, others do not end the exploration.
-    pub workload: Workload,
+    pub(crate) workload: RunSpec,
     /// The clients with their operations.
-    pub clients: Vec<Client>,
+    pub(crate) clients: Vec<Client>,
     /// Limits of the exploration.
-    pub bounds: Bounds,
+    pub(crate) bounds: Bounds,
     /// Reductions of the state space.
-    pub reductions: Reductions,
+    pub(crate) reductions: Reductions,
 }
 
 /// A client, which invokes its operations one after the other.
@@ -125,26 +125,26 @@ impl Reductions {
 
 /// The result of an exploration.
 #[derive(Debug)]
-pub struct ExplorationResult {
+pub(crate) struct ExplorationResult {
     /// Why the exploration ended.
-    pub end: End,
+    pub(crate) end: End,
     /// Distinct states.
-    pub states: u64,
+    pub(crate) states: u64,
     /// Transitions between states.
-    pub transitions: u64,
+    pub(crate) transitions: u64,
     /// Length of the longest of all shortest paths to a state, in moves.
-    pub depth: u32,
+    pub(crate) depth: u32,
     /// The distinct client histories that were checked: for each operation, its outcome and the operations that had
     /// ended when it began.
-    pub histories: BTreeSet<String>,
+    pub(crate) histories: BTreeSet<String>,
     /// Whether in some history a read that began after a write had ended returned a value. Otherwise nothing was
     /// tested, for example because no leader could be elected within the bounds.
-    pub tests_writes: bool,
+    pub(crate) tests_writes: bool,
 }
 
 /// Why an exploration ended.
 #[derive(Debug)]
-pub enum End {
+pub(crate) enum End {
     /// All states within the bounds were explored. Contains the first violation other than the expected one, if any.
     Exhausted(Option<Box<Counterexample>>),
     /// The expected anomaly, or an unexpected violation.
@@ -168,7 +168,13 @@ pub struct Progress {
 
 impl ExplorationPlan {
     /// The cluster of a workload with `writers` and `readers`, each with `ops` operations. Written values are 1, 2, ….
-    pub fn new(workload: &Workload, writers: u32, readers: u32, ops: u32, bounds: Bounds) -> Self {
+    pub(crate) fn new(
+        workload: &RunSpec,
+        writers: u32,
+        readers: u32,
+        ops: u32,
+        bounds: Bounds,
+    ) -> Self {
         let client = |letter: char, number: u32, action: &dyn Fn(u32) -> Action| Client {
             name: format!("{letter}{}", number + 1),
             operations: (0..ops)
@@ -188,12 +194,12 @@ impl ExplorationPlan {
     }
 
     /// What the cluster guarantees within the bounds.
-    pub fn promise(&self) -> Promise {
+    pub(crate) fn promise(&self) -> Promise {
         promise(&self.workload.config, self.hazards())
     }
 
     /// What the cluster guarantees if the faults of the workload occur, too.
-    pub fn promise_under_all_faults(&self) -> Promise {
+    pub(crate) fn promise_under_all_faults(&self) -> Promise {
         let Hazards { many_writers, object, .. } = self.hazards();
         promise(&self.workload.config, Hazards { many_writers, object, ..self.workload.hazards() })
     }
@@ -211,12 +217,12 @@ impl ExplorationPlan {
     }
 
     /// Maximum number of operations.
-    pub const OPS_MAX: usize = 32;
+    pub(crate) const OPS_MAX: usize = 32;
 }
 
 impl ExplorationResult {
     /// The assessment of what was asked for, in all interleavings within the bounds.
-    pub fn assessment(&self) -> Assessment {
+    pub(crate) fn assessment(&self) -> Assessment {
         let why = "no read begins after a completed write within these bounds (see --timers)";
         let is_tested = self.tests_writes || matches!(self.end, End::Exhausted(Some(_)));
         let mut assessment =

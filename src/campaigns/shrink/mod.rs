@@ -18,7 +18,7 @@ use crate::runs::judge::{anomalies_of, most_telling};
 use crate::runs::run::{Run, simulate_recording};
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
-use crate::workloads::{Expectation, NeedsRegisters, Workload};
+use crate::workloads::{Expectation, NeedsRegisters, RunSpec};
 use crate::worlds::scheduler::{Script, ScriptLine};
 use crate::worlds::trace::Recording;
 
@@ -27,8 +27,8 @@ use moves::Move;
 use nodes::on_fewest_nodes;
 use replay::Setting;
 
-pub use model::shrink_in_model;
-pub use unavailable::shrink_unavailable;
+pub(crate) use model::shrink_in_model;
+pub(crate) use unavailable::shrink_unavailable;
 
 /// Number of operations of the shortest run that is tried.
 const OPS_LEAST: u64 = 250;
@@ -38,15 +38,15 @@ const TOLD_MOST: usize = 200;
 
 /// A shrunk run.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Shrunk {
+pub(crate) struct Shrunk {
     /// The anomaly it shows.
-    pub anomaly: Anomaly,
+    pub(crate) anomaly: Anomaly,
     /// The cluster with the script.
-    pub workload: Workload,
+    pub(crate) workload: RunSpec,
     /// The size of the original run.
-    pub before: Size,
+    pub(crate) before: Size,
     /// The size of the script.
-    pub after: Size,
+    pub(crate) after: Size,
 }
 
 /// The size of a run or script.
@@ -100,8 +100,8 @@ fn not_shown(wanted: Anomaly, found: &[Anomaly]) -> String {
 ///
 /// # Errors
 /// If the run does not show such an anomaly, or was still too long when cancelled.
-pub fn shrink(
-    workload: &Workload,
+pub(crate) fn shrink(
+    workload: &RunSpec,
     seed: Seed,
     wanted: Option<Anomaly>,
     cancel: Cancel,
@@ -140,7 +140,7 @@ pub fn shrink(
 
 /// The anomaly to preserve, and the size of the original run.
 fn what_to_show(
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     wanted: Option<Anomaly>,
     cancel: Cancel,
@@ -168,7 +168,7 @@ fn what_to_show(
     Ok((anomaly, Size::of_moves(&moves, &setting)))
 }
 
-fn record(workload: &Workload, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Recording) {
+fn record(workload: &RunSpec, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Recording) {
     let mut workload = workload.clone();
     workload.clients.ops = ops;
     let run = simulate_recording(&workload, seed, &mut |_| !cancel.is_requested());
@@ -177,7 +177,7 @@ fn record(workload: &Workload, seed: Seed, ops: u64, cancel: Cancel) -> (Run, Re
 
 /// The run with the fewest operations that shows the anomaly. Runs with the same seed begin with the same operations.
 fn shortest_run(
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     anomaly: Anomaly,
     cancel: Cancel,
@@ -195,7 +195,7 @@ fn shortest_run(
 
 /// The moves up to the end of the violation, or all moves if those do not reproduce it.
 fn up_to_violation(
-    workload: &Workload,
+    workload: &RunSpec,
     run: &Run,
     recording: &Recording,
     anomaly: Anomaly,
@@ -255,7 +255,7 @@ impl Size {
         Self { ops, faults, steps: moves.len(), nodes: setting.config.n }
     }
 
-    fn of_script(workload: &Workload) -> Self {
+    fn of_script(workload: &RunSpec) -> Self {
         let lines: Vec<&ScriptLine> = workload.script.iter().flat_map(Script::lines).collect();
         let count =
             |counts: fn(&ScriptLine) -> bool| lines.iter().filter(|line| counts(line)).count();

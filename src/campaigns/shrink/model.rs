@@ -5,7 +5,7 @@ use quorate_checker::{Anomaly, Cancel};
 use super::{Shrunk, shrink};
 use crate::campaigns::guided::{Check, GuidedSearch};
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The search gives up after this many steps of nodes: a few seconds.
 const STEPS_MOST: u64 = 3_000_000;
@@ -14,7 +14,7 @@ const ATTEMPTS: usize = 5;
 
 /// The smallest script found in which a [model](Workload::model) shows an anomaly, under the kinds of faults that it
 /// has. `None` if the search found none, which does not prove that there is none.
-pub fn shrink_in_model(model: &Workload, anomaly: Anomaly, cancel: Cancel) -> Option<Shrunk> {
+pub(crate) fn shrink_in_model(model: &RunSpec, anomaly: Anomaly, cancel: Cancel) -> Option<Shrunk> {
     let mut search = GuidedSearch::new(model, model.nemesis.clone(), Check::Streaming, Seed(1));
     let failures = std::iter::from_fn(|| search.next_failure(STEPS_MOST, cancel));
     let scripts = failures.filter_map(|mut failure| {

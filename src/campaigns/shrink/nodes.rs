@@ -7,7 +7,7 @@ use crate::model::protocol::Configuration;
 use crate::runs::judge::anomalies_of;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Seeds tried for each smaller cluster, whose runs differ from the original one from the first message on.
 const SEEDS: u64 = 20;
@@ -17,11 +17,11 @@ const OPS_MOST: u64 = 2_000;
 /// The workload on the smallest cluster that shows the anomaly, with a matching seed. Only clusters with the same
 /// guarantee and the same quorum intersections are considered.
 pub(super) fn on_fewest_nodes(
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     anomaly: Anomaly,
     cancel: Cancel,
-) -> (Workload, Seed) {
+) -> (RunSpec, Seed) {
     let mut sizes = vec![vec![workload.config.clone()]];
     while let Some(last) = sizes.last().filter(|last| !last.is_empty()) {
         let hazards = workload.hazards();
@@ -43,7 +43,7 @@ pub(super) fn on_fewest_nodes(
     shown.next().unwrap_or_else(|| (workload.clone(), seed))
 }
 
-fn with_nodes(workload: &Workload, config: Configuration) -> Workload {
+fn with_nodes(workload: &RunSpec, config: Configuration) -> RunSpec {
     let mut fewer = workload.clone();
     let n = config.n;
     fewer.config = config;

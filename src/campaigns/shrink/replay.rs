@@ -11,14 +11,14 @@ use crate::model::protocol::Configuration;
 use crate::runs::judge::anomalies_of_steps;
 use crate::runs::record::Recorder;
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::scheduler::{Fate, Scheduler, Step};
 use crate::worlds::trace::Recording;
 
 /// The cluster and the clients of the run being shrunk.
 #[derive(Debug, Clone)]
 pub(super) struct Setting {
-    pub(super) workload: Arc<Workload>,
+    pub(super) workload: Arc<RunSpec>,
     /// That of the workload.
     pub(super) config: Arc<Configuration>,
     pub(super) timeout: Nanos,

@@ -8,7 +8,7 @@ use crate::campaigns::shorten::{scripted, shorten, shows};
 use crate::model::client::Action;
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::scheduler::{ScriptLine, ScriptRecorder};
 
 /// The default duration of a script step.
@@ -16,14 +16,14 @@ const STEP: Nanos = 1_000;
 
 /// The workload with the simplest script that shows the anomaly; if cancelled, with a literal one.
 pub(super) fn told(
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     setting: &Setting,
     moves: &[Move],
     anomaly: Anomaly,
     go_on: &mut dyn FnMut() -> bool,
-) -> Workload {
-    let base = Workload {
+) -> RunSpec {
+    let base = RunSpec {
         name: format!("{}-shrunk", workload.name),
         about: format!(
             "A minimal reproduction of a {anomaly}, shrunk from {} with seed {seed}.",

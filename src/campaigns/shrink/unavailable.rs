@@ -8,19 +8,19 @@ use crate::model::generator::Mix;
 use crate::runs::record::Recorder;
 use crate::runs::run::SimulatedRun;
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::sim::Detail;
 
 /// The smallest workload found that leaves some client unavailable with the same seed: fewer operations, clients,
 /// registers and kinds of faults, and a more reliable network. `None` if `workload` does not do so itself, or is a
 /// script. `watch` receives the smallest workload so far and ends the search by returning false. Cancelling also stops
 /// the current run.
-pub fn shrink_unavailable(
-    workload: &Workload,
+pub(crate) fn shrink_unavailable(
+    workload: &RunSpec,
     seed: Seed,
     cancel: Cancel,
-    watch: &mut dyn FnMut(&Workload) -> bool,
-) -> Option<Workload> {
+    watch: &mut dyn FnMut(&RunSpec) -> bool,
+) -> Option<RunSpec> {
     if workload.script.is_some() || !is_stuck(workload, seed, cancel) {
         return None;
     }
@@ -38,11 +38,11 @@ pub fn shrink_unavailable(
         "A minimal workload, shrunk from {}, that leaves a client unavailable with --seed {seed}.",
         workload.name
     );
-    Some(Workload { name: format!("{}-shrunk", workload.name), about, ..smallest })
+    Some(RunSpec { name: format!("{}-shrunk", workload.name), about, ..smallest })
 }
 
 /// Whether some client is unavailable at the end. Runs with a message flood are a different finding.
-fn is_stuck(workload: &Workload, seed: Seed, cancel: Cancel) -> bool {
+fn is_stuck(workload: &RunSpec, seed: Seed, cancel: Cancel) -> bool {
     let messages_most = messages_most(workload);
     let go_on = &mut |_| !cancel.is_requested();
     let run = SimulatedRun::new(workload, seed, Recorder::new(None), Detail::History);
@@ -54,9 +54,9 @@ fn is_stuck(workload: &Workload, seed: Seed, cancel: Cancel) -> bool {
 
 /// Variants of the workload with one simplification each, the largest first. Each is strictly smaller, so the search
 /// terminates.
-fn simpler(workload: &Workload) -> Vec<Workload> {
+fn simpler(workload: &RunSpec) -> Vec<RunSpec> {
     let mut all = Vec::new();
-    let mut propose = |change: &dyn Fn(&mut Workload)| {
+    let mut propose = |change: &dyn Fn(&mut RunSpec)| {
         let mut changed = workload.clone();
         change(&mut changed);
         if changed != *workload {

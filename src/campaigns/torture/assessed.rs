@@ -11,7 +11,7 @@ use super::trial::is_zero;
 use super::{Row, UNAVAILABLE};
 use crate::runs::judge::{Grounds, Judgement, Summary};
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// A line of the store. The words of its [`Row`] are for people and other programs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -121,7 +121,7 @@ impl AssessedRow {
     }
 
     /// Whether the run of this workload was as expected.
-    pub(crate) fn assessment(&self, workload: &Workload) -> Cow<'_, Assessment> {
+    pub(crate) fn assessment(&self, workload: &RunSpec) -> Cow<'_, Assessment> {
         match &self.assessment {
             Some(assessment) => Cow::Borrowed(assessment),
             None => {

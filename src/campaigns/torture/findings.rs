@@ -13,7 +13,7 @@ use super::{AssessedRow, Reach};
 use crate::campaigns::guided::NearMiss;
 use crate::runs::judge::Judgement;
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// After this many consecutive trials without new coverage, further seeds are unlikely to find anything.
 pub const PLATEAU: u64 = 400;
@@ -130,11 +130,11 @@ pub struct Tally {
 
 impl Tally {
     /// The result of these trials.
-    pub fn of(workloads: &[Workload], rows: &[Row]) -> Self {
+    pub(crate) fn of_rows(workloads: &[RunSpec], rows: &[Row]) -> Self {
         Self::of_assessed(workloads, &rows.iter().cloned().map(Into::into).collect::<Vec<_>>())
     }
 
-    pub(crate) fn of_assessed(workloads: &[Workload], rows: &[AssessedRow]) -> Self {
+    pub(crate) fn of_assessed(workloads: &[RunSpec], rows: &[AssessedRow]) -> Self {
         let wanted = workloads.iter().filter(|workload| wants_violation(workload));
         let shown = wanted.map(|workload| (workload.name.clone(), false)).collect();
         let runs = vec![0; workloads.len()];
@@ -148,7 +148,7 @@ impl Tally {
         tally
     }
 
-    pub(super) fn add(&mut self, row: &AssessedRow, workloads: &[Workload]) {
+    pub(super) fn add(&mut self, row: &AssessedRow, workloads: &[RunSpec]) {
         let workload = &workloads[row.workload];
         self.trials += 1;
         self.runs[row.workload] += 1;
@@ -171,7 +171,7 @@ impl Tally {
         }
     }
 
-    fn add_assessment(&mut self, row: &Row, workload: &Workload, assessment: &Assessment) {
+    fn add_assessment(&mut self, row: &Row, workload: &RunSpec, assessment: &Assessment) {
         let why = match assessment.conclusion() {
             _ if row.is_failure() => return self.failed[row.workload] += 1,
             Conclusion::Pass(_) | Conclusion::Violation => {
@@ -203,7 +203,7 @@ impl Tally {
         }
     }
 
-    fn add_finding(&mut self, row: &Row, workload: &Workload, finding: &str) {
+    fn add_finding(&mut self, row: &Row, workload: &RunSpec, finding: &str) {
         let is_broken_promise = row.judgement.as_deref() == Some(Judgement::Broken.name());
         let is_alike =
             |group: &&mut Group| group.workload_index == row.workload && group.finding == finding;

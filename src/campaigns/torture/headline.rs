@@ -11,18 +11,22 @@ use crate::campaigns::listed;
 use crate::model::promise::{Condition, data_centre_guarantees};
 use crate::runs::judge::{Headline, Mark};
 use crate::support::wording::plural;
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 
 impl Tally {
     /// The headline for all workloads. `missing` says in a clause why the campaign is incomplete, if it is.
-    pub fn headline(&self, workloads: &[Workload], missing: Option<&str>) -> Headline {
+    pub(crate) fn overall_headline(
+        &self,
+        workloads: &[RunSpec],
+        missing: Option<&str>,
+    ) -> Headline {
         with_reservations(self.result(workloads, missing), &self.reach)
     }
 
     /// The headline for the workload at index `place`.
-    pub fn headline_of(
+    pub(crate) fn workload_headline(
         &self,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
         place: usize,
         missing: Option<&str>,
     ) -> Headline {
@@ -32,7 +36,7 @@ impl Tally {
     /// Like [`Self::headline`], for a caller that adds clauses of its own before [the reservations](with_reservations).
     pub(in crate::campaigns) fn result(
         &self,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
         missing: Option<&str>,
     ) -> Headline {
         let of_each: Vec<Headline> =
@@ -59,7 +63,7 @@ impl Tally {
     /// The same for one workload.
     pub(in crate::campaigns) fn result_of(
         &self,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
         place: usize,
         missing: Option<&str>,
     ) -> Headline {
@@ -78,7 +82,7 @@ impl Tally {
         }
         let workload = &workloads[place];
         if workload.expect == Expectation::Promise
-            && workload.varied().is_empty()
+            && workload.varied.is_empty()
             && workload.promise().condition <= Condition::WrittenValues
             && data_centre_guarantees(&workload.config, workload.hazards())
                 .iter()

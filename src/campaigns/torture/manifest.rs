@@ -9,9 +9,10 @@ use sha2::{Digest, Sha256};
 
 use super::Plan;
 use crate::databases::live::Build;
+use crate::runs::store::workload_file;
 use crate::support::rng::Seed;
 use crate::support::version;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Format version of the store.
 pub(super) const VERSION: u32 = 6;
@@ -61,10 +62,10 @@ pub struct Listed {
 
 impl CampaignManifest {
     /// The parameters of a plan.
-    pub fn of(plan: &Plan) -> Self {
-        let listed = |workload: &Workload| Listed {
+    pub(crate) fn of_plan(plan: &Plan) -> Self {
+        let listed = |workload: &RunSpec| Listed {
             name: workload.name.clone(),
-            digest: hex(workload.to_toml()),
+            digest: hex(workload_file::text(&workload, None)),
             software: software(workload),
         };
         Self {
@@ -94,10 +95,10 @@ impl CampaignManifest {
 
     /// The parameters with the digests that this version gives to their workloads. Versions differ in how they write
     /// the same workload.
-    pub(super) fn with_digests(&self, workloads: &[Workload]) -> Self {
+    pub(super) fn with_digests(&self, workloads: &[RunSpec]) -> Self {
         let mut manifest = self.clone();
         for (listed, workload) in manifest.workloads.iter_mut().zip(workloads) {
-            listed.digest = hex(workload.to_toml());
+            listed.digest = hex(workload_file::text(&workload, None));
         }
         manifest
     }
@@ -131,7 +132,7 @@ impl CampaignManifest {
 }
 
 /// Identifies the software of real nodes, so that runs of an earlier version do not count for this one.
-fn software(workload: &Workload) -> Option<String> {
+fn software(workload: &RunSpec) -> Option<String> {
     if let Some(server) = workload.own_server() {
         let commands =
             server.commands.values().map(String::as_str).chain(workload.client_program());
@@ -140,19 +141,20 @@ fn software(workload: &Workload) -> Option<String> {
             commands.filter_map(|command| command.split('>').next()).collect();
         return Some(digest_of_files(&commands.join(" "), Path::new("")));
     }
-    if let Some(choice) = &workload.system {
-        if workload.target().is_existing() {
-            return Some(choice.system.setup().discovered.as_ref()?.merged.version.clone());
+    if let Some(choice) = workload.real() {
+        if workload.target.is_existing() {
+            return Some(choice.spec().discovered.as_ref()?.merged.version.clone());
         }
-        let (version, setup) = (choice.find().ok()?.version, choice.system.setup());
+        let (version, spec) = (choice.find().ok()?.version, choice.spec());
         // A user's builds may all have one version.
-        let own = Build::of(choice.system.facts(), setup).ok()?.filter(|_| setup.program.is_some());
+        let own =
+            Build::of(choice.system.facts(), spec).ok()?.filter(|_| spec.programs.path.is_some());
         let own = own.and_then(|build| fs::read(build.file()).ok());
         return Some(
             own.map_or(version.clone(), |bytes| format!("{version}+{}", &hex(bytes)[..12])),
         );
     }
-    Some(digest_of_files(&workload.program.as_ref()?.start, Path::new("")))
+    Some(digest_of_files(&workload.program()?.start, Path::new("")))
 }
 
 /// A SHA-256 of the files and Python modules that a command names, in `base` or in a directory that it names.

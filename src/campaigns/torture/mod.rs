@@ -6,7 +6,7 @@
 mod assessed;
 mod findings;
 mod headline;
-pub mod live;
+pub(crate) mod live;
 mod manifest;
 mod missing;
 mod plan;
@@ -30,14 +30,20 @@ pub(in crate::campaigns) use headline::with_reservations;
 pub(in crate::campaigns) use manifest::hex;
 pub use manifest::{CampaignManifest, Listed, Part};
 pub use missing::Stop;
-pub use plan::{Plan, Shard};
+pub(crate) use plan::Plan;
+pub use plan::Shard;
 pub(crate) use reach::Reach;
 pub(crate) use rows::StoredRows;
 pub(crate) use store::merge_salvaged;
-pub use store::{CampaignStore, merge, read_manifest, read_rows, read_workloads};
-pub use swarm::{Search, draw};
+pub(crate) use store::read_workloads;
+pub use store::{CampaignStore, merge, read_manifest, read_rows};
+pub use swarm::Search;
+pub(crate) use swarm::draw;
+pub(crate) use trial::reproduction;
 pub(in crate::campaigns) use trial::run as run_trial;
-pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED, reproduction, trial, wants_violation};
+pub(crate) use trial::trial;
+pub(crate) use trial::wants_violation;
+pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED};
 pub(in crate::campaigns) use trial::{evidence, evidence_of, failures_with, messages_most};
 
 use trial::Trial;
@@ -53,7 +59,7 @@ const WAITING_MOST: usize = 16;
 ///
 /// # Panics
 /// If a trial panics.
-pub fn torture(
+pub(crate) fn torture(
     plan: &Plan,
     jobs: usize,
     cancel: Cancel,
@@ -61,7 +67,7 @@ pub fn torture(
     rows: &[Row],
     watch: &mut dyn FnMut(&Tally),
 ) -> Result<Tally> {
-    continue_from(Tally::of(&plan.workloads, rows), plan, jobs, cancel, store, watch)
+    continue_from(Tally::of_rows(&plan.workloads, rows), plan, jobs, cancel, store, watch)
 }
 
 /// Like [`torture`], after the trials of a tally.

@@ -4,21 +4,21 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::support::rng::Seed;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// What a campaign, or one shard of it, runs.
 #[derive(Debug, Clone)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// The workloads, which take turns: each trial runs the next one.
-    pub workloads: Vec<Workload>,
+    pub(crate) workloads: Vec<RunSpec>,
     /// The seed of the first trial; each further trial adds 1.
-    pub first: Seed,
+    pub(crate) first: Seed,
     /// Number of trials of all shards together; unlimited if `None`.
-    pub trials: Option<u64>,
+    pub(crate) trials: Option<u64>,
     /// The shard to run.
-    pub shard: Shard,
+    pub(crate) shard: Shard,
     /// Operations per run.
-    pub ops: u64,
+    pub(crate) ops: u64,
 }
 
 /// One of several parts of a campaign, which can run on different machines.
@@ -70,7 +70,7 @@ impl Plan {
     }
 
     /// The number of trials of this shard; `None` if unlimited.
-    pub fn trial_count(&self) -> Option<u64> {
+    pub(crate) fn trial_count(&self) -> Option<u64> {
         let Shard { number, count } = self.shard;
         self.trials.map(|trials| (trials + count - number) / count)
     }

@@ -6,12 +6,11 @@ use quorate_checker::{Anomaly, Assessment, Conclusion, Gap};
 
 use super::AssessedRow;
 use super::headline::shown;
-use crate::cluster::setup::Aspect;
 use crate::model::nemesis::FaultKind;
 use crate::runs::judge::{Judgement, NO_FAULTS};
 use crate::support::rng::Seed;
 use crate::support::wording::{counted, plural};
-use crate::workloads::{POWER_FAILURE, Workload};
+use crate::workloads::{Aspect, POWER_FAILURE, RunSpec};
 
 /// The kind of fault of a real run whose row does not name any.
 const UNRECORDED: &str = "unrecorded faults";
@@ -34,10 +33,10 @@ pub(crate) struct Reach {
 }
 
 impl Reach {
-    pub(super) fn add(&mut self, row: &AssessedRow, workload: &Workload, assessment: &Assessment) {
+    pub(super) fn add(&mut self, row: &AssessedRow, workload: &RunSpec, assessment: &Assessment) {
         let known = row.circumstances.as_ref();
         let may_have_faults =
-            !workload.nemesis.is_empty() || workload.varied().contains(&Aspect::Faults);
+            !workload.nemesis.is_empty() || workload.varied.contains(&Aspect::Faults);
         let mut faults = known.map_or_else(BTreeSet::new, |known| known.faults.clone());
         let has_unrecorded = known.is_none() && may_have_faults && workload.is_real();
         self.failed_starts += known.map_or(0, |known| known.failed_starts);
@@ -152,13 +151,13 @@ mod tests {
     #[test]
     fn a_run_is_only_forgiven_if_others_have_tested_its_faults() {
         let file = File::parse("w.toml".as_ref(), "[http]\nstart = \"store\"").unwrap();
-        let workloads = [file.resolve_to_run().unwrap()];
+        let workloads = [file.to_spec().unwrap()];
         for number in 0..8_usize.pow(3) {
             let runs = [number % 8, number / 8 % 8, number / 64]
                 .map(|run| (FAULTS[run / 2], run % 2 == 0));
             let rows = runs.iter().enumerate().map(|(trial, run)| row(trial, run.0, run.1));
             let headline = Tally::of_assessed(&workloads, &rows.collect::<Vec<_>>())
-                .headline(&workloads, None);
+                .overall_headline(&workloads, None);
             let passed: Vec<&[&str]> = runs.iter().filter(|run| run.1).map(|run| run.0).collect();
             let tested = passed.concat();
             let passes = passed.len() >= 2

@@ -14,9 +14,9 @@ use anyhow::{Context, Result, bail};
 use super::assessed::plain;
 use super::manifest::{VERSION, difference, hex};
 use super::{AssessedRow, CampaignManifest, Listed, Row, StoredRows, rows};
-use crate::runs::store::replace;
+use crate::runs::store::{replace, workload_file};
 use crate::support::format::Format;
-use crate::workloads::{File as WorkloadFile, Workload, slug};
+use crate::workloads::{File as WorkloadFile, RunSpec, slug};
 
 /// The file with the parameters of a campaign.
 const MANIFEST: &str = "campaign.json";
@@ -38,10 +38,10 @@ impl CampaignStore {
     ///
     /// # Errors
     /// If the store belongs to another campaign, or cannot be read or written.
-    pub fn open(
+    pub(crate) fn open_for(
         dir: &Path,
         manifest: &CampaignManifest,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
     ) -> Result<(Self, Vec<Row>)> {
         let (store, rows) =
             Self::open_with(dir, manifest, workloads, StoredRows::read(dir)?.intact()?)?;
@@ -52,11 +52,11 @@ impl CampaignStore {
     pub(crate) fn salvage(
         dir: &Path,
         manifest: &CampaignManifest,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
     ) -> Result<(Self, Vec<AssessedRow>)> {
         let stored = StoredRows::read(dir)?;
         // A simulated run has the same result again. A real one may pass, although the lost one failed.
-        let is_lost_for_good = workloads.iter().any(Workload::is_real) && stored.are_too_few();
+        let is_lost_for_good = workloads.iter().any(RunSpec::is_real) && stored.are_too_few();
         let (mut store, rows) = Self::open_with(dir, manifest, workloads, stored)?;
         if is_lost_for_good {
             store.mark_lost_runs()?;
@@ -67,7 +67,7 @@ impl CampaignStore {
     fn open_with(
         dir: &Path,
         manifest: &CampaignManifest,
-        workloads: &[Workload],
+        workloads: &[RunSpec],
         stored: StoredRows,
     ) -> Result<(Self, Vec<AssessedRow>)> {
         let own = dir.join(WORKLOADS);
@@ -95,8 +95,12 @@ impl CampaignStore {
         }
         for workload in workloads.iter().filter(|_| is_written_alike) {
             let path = own.join(format!("{}.toml", slug(&workload.name)));
-            if !fs::read_to_string(&path).is_ok_and(|text| text == workload.to_toml()) {
-                replace(&path, |out| out.write_all(workload.to_toml().as_bytes()))?;
+            if !fs::read_to_string(&path)
+                .is_ok_and(|text| text == workload_file::text(&workload, None))
+            {
+                replace(&path, |out| {
+                    out.write_all(workload_file::text(&workload, None).as_bytes())
+                })?;
             }
         }
         let path = dir.join(rows::FILE);
@@ -199,15 +203,16 @@ pub fn read_rows(dir: &Path) -> Result<(Vec<Row>, u64)> {
 }
 
 /// Reads the workloads of the campaign stored in a directory.
-pub fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<Workload>> {
+pub(crate) fn read_workloads(dir: &Path, manifest: &CampaignManifest) -> Result<Vec<RunSpec>> {
     let read = |listed: &Listed| {
         let own = dir.join(WORKLOADS);
         let path = crate::campaigns::earlier::workload_file(&own, &listed.name);
         let path = path.unwrap_or_else(|| own.join(format!("{}.toml", slug(&listed.name))));
         let text =
             fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let workload = WorkloadFile::parse(&path, &text)?.resolve_to_run()?;
-        if hex(&text) != listed.digest && hex(workload.to_toml()) != listed.digest {
+        let workload = WorkloadFile::parse(&path, &text)?.to_spec()?;
+        if hex(&text) != listed.digest && hex(workload_file::text(&workload, None)) != listed.digest
+        {
             bail!("{} has changed since the campaign started", path.display());
         }
         Ok(workload)

@@ -14,7 +14,7 @@ use crate::model::promise::{data_centre_guarantees, promise, survived_for_good};
 use crate::model::protocol::NodeId;
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{MILLISECOND, Nanos};
-use crate::workloads::{Schedule, Workload};
+use crate::workloads::{RunSpec, Schedule};
 
 /// Time allowed for recovery once delayed messages have arrived, in client timeouts.
 const RECOVERY_TIMEOUTS: u64 = 40;
@@ -36,12 +36,12 @@ pub enum Search {
 }
 
 /// Draws a variant of `workload` with `ops` operations. Scripts are returned unchanged.
-pub fn draw(workload: &Workload, seed: Seed, ops: u64, search: Search) -> Workload {
+pub(crate) fn draw(workload: &RunSpec, seed: Seed, ops: u64, search: Search) -> RunSpec {
     if workload.script.is_some() {
         return workload.clone();
     }
     let mut rng = seed.fork("swarm");
-    let mut drawn = Workload { schedule: Schedule::default(), ..workload.clone() };
+    let mut drawn = RunSpec { schedule: Schedule::default(), ..workload.clone() };
     drawn.name = format!("{}-{seed}", workload.name);
     draw_clients(&mut drawn, ops, &mut rng);
     draw_world(&mut drawn, &mut rng);
@@ -55,7 +55,7 @@ pub fn draw(workload: &Workload, seed: Seed, ops: u64, search: Search) -> Worklo
     drawn
 }
 
-fn draw_clients(workload: &mut Workload, ops: u64, rng: &mut Rng) {
+fn draw_clients(workload: &mut RunSpec, ops: u64, rng: &mut Rng) {
     let has_cas = workload.config.protocol.facts().has_cas;
     let clients = &mut workload.clients;
     clients.ops = ops;
@@ -83,7 +83,7 @@ fn draw_clients(workload: &mut Workload, ops: u64, rng: &mut Rng) {
     clients.time_limit = clients.time_limit.min(TIME_LIMIT_TIMEOUTS * timeout);
 }
 
-fn draw_world(workload: &mut Workload, rng: &mut Rng) {
+fn draw_world(workload: &mut RunSpec, rng: &mut Rng) {
     let limit = workload.sim.timeout / 8;
     let sim = &mut workload.sim;
     sim.client_latency = draw_latency(sim.client_latency, limit, rng);
@@ -104,8 +104,8 @@ fn draw_world(workload: &mut Workload, rng: &mut Rng) {
 }
 
 /// Draws one latency for all links between data centres.
-fn draw_distance(workload: &mut Workload, limit: Nanos, rng: &mut Rng) {
-    let Workload { config, sim, .. } = workload;
+fn draw_distance(workload: &mut RunSpec, limit: Nanos, rng: &mut Rng) {
+    let RunSpec { config, sim, .. } = workload;
     let are_apart = |(from, to, _): &&mut (NodeId, NodeId, Latency)| {
         config.data_centre(*from) != config.data_centre(*to)
     };
@@ -137,12 +137,14 @@ pub(super) fn scale(base: Nanos, most: u32, rng: &mut Rng) -> Nanos {
 }
 
 /// Draws a subset of the possible faults.
-fn draw_nemesis(workload: &Workload, rng: &mut Rng) -> Vec<FaultSchedule> {
+fn draw_nemesis(workload: &RunSpec, rng: &mut Rng) -> Vec<FaultSchedule> {
     let mut drawn = Vec::new();
-    for FaultSchedule { kind, targets, value, interval, duration, at_message } in possible(workload)
+    for FaultSchedule { kind, targets, value, interval, duration, at_message, .. } in
+        possible(workload)
     {
         if rng.random_ratio(1, 2) {
             drawn.push(FaultSchedule {
+                directions: kind.directions.clone(),
                 kind,
                 targets: some(&targets, rng),
                 value: match kind.setting.map(|setting| setting.unit) {
@@ -161,7 +163,7 @@ fn draw_nemesis(workload: &Workload, rng: &mut Rng) -> Vec<FaultSchedule> {
 }
 
 /// In a quarter of the runs, as many nodes as the cluster survives stay isolated while it has to recover.
-fn draw_permanent_faults(workload: &mut Workload, rng: &mut Rng) {
+fn draw_permanent_faults(workload: &mut RunSpec, rng: &mut Rng) {
     if !workload.clients.recovery_without.is_empty() {
         workload.clients.count = workload.clients.count.max(workload.config.n.into());
     } else if rng.random_ratio(1, 4) {
@@ -180,7 +182,7 @@ fn draw_permanent_faults(workload: &mut Workload, rng: &mut Rng) {
 }
 
 /// The faults of the workload, and all others that do not weaken its guarantee.
-pub(super) fn possible(workload: &Workload) -> Vec<FaultSchedule> {
+pub(super) fn possible(workload: &RunSpec) -> Vec<FaultSchedule> {
     let mut possible = workload.nemesis.clone();
     let promised = |hazards| {
         let within = data_centre_guarantees(&workload.config, hazards);
@@ -192,6 +194,7 @@ pub(super) fn possible(workload: &Workload) -> Vec<FaultSchedule> {
         |kind: &&FaultKind| kind.in_torture && kind.unsupported_by(NodeKind::Embedded).is_none();
     for kind in FaultKind::KINDS.iter().copied().filter(is_added) {
         let more = FaultSchedule {
+            directions: kind.directions.clone(),
             kind,
             targets: Targets::of(kind.targets, false, false),
             value: kind.setting.map_or(0, |setting| setting.usual),
@@ -227,12 +230,13 @@ mod tests {
     /// Findings that cannot be shrunk are saved as workloads.
     #[test]
     fn drawn_workloads_can_be_saved_and_read() {
-        let base = File::standard().resolve().expect("it is possible");
+        let base = File::standard().to_simulated_spec().expect("it is possible");
         let mut permanent = 0;
         for seed in 0..100 {
             let drawn = draw(&base, Seed(seed), 100, Search::Guided);
             let file = File::parse(Path::new("drawn.toml"), &drawn.to_toml()).expect("it is TOML");
-            let read = file.resolve().unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+            let read =
+                file.to_simulated_spec().unwrap_or_else(|error| panic!("seed {seed}: {error}"));
             assert_eq!(read.nemesis, drawn.nemesis, "seed {seed}");
             assert_eq!(read.clients, drawn.clients, "seed {seed}");
             permanent += drawn.clients.recovery_without.len();

@@ -14,7 +14,7 @@ use crate::runs::judge::{CORRUPTION, Judgement, OUT_OF_BUDGET, Summary, summariz
 use crate::runs::record::Recorder;
 use crate::runs::run::{FaultWindow, Run, SimulatedRun, simulate_with};
 use crate::support::rng::Seed;
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::sim::{Detail, number};
 
 /// Messages allowed per operation; nearly all runs need about a tenth of that.
@@ -80,12 +80,12 @@ impl Row {
     }
 
     /// The findings for which a run of this workload failed, without the anomalies that its guarantee allows.
-    pub(in crate::campaigns) fn failures(&self, workload: &Workload) -> Vec<&str> {
+    pub(in crate::campaigns) fn failures(&self, workload: &RunSpec) -> Vec<&str> {
         if !self.is_failure() {
             return Vec::new();
         }
         // Each variant has its own guarantee, so its row only has the findings that this forbids.
-        if !workload.varied().is_empty() && !self.found.is_empty() {
+        if !workload.varied.is_empty() && !self.found.is_empty() {
             return self.found.iter().map(String::as_str).collect();
         }
         let (condition, is_broken) = (
@@ -123,8 +123,8 @@ pub(in crate::campaigns) struct Trial {
 ///
 /// # Panics
 /// If the trial panics.
-pub fn trial(
-    base: &Workload,
+pub(crate) fn trial(
+    base: &RunSpec,
     place: usize,
     trial: u64,
     seed: Seed,
@@ -136,13 +136,13 @@ pub fn trial(
 }
 
 /// How many messages the nodes may send in a run before it counts as a flood.
-pub(in crate::campaigns) fn messages_most(workload: &Workload) -> u64 {
+pub(in crate::campaigns) fn messages_most(workload: &RunSpec) -> u64 {
     MESSAGES_MOST * (workload.clients.ops + OPS_BESIDES)
 }
 
 /// Runs a trial; `None` if it was cancelled, since a partial result would not be reproducible.
 pub(in crate::campaigns) fn run(
-    base: &Workload,
+    base: &RunSpec,
     place: usize,
     trial: u64,
     seed: Seed,
@@ -178,16 +178,12 @@ fn search_steps(ops: u64) -> u64 {
 }
 
 /// The guided search of a trial; `None` for a script, and if the workload expects a violation.
-fn guided(base: &Workload, seed: Seed) -> Option<GuidedSearch<'_>> {
+fn guided(base: &RunSpec, seed: Seed) -> Option<GuidedSearch<'_>> {
     guided_with(base, swarm::possible(base), seed)
 }
 
 /// Like [`guided`], with only these faults.
-fn guided_with(
-    base: &Workload,
-    faults: Vec<FaultSchedule>,
-    seed: Seed,
-) -> Option<GuidedSearch<'_>> {
+fn guided_with(base: &RunSpec, faults: Vec<FaultSchedule>, seed: Seed) -> Option<GuidedSearch<'_>> {
     let check = if ends_with_violation(base) { Check::Streaming } else { Check::AtTheEnd };
     (base.script.is_none() && !wants_violation(base))
         .then(|| GuidedSearch::new(base, faults, check, seed))
@@ -196,11 +192,11 @@ fn guided_with(
 /// The failures that a search with only some kinds of faults finds, for as long as those of `trials` trials take. Each
 /// has its first anomaly, its workload and its seed. The search is the same in every campaign.
 pub(in crate::campaigns) fn failures_with(
-    base: &Workload,
+    base: &RunSpec,
     is_allowed: impl Fn(&FaultKind) -> bool,
     (trials, ops): (u64, u64),
     cancel: Cancel,
-) -> impl Iterator<Item = (&'static str, Workload, Seed)> {
+) -> impl Iterator<Item = (&'static str, RunSpec, Seed)> {
     let faults = swarm::possible(base).into_iter().filter(|fault| is_allowed(fault.kind)).collect();
     let mut search = guided_with(base, faults, Seed(0));
     let failures = std::iter::from_fn(move || {
@@ -210,17 +206,17 @@ pub(in crate::campaigns) fn failures_with(
 }
 
 /// The run that gave a trial its result, as an ordinary workload and its seed. This repeats the trial's search.
-pub fn reproduction(base: &Workload, seed: Seed, ops: u64) -> (Workload, Seed) {
+pub(crate) fn reproduction(base: &RunSpec, seed: Seed, ops: u64) -> (RunSpec, Seed) {
     match guided(base, seed).and_then(|mut it| it.next_failure(search_steps(ops), Cancel::NEVER)) {
         Some(Failure { workload, seed: its_seed, .. }) => {
-            (Workload { name: format!("{}-{seed}", base.name), ..workload }, its_seed)
+            (RunSpec { name: format!("{}-{seed}", base.name), ..workload }, its_seed)
         }
         None => (swarm::draw(base, seed, ops, Search::Guided), seed),
     }
 }
 
 /// Runs a variant with `ops` operations, final reads and the check of recovery.
-fn run_whole(base: &Workload, seed: Seed, ops: u64, search: Search, cancel: Cancel) -> Trial {
+fn run_whole(base: &RunSpec, seed: Seed, ops: u64, search: Search, cancel: Cancel) -> Trial {
     let drawn = swarm::draw(base, seed, ops, search);
     let messages_most = messages_most(&drawn);
     let go_on = &mut |_| !cancel.is_requested();
@@ -258,7 +254,7 @@ fn run_whole(base: &Workload, seed: Seed, ops: u64, search: Search, cancel: Canc
 }
 
 /// Adjusts the row of a run that is to show an anomaly: not every seed has to.
-pub(super) fn note_expected(row: &mut Row, workload: &Workload, summary: &Summary) {
+pub(super) fn note_expected(row: &mut Row, workload: &RunSpec, summary: &Summary) {
     if !wants_violation(workload) {
         return;
     }
@@ -270,14 +266,14 @@ pub(super) fn note_expected(row: &mut Row, workload: &Workload, summary: &Summar
 }
 
 /// Whether the first violation of linearizability decides the result of a run.
-fn ends_with_violation(workload: &Workload) -> bool {
+fn ends_with_violation(workload: &RunSpec) -> bool {
     workload.clients.registers.object == Object::Register
         && !wants_violation(workload)
         && workload.promise().condition == Condition::Linearizable
 }
 
 /// Whether the workload is expected to show a violation in at least one run.
-pub fn wants_violation(workload: &Workload) -> bool {
+pub(crate) fn wants_violation(workload: &RunSpec) -> bool {
     workload.expect.is_found()
 }
 

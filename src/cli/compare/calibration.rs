@@ -44,7 +44,7 @@ pub(super) fn read(path: &Path) -> Result<(String, NodeModel)> {
 /// Fails unless a row is of this system.
 pub(super) fn check(system: &str, row: &Row) -> Result<()> {
     let own =
-        row.workload.system.map_or(row.workload.name.as_str(), |real| real.system.facts().name);
+        row.workload.real().map_or(row.workload.name.as_str(), |real| real.system.facts().name);
     ensure!(
         System::named(own).is_some_and(|own| own.name == system),
         "--node-model: the file is about {system}; expected --like {system}, or such a cluster"
@@ -59,7 +59,7 @@ pub(in crate::cli) struct Calibration(Vec<Row>);
 impl Calibration {
     /// For the discovered cluster of a workload, with this machine in the data centre `here` if there are several.
     pub(in crate::cli) fn of(file: File, here: &str) -> Result<Self> {
-        let centres = file.resolve_to_run()?.config.data_centres;
+        let centres = file.to_spec()?.config.data_centres;
         if !centres.is_empty() && centres.iter().all(|zone| zone.name != here) {
             bail!(
                 "--save-model needs the data centre of this machine; expected --from {} or similar",
@@ -84,7 +84,7 @@ impl Calibration {
         output: OutputArgs,
     ) -> Result<()> {
         let system =
-            self.0[0].workload.system.map_or("", |real| real.system.facts().name).to_owned();
+            self.0[0].workload.real().map_or("", |real| real.system.facts().name).to_owned();
         let mut progress = Progress::begin(
             "calibrating",
             u64::from(ROUNDS + 1) * self.0.len() as u64,

@@ -170,8 +170,8 @@ impl LoadArgs {
 
     /// Gives a row the operations and the clients of these options, and otherwise those of the file.
     pub(super) fn finish(&self, file: &File, mut row: Row) -> Result<Row> {
-        let is_real = row.workload.target().is_database();
-        let has_rates = self.rates(row.workload.target().is_existing())?.are_several();
+        let is_real = row.workload.target.is_database();
+        let has_rates = self.rates(row.workload.target.is_existing())?.are_several();
         let settings = &mut row.workload.clients.registers;
         let reads = self.reads.or(self.ycsb.map(|workload| match workload {
             Ycsb::A | Ycsb::F => 0.5,
@@ -213,9 +213,9 @@ impl LoadArgs {
             bail!("{count} clients cannot reach {n} nodes; expected --clients {n} or more");
         }
         // Zones are only known once a cluster is discovered.
-        let is_known = |existing: &Existing| existing.system.setup().discovered.is_some();
+        let is_known = |existing: &Existing| existing.spec().discovered.is_some();
         if let Some(name) =
-            self.clients_in.as_ref().filter(|_| row.workload.existing.as_ref().is_none_or(is_known))
+            self.clients_in.as_ref().filter(|_| row.workload.existing().is_none_or(is_known))
         {
             let names: Vec<&str> = row.zones.iter().map(|zone| zone.name.as_str()).collect();
             let zone = row.zones.iter().find(|zone| zone.name == *name).with_context(
@@ -241,7 +241,7 @@ impl LoadArgs {
                 "--threads and --value-size apply to a real system; expected --system or --connect as well"
             );
         }
-        plan.rates = self.rates(plan.rows.iter().any(|row| row.workload.target().is_existing()))?;
+        plan.rates = self.rates(plan.rows.iter().any(|row| row.workload.target.is_existing()))?;
         plan.objective = self
             .max_latency
             .map(|latency| Objective { latency, quantile: self.percentile / 100.0 });

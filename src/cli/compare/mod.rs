@@ -346,7 +346,7 @@ impl CompareArgs {
     fn scenarios(&self, plan: &Benchmark, is_long: bool) -> Result<Vec<Scenario>> {
         let sizes = || plan.rows.iter().map(|row| row.workload.config.n);
         // The members of a cluster are only known once it is discovered.
-        let is_existing = plan.rows.iter().any(|row| row.workload.target().is_existing());
+        let is_existing = plan.rows.iter().any(|row| row.workload.target.is_existing());
         let has_links = sizes().any(|n| n > 1) || self.dry_run && is_existing;
         if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
             bail!("a single node has no links to break; expected --nemesis healthy, or more nodes");
@@ -362,7 +362,7 @@ impl CompareArgs {
 pub(super) fn compare(args: &CompareArgs) -> Result<Exit> {
     let scratch = TempDir::anywhere().context("cannot create a temporary directory")?;
     let plan = args.plan(scratch.path())?;
-    let existing = plan.rows.first().and_then(|row| row.workload.existing.clone());
+    let existing = plan.rows.first().and_then(|row| row.workload.existing().cloned());
     let exit = session::run(args, plan)?;
     if args.dry_run
         && args.has_faults()

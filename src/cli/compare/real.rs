@@ -11,15 +11,14 @@ use crate::campaigns::compare::{Row, Scenario};
 use crate::cli::connect::discover_for_test;
 use crate::cli::database::{DatabaseArgs, Vocabulary};
 use crate::cli::worlds::{reject_unsupported, world_of};
-use crate::databases::Server;
-use crate::databases::live::{Existing, SystemWithModes, UnderLoad, configured};
+use crate::databases::live::RealCluster;
 use crate::databases::settings::System;
 use crate::explain::Options;
 use crate::model::latency::LatencyMatrix;
 use crate::model::nemesis::FaultKind;
 use crate::model::protocol::Object;
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::workloads::{File, Overrides, Workload};
+use crate::workloads::{File, Overrides, RunSpec};
 
 /// Long enough that a pause of a second shows as latency, not as errors.
 const TIMEOUT: Nanos = 2 * SECOND;
@@ -44,8 +43,10 @@ impl RealRows<'_> {
         file.apply_overrides(Overrides { read, write, ..self.load.overrides() });
         let slowest = self.latencies.map_or(0, |(_, measured)| measured.slowest());
         file.set_defaults(Some(TIMEOUT.max(20 * slowest)), TIME_LIMIT);
-        let mut workload = file.resolve_to_run()?;
-        let Some(real) = workload.system else { bail!("expected --system or --connect") };
+        let mut workload = file.to_spec()?;
+        let Some(real) = workload.target.real_mut() else {
+            bail!("expected --system or --connect")
+        };
         let object = workload.clients.registers.object;
         if ![Object::Register, Object::Log, Object::Queue].contains(&object) {
             bail!(
@@ -53,21 +54,19 @@ impl RealRows<'_> {
                 object.name()
             );
         }
-        let mut setup = real.system.setup().clone();
-        (setup.is_timed, setup.value_size) = (true, self.value_size);
-        let system = configured(real.system, setup);
-        workload.system = Some(SystemWithModes { system, ..real });
-        workload.existing = workload.existing.map(|existing| Existing { system, ..existing });
+        let clients = &mut real.spec_mut().clients;
+        (clients.is_timed, clients.value_size) = (true, self.value_size);
+        let real = &real.clone();
         workload.clients.final_reads = false;
         if !file.has("clients.settle") {
             workload.clients.settle = SETTLE[usize::from(object != Object::Register)];
         }
-        let delays = self.latencies.filter(|_| !workload.target().is_existing());
+        let delays = self.latencies.filter(|_| !workload.target.is_existing());
         let zones = place(&mut workload, delays)?;
         let row = Row { label: Some(label(real, is_given)), ..Row::new(workload, zones) };
         let row = self.load.finish(&file, row)?;
         let has_statements =
-            row.workload.existing.as_ref().is_some_and(|one| !one.statements.0.is_empty());
+            row.workload.existing().is_some_and(|one| !one.statements.0.is_empty());
         if self.value_size > 0 && (has_statements || row.workload.clients.registers.mix.cas > 0) {
             bail!(
                 "values of a size work neither with [sql] nor with compare-and-sets; expected --value-size 0"
@@ -78,15 +77,14 @@ impl RealRows<'_> {
 
     /// The simulated cluster that predicts a row; `None` if there is none.
     fn model(&self, row: &Row) -> Option<Row> {
-        let real =
-            row.workload.system.filter(|real| !UnderLoad::of(real.system).probes.is_empty())?;
+        let real = row.workload.real().filter(|real| !real.system.under_load.probes.is_empty())?;
         let mut file = with_limits(File::default(), None);
         file.like(&real.terms(row.workload.config.n)?).ok()?;
         let mut workload = resolve(file, Overrides::default()).ok()?;
         (workload.clients.registers, workload.sim.timeout) =
             (row.workload.clients.registers, row.workload.sim.timeout);
         workload.sim.network.links.clear();
-        if self.latencies.is_none() && real.system.setup().delays_links {
+        if self.latencies.is_none() && real.spec().delays_links {
             return None;
         }
         let zones = place(&mut workload, self.latencies).ok()?;
@@ -99,8 +97,8 @@ impl RealRows<'_> {
 
     /// The configurations that calibrate the model, as far as the cluster can run them.
     pub(super) fn probes(&self) -> Result<Vec<Row>> {
-        let system = self.file.resolve_to_run()?.system;
-        let modes = system.map_or(&[][..], |real| UnderLoad::of(real.system).probes).iter();
+        let system = self.file.to_spec()?.real().cloned();
+        let modes = system.map_or(&[][..], |real| real.system.under_load.probes).iter();
         let rows = modes.map(|(read, write)| {
             self.row(self.file.clone(), [read, write].map(|mode| Some((*mode).to_owned())))
         });
@@ -109,7 +107,7 @@ impl RealRows<'_> {
 }
 
 /// The modes that were asked for, or else all that could be, and the other settings, as the system writes them.
-fn label(real: SystemWithModes, is_given: [bool; 2]) -> String {
+fn label(real: &RealCluster, is_given: [bool; 2]) -> String {
     let (facts, vocabulary) = (real.system.facts(), System::named(real.system.facts().name));
     let modes = [("read", real.modes.read, facts.reads), ("write", real.modes.write, facts.writes)];
     let modes = modes
@@ -129,11 +127,11 @@ fn label(real: SystemWithModes, is_given: [bool; 2]) -> String {
             )
         })
         .collect();
-    if Server::of(real.system).is_some_and(|server| server.has_levels) {
+    if real.system.has_levels {
         parts = vec![format!("{}/{}", real.modes.read, real.modes.write)];
     }
-    let setup = real.system.setup();
-    parts.extend(setup.settings.iter().map(|(name, value)| format!("{name}={value}")));
+    let spec = real.spec();
+    parts.extend(spec.settings.iter().map(|(name, value)| format!("{name}={value}")));
     parts.join(" ")
 }
 
@@ -178,7 +176,7 @@ impl CompareArgs {
                 ..row
             }));
         }
-        let name = |row: &Row| row.workload.system.map(|real| real.system.facts().name);
+        let name = |row: &Row| row.workload.real().map(|real| real.system.facts().name);
         if all.iter().any(|row| name(row) != name(&all[0])) {
             bail!(
                 "--system has different databases; expected versions of one, such as etcd@3.5,etcd@3.6"
@@ -229,26 +227,26 @@ impl CompareArgs {
             file.set_of_system("delay_links", "--latencies", Some(true));
         }
         let latencies = self.latencies.as_deref().zip(measured);
-        let plain = file.resolve_to_run()?;
+        let plain = file.to_spec()?;
         self.check(&file, &plain)?;
         // Whatever is wrong without the cluster is found before it is contacted.
         let mut rows = self.rows_of(&file, &plain, latencies, 0)?;
-        let plain = match &plain.existing {
+        let plain = match plain.existing() {
             Some(_) if self.dry_run => return Ok(rows),
             Some(existing) => {
-                file.set_discovered(discover_for_test(existing, self.has_faults())?);
-                file.resolve_to_run()?
+                file.use_discovered(discover_for_test(existing, self.has_faults())?);
+                file.to_spec()?
             }
             None => plain,
         };
-        if let Some(real) = plain.system {
+        if let Some(real) = plain.real() {
             let name = real.system.facts().name;
-            let size = self.load.value_size(UnderLoad::of(real.system).pads_values, name)?;
-            if size > 0 || plain.existing.is_some() {
+            let size = self.load.value_size(real.system.under_load.pads_values, name)?;
+            if size > 0 || plain.existing().is_some() {
                 rows = self.rows_of(&file, &plain, latencies, size)?;
             }
         }
-        if plain.existing.is_some()
+        if plain.existing().is_some()
             && latencies.is_some()
             && rows[0].iter().all(|row| row.model.is_none())
         {
@@ -265,10 +263,10 @@ impl CompareArgs {
     }
 
     /// Fails if the cluster cannot run here, or cannot be brought into the conditions.
-    fn check(&self, file: &File, plain: &Workload) -> Result<()> {
+    fn check(&self, file: &File, plain: &RunSpec) -> Result<()> {
         reject_unsupported(plain, world_of(None, plain)?)?;
-        if plain.existing.is_none() {
-            return plain.system.map_or(Ok(()), |real| real.find().map(drop).map_err(Error::from));
+        if plain.existing().is_none() {
+            return plain.real().map_or(Ok(()), |real| real.find().map(drop).map_err(Error::from));
         }
         self.load.rates(true)?;
         for scenario in &self.conditions {
@@ -290,7 +288,7 @@ impl CompareArgs {
             let problem = |error: crate::workloads::WorkloadError| {
                 error.to_string().replacen("--nemesis: ", "", 1)
             };
-            file.resolve_to_run().map_err(|error| {
+            file.to_spec().map_err(|error| {
                 anyhow::anyhow!("--nemesis {}: {}", scenario.name(), problem(error))
             })?;
         }
@@ -300,11 +298,11 @@ impl CompareArgs {
     fn rows_of(
         &self,
         file: &File,
-        plain: &Workload,
+        plain: &RunSpec,
         latencies: Option<(&Path, &LatencyMatrix)>,
         value_size: usize,
     ) -> Result<[Vec<Row>; 2]> {
-        let Some(real) = plain.system else { return Ok(Default::default()) };
+        let Some(real) = plain.real() else { return Ok(Default::default()) };
         let sizes: Vec<Option<i64>> =
             if self.n.is_empty() { vec![None] } else { self.n.iter().copied().map(Some).collect() };
         let databases = self
@@ -325,17 +323,13 @@ impl CompareArgs {
                 settings.set_up(&mut file)?;
                 let mut row = maker.row(file, [settings.read.clone(), settings.write.clone()])?;
                 if let (Some(label), Some(real), true) =
-                    (&mut row.label, row.workload.system, databases.len() > 1)
+                    (&mut row.label, row.workload.real(), databases.len() > 1)
                 {
                     label.extend(
-                        real.system
-                            .setup()
-                            .replicas
-                            .iter()
-                            .map(|(_, count)| format!(" RF {count}")),
+                        real.spec().replicas.iter().map(|(_, count)| format!(" RF {count}")),
                     );
                 }
-                let config = row.workload.system.and_then(|real| real.terms(row.workload.config.n));
+                let config = row.workload.real().and_then(|real| real.terms(row.workload.config.n));
                 let deployment = config.and_then(|config| Options::from(&config).deployment().ok());
                 Ok(deployment.iter().fold(row, |row, deployment| self.explained(deployment, row)))
             };
@@ -354,7 +348,7 @@ impl CompareArgs {
         }
         // How far this machine is from the other data centres, and these from each other, would be a guess.
         let is_known = |row: &Row| {
-            !row.workload.target().is_existing()
+            !row.workload.target.is_existing()
                 || row.zones.is_empty()
                 || row.clients_in.is_some() && latencies.is_some()
         };

@@ -18,7 +18,7 @@ use crate::model::promise::Hazards;
 use crate::model::protocol::{Protocol, Setting};
 use crate::model::quorum::Zone;
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::workloads::{File, Overrides, Workload};
+use crate::workloads::{File, Overrides, RunSpec};
 use crate::worlds::WorldKind;
 
 /// Default client timeout.
@@ -36,7 +36,7 @@ type Described = (Modelled, Deployment);
 
 /// The simulated clusters of a database.
 struct Databases {
-    rows: Vec<(Workload, Described)>,
+    rows: Vec<(RunSpec, Described)>,
     /// What these leave out.
     notes: Vec<String>,
 }
@@ -69,7 +69,7 @@ impl std::str::FromStr for Sizes {
 
 /// Gives the links these latencies, and returns the zones: those of the file, or else the data centres.
 pub(super) fn place(
-    workload: &mut Workload,
+    workload: &mut RunSpec,
     latencies: Option<(&Path, &LatencyMatrix)>,
 ) -> Result<Vec<Zone>> {
     let zones = latencies.map(|(path, measured)| apply(workload, path, measured)).transpose()?;
@@ -112,7 +112,7 @@ impl CompareArgs {
                 .iter()
                 .try_for_each(DatabaseArgs::refuse)?;
         }
-        let row = |(mut workload, modelled): (Workload, Option<Described>)| {
+        let row = |(mut workload, modelled): (RunSpec, Option<Described>)| {
             if nodes.is_some() {
                 NodeModel::prepare(&mut workload);
             }
@@ -169,7 +169,7 @@ impl CompareArgs {
         } else {
             sizes.iter().map(|n| vec![n.to_string()]).collect()
         };
-        let (mut all, mut notes): (Vec<(Workload, Described)>, Vec<String>) = Default::default();
+        let (mut all, mut notes): (Vec<(RunSpec, Described)>, Vec<String>) = Default::default();
         for database in self.database.with_factors(self.factors.as_ref()) {
             for counts in &counts {
                 let deployment = database.without_settings().deployment(like, counts.clone());
@@ -185,7 +185,7 @@ impl CompareArgs {
                     let mut file = base.clone();
                     let (modelled, new) = settings.model(like, counts.clone(), &mut file)?;
                     let name = like.unwrap_or(&modelled.0.system).to_ascii_lowercase();
-                    let workload = Workload { name, ..resolve(file, self.overrides())? };
+                    let workload = RunSpec { name, ..resolve(file, self.overrides())? };
                     for note in new {
                         if !notes.contains(&note) {
                             notes.push(note);
@@ -204,7 +204,7 @@ impl CompareArgs {
     }
 
     /// Every requested combination of protocol, N, R and W, without duplicates.
-    fn grid(&self, base: &File) -> Result<Vec<Workload>> {
+    fn grid(&self, base: &File) -> Result<Vec<RunSpec>> {
         let ns: Vec<Option<i64>> =
             if self.n.is_empty() { vec![None] } else { self.n.iter().copied().map(Some).collect() };
         let protocols: Vec<Option<String>> = match self.protocol.as_slice() {
@@ -216,14 +216,14 @@ impl CompareArgs {
             found.is_some_and(|protocol| protocol.has(Setting::R))
         };
         let some_are_counted = self.protocol.iter().any(is_counted);
-        let mut grid: Vec<Workload> = Vec::new();
+        let mut grid: Vec<RunSpec> = Vec::new();
         for protocol in &protocols {
             for n in &ns {
                 let overrides = Overrides { n: *n, protocol: protocol.clone(), ..self.overrides() };
                 let sizes = self.sizes(base, &overrides, some_are_counted)?;
                 for workload in sizes {
                     let config = &workload.config;
-                    let is_same = |other: &Workload| {
+                    let is_same = |other: &RunSpec| {
                         (other.config.r, other.config.w) == (config.r, config.w)
                             && other.config == *config
                     };
@@ -247,7 +247,7 @@ impl CompareArgs {
         base: &File,
         overrides: &Overrides,
         some_are_counted: bool,
-    ) -> Result<Vec<Workload>> {
+    ) -> Result<Vec<RunSpec>> {
         let plain = resolve(base.clone(), overrides.clone())?;
         let is_counted = plain.config.protocol.has(Setting::R);
         if !is_counted && some_are_counted {
@@ -276,9 +276,9 @@ pub(in crate::cli) fn with_limits(mut base: File, measured: Option<&LatencyMatri
 }
 
 /// Resolves a configuration to compare.
-pub(in crate::cli) fn resolve(mut file: File, overrides: Overrides) -> Result<Workload> {
+pub(in crate::cli) fn resolve(mut file: File, overrides: Overrides) -> Result<RunSpec> {
     file.apply_overrides(overrides);
-    let mut workload = file.resolve()?;
+    let mut workload = file.to_simulated_spec()?;
     workload.need_registers("quorate compare")?;
     // A comparison adds final reads where a guarantee needs them.
     workload.clients.final_reads = false;

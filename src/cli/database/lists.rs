@@ -31,7 +31,7 @@ impl FromStr for Factors {
 pub(in crate::cli) enum Vocabulary {
     /// A database with so many replicas, if its name is known.
     Simulated(Option<&'static System>, u16),
-    Real(&'static dyn live::System),
+    Real(&'static live::System),
 }
 
 impl Vocabulary {
@@ -54,7 +54,7 @@ impl Vocabulary {
             }
             (Self::Real(system), _) => {
                 let setting =
-                    system.settings().iter().find(|one| one.name.eq_ignore_ascii_case(name));
+                    system.db.settings().iter().find(|one| one.name.eq_ignore_ascii_case(name));
                 setting.map_or(Vec::new(), |setting| setting.values.to_vec())
             }
         };
@@ -117,7 +117,7 @@ impl DatabaseArgs {
     }
 
     /// Takes the modes of a real system from `--set`, where they have their native names, such as `acks`.
-    pub(in crate::cli) fn with_native_modes(mut self, system: &dyn live::System) -> Result<Self> {
+    pub(in crate::cli) fn with_native_modes(mut self, system: &live::System) -> Result<Self> {
         let vocabulary = System::named(system.facts().name);
         for (name, value) in std::mem::take(&mut self.set) {
             let (option, mode) =

@@ -28,7 +28,7 @@ use crate::output::report::{
     drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
     quorum_headline, survival,
 };
-use crate::workloads::{File, Workload};
+use crate::workloads::{File, RunSpec};
 
 const EXAMPLES: &str = "Examples:
   quorate explain cassandra --nodes 12 --racks 3 --rf 3 --read ONE
@@ -233,7 +233,7 @@ fn of_model(
 }
 
 /// The figures of a workload's quorums as text, if it has any, and its guarantee with them as JSON.
-fn of_workload(args: &ExplainArgs, workload: &Workload) -> Result<(Option<String>, Value)> {
+fn of_workload(args: &ExplainArgs, workload: &RunSpec) -> Result<(Option<String>, Value)> {
     let (config, promise) = (&workload.config, workload.promise());
     let Some(system) = quorums_of(config)? else {
         if let Some(option) = args.about_quorums() {

@@ -12,13 +12,14 @@ use crate::cluster::{Deployment, Replication};
 use crate::databases::settings::{DatabaseConfig, System};
 use crate::explain::{Options, is_deployment};
 use crate::model::quorum::ReadWriteSystem;
-use crate::workloads::{BuiltIn, File, Overrides, Target, Workload};
+use crate::workloads::{BuiltIn, File, Overrides, RunSpec};
+use crate::worlds::Target;
 use crate::worlds::live::{Members, discover};
 
 /// What is explained.
 pub(super) enum Configured {
     Database(Box<Deployment>),
-    Workload(Box<Workload>),
+    Workload(Box<RunSpec>),
     /// A quorum system, or a search for one.
     Quorums,
 }
@@ -126,7 +127,7 @@ impl ExplainArgs {
             return Ok(Configured::Workload(Box::new(self.workload(file, n)?)));
         }
         file.apply_overrides(Overrides { n, ..Overrides::default() });
-        Ok(Configured::Database(self.started(name, &file.resolve_to_run()?)?.into()))
+        Ok(Configured::Database(self.started(name, &file.to_spec()?)?.into()))
     }
 
     /// The database in the table `[like]` of a workload file.
@@ -138,8 +139,8 @@ impl ExplainArgs {
     }
 
     /// The cluster that Quorate starts for a workload with the table `system`.
-    fn started(&self, name: &str, workload: &Workload) -> Result<Deployment> {
-        let Target::Installed(real) = workload.target() else {
+    fn started(&self, name: &str, workload: &RunSpec) -> Result<Deployment> {
+        let Target::Installed(real) = &workload.target else {
             bail!("{name} is about a cluster that already runs; expected --connect with its URL");
         };
         if workload.own_server().is_some() {
@@ -182,12 +183,12 @@ impl ExplainArgs {
         ))
     }
 
-    pub(super) fn workload(&self, mut file: File, n: Option<i64>) -> Result<Workload> {
+    pub(super) fn workload(&self, mut file: File, n: Option<i64>) -> Result<RunSpec> {
         file.apply_overrides(Overrides {
             n,
             nemesis: self.nemesis.clone(),
             ..Overrides::default()
         });
-        Ok(file.resolve()?)
+        Ok(file.to_simulated_spec()?)
     }
 }

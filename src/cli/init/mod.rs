@@ -151,7 +151,7 @@ pub(super) fn init(args: &InitArgs) -> Result<Exit> {
     let (subject, source) = (args.subject()?, Source::of(args.source.as_deref()));
     let (found, workload) = (subject.found()?, workload::text(&subject)?);
     // Nothing is written that would not run.
-    File::parse(&paths[0], &workload)?.resolve_to_run()?;
+    File::parse(&paths[0], &workload)?.to_spec()?;
     write_with_folder(&paths[0], &workload)?;
     write_with_folder(&paths[1], &service.job(&subject, source))?;
     let text = || {

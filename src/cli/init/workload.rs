@@ -97,7 +97,7 @@ fn running(cluster: &Existing, levels: &[Option<String>; 2]) -> Result<String> {
             )?;
         }
     }
-    let facts = cluster.system.facts();
+    let facts = cluster.real.system.facts();
     for ((name, modes), level) in
         [("read", facts.reads), ("write", facts.writes)].into_iter().zip(levels)
     {

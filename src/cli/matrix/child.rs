@@ -17,7 +17,7 @@ use crate::cli::{Cli, Exit, help, interrupt, print, run_command};
 use crate::model::protocol::Object;
 use crate::output::report::Compared;
 use crate::runs::run::STAND_IN;
-use crate::workloads::{File, Workload};
+use crate::workloads::{File, RunSpec};
 use crate::worlds::World;
 
 const ARGUMENTS: &str = "QUORATE_MATRIX_ARGUMENTS";
@@ -73,7 +73,7 @@ fn command(arguments: &str) -> anyhow::Result<Exit> {
 
 /// The command line compares no external programs, so this starts where it has chosen the rows.
 fn compare(path: &Path) -> anyhow::Result<Exit> {
-    let workload = File::parse(path, &fs::read_to_string(path)?)?.resolve_to_run()?;
+    let workload = File::parse(path, &fs::read_to_string(path)?)?.to_spec()?;
     let backend = Backend::Processes { program: "quorate".into(), scratch: ".".into() };
     let plan = Benchmark {
         scenarios: vec![Scenario::Healthy],
@@ -91,7 +91,7 @@ fn compare(path: &Path) -> anyhow::Result<Exit> {
 }
 
 /// The store whose name or number is the description of this workload.
-fn store(workload: &Workload) -> Box<dyn World> {
+fn store(workload: &RunSpec) -> Box<dyn World> {
     if let Some(store) = Flawed::named(&workload.about) {
         return Box::new(store);
     }

@@ -31,18 +31,24 @@ enum Design {
     OneTurnsReadOnly,
     /// After a restart, no node accepts a write to every third key.
     ShardTurnsReadOnly,
+    /// Correct: only the leader serves reads and writes.
+    OnlyLeaderServes,
+    /// After its restart, one node cannot read every third key.
+    OneLosesKeys,
     /// The nodes ignore every pause, so no run tests that fault.
     CannotBePaused,
 }
 
 /// Each design with the exit code and the words of its results.
-const RESULTS: [(Design, i32, &str); 7] = [
+const RESULTS: [(Design, i32, &str); 9] = [
     (Design::HasLeader, 0, "✓"),
     (Design::RecoversSlowly, 0, "✓"),
     (Design::Corrupts, 1, "unwritten"),
     (Design::AllTurnReadOnly, 2, "no write succeeded through n1, n2, n3 (read-only)"),
     (Design::OneTurnsReadOnly, 2, "no write succeeded through n2 (read-only)"),
     (Design::ShardTurnsReadOnly, 2, "no write succeeded to some keys"),
+    (Design::OnlyLeaderServes, 0, "✓"),
+    (Design::OneLosesKeys, 2, "n2 could no longer read key"),
     (Design::CannotBePaused, 2, "pause"),
 ];
 
@@ -72,14 +78,24 @@ impl Flawed {
 
     fn refuses_writes(&self, node: NodeId, key: Key) -> bool {
         match self.design {
-            Design::HasLeader => node != self.last_restart.map_or(0, |(last, _)| (last + 1) % 3),
+            Design::HasLeader | Design::OnlyLeaderServes => {
+                node != self.last_restart.map_or(0, |(last, _)| (last + 1) % 3)
+            }
             Design::RecoversSlowly => self
                 .last_restart
                 .is_some_and(|(last, at)| node == last && self.now() < at + 20 * SECOND),
             Design::AllTurnReadOnly => self.restarted.len() == 3,
             Design::OneTurnsReadOnly => node == 1 && self.restarted.contains(node),
             Design::ShardTurnsReadOnly => key % 3 == 1 && self.last_restart.is_some(),
-            Design::Corrupts | Design::CannotBePaused => false,
+            Design::Corrupts | Design::CannotBePaused | Design::OneLosesKeys => false,
+        }
+    }
+
+    fn refuses_reads(&self, node: NodeId, key: Key) -> bool {
+        match self.design {
+            Design::OnlyLeaderServes => self.refuses_writes(node, key),
+            Design::OneLosesKeys => node == 1 && key % 3 == 1 && self.restarted.contains(node),
+            _ => false,
         }
     }
 }
@@ -90,7 +106,11 @@ impl World for Flawed {
     }
 
     fn invoke(&mut self, process: u32, node: NodeId, Operation { key, action }: Operation) {
-        let is_refused = action != Action::Read && self.refuses_writes(node, key);
+        let is_refused = if action == Action::Read {
+            self.refuses_reads(node, key)
+        } else {
+            self.refuses_writes(node, key)
+        };
         self.pending.insert(process, (node, is_refused));
         self.store.invoke(
             process,

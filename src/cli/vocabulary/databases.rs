@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use super::line::{Line, Word};
-use crate::databases::internals::Internals;
 use crate::databases::live::{self, Existing, Release};
 use crate::databases::settings::{DatabaseSetting, System};
 use crate::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
@@ -18,7 +17,7 @@ const MODELS: [&str; 4] = ["linearizable", "serializable", "eventual", "none"];
 
 /// The settings of the database that the line names, if it says which one.
 pub(super) fn named(line: &Line<'_>) -> Option<&'static System> {
-    let of_url = |url| Existing::parse(url).ok().and_then(|it| settings_of(it.system));
+    let of_url = |url| Existing::parse(url).ok().and_then(|it| settings_of(it.real.system));
     let of_release = |name: &str| System::named(name.split(['@', ',']).next()?);
     let first = line.positionals().next().filter(|_| OF_A_DATABASE.contains(&line.name()));
     let name = line.value("like").or(first).or(line.value("system"));
@@ -123,12 +122,12 @@ fn is_alike(one: &str, other: &str) -> bool {
 
 /// The name of a setting that only the real servers of a database have.
 fn of_servers(database: Option<&'static System>, name: &str) -> Option<&'static str> {
-    let is_meant = |system: &&&dyn live::System| {
+    let is_meant = |system: &&&live::System| {
         database.is_none_or(|it| settings_of(**system).is_some_and(|own| own.name == it.name))
     };
     let names = SERVER_SYSTEMS.iter().filter(is_meant).flat_map(|system| {
-        let own = system.settings().iter().filter(|it| !it.has_option()).map(|it| it.name);
-        own.chain(Internals::of(*system).settings.unwrap_or_default().iter().map(|it| it.name))
+        let own = system.db.settings().iter().filter(|it| !it.has_option()).map(|it| it.name);
+        own.chain(system.internals.settings.unwrap_or_default().iter().map(|it| it.name))
     });
     names.into_iter().find(|it| is_alike(it, name))
 }

@@ -20,7 +20,13 @@ macro_rules! renamed {
 
 pub mod displaced;
 mod elsewhere;
+mod existing;
+mod foreign;
+mod live;
 mod members;
 mod nemesis;
 pub(crate) mod paths;
+mod setup;
+mod system;
+mod workload;
 mod world;

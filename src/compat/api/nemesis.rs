@@ -3,7 +3,7 @@
 use quorate_checker::Datum;
 
 use crate::model::nemesis::{
-    self as inner, Change, FaultAction, FaultKind, FaultSchedule, Link, MessageAction, Targets,
+    self as inner, Change, FaultAction, FaultKind, Link, MessageAction, Targets,
 };
 use crate::model::protocol::{Configuration, NodeId};
 use crate::runs::record::{RecordError, Recorder};
@@ -60,7 +60,7 @@ impl Fault {
         self.to_inner().to_datum(names)
     }
 
-    fn of(inner::Fault { kind, targets, is_end, change }: inner::Fault) -> Self {
+    fn of(inner::Fault { kind, targets, is_end, change, .. }: inner::Fault) -> Self {
         let change = match change {
             Change::Messages(MessageAction { links, .. }) => {
                 FaultAction::SlowLinks { links, factor: 1 }
@@ -73,7 +73,13 @@ impl Fault {
     fn to_inner(&self) -> inner::Fault {
         let change =
             self.message_action().map_or_else(|| self.change.clone().into(), Change::Messages);
-        inner::Fault { kind: self.kind, targets: self.targets, is_end: self.is_end, change }
+        inner::Fault {
+            kind: self.kind,
+            targets: self.targets,
+            is_end: self.is_end,
+            change,
+            directions: self.kind.directions.clone(),
+        }
     }
 }
 
@@ -97,7 +103,8 @@ pub struct Nemesis(inner::Nemesis);
 impl Nemesis {
     /// Creates the schedules for a cluster.
     pub fn new(schedules: &[FaultSchedule], config: &Configuration, seed: Seed) -> Self {
-        Self(inner::Nemesis::new(schedules, config, seed))
+        let schedules: Vec<_> = schedules.iter().map(FaultSchedule::to_inner).collect();
+        Self(inner::Nemesis::new(&schedules, config, seed))
     }
 
     /// When the next fault starts or ends; `None` if there are no more.
@@ -158,6 +165,65 @@ impl Nemesis {
     }
 }
 
+/// A fault that recurs.
+#[derive(Debug, Clone, Eq)]
+pub struct FaultSchedule {
+    /// The kind of fault.
+    pub kind: &'static FaultKind,
+    /// Its targets. Each occurrence draws one of them.
+    pub targets: Vec<Targets>,
+    /// The value of its setting; 0 if it has none.
+    pub value: u64,
+    /// The mean time between faults; each interval is drawn from 50 % to 150 % of it.
+    pub interval: Nanos,
+    /// The mean duration of a fault; each duration is drawn from 50 % to 150 % of it.
+    pub duration: Nanos,
+    /// Whether faults begin and end right after a message has arrived, rather than at a random time. Its kind is drawn
+    /// from those seen so far, so that the few messages of an election count as much as thousands of heartbeats.
+    pub at_message: bool,
+}
+
+impl FaultSchedule {
+    /// This type cannot grow, so a copy of its kind carries the directions. That copy is kept until the program ends.
+    pub(super) fn of(schedule: inner::FaultSchedule) -> Self {
+        let inner::FaultSchedule {
+            mut kind,
+            targets,
+            value,
+            interval,
+            duration,
+            at_message,
+            directions,
+        } = schedule;
+        if *kind.directions != directions {
+            kind = Box::leak(Box::new(FaultKind {
+                directions: Box::leak(Box::new(directions)),
+                ..*kind
+            }));
+        }
+        Self { kind, targets, value, interval, duration, at_message }
+    }
+
+    pub(super) fn to_inner(&self) -> inner::FaultSchedule {
+        let Self { kind, targets, value, interval, duration, at_message } = self.clone();
+        inner::FaultSchedule {
+            kind,
+            targets,
+            value,
+            interval,
+            duration,
+            at_message,
+            directions: kind.directions.clone(),
+        }
+    }
+}
+
+impl PartialEq for FaultSchedule {
+    fn eq(&self, other: &Self) -> bool {
+        self.to_inner() == other.to_inner()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -186,7 +252,7 @@ mod tests {
                 duration: 9,
                 at_message: false,
             };
-            let mut nemesis = inner::Nemesis::new(&[schedule], &config, Seed(7));
+            let mut nemesis = inner::Nemesis::new(&[schedule.to_inner()], &config, Seed(7));
             for _ in 0..20 {
                 let (_, fault) = nemesis.take_next(&mut || None).expect("faults recur");
                 let seen = Fault::of(fault.clone());

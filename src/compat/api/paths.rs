@@ -1,65 +1,13 @@
 //! The public modules. Each re-exports the items of the private modules that implement it, and adds their old names.
 
-pub use crate::cluster::{endpoint, http, setup};
+pub use crate::cluster::{endpoint, http};
 pub use crate::model::{generator, object, topology};
 pub use crate::output::{export, serve};
 pub use crate::runs::{record, store, timing};
 pub use crate::support::{escape, feature, leftovers, process, rng, text, time, version};
 pub use protocol::promise;
 
-/// Many runs that answer one question.
-pub mod campaign {
-    pub use crate::campaigns::*;
-
-    /// How often runs detect deliberate bugs.
-    pub mod calibrate {
-        pub use crate::campaigns::calibrate::*;
-
-        renamed! {
-            type Bench = CalibrationPlan;
-            type Caught = DetectionRate;
-        }
-    }
-
-    /// Benchmarks of settings.
-    pub mod compare {
-        pub use crate::campaigns::compare::*;
-
-        renamed! {
-            type Condition = FaultScenario;
-            type Ground = Backend;
-            type Measured = Measurements;
-            type Question = ComparisonPlan;
-        }
-    }
-
-    /// The exploration of all schedules of a small cluster.
-    pub mod prove {
-        pub use crate::campaigns::prove::*;
-
-        renamed! {
-            type Ask = PlannedOperation;
-            type Proof = ExplorationResult;
-            type Question = ExplorationPlan;
-        }
-    }
-
-    /// Runs with many seeds, in search of a violation.
-    pub mod torture {
-        pub use crate::campaigns::torture::*;
-
-        use std::path::Path;
-
-        renamed! {
-            type Charter = CampaignManifest;
-            type Ledger = CampaignStore;
-        }
-
-        renamed! {
-            fn read_charter(dir: &Path) -> anyhow::Result<CampaignManifest> = read_manifest;
-        }
-    }
-}
+pub mod campaign;
 
 /// The operations of clients, and whether a response means ok, fail or info.
 pub mod client {
@@ -77,25 +25,7 @@ pub mod deployment {
     pub use crate::explain::*;
 }
 
-/// The headline of a run, and its evidence.
-pub mod judge {
-    pub use crate::runs::judge::*;
-
-    use quorate_checker::Budget;
-
-    use crate::runs::run::Run;
-    use crate::workloads::Workload;
-
-    renamed! {
-        type Glance = Summary;
-        type Ladder = Hierarchy;
-        type More = WeakerModels;
-    }
-
-    renamed! {
-        fn glance(workload: &Workload, run: Run, budget: Budget) -> Summary = summarize;
-    }
-}
+pub mod judge;
 
 /// Distributions of latencies.
 pub mod latency {
@@ -110,7 +40,7 @@ pub mod latency {
 pub mod nemesis {
     pub use crate::model::nemesis::*;
 
-    pub use crate::compat::api::nemesis::{Fault, Nemesis};
+    pub use crate::compat::api::nemesis::{Fault, FaultSchedule, Nemesis};
 
     renamed! {
         type Disturbance = FaultSchedule;
@@ -199,87 +129,20 @@ pub mod quorum {
     }
 }
 
-/// Results as text, JSON, HTML and SVG.
-pub mod report {
-    pub use crate::output::report::*;
+pub mod report;
 
-    use quorate_checker::{Footing, KeyResult};
-    use serde_json::Value as Json;
+pub mod run;
 
-    use crate::campaigns::calibrate::{self, DetectionRate, Power};
-    use crate::model::promise::Promise;
-    use crate::model::quorum::Explanation;
-    use crate::runs::judge::Hierarchy;
-    use crate::workloads::Workload;
-
-    renamed! {
-        type Story<'a> = Diagram<'a>;
-        type Unit = AxisUnit;
-    }
-
-    renamed! {
-        fn false_alarms(rates: &[DetectionRate]) -> impl Iterator<Item = &DetectionRate> = calibrate::false_alarms;
-        fn ladder(results: &Hierarchy) -> String = hierarchy;
-        fn promised(workload: &Workload, promise: &Promise, remarks: &[&str]) -> String = guarantee_text;
-        fn quoted(power: &Power, workload: &str, ops: u64, runs: u64) -> Vec<String> = detection_power;
-        fn survivors(rates: &[DetectionRate]) -> Vec<&'static str> = calibrate::survivors;
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `key_of_consistency`"]
-    pub fn key_on_rung(result: &KeyResult, footing: &Footing) -> Json {
-        key_of_consistency(result, &footing.clone().into())
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `guarantee_json`"]
-    pub fn promised_json(
-        workload: &Workload,
-        promise: &Promise,
-        remarks: &[&str],
-        quorums: &Explanation,
-    ) -> Json {
-        guarantee_json(workload, promise, remarks, Some(quorums))
-    }
-}
-
-/// Executes one run: generates operations, passes them to a world, and records them.
-pub mod run {
-    pub use crate::runs::run::*;
-
-    pub use crate::compat::api::world::run_in;
-
-    use crate::runs::record::Recorder;
-    use crate::support::rng::Seed;
-    use crate::workloads::Workload;
-    use crate::worlds::sim::Detail;
-
-    renamed! {
-        type Asked = NodeAssignment;
-        type Done<'r> = ObjectOp<'r>;
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `simulate_with`"]
-    pub fn simulate_into(
-        recorder: Recorder<'_>,
-        workload: &Workload,
-        seed: Seed,
-        watch: &mut dyn FnMut(Progress) -> bool,
-    ) -> Result<Run, RunError> {
-        simulate_with(workload, seed, recorder, Detail::TrafficTimeline, watch)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `simulate_with`"]
-    pub fn simulate_weighing(workload: &Workload, seed: Seed) -> Result<Run, RunError> {
-        simulate_into(Recorder::new(None), workload, seed, &mut |_| true)
-    }
+/// What a real cluster consists of besides the modes of its clients: what the user has chosen, and what its nodes report.
+pub mod setup {
+    pub use crate::cluster::view::*;
+    pub use crate::compat::api::setup::Setup;
 }
 
 /// Real databases: how to find, start and query each, and what it guarantees.
 pub mod systems {
-    pub use crate::databases::SERVER_SYSTEMS as SYSTEMS;
+    pub use crate::compat::api::existing::{Existing, TestData};
+    pub use crate::compat::api::system::{SYSTEMS, System, SystemWithModes, configured, named};
     pub use crate::databases::live::*;
 
     renamed! {
@@ -291,6 +154,7 @@ pub mod systems {
 /// Workloads: which cluster runs, what clients do, which faults are injected, and the expected outcome.
 pub mod workload {
     pub use crate::cluster::Replication;
+    pub use crate::compat::api::workload::Workload;
     pub use crate::databases::MODELLED_SYSTEMS as SYSTEMS;
     pub use crate::databases::settings::{
         Assumption, DatabaseConfig, DatabaseSetting, DatabaseSettings, System, Translation, Value,
@@ -337,6 +201,7 @@ pub mod world {
         pub use crate::worlds::live::*;
 
         pub use crate::compat::api::elsewhere::Elsewhere;
+        pub use crate::compat::api::live::{LiveNodes, discover, measure, remove_registers};
 
         renamed! {
             type Place = RunPaths;

@@ -1,6 +1,7 @@
 //! The public trait [`World`], which takes [`FaultAction`]s, and its adapters from and to the trait that the runner
 //! uses, which takes every [`Change`].
 
+use crate::compat::api::workload::Workload;
 use crate::model::client::Operation;
 use crate::model::nemesis::{Change, FaultAction, Link, MessageAction};
 use crate::model::protocol::NodeId;
@@ -8,7 +9,6 @@ use crate::runs::record::Recorder;
 use crate::runs::run::{self, Progress, Run, RunError};
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
 use crate::worlds::live::{ExternalStore, Live};
 use crate::worlds::sim::Simulation;
 use crate::worlds::{Completion, Traffic, TrafficTimeline, World as InnerWorld, WorldError};
@@ -92,7 +92,7 @@ pub fn run_in(
     run::run_in(
         &mut Adapter { world, passed_on: Vec::new(), applied: 0 },
         recorder,
-        workload,
+        &workload.to_spec(),
         seed,
         watch,
     )

@@ -9,17 +9,20 @@ mod settings;
 mod status;
 mod strategy;
 
+use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::live::{SystemWithModes, UnderLoad};
 use super::settings::DatabaseConfig;
-use super::{Compatible, Database, Server, given};
+use super::{Compatible, Database, System, given};
+use crate::databases::live::RealCluster;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CASSANDRA, &settings::SCYLLA],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/CommitLog-*.log", "*-Data.db"],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::Cassandra),
+        test_data: Some(&live::Cassandra),
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: None, needs_table: true }),
         under_load: UnderLoad {
@@ -33,7 +36,7 @@ pub(super) const DATABASE: Database = Database {
         programs: &["org.apache.cassandra.service.CassandraDaemon", "scylla"],
         // It has no leader.
         failover: |_| None,
-        ..Server::new(&live::Cassandra)
+        ..System::new(&live::Cassandra)
     }],
     releases: &[product(
         "cassandra",
@@ -44,8 +47,8 @@ pub(super) const DATABASE: Database = Database {
 };
 
 /// The levels, and the replicas that the keyspace of the test has in each data centre.
-fn reported_config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
-    let replicas = real.system.test_data()?.replicas(real.system.setup(), n.into())?;
+fn reported_config(real: &RealCluster, n: u16) -> Option<DatabaseConfig> {
+    let replicas = real.system.test_data?.replicas(real.spec(), n.into())?;
     Some(DatabaseConfig {
         system: settings::CASSANDRA.name.to_owned(),
         replicas: replicas.parse().ok()?,

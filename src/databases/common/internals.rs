@@ -1,30 +1,19 @@
-//! What Quorate knows of the inside of a server that it starts: its maintenance, its files, its log and its settings.
+//! What Quorate knows of the inside of a server that it starts: its files, its log and its settings.
 //! None of this is used on a cluster that already runs.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use super::live::{Cluster, Pending, System};
-use super::row::{MemberRequest, Server};
-use crate::cluster::setup::Setup;
-use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
-use crate::model::protocol::NodeId;
-use crate::support::process::Signal;
+use super::live::{Cluster, Pending};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::RealCluster;
+use crate::databases::live::capabilities::{MemberRequest, Members};
 
-/// A part of the error with which a server is set up whose version has no such mode. A campaign goes on without it.
-pub(crate) const LACKS_READ_MODE: &str = "lacks the read mode";
+use crate::model::nemesis::{FaultKind, Maintenance, Moment};
+use crate::support::process::Signal;
 
 /// The part of a row that says so. Each field may be left as in [`Self::UNKNOWN`].
 pub(crate) struct Internals {
-    /// The requests for the maintenance that it has.
-    pub(crate) maintenance: &'static [(Maintenance, MemberRequest)],
-    /// How an operator changes its members.
-    pub(crate) membership: Option<Membership>,
-    /// Asks the cluster to take in a node that runs with an empty disk; `None` if nodes join by themselves.
-    pub(crate) join: Option<MemberRequest>,
-    /// Whether Quorate can find out which node leads.
-    pub(crate) has_leader: bool,
     /// Why it lacks a kind of fault, as a clause.
     pub(crate) why_lacking: &'static str,
     /// The signal that shuts it down.
@@ -39,12 +28,11 @@ pub(crate) struct Internals {
     pub(crate) corruption_reports: &'static [&'static str],
     /// When such a report does not mean that data is damaged.
     pub(crate) false_alarms: Option<FalseAlarms>,
-    /// Reads the copy of the test data on one node.
-    pub(crate) read_replica: Option<ReplicaRequest>,
+
     /// The settings of its servers that leave its guarantee as it is; `None` if no setting can be passed to them.
     pub(crate) settings: Option<&'static [ServerSetting]>,
     /// Whether it may acknowledge a write before even the kernel has it, so that a plain kill loses it.
-    pub(crate) defers_writes: fn(&Setup) -> bool,
+    pub(crate) defers_writes: fn(&ClusterSpec) -> bool,
     /// Whether each major version has its own format of data, so that it cannot be upgraded in place.
     pub(crate) has_data_per_major: bool,
     /// Whether its client can write values of a given size.
@@ -55,53 +43,10 @@ pub(crate) struct Internals {
     pub(crate) campaign: Option<CampaignScale>,
 }
 
-/// Returns `None` for a node that is not meant to have a copy.
-type ReplicaRequest = fn(&Arc<Cluster>, NodeId) -> Pending<Result<Option<Replica>, String>>;
-
-/// The copy of the test data on one node. Copies at the same position must have the same contents.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Replica {
-    /// How much of the replicated log it has applied, in the words of the system.
-    pub(crate) position: String,
-    /// What it has, by name: keys with their versions, or digests.
-    pub(crate) contents: BTreeMap<String, String>,
-}
-
-#[derive(Clone, Copy)]
-pub(crate) struct Membership {
-    /// Removes a member, which may still run.
-    pub(crate) remove: MemberRequest,
-    /// Adds a member, which then starts with an empty disk.
-    pub(crate) add: MemberRequest,
-}
-
-/// A moment at which a node is in the middle of something.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Moment {
-    pub(crate) trigger: Trigger,
-    pub(crate) cause: Cause,
-}
-
-impl Moment {
-    /// Whether it only comes when a follower gets a snapshot.
-    pub(crate) fn needs_snapshot(&self) -> bool {
-        matches!(self.cause, Cause::After(kind) if *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT)
-    }
-}
-
-/// What brings a moment about.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Cause {
-    /// This kind of fault is active on the node.
-    During(&'static FaultKind),
-    /// This kind of fault has ended on the node.
-    After(&'static FaultKind),
-}
-
 #[derive(Clone, Copy)]
 pub(crate) struct SnapshotTransfer {
     /// The number of writes after which the log of the leader no longer has what a follower lacks.
-    pub(crate) writes: fn(&Setup) -> u64,
+    pub(crate) writes: fn(&ClusterSpec) -> u64,
     /// A part of the line that a follower logs when it gets a snapshot.
     pub(crate) logged: &'static str,
 }
@@ -143,10 +88,6 @@ impl fmt::Debug for Internals {
 
 impl Internals {
     pub(crate) const UNKNOWN: Self = Self {
-        maintenance: &[],
-        membership: None,
-        join: None,
-        has_leader: true,
         why_lacking: "Quorate has no such operation for it",
         stop_signal: Signal::TERM,
         checksummed_files: &[],
@@ -154,7 +95,7 @@ impl Internals {
         snapshot_transfer: None,
         corruption_reports: &[],
         false_alarms: None,
-        read_replica: None,
+
         settings: None,
         defers_writes: |_| false,
         has_data_per_major: false,
@@ -163,29 +104,50 @@ impl Internals {
         campaign: None,
     };
 
-    pub(crate) fn of(system: &dyn System) -> &'static Self {
-        match &system.setup().server {
-            Some(server) => super::own::internals(server),
-            None => Server::of(system).map_or(&Self::UNKNOWN, |server| server.internals),
-        }
-    }
-
-    pub(crate) fn request(&self, wanted: Maintenance) -> Option<MemberRequest> {
-        self.maintenance.iter().find(|(what, _)| *what == wanted).map(|(_, request)| *request)
-    }
-
-    /// Why a kind of fault cannot be injected into this system, as a clause; `None` if it can.
-    pub(crate) fn lacks(&self, kind: &FaultKind) -> Option<&'static str> {
-        let is_missing = kind.maintenance.is_some_and(|what| self.request(what).is_none())
-            || *kind == FaultKind::REMOVE_MEMBER && self.membership.is_none()
-            || *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && self.snapshot_transfer.is_none();
-        is_missing.then_some(self.why_lacking)
-    }
-
     /// The setting of the servers that has this name.
     pub(crate) fn setting(&self, name: &str) -> Option<&'static ServerSetting> {
         let is_called = |setting: &&ServerSetting| super::settings::table::same(setting.name, name);
         self.settings?.iter().find(is_called)
+    }
+}
+
+/// A server of the user has these internals in its description, and a built-in system in its row.
+impl RealCluster {
+    pub(crate) fn checksummed_files(&self) -> Vec<&str> {
+        match &self.spec.server {
+            Some(server) => server.files.iter().map(String::as_str).collect(),
+            None => self.system.internals.checksummed_files.to_vec(),
+        }
+    }
+
+    pub(crate) fn moments(&self) -> &[Moment] {
+        self.spec.server.as_ref().map_or(self.system.internals.moments, |server| &server.moments)
+    }
+
+    /// The writes after which a follower needs a snapshot, and a part of the line that it logs when it gets one.
+    pub(crate) fn snapshot_transfer(&self) -> Option<(u64, &str)> {
+        if let Some(server) = &self.spec.server {
+            let (writes, logged) = server.snapshot_transfer.as_ref()?;
+            return Some((*writes, logged));
+        }
+        let SnapshotTransfer { writes, logged } = self.system.internals.snapshot_transfer?;
+        Some((writes(&self.spec), logged))
+    }
+
+    pub(crate) fn maintenance(&self, what: Maintenance) -> Option<MemberRequest> {
+        self.system.maintenance?.request(what, &self.spec)
+    }
+
+    pub(crate) fn members(&self) -> Option<&'static dyn Members> {
+        self.system.members.filter(|members| members.can_change(&self.spec))
+    }
+
+    /// Why a kind of fault cannot be injected into this cluster, as a clause; `None` if it can.
+    pub(crate) fn lacks(&self, kind: &FaultKind) -> Option<&'static str> {
+        let is_missing = kind.maintenance.is_some_and(|what| self.maintenance(what).is_none())
+            || *kind == FaultKind::REMOVE_MEMBER && self.members().is_none()
+            || *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && self.snapshot_transfer().is_none();
+        is_missing.then_some(self.system.internals.why_lacking)
     }
 }
 

@@ -11,5 +11,5 @@ pub(crate) mod settings;
 mod started;
 
 pub(crate) use modes::{Access, ModeNames, given, settings_of};
-pub(crate) use row::{Compatible, Database, HelperKind, Server};
+pub(crate) use row::{Compatible, Database, HelperKind, System};
 pub(crate) use started::config_in_modes;

@@ -3,9 +3,10 @@
 //! `--system` names a mode, such as `wait-one`, and `explain` names settings, such as `WAIT 1`. One table of each
 //! database (`Behaviour::modes`) translates in both directions.
 
-use super::live::{Mode, Modes, System, SystemInfo, SystemWithModes};
+use super::live::{Mode, Modes, System, SystemInfo};
 use super::settings::behaviour::Given;
 use super::settings::{self, Value};
+use crate::databases::live::RealCluster;
 
 /// What a mode applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +56,7 @@ type Resolved = Vec<(usize, Value)>;
 
 impl ModeNames {
     /// `None` if the system has no table of settings.
-    pub(crate) fn of(system: &dyn System, access: Access) -> Option<Self> {
+    pub(crate) fn of(system: &System, access: Access) -> Option<Self> {
         Some(Self { vendor: settings_of(system)?, access, modes: access.modes(system.facts()) })
     }
 
@@ -127,11 +128,11 @@ impl ModeNames {
 }
 
 /// The table of the settings of a real system; `None` if it has none.
-pub(crate) fn settings_of(system: &dyn System) -> Option<&'static settings::System> {
-    super::row::find(system)?.0.settings.first().copied()
+pub(crate) fn settings_of(system: &System) -> Option<&'static settings::System> {
+    system.database()?.settings.first().copied()
 }
 
-impl SystemWithModes {
+impl RealCluster {
     /// The modes for which the vendor has other names, on `n` nodes, such as `write wait-one (WAIT 1)`.
     pub(crate) fn vendor_names(&self, n: u16) -> Vec<String> {
         let mut names = Vec::new();

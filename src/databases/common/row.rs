@@ -1,16 +1,18 @@
 //! What Quorate knows of a database: its row in [`DATABASES`].
 
-use std::sync::Arc;
+use std::{fmt, io};
 
 use super::files::Format;
 use super::internals::Internals;
 use super::live::release::Product;
-use super::live::{Cluster, Modes, Pending, System, SystemWithModes, UnderLoad};
+use super::live::{Modes, UnderLoad};
 use super::settings::behaviour::Given;
 use super::settings::{self, Assumption, DatabaseConfig};
-use crate::cluster::setup::{Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::View;
 use crate::databases::DATABASES;
-use crate::model::protocol::NodeId;
+use crate::databases::live::capabilities::{Admission, Db, Lifecycle, Maintain, Members, Replicas};
+use crate::databases::live::{RealCluster, SystemInfo, TestData};
 use crate::support::time::{Nanos, SECOND};
 
 /// The failover time of a database whose row states none. Its runs then need a failover, so an omission is no pass.
@@ -27,7 +29,7 @@ pub(crate) struct Database {
     /// The files or folders that show where it keeps its data and its write-ahead log, as patterns of `find -path`.
     pub(crate) data_files: &'static [&'static str],
     /// The ways in which it runs, for `--system` and `--connect`.
-    pub(crate) servers: &'static [Server],
+    pub(crate) servers: &'static [System],
     /// Where its releases come from, for `NAME@VERSION`.
     pub(crate) releases: &'static [Product],
 }
@@ -41,8 +43,8 @@ impl Database {
         })
     }
 
-    pub(crate) fn data_files_of(system: &dyn System) -> &'static [&'static str] {
-        find(system).map_or(&[], |(database, _)| database.data_files)
+    pub(crate) fn data_files_of(system: &System) -> &'static [&'static str] {
+        system.database().map_or(&[], |database| database.data_files)
     }
 
     /// A database without any part.
@@ -56,17 +58,18 @@ impl Database {
     };
 }
 
-/// A request about one member of a cluster. It is repeated if it fails.
-pub(crate) type MemberRequest = fn(&Arc<Cluster>, NodeId) -> Pending<Result<(), String>>;
-
 /// One way in which a database runs, such as Redis with Sentinel.
-pub(crate) struct Server {
-    /// How to start, discover and query it.
-    pub(crate) system: &'static dyn System,
-    /// Whether Quorate can start it. Otherwise it is a variant that only discovery finds.
-    pub(crate) can_start: bool,
-    /// Makes the other members forget one, the opposite of [`System::admit`]; `None` if they are not told.
-    pub(crate) dismiss: Option<MemberRequest>,
+#[derive(Clone, Copy)]
+pub(crate) struct System {
+    pub(crate) db: &'static dyn Db,
+    /// `None` if Quorate cannot start it.
+    pub(crate) lifecycle: Option<&'static dyn Lifecycle>,
+    /// `None` if Quorate cannot test a cluster that already runs.
+    pub(crate) test_data: Option<&'static dyn TestData>,
+    pub(crate) admission: Option<&'static dyn Admission>,
+    pub(crate) members: Option<&'static dyn Members>,
+    pub(crate) maintenance: Option<&'static dyn Maintain>,
+    pub(crate) replicas: Option<&'static dyn Replicas>,
     /// What campaigns and the faults of servers need to know.
     pub(crate) internals: &'static Internals,
     /// What a benchmark needs to know.
@@ -89,14 +92,14 @@ pub(crate) struct Server {
     pub(crate) has_levels: bool,
     /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
     /// settings of the database cannot describe such a cluster.
-    pub(crate) started_with: fn(Modes, &Setup, u16) -> Option<Given>,
+    pub(crate) started_with: fn(Modes, &ClusterSpec, u16) -> Option<Given>,
     /// How many of a number of nodes that Quorate starts have a replica of the test data; `None` if the settings of the
     /// database do not describe how the data is placed.
-    pub(crate) replicas: fn(Modes, &Setup, u16) -> Option<u16>,
+    pub(crate) replica_count: fn(Modes, &ClusterSpec, u16) -> Option<u16>,
     /// Further settings that describe the cluster which Quorate starts, such as the lack of a failover.
     pub(crate) surroundings: &'static [(&'static str, &'static str)],
     /// The configuration of a number of nodes, as far as the cluster has reported it.
-    pub(crate) reported_config: fn(SystemWithModes, u16) -> Option<DatabaseConfig>,
+    pub(crate) reported_config: fn(&RealCluster, u16) -> Option<DatabaseConfig>,
     /// By write mode, what the system relies on if it promises more than its settings do.
     pub(crate) relies_on: &'static [(&'static str, Assumption)],
 }
@@ -123,13 +126,17 @@ pub(crate) struct Compatible {
     pub(crate) needs_table: bool,
 }
 
-impl Server {
+impl System {
     /// A server of which nothing else is known.
-    pub(crate) const fn new(system: &'static dyn System) -> Self {
+    pub(crate) const fn new(db: &'static dyn Db) -> Self {
         Self {
-            system,
-            can_start: true,
-            dismiss: None,
+            db,
+            lifecycle: None,
+            test_data: None,
+            admission: None,
+            members: None,
+            maintenance: None,
+            replicas: None,
             internals: &Internals::UNKNOWN,
             under_load: UnderLoad::UNKNOWN,
             compatible: None,
@@ -140,7 +147,7 @@ impl Server {
             failover: |_| Some(ASSUMED_FAILOVER),
             has_levels: false,
             started_with: |_, _, _| Some(Given::new()),
-            replicas: |_, _, nodes| Some(nodes),
+            replica_count: |_, _, nodes| Some(nodes),
             surroundings: &[],
             reported_config: super::config_in_modes,
             relies_on: &[],
@@ -151,42 +158,40 @@ impl Server {
         DATABASES.iter().flat_map(|database| database.servers)
     }
 
-    /// The row of a system; `None` for one that a user of the library has written.
-    pub(crate) fn of(system: &dyn System) -> Option<&'static Self> {
-        find(system).map(|(_, server)| server)
+    pub(crate) fn called(name: &str) -> Option<&'static Self> {
+        Self::all().find(|system| system.facts().name == name)
     }
 
-    /// How long a cluster that was discovered takes to replace its leader, if it is known to do so.
-    pub(crate) fn failover_of(system: &dyn System) -> Option<Nanos> {
-        let setup = system.setup();
-        if setup.nodes.len() < 2 || matches!(setup.replicas[..], [(_, 1)]) {
-            return None;
-        }
-        (Self::of(system)?.failover)(setup.view()?)
+    pub(crate) fn facts(&self) -> &'static SystemInfo {
+        self.db.facts()
     }
 
-    /// What replaces the leader of a cluster, as a noun, if that may run apart from its nodes and was not named.
-    pub(crate) fn unreached_electors(system: &dyn System) -> Option<&'static str> {
-        let is_unreached = system.setup().helpers.is_empty() && system.setup().location.is_none();
-        Self::failover_of(system)
-            .and(Self::of(system)?.helpers.first())
-            .map(|kind| kind.what)
-            .filter(|_| is_unreached)
+    /// The error for a system without a [`Lifecycle`].
+    pub(crate) fn cannot_start(&self) -> io::Error {
+        io::Error::other(format!("Quorate does not start {self:?}; expected --connect"))
     }
 
-    /// The names that the unit of a system's server may have, separated by spaces.
-    pub(crate) fn units_of(system: &dyn System) -> String {
-        let units = Self::of(system).and_then(|server| (server.units)(system.setup().view()));
-        units.unwrap_or_else(|| system.facts().name.to_owned())
+    pub(crate) fn default_modes(&self) -> Modes {
+        let facts = self.facts();
+        Modes { read: facts.reads[0].name, write: facts.writes[0].name, isolation: None }
+    }
+
+    /// `None` for a server of the user.
+    pub(super) fn database(&self) -> Option<&'static Database> {
+        DATABASES.iter().copied().find(|database| database.servers.contains(self))
     }
 }
 
-pub(super) fn find(system: &dyn System) -> Option<(&'static Database, &'static Server)> {
-    let name = system.facts().name;
-    DATABASES.iter().find_map(|database| {
-        let server = database.servers.iter().find(|server| server.system.facts().name == name)?;
-        Some((*database, server))
-    })
+impl PartialEq for System {
+    fn eq(&self, other: &Self) -> bool {
+        self.facts().name == other.facts().name
+    }
+}
+
+impl fmt::Debug for System {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.facts().name)
+    }
 }
 
 #[cfg(test)]
@@ -196,8 +201,8 @@ mod tests {
     #[test]
     fn every_database_with_a_url_states_its_failover() {
         let mut exempt = Vec::new();
-        for server in Server::all().filter(|server| server.system.test_data().is_some()) {
-            let name = server.system.facts().name;
+        for server in System::all().filter(|server| server.test_data.is_some()) {
+            let name = server.facts().name;
             match (server.failover)(&View::default()) {
                 Some(time) => assert_ne!(time, ASSUMED_FAILOVER, "{name} states no failover time"),
                 None => exempt.push(name),

@@ -5,18 +5,20 @@ mod settings;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Database, Server};
+use super::{Database, System};
 use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::CONSUL],
     data_files: &["*/raft/raft.db", "*/raft/wal"],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::Consul),
+        test_data: Some(&live::Consul),
         under_load: UnderLoad::USUAL,
         programs: &["consul"],
         // The longest election timeout with the default `raft_multiplier`.
         failover: |_| Some(10 * SECOND),
-        ..Server::new(&live::Consul)
+        ..System::new(&live::Consul)
     }],
     releases: &[product(
         "consul",

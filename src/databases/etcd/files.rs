@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::health::{self, LAG_MAX, Report, address, alarm, cells};
-use crate::cluster::setup::host_and_port;
+use crate::cluster::view::host_and_port;
 use crate::cluster::{Dataset, Deployment, Impairment, Knowledge, Source, Unknown};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on, uniform};

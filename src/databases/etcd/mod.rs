@@ -9,7 +9,7 @@ mod settings;
 pub(super) use self::manifests::members_at;
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Compatible, Database, Server};
+use super::{Compatible, Database, System};
 use crate::support::time::SECOND;
 use health::alarm;
 
@@ -18,15 +18,20 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/member/snap", "*/????????????????-????????????????.wal"],
-    servers: &[Server {
-        dismiss: Some(live::dismiss),
+    servers: &[System {
+        lifecycle: Some(&live::Etcd),
+        admission: Some(&live::Etcd),
+        test_data: Some(&live::Etcd),
+        maintenance: Some(&live::Etcd),
+        members: Some(&live::Etcd),
+        replicas: Some(&live::Etcd),
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: None, needs_table: false }),
         under_load: UnderLoad::USUAL,
         programs: &["etcd"],
         // The default of --election-timeout, which a member does not report.
         failover: |_| Some(SECOND),
-        ..Server::new(&live::Etcd)
+        ..System::new(&live::Etcd)
     }],
     releases: &[product(
         "etcd",

@@ -4,13 +4,14 @@ mod live;
 mod settings;
 
 use super::settings::Assumption;
-use super::{Database, Server};
+use super::{Database, System};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::GLUSTERFS],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::GlusterFs),
         relies_on: &[("auto", LOCKS), ("mtime", HEALING)],
-        ..Server::new(&live::GlusterFs)
+        ..System::new(&live::GlusterFs)
     }],
     ..Database::BASE
 };

@@ -4,11 +4,15 @@ mod live;
 mod settings;
 
 use super::settings::Assumption;
-use super::{Database, Server};
+use super::{Database, System};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::HBASE],
-    servers: &[Server { relies_on: &[("put", FENCING)], ..Server::new(&live::HBase) }],
+    servers: &[System {
+        lifecycle: Some(&live::HBase),
+        relies_on: &[("put", FENCING)],
+        ..System::new(&live::HBase)
+    }],
     ..Database::BASE
 };
 

@@ -11,11 +11,13 @@ use hyper::header::CONTENT_TYPE;
 use serde_json::Value as Json;
 
 use crate::cluster::http::{Answer, Http, NoAnswer};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::hadoop::{AGAIN, ONCE, Setting, ZOOKEEPER, configure, java, zookeeper};
 use crate::databases::live::install::{Download, Source};
-use crate::databases::live::{Cluster, Modes, Pending, Role, Service, Start, System};
+use crate::databases::live::{Cluster, Modes, Pending, Role, Service, Start};
 use crate::model::client::{Action, Client, KnownError, Request, Response, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
@@ -76,12 +78,14 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Hdfs;
 
-impl System for Hdfs {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Hdfs {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
+}
 
-    fn promise(&self, _modes: Modes) -> Promise {
+impl Guarantees for Hdfs {
+    fn promise(&self, _modes: Modes, _: &ClusterSpec) -> Promise {
         Promise {
             condition: Condition::Eventual,
             because: "the active namenode answers without contacting the others".into(),
@@ -92,14 +96,11 @@ impl System for Hdfs {
             source: "HDFS documentation, \"High availability using the quorum journal manager\"",
         }
     }
+}
 
+impl Lifecycle for Hdfs {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         services(cluster, node, start, &FACTS.home().join("lib"))
-    }
-
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move { role(&cluster, node).await })
     }
 
     /// A node is ready once the active namenode knows all datanodes.
@@ -141,7 +142,16 @@ impl System for Hdfs {
             Ok(())
         })
     }
+}
 
+impl Health for Hdfs {
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move { role(&cluster, node).await })
+    }
+}
+
+impl Clients for Hdfs {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(HdfsClient { cluster: Arc::clone(cluster), open: None })
     }

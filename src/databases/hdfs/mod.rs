@@ -3,14 +3,15 @@
 mod live;
 mod settings;
 
-use super::{Database, Server};
+use super::{Database, System};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::HDFS],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::Hdfs),
         // The test is of the namenodes, and the settings are about datanodes.
-        replicas: |_, _, _| None,
-        ..Server::new(&live::Hdfs)
+        replica_count: |_, _, _| None,
+        ..System::new(&live::Hdfs)
     }],
     ..Database::BASE
 };

@@ -12,8 +12,8 @@ use super::HelperKind;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
 use super::live::{Modes, Shards, UnderLoad};
 use super::settings::behaviour::Given;
-use super::{Database, Server, given};
-use crate::cluster::setup::Setup;
+use super::{Database, System, given};
+use crate::cluster::spec::ClusterSpec;
 use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
@@ -21,12 +21,14 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/meta.properties"],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::Kafka),
+        test_data: Some(&live::Kafka),
         internals: &live::INTERNALS,
         under_load: UnderLoad { shards: Shards::PerKey, ..UnderLoad::USUAL },
         started_with,
-        replicas: |modes, setup, n| {
-            Some(live::Replication::new(modes, setup, n.into()).replicas as u16)
+        replica_count: |modes, spec, n| {
+            Some(live::Replication::new(modes, spec, n.into()).replicas as u16)
         },
         programs: &["kafka.Kafka"],
         // The default `broker.session.timeout.ms`, which only controllers know, and an election among those.
@@ -45,7 +47,7 @@ pub(super) const DATABASE: Database = Database {
                 is_same_program: true,
             },
         ],
-        ..Server::new(&live::Kafka)
+        ..System::new(&live::Kafka)
     }],
     releases: &[product(
         "kafka",
@@ -55,8 +57,8 @@ pub(super) const DATABASE: Database = Database {
     )],
 };
 
-fn started_with(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
-    let topic = live::Replication::new(modes, setup, n.into());
+fn started_with(modes: Modes, spec: &ClusterSpec, n: u16) -> Option<Given> {
+    let topic = live::Replication::new(modes, spec, n.into());
     let mut settings = given(&[("min.insync.replicas", &topic.least.to_string())]);
     // The mode `unclean` already stands for this setting.
     if topic.is_unclean && modes.write != "unclean" {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::javascript;
 use super::script::{Found, Script};
 use super::status::{self, State};
-use crate::cluster::setup::host_and_port;
+use crate::cluster::view::host_and_port;
 use crate::cluster::{Dataset, Deployment, Impairment, Knowledge, Source, Unknown};
 use crate::databases::files::file::File;
 use crate::databases::files::{Format, note_on, uniform};

@@ -11,8 +11,8 @@ mod status;
 use super::live::release::{Product, Registry, ServerFile, product};
 use super::live::{Modes, UnderLoad};
 use super::settings::behaviour::Given;
-use super::{Database, Server, given};
-use crate::cluster::setup::Setup;
+use super::{Database, System, given};
+use crate::cluster::spec::ClusterSpec;
 use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
@@ -20,7 +20,12 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/WiredTiger.wt", "*/WiredTigerLog.*"],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::MongoDb),
+        test_data: Some(&live::MongoDb),
+        maintenance: Some(&live::MongoDb),
+        members: Some(&live::MongoDb),
+        replicas: Some(&live::MongoDb),
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         units: |_| Some("mongod mongodb".to_owned()),
@@ -28,7 +33,7 @@ pub(super) const DATABASE: Database = Database {
         programs: &["mongod"],
         // `electionTimeoutMillis`, and the election itself.
         failover: |view| Some(view.failover.unwrap_or(10 * SECOND) + 2 * SECOND),
-        ..Server::new(&live::MongoDb)
+        ..System::new(&live::MongoDb)
     }],
     releases: &[Product {
         // Debian has no MongoDB.
@@ -42,13 +47,13 @@ pub(super) const DATABASE: Database = Database {
     }],
 };
 
-fn started_with(modes: Modes, setup: &Setup, n: u16) -> Option<Given> {
+fn started_with(modes: Modes, spec: &ClusterSpec, n: u16) -> Option<Given> {
     if modes.write.parse().is_ok_and(|count: u16| count > n) {
         return None;
     }
     let mut settings = Vec::new();
     for name in ["j", "readPreference"] {
-        settings.extend(setup.setting(name).map(|value| (name, value)));
+        settings.extend(spec.setting(name).map(|value| (name, value)));
     }
     Some(given(&settings))
 }

@@ -4,20 +4,20 @@ pub(super) mod live;
 
 use super::live::UnderLoad;
 use super::live::release::{Registry, ServerFile, product};
-use super::{Compatible, Database, Server};
-use crate::cluster::setup::View;
+use super::{Compatible, Database, System};
+use crate::cluster::view::View;
 
 pub(super) const DATABASE: Database = Database {
     data_files: &["*/ibdata1", "*/ib_logfile0", "*/#innodb_redo"],
-    servers: &[Server {
-        can_start: false,
+    servers: &[System {
+        test_data: Some(&live::Registers),
         compatible: Some(Compatible { modes: Some((live::LOCAL, "commit")), needs_table: true }),
         under_load: UnderLoad { pads_values: false, ..UnderLoad::USUAL },
         has_sql: true,
         units,
         programs: &["mysqld", "mariadbd"],
         failover: live::failover,
-        ..Server::new(&live::MySql)
+        ..System::new(&live::MySql)
     }],
     releases: &[product(
         "mysql",

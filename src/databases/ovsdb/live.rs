@@ -9,9 +9,11 @@ use serde_json::{Deserializer, Value as Json, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::{AnyClient, input_or_end};
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
-use crate::databases::live::{Cluster, Modes, Pending, Role, Service, Start, System};
+use crate::databases::live::{Cluster, Modes, Pending, Role, Service, Start};
 use crate::model::client::{Action, Client, KnownError, Operation, Request, Response};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{NodeId, Object, Value};
@@ -80,13 +82,15 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Ovsdb;
 
-impl System for Ovsdb {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Ovsdb {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
+}
 
+impl Guarantees for Ovsdb {
     /// The documentation only allows for duplicates if a client's connection breaks.
-    fn promise(&self, modes: Modes) -> Promise {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         const SOURCE: &str =
             "ovsdb(7), \"Understanding Cluster Consistency\"; Ongaro 2014, chapter 6";
         if modes.read == ANY {
@@ -109,7 +113,9 @@ impl System for Ovsdb {
             source: SOURCE,
         }
     }
+}
 
+impl Lifecycle for Ovsdb {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let schema = own.write("schema.json", &schema().to_string())?;
@@ -121,6 +127,18 @@ impl System for Ovsdb {
         Ok(vec![Service { name: "ovsdb", command }])
     }
 
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        let address = cluster.node(0).at(CLIENTS);
+        Box::pin(async move {
+            let insert = json!([DATABASE, { "op": "insert", "table": READS, "row": {} }]);
+            let inserted = async { Connection::open(address).await?.transact(insert).await };
+            let inserted = inserted.await.map_err(|error| error.to_string())?;
+            error(&inserted).map_or(Ok(()), |error| Err(error.to_string()))
+        })
+    }
+}
+
+impl Health for Ovsdb {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let address = cluster.node(node).at(CLIENTS);
         Box::pin(async move {
@@ -133,17 +151,9 @@ impl System for Ovsdb {
             }
         })
     }
+}
 
-    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
-        let address = cluster.node(0).at(CLIENTS);
-        Box::pin(async move {
-            let insert = json!([DATABASE, { "op": "insert", "table": READS, "row": {} }]);
-            let inserted = async { Connection::open(address).await?.transact(insert).await };
-            let inserted = inserted.await.map_err(|error| error.to_string())?;
-            error(&inserted).map_or(Ok(()), |error| Err(error.to_string()))
-        })
-    }
-
+impl Clients for Ovsdb {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(OvsdbClient { cluster: Arc::clone(cluster), open: None })
     }

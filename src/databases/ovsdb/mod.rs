@@ -3,12 +3,13 @@
 mod live;
 
 use super::live::UnderLoad;
-use super::{Database, Server};
+use super::{Database, System};
 
 pub(super) const DATABASE: Database = Database {
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::Ovsdb),
         under_load: UnderLoad { pads_values: false, ..UnderLoad::USUAL },
-        ..Server::new(&live::Ovsdb)
+        ..System::new(&live::Ovsdb)
     }],
     ..Database::BASE
 };

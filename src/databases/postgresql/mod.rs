@@ -10,18 +10,25 @@ mod standbys;
 
 use super::HelperKind;
 use super::live::release::{Registry, ServerFile, product};
-use super::live::{Modes, SystemWithModes, UnderLoad};
+use super::live::{Modes, UnderLoad};
 use super::settings::behaviour::Given;
 use super::settings::{Assumption, DatabaseConfig};
-use super::{Compatible, Database, Server, config_in_modes, given};
-use crate::cluster::setup::{Setup, View};
+use super::{Compatible, Database, System, config_in_modes, given};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::View;
+use crate::databases::live::RealCluster;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::POSTGRESQL],
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/global/pg_control", "*/archive_status"],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::PostgreSql),
+        admission: Some(&live::PostgreSql),
+        test_data: Some(&live::PostgreSql),
+        maintenance: Some(&live::PostgreSql),
+        replicas: Some(&live::PostgreSql),
         internals: &live::INTERNALS,
         compatible: Some(Compatible { modes: Some(("any", "on")), needs_table: true }),
         under_load: UnderLoad::USUAL,
@@ -39,7 +46,7 @@ pub(super) const DATABASE: Database = Database {
             is_same_program: false,
         }],
         failover: live::failover,
-        ..Server::new(&live::PostgreSql)
+        ..System::new(&live::PostgreSql)
     }],
     releases: &[product(
         "postgresql",
@@ -59,15 +66,15 @@ fn units(view: Option<&View>) -> Option<String> {
     Some(format!("postgresql@{major}-main postgresql-{major} postgresql"))
 }
 
-fn started_with(_: Modes, _: &Setup, n: u16) -> Option<Given> {
+fn started_with(_: Modes, _: &ClusterSpec, n: u16) -> Option<Given> {
     let standbys = if n > 1 { format!("ANY {}", n / 2) } else { "''".to_owned() };
     Some(given(&[(STANDBYS, &standbys)]))
 }
 
 /// The settings of the modes, with the synchronous standbys that the primary has reported.
-fn reported_config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
+fn reported_config(real: &RealCluster, n: u16) -> Option<DatabaseConfig> {
     // A run may only ask one node, such as a proxy, though another can take over.
-    let managed = real.system.setup().view().filter(|view| live::failover(view).is_some());
+    let managed = real.spec().view().filter(|view| live::failover(view).is_some());
     let members = managed.map_or(n, |view| {
         view.members.iter().filter(|it| it.node.has_data()).count().max(2) as u16
     });
@@ -76,7 +83,7 @@ fn reported_config(real: SystemWithModes, n: u16) -> Option<DatabaseConfig> {
         config.settings.extend(given(&[("any-standby", "on")]));
     }
     let standbys = config.settings.iter_mut().find(|(name, _)| name == STANDBYS);
-    if let Some(((_, value), reported)) = standbys.zip(real.system.setup().reported(STANDBYS)) {
+    if let Some(((_, value), reported)) = standbys.zip(real.spec().reported(STANDBYS)) {
         reported.clone_into(value);
     }
     Some(config)

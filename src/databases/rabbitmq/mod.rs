@@ -3,14 +3,16 @@
 mod live;
 mod settings;
 
-use super::{Database, Server};
+use super::{Database, System};
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::RABBITMQ],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::RabbitMq),
+        admission: Some(&live::RabbitMq),
         // The queue of a test is on one node or on all, depending on the mode, so the nodes are not its replicas.
         started_with: |_, _, _| None,
-        ..Server::new(&live::RabbitMq)
+        ..System::new(&live::RabbitMq)
     }],
     ..Database::BASE
 };

@@ -11,8 +11,9 @@ use super::live::release::{Registry, ServerFile, product};
 use super::live::{Modes, Shards, UnderLoad};
 use super::settings::behaviour::Given;
 use super::settings::majority;
-use super::{Compatible, Database, Server, given};
-use crate::cluster::setup::{Setup, View};
+use super::{Compatible, Database, System, given};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::View;
 
 pub(super) const DATABASE: Database = Database {
     settings: &[&settings::REDIS],
@@ -20,7 +21,10 @@ pub(super) const DATABASE: Database = Database {
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*.rdb", "*.aof"],
     servers: &[
-        Server {
+        System {
+            lifecycle: Some(&live::Redis),
+            test_data: Some(&live::Redis),
+            maintenance: Some(&live::Redis),
             internals: &live::INTERNALS,
             compatible: Some(Compatible { modes: Some(("any", "async")), needs_table: false }),
             under_load: UnderLoad::USUAL,
@@ -34,15 +38,17 @@ pub(super) const DATABASE: Database = Database {
                 is_same_program: true,
             }],
             failover: live::failover,
-            ..Server::new(&live::Redis)
+            ..System::new(&live::Redis)
         },
-        Server {
+        System {
+            lifecycle: Some(&live::RedisCluster),
+            test_data: Some(&live::RedisCluster),
             // The settings are those of Redis with Sentinel, which has no shards.
-            replicas: |_, _, _| None,
+            replica_count: |_, _, _| None,
             under_load: UnderLoad { shards: Shards::Modulo(live::HASHES), ..UnderLoad::USUAL },
             units,
             failover: |view| Some(live::shards::failover(view)),
-            ..Server::new(&live::RedisCluster)
+            ..System::new(&live::RedisCluster)
         },
     ],
     releases: &[
@@ -62,7 +68,7 @@ pub(super) const DATABASE: Database = Database {
 };
 
 /// Each node has an append-only file and a Sentinel, and a majority of the Sentinels must agree on a failure.
-fn started_with(_: Modes, _: &Setup, n: u16) -> Option<Given> {
+fn started_with(_: Modes, _: &ClusterSpec, n: u16) -> Option<Given> {
     let quorum = majority(n).to_string();
     Some(given(&[("appendonly", "yes"), ("appendfsync", "everysec"), ("quorum", &quorum)]))
 }

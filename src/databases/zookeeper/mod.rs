@@ -9,7 +9,7 @@ mod settings;
 pub(super) use self::manifests::ensemble_at;
 use super::live::UnderLoad;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
-use super::{Database, Server};
+use super::{Database, System};
 use crate::support::time::SECOND;
 
 pub(super) const DATABASE: Database = Database {
@@ -17,13 +17,17 @@ pub(super) const DATABASE: Database = Database {
     files: Some(&files::FORMAT),
     manifests: Some(&manifests::MANIFESTS),
     data_files: &["*/version-2"],
-    servers: &[Server {
+    servers: &[System {
+        lifecycle: Some(&live::ZooKeeper),
+        test_data: Some(&live::ZooKeeper),
+        members: Some(&live::ZooKeeper),
+        replicas: Some(&live::ZooKeeper),
         internals: &live::INTERNALS,
         under_load: UnderLoad::USUAL,
         programs: &["org.apache.zookeeper.server.quorum.QuorumPeerMain"],
         // `syncLimit` times `tickTime` in its sample configuration.
         failover: |_| Some(10 * SECOND),
-        ..Server::new(&live::ZooKeeper)
+        ..System::new(&live::ZooKeeper)
     }],
     releases: &[product(
         "zookeeper",

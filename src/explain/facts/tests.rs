@@ -5,7 +5,7 @@ use expect_test::expect;
 
 use super::Fact;
 use crate::cluster::Deployment;
-use crate::cluster::setup::{Peer, Stored, View};
+use crate::cluster::view::{Peer, Stored, View};
 use crate::explain::Options;
 use crate::model::topology::{Node, Origin};
 

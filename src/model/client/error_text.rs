@@ -4,17 +4,19 @@
 //! only in its address.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::KnownError;
 
-/// Errors are kept until the program ends, so later texts are dropped.
+/// The table has a fixed size, so later texts are dropped.
 const TEXTS_MAX: usize = 2000;
 const CHARS_MAX: usize = 240;
 
+static SLOTS: [OnceLock<(KnownError, String)>; TEXTS_MAX] = [const { OnceLock::new() }; TEXTS_MAX];
+
 struct Texts {
     /// By the name and the meaning of the general error, and the text without its numbers.
-    errors: BTreeMap<(&'static str, bool, String), &'static KnownError>,
+    errors: BTreeMap<(&'static str, bool, &'static str, String), &'static KnownError>,
     /// The first text of each, by its address.
     examples: BTreeMap<usize, &'static str>,
 }
@@ -28,24 +30,31 @@ fn texts() -> MutexGuard<'static, Texts> {
 impl KnownError {
     /// The same error with a text. Texts that differ only in numbers count as one, except for a code in the first word.
     pub(crate) fn with_text(&'static self, text: &str) -> &'static Self {
+        self.with_name_and_text(self.name, text)
+    }
+
+    pub(crate) fn with_name_and_text(
+        &'static self,
+        name: &'static str,
+        text: &str,
+    ) -> &'static Self {
         let words: Vec<&str> = text.split_whitespace().collect();
         let text: String = words.join(" ").chars().take(CHARS_MAX).collect();
         let (code, rest) = text.split_once(' ').unwrap_or((&text, ""));
         let key = (
-            self.name,
+            name,
             self.is_definite,
+            self.reason,
             format!("{code} {}", crate::support::text::without_numbers(rest)),
         );
         let mut texts = texts();
         if let Some(error) = texts.errors.get(&key) {
             return error;
         }
-        if texts.errors.len() >= TEXTS_MAX {
-            return self;
-        }
-        let error: &'static Self = Box::leak(Box::new(Self { ..*self }));
+        let Some(slot) = SLOTS.get(texts.errors.len()) else { return self };
+        let (error, text) = slot.get_or_init(|| (Self { name, ..*self }, text));
         texts.errors.insert(key, error);
-        texts.examples.insert(std::ptr::from_ref(error).addr(), text.leak());
+        texts.examples.insert(std::ptr::from_ref(error).addr(), text);
         error
     }
 

@@ -85,11 +85,11 @@ pub(crate) enum Maintenance {
 }
 
 /// What happens to a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Damage {
     pub(crate) kind: DamageKind,
     /// The pattern of the possible files; `None` for those in which the system keeps checksums.
-    pub(crate) files: Option<&'static str>,
+    pub(crate) files: Option<String>,
     /// Decides the file and the place, which cannot be drawn before the node has written it.
     pub(crate) seed: u64,
     /// Whether the node is shut down rather than killed. Many systems then rely on their files without a recovery.

@@ -1,10 +1,11 @@
 //! What a workload says about a fault besides its schedule: its place in a sequence, the role of its nodes, and the
 //! moment at which it strikes.
 
+use std::borrow::Cow;
+
 use super::{FaultKind, FaultSchedule};
 
-/// The directions for a fault. [`FaultSchedule`] is public and cannot grow, so its kind carries them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Directions {
     /// Makes the fault a step of a sequence: it follows the fault before it in the workload.
     pub(crate) after: Option<After>,
@@ -13,11 +14,13 @@ pub(crate) struct Directions {
     /// What a crash waits for before it kills a node.
     pub(crate) trigger: Option<Trigger>,
     /// The pattern of the files to damage; `None` for those in which the system keeps checksums.
-    pub(crate) files: Option<&'static str>,
+    pub(crate) files: Option<String>,
 }
 
 impl Directions {
     pub(crate) const NONE: Self = Self { after: None, role: None, trigger: None, files: None };
+    pub(super) const FOLLOWER: Self =
+        Self { after: None, role: Some(NodeRole::Follower), trigger: None, files: None };
 }
 
 /// The event of the previous fault from which the interval of a step counts.
@@ -62,17 +65,25 @@ impl NodeRole {
 }
 
 /// A sign that a node is in the middle of something.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Trigger {
     /// A file whose path matches this pattern appears in its directory.
-    File(&'static str),
+    File(Cow<'static, str>),
     /// It logs a line with this text.
-    Log(&'static str),
+    Log(Cow<'static, str>),
 }
 
 impl Trigger {
+    pub(crate) const fn file(pattern: &'static str) -> Self {
+        Self::File(Cow::Borrowed(pattern))
+    }
+
+    pub(crate) const fn log(text: &'static str) -> Self {
+        Self::Log(Cow::Borrowed(text))
+    }
+
     /// The field of a workload file, and its value.
-    pub(crate) fn field(self) -> (&'static str, &'static str) {
+    pub(crate) fn field(&self) -> (&'static str, &str) {
         match self {
             Self::File(pattern) => ("when_file", pattern),
             Self::Log(text) => ("when_log", text),
@@ -80,22 +91,34 @@ impl Trigger {
     }
 }
 
-impl FaultKind {
-    /// The same kind with these directions. It is kept until the program ends, since schedules refer to kinds by static
-    /// references.
-    pub(crate) fn directed(&'static self, directions: Directions) -> &'static Self {
-        if self.directions == directions {
-            return self;
-        }
-        Box::leak(Box::new(Self { directions, ..*self }))
+/// A moment at which a node is in the middle of something.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Moment {
+    pub(crate) trigger: Trigger,
+    pub(crate) cause: Cause,
+}
+
+impl Moment {
+    /// Whether it only comes when a follower gets a snapshot.
+    pub(crate) fn needs_snapshot(&self) -> bool {
+        matches!(self.cause, Cause::After(kind) if *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT)
     }
+}
+
+/// What brings a moment about.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Cause {
+    /// This kind of fault is active on the node.
+    During(&'static FaultKind),
+    /// This kind of fault has ended on the node.
+    After(&'static FaultKind),
 }
 
 /// Removes a fault. If it began a sequence, the next step does so instead.
 pub(crate) fn remove_fault(faults: &mut Vec<FaultSchedule>, index: usize) {
-    let began_sequence = faults.remove(index).kind.directions.after.is_none();
-    if let Some(next) = faults.get_mut(index).filter(|_| began_sequence) {
-        let role = next.kind.directions.role.filter(|role| *role == NodeRole::Follower);
-        next.kind = next.kind.directed(Directions { after: None, role, ..next.kind.directions });
+    let began_sequence = faults.remove(index).directions.after.is_none();
+    if began_sequence && let Some(next) = faults.get_mut(index) {
+        next.directions.after = None;
+        next.directions.role.take_if(|role| *role != NodeRole::Follower);
     }
 }

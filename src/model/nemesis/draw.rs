@@ -84,7 +84,7 @@ impl Targets {
 }
 
 /// The state from which a fault is drawn.
-pub(super) struct Draw<'a> {
+pub(crate) struct Draw<'a> {
     pub(super) config: &'a Configuration,
     pub(super) rng: &'a mut Rng,
     /// Returns the current leader, if known; a random node takes its place otherwise.
@@ -97,7 +97,7 @@ pub(super) struct Draw<'a> {
     pub(super) targets: &'a [Targets],
     /// The value of the fault's setting.
     pub(super) value: u64,
-    pub(super) directions: Directions,
+    pub(super) directions: &'a Directions,
     /// The only nodes that may be affected; `None` for all.
     pub(super) candidates: Option<NodeSet>,
     /// The targets drawn.
@@ -109,7 +109,7 @@ pub(super) struct Draw<'a> {
 impl Draw<'_> {
     /// Damage to a file on some nodes, which are either killed or shut down first.
     pub(super) fn damage(&mut self, kind: DamageKind) -> Change {
-        let (nodes, files) = (self.nodes(), self.directions.files);
+        let (nodes, files) = (self.nodes(), self.directions.files.clone());
         let (seed, is_shut_down) = (self.rng.random(), self.rng.random_ratio(1, 2));
         Change::Damage(nodes, Damage { kind, files, seed, is_shut_down })
     }

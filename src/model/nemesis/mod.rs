@@ -11,11 +11,11 @@ mod words;
 
 pub(crate) use change::{Change, Damage, DamageKind, Maintenance};
 pub use change::{Link, MessageAction, Staleness};
-pub(crate) use directions::{After, Directions, NodeRole, Trigger, remove_fault};
+pub(crate) use directions::{After, Cause, Directions, Moment, NodeRole, Trigger, remove_fault};
 pub use draw::Targets;
 pub use earlier::FaultAction;
 pub(crate) use faults::NodeKind;
 pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
-pub use schedule::FaultSchedule;
-pub(crate) use schedule::{Fault, Nemesis};
+
+pub(crate) use schedule::{Fault, FaultSchedule, Nemesis};
 pub(crate) use words::targets_in_words;

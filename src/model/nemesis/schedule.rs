@@ -17,31 +17,22 @@ use crate::support::time::{Nanos, SECOND};
 const NEVER: Nanos = Nanos::MAX;
 
 /// A fault that recurs.
-#[derive(Debug, Clone, Eq)]
-pub struct FaultSchedule {
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FaultSchedule {
     /// The kind of fault.
-    pub kind: &'static FaultKind,
+    pub(crate) kind: &'static FaultKind,
     /// Its targets. Each occurrence draws one of them.
-    pub targets: Vec<Targets>,
+    pub(crate) targets: Vec<Targets>,
     /// The value of its setting; 0 if it has none.
-    pub value: u64,
+    pub(crate) value: u64,
     /// The mean time between faults; each interval is drawn from 50 % to 150 % of it.
-    pub interval: Nanos,
+    pub(crate) interval: Nanos,
     /// The mean duration of a fault; each duration is drawn from 50 % to 150 % of it.
-    pub duration: Nanos,
+    pub(crate) duration: Nanos,
     /// Whether faults begin and end right after a message has arrived, rather than at a random time. Its kind is drawn
     /// from those seen so far, so that the few messages of an election count as much as thousands of heartbeats.
-    pub at_message: bool,
-}
-
-/// Kinds are compared by name, so their directions are compared here.
-impl PartialEq for FaultSchedule {
-    fn eq(&self, other: &Self) -> bool {
-        let Self { kind, targets, value, interval, duration, at_message } = self;
-        (kind, kind.directions, targets) == (&other.kind, other.kind.directions, &other.targets)
-            && (*value, *interval, *duration) == (other.value, other.interval, other.duration)
-            && *at_message == other.at_message
-    }
+    pub(crate) at_message: bool,
+    pub directions: Directions,
 }
 
 /// A fault that begins or ends.
@@ -55,12 +46,19 @@ pub(crate) struct Fault {
     pub(crate) is_end: bool,
     /// What changes.
     pub(crate) change: Change,
+    /// The directions of its schedule.
+    pub(crate) directions: Directions,
 }
 
 impl Fault {
     /// The end of this fault; `None` if this is an end.
     pub(crate) fn undo(&self) -> Option<Self> {
-        let end = || Self { is_end: true, change: self.change.undo(), ..*self };
+        let end = || Self {
+            is_end: true,
+            change: self.change.undo(),
+            directions: self.directions.clone(),
+            ..*self
+        };
         (!self.is_end).then(end)
     }
 
@@ -118,11 +116,11 @@ impl Plan {
 
     /// How it follows the plan before it; `None` unless it is a later step of a sequence.
     fn after(&self) -> Option<After> {
-        self.schedule.kind.directions.after
+        self.schedule.directions.after
     }
 
     fn is_timed_kill(&self) -> bool {
-        self.undo.is_some() && self.schedule.kind.directions.trigger.is_some()
+        self.undo.is_some() && self.schedule.directions.trigger.is_some()
     }
 
     /// The only nodes that its next fault may affect; `None` for all. `earlier` is what each earlier step of its
@@ -137,7 +135,7 @@ impl Plan {
         if kind.rolling.is_some() {
             return Some([(self.count % u64::from(n)) as NodeId].into_iter().collect());
         }
-        let with_role = kind.directions.role.map(|role| match role {
+        let with_role = self.schedule.directions.role.map(|role| match role {
             NodeRole::Follower => {
                 leader().map_or(NodeSet::first(n), |leader| NodeSet::first(n).without(leader))
             }
@@ -169,7 +167,7 @@ impl Plan {
         let (drawn, last) = (targets[0], self.crashed);
         let (rng, value) = (&mut self.rng, *value);
         let first = self.link.map(|(from, to)| if rng.random_ratio(1, 2) { from } else { to });
-        let (directions, hit) = (kind.directions, NodeSet::EMPTY);
+        let (directions, hit) = (&self.schedule.directions, NodeSet::EMPTY);
         let mut draw = Draw {
             config,
             rng,
@@ -185,7 +183,7 @@ impl Plan {
         };
         let change = (kind.draw)(&mut draw);
         (self.hit, self.count) = (draw.hit, self.count + 1);
-        Fault { kind, targets: draw.drawn, is_end: false, change }
+        Fault { kind, targets: draw.drawn, is_end: false, change, directions: directions.clone() }
     }
 
     /// Whether nodes still have to crash after the last operation: each of them once, or one leader if no others are
@@ -196,7 +194,7 @@ impl Plan {
         if kind.damages_files {
             // A write that follows may make a node notice a gap, and repair it by chance.
             self.after().is_none() && self.crashed.is_empty()
-        } else if kind.directions != Directions::NONE {
+        } else if self.schedule.directions != Directions::NONE {
             false
         } else if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
             self.crashed.len() < n
@@ -217,7 +215,7 @@ impl Nemesis {
                 next_at: 0,
                 held_until: 0,
                 // Only the step before it may start a later step.
-                has_begun: schedule.kind.directions.after.is_some(),
+                has_begun: schedule.directions.after.is_some(),
                 needs_message: schedule.at_message,
                 link: None,
                 is_replaced: false,
@@ -447,7 +445,8 @@ mod tests {
     #[test]
     fn the_steps_of_a_sequence_keep_their_order_and_their_roles() {
         let step = |kind: &'static FaultKind, after, role| FaultSchedule {
-            kind: kind.directed(Directions { after, role: Some(role), ..Directions::NONE }),
+            kind,
+            directions: Directions { after, role: Some(role), ..Directions::NONE },
             targets: vec![Targets::One],
             value: 0,
             interval: MILLISECOND,
@@ -483,6 +482,7 @@ mod tests {
     #[test]
     fn every_fault_ends_and_schedules_are_independent() {
         let schedule = |kind: &'static FaultKind, interval, duration| FaultSchedule {
+            directions: kind.directions.clone(),
             kind,
             targets: Targets::of(kind.usual, false, false),
             value: 1,
@@ -525,8 +525,15 @@ mod tests {
         const KINDS: &[&str] = &["request-vote", "vote-granted"];
         let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
         let (interval, duration) = (0, MILLISECOND);
-        let schedule =
-            FaultSchedule { kind, targets, value: 0, interval, duration, at_message: true };
+        let schedule = FaultSchedule {
+            directions: kind.directions.clone(),
+            kind,
+            targets,
+            value: 0,
+            interval,
+            duration,
+            at_message: true,
+        };
         let config = Configuration::new(Protocol::Raft, 5, 3, 3);
         let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
         let (mut crashed, mut awaited) = (BTreeSet::new(), BTreeSet::new());
@@ -551,8 +558,15 @@ mod tests {
     #[test]
     fn slow_faults_leave_time_for_operations() {
         let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
-        let schedule =
-            FaultSchedule { kind, targets, value: 0, interval: 9, duration: 9, at_message: false };
+        let schedule = FaultSchedule {
+            directions: kind.directions.clone(),
+            kind,
+            targets,
+            value: 0,
+            interval: 9,
+            duration: 9,
+            at_message: false,
+        };
         let config = Configuration::new(Protocol::Abd, 3, 2, 2);
         let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
         for (now, is_due) in [(SECOND, true), (3 * SECOND, false)] {
@@ -569,8 +583,15 @@ mod tests {
                 let chosen = kind.targets.iter().enumerate().filter(|(i, _)| subset >> i & 1 == 1);
                 let targets = chosen.map(|(_, targets)| *targets).collect();
                 let (value, at_message) = (0, false);
-                let schedules =
-                    [FaultSchedule { kind, targets, value, interval: 1, duration: 1, at_message }];
+                let schedules = [FaultSchedule {
+                    directions: kind.directions.clone(),
+                    kind,
+                    targets,
+                    value,
+                    interval: 1,
+                    duration: 1,
+                    at_message,
+                }];
                 let mut nemesis = Nemesis::new(&schedules, &config, Seed(subset));
                 let mut crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(0)));
                 assert_eq!(crashes.nth(n.into()), None, "{n} nodes: {schedules:?}");
@@ -580,11 +601,18 @@ mod tests {
 
     #[test]
     fn every_node_crashes_after_the_last_operation() {
-        let nodes = |kind, targets: &[Targets]| {
+        let nodes = |kind: &'static FaultKind, targets: &[Targets]| {
             let targets = targets.to_vec();
             let (value, at_message) = (0, false);
-            let schedule =
-                FaultSchedule { kind, targets, value, interval: 1, duration: 1, at_message };
+            let schedule = FaultSchedule {
+                directions: kind.directions.clone(),
+                kind,
+                targets,
+                value,
+                interval: 1,
+                duration: 1,
+                at_message,
+            };
             let config = Configuration::new(Protocol::Abd, 5, 3, 3);
             let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
             let crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(3)));

@@ -6,10 +6,14 @@ use super::text::{counted, entry, title, wrap};
 use crate::campaigns::calibrate::{DetectionRate, Power, false_alarms, survivors};
 use crate::model::protocol::Mutant;
 use crate::runs::judge::Headline;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// A calibration as plain text: the probability that a run of each workload catches each mutant.
-pub fn calibrated(workloads: &[Workload], all: &[DetectionRate], headline: &Headline) -> String {
+pub(crate) fn calibrated(
+    workloads: &[RunSpec],
+    all: &[DetectionRate],
+    headline: &Headline,
+) -> String {
     let mut out = wrap(&headline.to_string(), 0, 2);
     out.push('\n');
     for (workload_index, workload) in workloads.iter().enumerate() {

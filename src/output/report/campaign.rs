@@ -10,11 +10,11 @@ use crate::campaigns::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, 
 use crate::runs::judge::{Headline, Mark};
 use crate::support::escape;
 use crate::support::time::show_duration;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
-pub fn campaign_text(
-    workloads: &[Workload],
+pub(crate) fn campaign_text(
+    workloads: &[RunSpec],
     tally: &Tally,
     headline: &Headline,
     missing: Option<&str>,
@@ -22,10 +22,10 @@ pub fn campaign_text(
     let mut out = wrap(&headline.to_string(), 0, 2);
     out.push('\n');
     // A shard may have no runs of some.
-    let has_runs = |(index, _): &(usize, &Workload)| tally.trials == 0 || tally.runs_of(*index) > 0;
+    let has_runs = |(index, _): &(usize, &RunSpec)| tally.trials == 0 || tally.runs_of(*index) > 0;
     let names: Vec<&str> =
         workloads.iter().enumerate().filter(has_runs).map(|(_, it)| it.name.as_str()).collect();
-    let place = if workloads.iter().any(Workload::is_real) { "" } else { ", simulated" };
+    let place = if workloads.iter().any(RunSpec::is_real) { "" } else { ", simulated" };
     entry(&mut out, "runs", &format!("{} of {}{place}", grouped(tally.trials), names.join(", ")));
     entry(&mut out, "operations", &grouped(tally.ops));
     if tally.branches > 0 {
@@ -88,13 +88,13 @@ fn coverage(tally: &Tally) -> String {
     }
 }
 
-fn title(workloads: &[Workload], group: &Group) -> String {
+fn title(workloads: &[RunSpec], group: &Group) -> String {
     let sign = if group.is_failure { "FAILED" } else { "found" };
     let Group { workload, workload_index, finding, count, .. } = group;
     let title = format!("{sign}: {finding} in {} of {workload}", counted(*count, "run"));
     // Each run of a varied workload has a cluster of its own.
     let base = &workloads[*workload_index];
-    if base.varied().is_empty() && base.like.is_none() {
+    if base.varied.is_empty() && base.like.is_none() {
         format!("{title}, {}", subject(base))
     } else {
         title
@@ -115,9 +115,13 @@ pub fn campaign_json(manifest: &CampaignManifest, tally: &Tally, headline: &Head
 
 /// The result of a campaign as JUnit XML, with a test case for each workload. `missing` says why the campaign is
 /// incomplete, if it is; no test case passes then.
-pub fn campaign_junit(workloads: &[Workload], tally: &Tally, missing: Option<&str>) -> String {
+pub(crate) fn campaign_junit(
+    workloads: &[RunSpec],
+    tally: &Tally,
+    missing: Option<&str>,
+) -> String {
     let cases = workloads.iter().enumerate().map(|(workload_index, workload)| {
-        let headline = tally.headline_of(workloads, workload_index, missing);
+        let headline = tally.workload_headline(workloads, workload_index, missing);
         let failures: Vec<String> = (tally.groups.iter())
             .filter(|group| group.workload_index == workload_index && group.is_failure)
             .map(|group| reproduction(workloads, group))
@@ -127,7 +131,7 @@ pub fn campaign_junit(workloads: &[Workload], tally: &Tally, missing: Option<&st
     suite("torture", &cases.collect::<Vec<_>>())
 }
 
-fn reproduction(workloads: &[Workload], group: &Group) -> String {
+fn reproduction(workloads: &[RunSpec], group: &Group) -> String {
     let again = match &group.file {
         Some(file) => run_command(file),
         None => format!("seed {}", group.seed),
@@ -136,10 +140,10 @@ fn reproduction(workloads: &[Workload], group: &Group) -> String {
 }
 
 /// The system of a campaign and what its runs have tested, as entries of its text.
-pub(crate) fn scope_text(workload: &Workload, version: Option<&str>, scope: &Scope) -> String {
+pub(crate) fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> String {
     let mut out = String::new();
-    if let Some(choice) = workload.system.filter(|_| workload.own_server().is_none()) {
-        Tested::of(choice.system).with_version(version.unwrap_or_default()).write(&mut out);
+    if let Some(choice) = workload.real().filter(|_| workload.own_server().is_none()) {
+        Tested::of(choice).with_version(version.unwrap_or_default()).write(&mut out);
     }
     let in_runs = |name: &str, runs: &u64| format!("{name} in {}", counted(*runs, "run"));
     let guarantees: Vec<String> =
@@ -180,7 +184,11 @@ pub fn near_misses_text(misses: NearMisses) -> String {
 }
 
 /// The result of a campaign as Markdown.
-pub fn campaign_markdown(workloads: &[Workload], tally: &Tally, headline: &Headline) -> String {
+pub(crate) fn campaign_markdown(
+    workloads: &[RunSpec],
+    tally: &Tally,
+    headline: &Headline,
+) -> String {
     let mut out =
         format!("### {}\n\n{}\n\n", escape::markdown(&headline.to_string()), coverage(tally));
     if !tally.groups.is_empty() {

@@ -13,14 +13,14 @@ use crate::model::protocol::Object;
 use crate::runs::judge::{Grounds, Judged};
 use crate::runs::timing::Timing;
 use crate::support::wording::counted;
-use crate::workloads::{Caveats, Expectation, Symptom, Workload};
+use crate::workloads::{Caveats, Expectation, RunSpec, Symptom};
 
 /// The number of error texts that are listed.
 const ERRORS_MAX: usize = 5;
 
 /// `database` is what the cluster simulates, if that is known.
 pub(crate) fn caveats_of_run(
-    (workload, database): (&Workload, Option<&DatabaseConfig>),
+    (workload, database): (&RunSpec, Option<&DatabaseConfig>),
     timing: &Timing,
     result: &Judged,
     grounds: Option<&Grounds>,
@@ -48,7 +48,7 @@ pub(crate) fn caveats_of_run(
             .not_tested
             .push(format!("{kind}: {faults}, not seen to take effect, and not counted"));
     }
-    caveats.not_tested.extend(workload.system.and_then(|real| Tested::of(real.system).left_out()));
+    caveats.not_tested.extend(workload.real().and_then(|real| Tested::of(real).left_out()));
     let has_kept_its_leader = service.store.has_kept_its_leader
         || service.failovers.is_some_and(|counts| counts.changes == 0);
     if has_kept_its_leader && workload.config.n > 1 && !workload.nemesis.is_empty() {
@@ -61,7 +61,7 @@ pub(crate) fn caveats_of_run(
 }
 
 /// What the history of a run says nothing about.
-fn unchecked(workload: &Workload, Judged { evidence, object, .. }: &Judged) -> Vec<String> {
+fn unchecked(workload: &RunSpec, Judged { evidence, object, .. }: &Judged) -> Vec<String> {
     let mut all = Vec::new();
     if !evidence.failing_nodes.is_empty() {
         let nodes = evidence.failing_nodes.join(", ");

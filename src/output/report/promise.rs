@@ -7,10 +7,10 @@ use super::quorum::explained_json;
 use super::text::{configuration, entry, guarantee};
 use crate::model::promise::{Condition, Promise, keeps_acknowledged};
 use crate::model::quorum::Explanation;
-use crate::workloads::{Remedy, Workload};
+use crate::workloads::{Remedy, RunSpec};
 
 /// The guarantee as plain text: its reason, its source, how to strengthen it, and caveats (`remarks`).
-pub fn guarantee_text(workload: &Workload, promise: &Promise, remarks: &[&str]) -> String {
+pub(crate) fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&str]) -> String {
     let mut out = match &workload.like {
         Some(_) => workload.name.clone(),
         None => configuration(&workload.config),
@@ -44,7 +44,7 @@ pub fn guarantee_text(workload: &Workload, promise: &Promise, remarks: &[&str]) 
 }
 
 /// How many failures reads and writes tolerate, for systems that are not described by quorums; else empty.
-pub fn survival(workload: &Workload) -> String {
+pub(crate) fn survival(workload: &RunSpec) -> String {
     let Some(survived) = workload.survived() else { return String::new() };
     let row = |name: &str, reads: &str, writes: &str| format!("{name:27}{reads:24}{writes}\n");
     let (reads, writes) = (survived.reads.to_string(), survived.writes.to_string());
@@ -62,8 +62,8 @@ pub(super) fn remedy_json(remedy: &Remedy) -> Value {
 }
 
 /// The guarantee as JSON, with the analysis of `quorums` if there are any.
-pub fn guarantee_json(
-    workload: &Workload,
+pub(crate) fn guarantee_json(
+    workload: &RunSpec,
     promise: &Promise,
     remarks: &[&str],
     quorums: Option<&Explanation<'_>>,

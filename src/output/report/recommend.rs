@@ -19,21 +19,21 @@ const NAME: usize = 31;
 
 /// A recommendation and its evidence.
 #[derive(Debug, Clone, Copy)]
-pub struct Recommendation<'r> {
+pub(crate) struct Recommendation<'r> {
     /// The name of the system.
-    pub system: &'r str,
+    pub(crate) system: &'r str,
     /// What was required.
-    pub requirements: &'r Requirements,
+    pub(crate) requirements: &'r Requirements,
     /// The settings that were simulated.
-    pub candidates: &'r [Candidate],
+    pub(crate) candidates: &'r [Candidate],
     /// The number of settings that miss more requirements, or were slower in a first simulation.
-    pub others: usize,
+    pub(crate) others: usize,
     /// The candidates in order of preference.
-    pub ranked: &'r [Ranked],
+    pub(crate) ranked: &'r [Ranked],
     /// What was simulated.
-    pub plan: &'r ComparisonPlan,
+    pub(crate) plan: &'r ComparisonPlan,
     /// The result of the simulation.
-    pub comparison: &'r Comparison,
+    pub(crate) comparison: &'r Comparison,
 }
 
 /// What a recommendation is for, beyond its requirements.
@@ -94,7 +94,7 @@ impl Recommendation<'_> {
 
     /// The recommended settings, or that there are none.
     #[expect(clippy::disallowed_methods, reason = "a recommendation is no test")]
-    pub fn headline(&self) -> Headline {
+    pub(crate) fn headline(&self) -> Headline {
         if self.comparison.is_interrupted || self.comparison.rounds == 0 {
             return Headline::inconclusive("stopped before the simulation was complete");
         }
@@ -108,7 +108,7 @@ impl Recommendation<'_> {
     }
 
     /// The recommendation as text.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.text_with(&Background::default())
     }
 
@@ -243,7 +243,7 @@ impl Recommendation<'_> {
     }
 
     /// The recommendation as JSON. Times are in nanoseconds.
-    pub fn json(&self) -> Json {
+    pub(crate) fn json(&self) -> Json {
         self.json_with(&Background::default())
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::text::entry;
-use crate::databases::live::System;
+use crate::databases::live::RealCluster;
 use crate::model::topology::{Node, Role};
 use crate::workloads::{server_settings, unknown_settings_caveat};
 
@@ -61,17 +61,18 @@ impl Member {
 }
 
 impl Tested {
-    pub(super) fn of(system: &dyn System) -> Self {
-        let setup = system.setup();
-        let release = setup.release.as_deref().and_then(|release| release.split('@').next());
+    pub(super) fn of(real: &RealCluster) -> Self {
+        let (system, spec) = (real.system, real.spec());
+        let release =
+            spec.programs.release.as_deref().and_then(|release| release.split('@').next());
         let mut tested = Self {
             product: release.unwrap_or(system.facts().name).to_owned(),
-            version: setup.version.get().cloned().unwrap_or_default(),
-            members: setup.nodes.iter().map(Member::of).collect(),
-            replication: setup.replication.get().cloned().unwrap_or_default(),
+            version: spec.observed.version.get().cloned().unwrap_or_default(),
+            members: spec.nodes.iter().map(Member::of).collect(),
+            replication: spec.observed.replication.get().cloned().unwrap_or_default(),
             ..Self::default()
         };
-        if let Some(discovered) = &setup.discovered {
+        if let Some(discovered) = &spec.discovered {
             let view = &discovered.merged;
             if !view.product.is_empty() {
                 (tested.product, tested.version) = (view.product.clone(), view.version.clone());
@@ -80,10 +81,10 @@ impl Tested {
             (tested.settings, tested.notes) = (view.settings.clone(), view.notes.clone());
             tested.left_out = discovered.left_out.iter().cloned().collect();
         }
-        tested.settings.extend(setup.settings.clone());
-        tested.settings.extend(server_settings(system));
-        tested.notes.extend(unknown_settings_caveat(system));
-        if let Some(release) = &setup.upgrade_to {
+        tested.settings.extend(spec.settings.clone());
+        tested.settings.extend(server_settings(real));
+        tested.notes.extend(unknown_settings_caveat(real));
+        if let Some(release) = &spec.programs.upgrade_to {
             tested.notes.push(format!("the test includes a rolling upgrade to {release}"));
         }
         tested

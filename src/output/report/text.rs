@@ -10,6 +10,7 @@ use super::data_centres::held;
 pub(super) use super::layout::{command_entry, entry, items, wrap};
 use super::staleness::{in_detail, stale_reads};
 use super::tested::Tested;
+use crate::databases::live::Existing;
 use crate::model::client::Action;
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Condition, Promise};
@@ -25,9 +26,9 @@ use crate::support::rng::Seed;
 use crate::support::time::{Nanos, show_duration};
 pub use crate::support::wording::counted;
 use crate::support::wording::plural;
-use crate::workloads::{Caveats, DurabilityPromise, Expectation, Symptom, Target, Workload};
+use crate::workloads::{Caveats, DurabilityPromise, Expectation, RunSpec, Symptom};
 use crate::worlds::program::Interface;
-use crate::worlds::{Failovers, Traffic, WorldKind};
+use crate::worlds::{Failovers, Target, Traffic, WorldKind};
 
 /// What follows the consistency models that a run did not violate.
 const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
@@ -46,8 +47,8 @@ const ERROR_AS_VALUE: &str = "if an unwritten value is really an error of your s
                               fail = [...] in [server].";
 
 /// The result of a run, headline first.
-pub fn judged(
-    workload: &Workload,
+pub(crate) fn judged(
+    workload: &RunSpec,
     seed: Seed,
     duration: Nanos,
     traffic: Traffic,
@@ -72,7 +73,7 @@ pub(crate) struct RunText<'a> {
 
 /// Like [`judged`], and with the faults that were not seen to take effect, and the lost writes.
 pub(crate) fn judged_with_timing(
-    workload: &Workload,
+    workload: &RunSpec,
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
     result: &Judged,
@@ -184,7 +185,7 @@ fn anomalies(out: &mut String, result: &Judged, is_detailed: bool) {
 }
 
 /// What was tested, and what became of its leader.
-fn real_system(out: &mut String, workload: &Workload, timing: &Timing) {
+fn real_system(out: &mut String, workload: &RunSpec, timing: &Timing) {
     if let Some(Failovers { hits, changes }) =
         timing.service.failovers.filter(|_| !workload.nemesis.is_empty())
     {
@@ -198,8 +199,8 @@ fn real_system(out: &mut String, workload: &Workload, timing: &Timing) {
             ),
         );
     }
-    if let Some(choice) = &workload.system {
-        Tested::of(choice.system).write(out);
+    if let Some(choice) = workload.real() {
+        Tested::of(choice).write(out);
         let names = choice.vendor_names(workload.config.n);
         if !names.is_empty() {
             entry(out, "modes", &names.join(", "));
@@ -208,7 +209,7 @@ fn real_system(out: &mut String, workload: &Workload, timing: &Timing) {
 }
 
 /// How many acknowledged writes were lost; `None` if none was, and the verdict says that already.
-fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) -> Option<String> {
+fn lost_writes(workload: &RunSpec, result: &Judged, found: DurabilityResult) -> Option<String> {
     let promise = match found.promise {
         DurabilityPromise::Guaranteed => "; durability is guaranteed",
         DurabilityPromise::NotGuaranteed => "; this configuration does not guarantee durability",
@@ -228,7 +229,7 @@ fn lost_writes(workload: &Workload, result: &Judged, found: DurabilityResult) ->
 }
 
 /// What the servers themselves showed, unless that is a violation or a gap.
-fn servers(out: &mut String, workload: &Workload, store: &StoreEvidence) {
+fn servers(out: &mut String, workload: &RunSpec, store: &StoreEvidence) {
     if let Some(missing) = store.missing_writes {
         entry(
             out,
@@ -268,10 +269,10 @@ fn error_counts(out: &mut String, label: &str, errors: &[(&str, u64)]) {
 }
 
 /// The errors that no table explains, and how to classify them.
-fn unknown_errors(out: &mut String, workload: &Workload, timing: &Timing) {
+fn unknown_errors(out: &mut String, workload: &RunSpec, timing: &Timing) {
     let errors = timing.service.frequent_errors();
     error_counts(out, "errors", &errors);
-    let advice = match workload.program.as_ref().map(|program| program.interface) {
+    let advice = match workload.program().map(|program| program.interface) {
         _ if errors.is_empty() => return,
         _ if workload.client_program().is_some() => {
             "the client program should answer with the type fail"
@@ -328,18 +329,18 @@ fn recovered(recovery: &Recovery) -> String {
 }
 
 /// The name of a workload, followed by the system under test unless the name already says it.
-pub fn title(workload: &Workload) -> String {
+pub(crate) fn title(workload: &RunSpec) -> String {
     if workload.is_named_after_cluster() {
         return workload.name.clone();
     }
     format!("{}: {}", workload.name, subject(workload))
 }
 
-pub(super) fn subject(workload: &Workload) -> String {
-    match workload.target() {
+pub(super) fn subject(workload: &RunSpec) -> String {
+    match &workload.target {
         Target::Simulated => configuration(&workload.config),
         Target::Program(program) => format!("{program} with N = {}", workload.config.n),
-        Target::Installed(system) | Target::Existing(system, _) => {
+        Target::Installed(system) | Target::Existing(Existing { real: system, .. }) => {
             format!("{system} with N = {}", workload.config.n)
         }
     }
@@ -526,7 +527,7 @@ fn verdict(result: &Judged) -> String {
 
 fn evidence(
     out: &mut String,
-    workload: &Workload,
+    workload: &RunSpec,
     result: &Judged,
     (duration, traffic): (Nanos, Traffic),
     is_detailed: bool,
@@ -561,7 +562,7 @@ fn evidence(
             _ => format!("{which}which overlapped {ops}"),
         };
         let mut of_kind = workload.nemesis.iter().filter(|it| it.kind.name == *kind);
-        let cuts_power = workload.system.is_some()
+        let cuts_power = workload.real().is_some()
             && *kind == FaultKind::CRASH.name
             && of_kind.all(|it| it.value != 0);
         let how = if cuts_power { " with a power failure" } else { "" };

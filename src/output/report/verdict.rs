@@ -13,6 +13,7 @@ use super::caveats::caveats_of_run;
 use super::tested::Tested;
 use super::trace::Trace;
 use crate::databases::MODELLED_SYSTEMS;
+use crate::databases::live::Existing;
 use crate::model::protocol::{Object, Setting};
 use crate::output::report::earlier::json::in_verdict;
 use crate::runs::judge::{
@@ -25,8 +26,8 @@ use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::statistics::quantile;
 use crate::support::time::Nanos;
-use crate::workloads::{Caveats, Target, Workload};
-use crate::worlds::{Failovers, Traffic};
+use crate::workloads::{Caveats, RunSpec};
+use crate::worlds::{Failovers, Target, Traffic};
 
 /// The version of `verdict.json`.
 const VERSION: u32 = 2;
@@ -219,8 +220,8 @@ impl VerdictFile {
     }
 
     /// The result of a run. `interrupted` says whether it was stopped early.
-    pub fn of_run(
-        workload: &Workload,
+    pub(crate) fn of_judged(
+        workload: &RunSpec,
         seed: Seed,
         duration: Nanos,
         traffic: Traffic,
@@ -384,18 +385,20 @@ fn counted<'a>(names: impl Iterator<Item = (&'a str, u64)>) -> BTreeMap<String, 
 }
 
 impl Subject {
-    fn of(workload: &Workload) -> Self {
+    fn of(workload: &RunSpec) -> Self {
         let config = &workload.config;
         let n = config.n;
-        match workload.target() {
-            Target::Installed(choice) | Target::Existing(choice, _) => Self::System {
-                name: choice.system.facts().name.to_owned(),
-                read: choice.modes.read.to_owned(),
-                write: choice.modes.write.to_owned(),
-                isolation: choice.modes.isolation.map(|isolation| isolation.name.to_owned()),
-                n,
-                tested: Box::new(Tested::of(choice.system)),
-            },
+        match &workload.target {
+            Target::Installed(choice) | Target::Existing(Existing { real: choice, .. }) => {
+                Self::System {
+                    name: choice.system.facts().name.to_owned(),
+                    read: choice.modes.read.to_owned(),
+                    write: choice.modes.write.to_owned(),
+                    isolation: choice.modes.isolation.map(|isolation| isolation.name.to_owned()),
+                    n,
+                    tested: Box::new(Tested::of(choice)),
+                }
+            }
             Target::Program(program) => Self::Program {
                 interface: program.interface.name().to_owned(),
                 start: program.start.clone(),

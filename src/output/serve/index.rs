@@ -9,7 +9,7 @@ use quorate_checker::Verdict;
 use crate::output::report::{Contexts, VerdictFile, configuration, title};
 use crate::runs::judge::Mark;
 use crate::runs::store::{RunDir, RunInfo, Status};
-use crate::workloads::{File as WorkloadFile, Workload};
+use crate::workloads::{File as WorkloadFile, RunSpec};
 
 /// Maximum depth of the directories in a run directory.
 const DEPTH_MAX: usize = 4;
@@ -30,7 +30,7 @@ pub(super) struct Entry {
     pub(super) state: RunState,
     /// The contents of `run.json`.
     pub(super) info: Option<RunInfo>,
-    pub(super) workload: Option<Workload>,
+    pub(super) workload: Option<RunSpec>,
     /// The name of the workload.
     pub(super) title: String,
     /// A short description of the cluster.
@@ -160,10 +160,10 @@ impl RunIndex {
         }
     }
 
-    fn workload(&self, name: &str) -> Option<Workload> {
+    fn workload(&self, name: &str) -> Option<RunSpec> {
         let path = self.plain_file(&[name, "workload.toml"])?;
         let text = fs::read_to_string(&path).ok()?;
-        WorkloadFile::parse(&path, &text).ok()?.resolve().ok()
+        WorkloadFile::parse(&path, &text).ok()?.to_simulated_spec().ok()
     }
 
     /// Opens a file of a run by its path relative to the run directory.
@@ -222,7 +222,7 @@ impl Entry {
 }
 
 /// The cluster of a workload. That of a database is not named after the protocol that models it.
-fn cluster_of(workload: &Workload) -> String {
+fn cluster_of(workload: &RunSpec) -> String {
     if workload.is_real() {
         let title = title(workload);
         title.strip_prefix(&format!("{}: ", workload.name)).unwrap_or(&title).to_owned()

@@ -9,7 +9,7 @@ use super::page::{Page, badge, headline, legend};
 use super::{address_of, counted_by, encoded};
 use crate::output::report::fit;
 use crate::support::time::show_duration;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Number of runs per page.
 const PAGE_LENGTH: usize = 100;
@@ -93,7 +93,7 @@ fn row(entry: &Entry) -> Markup {
     let events = info.filter(|info| info.events > 0).map(|info| info.events.to_string());
     let took = entry.result().map(|result| result.duration_ns).filter(|took| *took > 0);
     let is_repeated = entry.configuration == entry.title
-        || entry.workload.as_ref().is_some_and(Workload::is_named_after_cluster);
+        || entry.workload.as_ref().is_some_and(RunSpec::is_named_after_cluster);
     let faults = entry.workload.as_ref().map_or(String::new(), |workload| {
         let names: Vec<&str> = workload.nemesis.iter().map(|fault| fault.kind.name).collect();
         match (&workload.script, &names[..]) {

@@ -7,14 +7,14 @@ use quorate_checker::{Consistency, Gap, Verdict};
 
 use super::{Hierarchy, Violation, corruption, most_telling, vanished, versions};
 use crate::runs::run::Run;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The violations of a run that a check of its values cannot find.
 #[derive(Debug)]
 pub(super) struct BeyondValues(Vec<Violation>);
 
 /// What keeps a run from passing on its values alone, now or in a later check of its history.
-pub(super) fn gaps_beyond_values(workload: &Workload, run: &Run) -> Vec<Gap> {
+pub(super) fn gaps_beyond_values(workload: &RunSpec, run: &Run) -> Vec<Gap> {
     [vanished::gap(workload, run), versions::gap(workload, run), corruption::gap(workload, run)]
         .into_iter()
         .flatten()
@@ -22,7 +22,7 @@ pub(super) fn gaps_beyond_values(workload: &Workload, run: &Run) -> Vec<Gap> {
 }
 
 impl BeyondValues {
-    pub(super) fn of(workload: &Workload, run: &Run) -> Self {
+    pub(super) fn of(workload: &RunSpec, run: &Run) -> Self {
         let lost = vanished::vanished(workload, run).map(vanished::Vanished::violations);
         Self(
             versions::violations(workload, run)
@@ -40,7 +40,7 @@ impl BeyondValues {
     /// guarantee forbids, and these come first.
     pub(super) fn add_to(
         self,
-        workload: &Workload,
+        workload: &RunSpec,
         violations: &mut Vec<Violation>,
         verdict: &mut Verdict,
         hierarchy: &mut Hierarchy,

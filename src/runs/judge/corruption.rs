@@ -8,7 +8,7 @@ use crate::runs::run::Run;
 use crate::runs::timing::{Divergence, ReplicaComparison};
 use crate::support::time::show_duration;
 use crate::support::wording::counted;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::servers::CorruptionReport;
 
 /// The names of the findings.
@@ -38,7 +38,7 @@ impl Corruption {
 }
 
 /// At most one of each finding.
-pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Corruption> {
+pub(super) fn found(workload: &RunSpec, run: &Run) -> Vec<Corruption> {
     let store = &run.timing.service.store;
     let diverged = match &store.replicas {
         ReplicaComparison::Diverged(divergence) => Some(diverged(workload, divergence)),
@@ -48,7 +48,7 @@ pub(super) fn found(workload: &Workload, run: &Run) -> Vec<Corruption> {
 }
 
 /// Why the history alone cannot show that the store is correct. A later check sees nothing else.
-pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
     let why = match (found(workload, run).first(), &run.timing.service.store.replicas) {
         (Some(found), _) => {
             format!("the run found that {}, which a check of the values does not see", found.clause)
@@ -63,12 +63,12 @@ pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
     Some(Gap::Untested(why))
 }
 
-fn name(workload: &Workload, node: NodeId) -> &str {
+fn name(workload: &RunSpec, node: NodeId) -> &str {
     &workload.node_names[usize::from(node)]
 }
 
 fn diverged(
-    workload: &Workload,
+    workload: &RunSpec,
     Divergence { nodes, position, differences }: &Divergence,
 ) -> Corruption {
     let [one, other] = nodes.map(|node| name(workload, node));
@@ -84,7 +84,7 @@ fn diverged(
     Corruption::new(DIVERGED, format!("the replicas of {one} and {other} have diverged"), story)
 }
 
-fn reported(workload: &Workload, reports: &[CorruptionReport]) -> Option<Corruption> {
+fn reported(workload: &RunSpec, reports: &[CorruptionReport]) -> Option<Corruption> {
     let clause = format!(
         "{} has reported corruption or a failed assertion",
         name(workload, reports.first()?.node)

@@ -13,7 +13,7 @@ use crate::model::promise::{Condition, DataCentreGuarantee};
 use crate::model::protocol::{Configuration, Object};
 use crate::runs::run::{NodeAssignment, Run};
 use crate::support::wording::capitalised;
-use crate::workloads::{Expectation, Symptoms, Workload};
+use crate::workloads::{Expectation, RunSpec, Symptoms};
 
 /// The result for the guarantee within a data centre.
 #[derive(Debug, Clone, Serialize)]
@@ -34,7 +34,7 @@ pub struct InDataCentre {
 /// Judges a run against the guarantee within each data centre. Leaves out data centres whose guarantee is no stronger
 /// than that across data centres, which is checked on the whole history. Also returns the first gap of each.
 pub(super) fn in_data_centres(
-    workload: &Workload,
+    workload: &RunSpec,
     run: &Run,
     budget: Budget,
 ) -> (Vec<InDataCentre>, Vec<Gap>) {
@@ -48,7 +48,7 @@ pub(super) fn in_data_centres(
 }
 
 fn judge(
-    workload: &Workload,
+    workload: &RunSpec,
     guaranteed: &DataCentreGuarantee,
     run: &Run,
     budget: Budget,

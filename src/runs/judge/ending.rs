@@ -21,7 +21,7 @@ use crate::model::protocol::{Key, NodeId, NodeSet, Object};
 use crate::runs::run::{ObjectOp, Run};
 use crate::runs::timing::Remains;
 use crate::support::time::{Nanos, show_duration};
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::scheduler::Scheduler;
 
 /// Why the convergence of a real store is undecided.
@@ -109,7 +109,7 @@ fn fit_one_buffer(times: impl Iterator<Item = i64>) -> bool {
 
 impl Ending {
     /// Examines the final reads of a run. `operations` are those on other objects than registers.
-    pub(super) fn of(workload: &Workload, run: &Run, operations: &[ObjectOp<'_>]) -> Self {
+    pub(super) fn of(workload: &RunSpec, run: &Run, operations: &[ObjectOp<'_>]) -> Self {
         let object = workload.clients.registers.object;
         if workload.script.is_some() {
             let scheduler = after_script(workload, run).filter(|_| object == Object::Register);
@@ -117,7 +117,7 @@ impl Ending {
             return Self { unsettled: Some(NOT_QUIET), ..ending.unwrap_or_default() };
         }
         let is_complete = run.final_reads.is_some() && run.stopped_at.is_none();
-        let needs_repair = workload.system.and_then(|real| real.system.needs_repair(real.modes));
+        let needs_repair = workload.real().and_then(|real| real.system.db.needs_repair(real.modes));
         let are_nodes_separate = is_complete && object == Object::Register && are_separate(run);
         let mut ending = Self {
             is_complete,
@@ -159,7 +159,7 @@ impl Ending {
     }
 
     /// Heals the cluster that a script has left, and reads every register of its history through every node.
-    pub(super) fn of_script(workload: &Workload, scheduler: Scheduler, history: &History) -> Self {
+    pub(super) fn of_script(workload: &RunSpec, scheduler: Scheduler, history: &History) -> Self {
         let number = |key: &KeyHistory| match key.key {
             Some(Value::Int(key)) => key as Key,
             _ => 0,
@@ -196,7 +196,7 @@ impl Ending {
         ending
     }
 
-    fn add_rounds(&mut self, workload: &Workload, history: &History, rounds: &[Round]) {
+    fn add_rounds(&mut self, workload: &RunSpec, history: &History, rounds: &[Round]) {
         let initial = history.values.find(&Value::Nil);
         let (can_prove, any_read_suffices) =
             (workload.reads_reach_every_replica(), workload.every_read_reaches_a_copy());
@@ -259,7 +259,7 @@ impl Ending {
 
     fn add_loss(
         &mut self,
-        workload: &Workload,
+        workload: &RunSpec,
         history: &History,
         (key, reads): (&KeyHistory, &ByNode),
         missed: &[(&Op, ValueId)],
@@ -299,7 +299,7 @@ impl Ending {
 
     /// Notes what the runner found of other objects than registers: which may still get a write, and which lists and
     /// registers of transactions have lost one.
-    fn add_lagging(&mut self, workload: &Workload, run: &Run) {
+    fn add_lagging(&mut self, workload: &RunSpec, run: &Run) {
         let store = &run.timing.service.store;
         let is_lagging = |key: &Key| self.may_lag && store.lagging.contains(key);
         // A node that does not respond may have what the others lack.
@@ -392,7 +392,7 @@ impl Ending {
     }
 
     /// The nodes of a real store that had not caught up at the end.
-    pub(super) fn gap(&self, workload: &Workload, run: &Run) -> Option<Gap> {
+    pub(super) fn gap(&self, workload: &RunSpec, run: &Run) -> Option<Gap> {
         let is_open = workload.is_real() && self.unsettled.is_none() && !self.behind.is_empty();
         let reads = run.final_reads.as_ref().filter(|_| is_open)?;
         let nodes = names(workload, self.behind.iter());
@@ -435,7 +435,7 @@ pub(super) fn lost_title(key: &str) -> String {
     format!("{anomaly} on key {key}: an acknowledged write disappeared without being overwritten")
 }
 
-fn names(workload: &Workload, nodes: impl Iterator<Item = NodeId>) -> Vec<String> {
+fn names(workload: &RunSpec, nodes: impl Iterator<Item = NodeId>) -> Vec<String> {
     nodes.map(|node| workload.node_names[usize::from(node)].clone()).collect()
 }
 
@@ -464,7 +464,7 @@ fn caught_up_to(
 }
 
 /// The rounds of final reads of a run on registers, after which clients waited no longer.
-fn rounds(workload: &Workload, run: &Run) -> Vec<Round> {
+fn rounds(workload: &RunSpec, run: &Run) -> Vec<Round> {
     let is_thorough = workload.is_real() || workload.expect == Expectation::DURABLE;
     let waits_at_the_end = workload.durability().needs_final_reads();
     let has_all_nodes = run.final_reads.as_ref().is_some_and(|reads| reads.silent_nodes.is_empty());
@@ -496,7 +496,7 @@ fn rounds(workload: &Workload, run: &Run) -> Vec<Round> {
 }
 
 /// The cluster after the steps of a script.
-fn after_script(workload: &Workload, run: &Run) -> Option<Scheduler> {
+fn after_script(workload: &RunSpec, run: &Run) -> Option<Scheduler> {
     let trace = run.trace.as_ref()?;
     let mut scheduler = Scheduler::with_timeout(&Arc::new(workload.config.clone()), trace.timeout);
     for moment in &trace.moments {

@@ -10,7 +10,7 @@ use crate::model::nemesis::FaultKind;
 use crate::model::object::{Span, Spans};
 use crate::runs::run::{FaultWindow, Run};
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// How the reason begins if nodes did not return after the last fault.
 pub const NO_RESPONSE: &str = "no valid response from";
@@ -104,7 +104,7 @@ pub(super) fn of_registers(history: &History, windows: &[FaultWindow]) -> (Evide
 }
 
 /// The names of the nodes through which no operation succeeded.
-pub(super) fn failing_nodes(workload: &Workload, run: &Run) -> Vec<String> {
+pub(super) fn failing_nodes(workload: &RunSpec, run: &Run) -> Vec<String> {
     let service = &run.timing.service;
     let served = service.during(0..Nanos::MAX).nodes;
     let failing = (0..).zip(&workload.node_names).filter(|(node, _)| !served.contains(*node));

@@ -8,7 +8,7 @@ use crate::model::client::Action;
 use crate::model::protocol::{NodeId, Object};
 use crate::runs::run::{ObjectOp, Run};
 use crate::support::time::show_duration;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// For each object whose nodes disagree at the end, a sentence with their values.
 #[derive(Debug, Default)]
@@ -16,7 +16,7 @@ pub(super) struct FinalValues(BTreeMap<String, String>);
 
 impl FinalValues {
     /// The disagreements of a run, if convergence is guaranteed.
-    pub(super) fn of(workload: &Workload, run: &Run, done: &[ObjectOp<'_>]) -> Self {
+    pub(super) fn of(workload: &RunSpec, run: &Run, done: &[ObjectOp<'_>]) -> Self {
         let converges = super::guarantee::needs_convergence(workload, workload.promise().condition);
         let Some(reads) = run.final_reads.as_ref().filter(|_| converges) else {
             return Self::default();

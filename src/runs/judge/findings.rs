@@ -15,7 +15,7 @@ use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
 use crate::runs::run::Recovery;
 use crate::support::time::show_duration;
-use crate::workloads::{DurabilityPromise, Expectation, Symptoms, Workload};
+use crate::workloads::{DurabilityPromise, Expectation, RunSpec, Symptoms};
 
 /// What the headline of a run follows from.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ impl Findings<'_> {
     /// Compares the findings with the guarantee. Sets `evidence.vacuous`.
     pub(super) fn judge(
         &self,
-        workload: &Workload,
+        workload: &RunSpec,
         promise: &Promise,
         evidence: &mut Evidence,
     ) -> (Headline, Judgement, Grounds) {
@@ -85,7 +85,7 @@ impl Findings<'_> {
     }
 
     /// The result for the consistency level, and whether durability was tested.
-    fn guarantee(&self, workload: &Workload, condition: Condition) -> Guarantee {
+    fn guarantee(&self, workload: &RunSpec, condition: Condition) -> Guarantee {
         let Self { verdict, symptoms, hierarchy, .. } = *self;
         let (object, anomalies) = (workload.clients.registers.object, self.anomalies());
         let mut guarantee = match self.promised {
@@ -114,10 +114,10 @@ impl Findings<'_> {
 
     /// Whether registers are empty again, so that they have converged to no write at all. Only a failover that is known
     /// to lose the latest writes explains that, and it does not take all the data of a real store.
-    fn has_emptied_registers(&self, workload: &Workload, condition: Condition) -> bool {
+    fn has_emptied_registers(&self, workload: &RunSpec, condition: Condition) -> bool {
         let (ending, test) = (&self.end.ending, workload.durability());
         let is_unexplained = test.promise == DurabilityPromise::Unstated
-            && (!workload.target().is_database() || workload.has_declared_guarantee());
+            && (!workload.target.is_database() || workload.has_declared_guarantee());
         self.expect.is_of_guarantee()
             && !test.is_required()
             && (condition.implies(Condition::Eventual)
@@ -128,7 +128,7 @@ impl Findings<'_> {
     }
 
     /// The gaps of the run, and the nodes that were behind if the guarantee depends on them.
-    fn gaps(&self, workload: &Workload, condition: Condition) -> Vec<Gap> {
+    fn gaps(&self, workload: &RunSpec, condition: Condition) -> Vec<Gap> {
         let End { ending, behind, .. } = self.end;
         let object = workload.clients.registers.object;
         let is_growing = matches!(object, Object::Counter | Object::Set);
@@ -136,7 +136,7 @@ impl Findings<'_> {
             || object != Object::Register && !is_growing && condition > Condition::WrittenValues
             || workload.durability().needs_final_reads()
                 && (ending.has_unproven_loss || is_growing);
-        let open_outage = workload.max_downtime().and_then(|_| downtime::gap(&self.end.costs));
+        let open_outage = workload.max_downtime.and_then(|_| downtime::gap(&self.end.costs));
         self.gaps
             .iter()
             .chain(behind.iter().filter(|_| matters))
@@ -147,7 +147,7 @@ impl Findings<'_> {
 
     pub(super) fn headline(
         &self,
-        workload: &Workload,
+        workload: &RunSpec,
         promise: &Promise,
         guarantee: &Guarantee,
     ) -> (Headline, Grounds) {
@@ -159,7 +159,7 @@ impl Findings<'_> {
             ) + &recovery.caveat()
         });
         let excess =
-            workload.max_downtime().and_then(|limit| downtime::excess(&self.end.costs, limit));
+            workload.max_downtime.and_then(|limit| downtime::excess(&self.end.costs, limit));
         let (within, End { ending, unreturned, .. }) = (self.in_data_centres, self.end);
         let (condition, guarantee) = data_centres::worst(promise.condition, guarantee, within);
         // If clients saw a violation, that says more.
@@ -231,7 +231,7 @@ impl Findings<'_> {
 }
 
 /// Whether nothing ever goes wrong in the runs of a workload.
-fn is_without_faults(workload: &Workload) -> bool {
+fn is_without_faults(workload: &RunSpec) -> bool {
     let network = &workload.sim.network;
     workload.nemesis.is_empty()
         && workload.script.is_none()

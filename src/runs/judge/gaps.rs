@@ -3,15 +3,15 @@
 use quorate_checker::{Gap, Verdict};
 
 use super::Evidence;
-use crate::databases::Server;
 use crate::databases::live::VERIFY;
 use crate::model::generator::Mix;
 use crate::model::nemesis::{FaultKind, FaultSchedule, Part};
 use crate::model::object::ObjectOp;
 use crate::runs::run::{FaultWindow, Run};
+use crate::support::escape;
 use crate::support::time::{Nanos, show_duration};
 use crate::support::wording::counted;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::Failovers;
 use crate::worlds::program::Interface;
 
@@ -19,24 +19,33 @@ use crate::worlds::program::Interface;
 const OPERATIONS_LEAST: u64 = 10;
 
 /// The gaps that may be the trace of a bug, although their kind does not say so. No other run makes up for them.
-pub(super) fn suspicious(workload: &Workload, run: &Run) -> Vec<Gap> {
+pub(super) fn suspicious(workload: &RunSpec, run: &Run) -> Vec<Gap> {
     let mut gaps = super::gaps_beyond_values(workload, run);
     gaps.extend(malformed_reads(workload, run));
     // Writes may need a node that is right to stay down.
     if run.timing.service.store.refusing.is_empty() {
         gaps.extend(refused_writes(workload, run));
+        gaps.extend(refused_reads(workload, run));
     }
     gaps
 }
 
-fn malformed_reads(workload: &Workload, run: &Run) -> Option<Gap> {
+fn malformed_reads(workload: &RunSpec, run: &Run) -> Option<Gap> {
     let count @ 1.. = run.seen.malformed else { return None };
-    let is_http = workload.client_program().is_none() && !workload.target().is_existing();
+    let is_http = workload.client_program().is_none() && !workload.target.is_existing();
     let status = if is_http { "status 200" } else { "a value" };
     Some(Gap::Untested(format!("{status} without a decimal integer in {count} responses to reads")))
 }
 
-fn refused_writes(workload: &Workload, run: &Run) -> Option<Gap> {
+fn refused_reads(workload: &RunSpec, run: &Run) -> Option<Gap> {
+    let (node, key, error) = run.timing.service.store.unreadable?;
+    let (node, error) = (&workload.node_names[usize::from(node)], escape::line(error));
+    Some(Gap::Untested(format!(
+        "at the end of the run, {node} could no longer read key {key} ({error})"
+    )))
+}
+
+fn refused_writes(workload: &RunSpec, run: &Run) -> Option<Gap> {
     let writes =
         run.timing.service.store.final_writes.as_ref().filter(|writes| !writes.is_complete)?;
     let refusals = writes.refusals(&workload.node_names);
@@ -47,7 +56,7 @@ fn refused_writes(workload: &Workload, run: &Run) -> Option<Gap> {
 
 /// A run, and what is known of its operations.
 pub(super) struct Witnesses<'a> {
-    pub(super) workload: &'a Workload,
+    pub(super) workload: &'a RunSpec,
     pub(super) run: &'a Run,
     pub(super) evidence: &'a Evidence,
     /// When the last successful read began.
@@ -150,7 +159,7 @@ impl Witnesses<'_> {
     /// Whether the nodes of a program took part, and talked to each other.
     fn of_programs(&self) -> Option<Gap> {
         let Self { workload, run, evidence, .. } = *self;
-        let interface = workload.program.as_ref()?.interface;
+        let interface = workload.program()?.interface;
         if let Interface::Maelstrom(maelstrom) = interface {
             let failing = super::evidence::failing_nodes(workload, run);
             if !failing.is_empty() && failing.len() + 1 == workload.node_names.len() {
@@ -220,10 +229,10 @@ impl Witnesses<'_> {
         };
         // Other crashes do not stand in for one that waits for a moment.
         let is_missed = |fault: &&FaultSchedule| {
-            let trigger = fault.kind.directions.trigger;
+            let trigger = &fault.directions.trigger;
             trigger.is_some()
                 && evidence.faults.contains_key(fault.kind.name)
-                && run.faults.iter().all(|window| window.kind.directions.trigger != trigger)
+                && run.faults.iter().all(|window| run.directions_of(window).trigger != *trigger)
         };
         let missed =
             workload.nemesis.iter().find(is_missed).map(|fault| self.unconfirmed(fault.kind));
@@ -232,12 +241,12 @@ impl Witnesses<'_> {
 
     /// Whether a cluster that replaces its leader has done so.
     fn of_failovers(&self) -> Option<Gap> {
-        let system = self.workload.system?.system;
-        Server::failover_of(system)?;
+        let real = self.workload.real()?;
+        real.failover()?;
         let why = match self.run.timing.service.failovers {
             Some(Failovers { changes: 1.., .. }) => return None,
             Some(Failovers { hits: hits @ 1.., .. }) => {
-                let helpers = if Server::unreached_electors(system).is_some() {
+                let helpers = if real.unreached_electors().is_some() {
                     ", and name the nodes that elect it in `helpers`: partitions do not reach them"
                 } else {
                     ""
@@ -278,8 +287,8 @@ impl Witnesses<'_> {
 
     fn unconfirmed(&self, kind: &FaultKind) -> Gap {
         let is_timed =
-            |fault: &FaultSchedule| fault.kind == kind && fault.kind.directions.trigger.is_some();
-        let remedy = match (kind.part, &self.workload.existing) {
+            |fault: &FaultSchedule| fault.kind == kind && fault.directions.trigger.is_some();
+        let remedy = match (kind.part, self.workload.existing()) {
             _ if self.workload.nemesis.iter().any(is_timed) => {
                 "the file or the line never appeared while the crash waited for it; check it, or raise `duration`"
             }
@@ -329,8 +338,8 @@ impl Witnesses<'_> {
         // A sequence counts as one fault, since its steps need leave no time to recover.
         let is_followed = |window: &FaultWindow| {
             workload.nemesis.windows(2).any(|pair| {
-                (pair[0].kind, pair[0].kind.directions) == (window.kind, window.kind.directions)
-                    && pair[1].kind.directions.after.is_some()
+                (pair[0].kind, &pair[0].directions) == (window.kind, run.directions_of(window))
+                    && pair[1].directions.after.is_some()
             })
         };
         let (mut served, mut faults) = (0, 0);

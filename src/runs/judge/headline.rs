@@ -6,7 +6,7 @@ use std::fmt;
 use quorate_checker::Pass;
 use serde::{Deserialize, Serialize};
 
-use crate::workloads::{Workload, unknown_settings};
+use crate::workloads::{RunSpec, unknown_settings};
 
 /// The end of a pass without faults.
 pub(crate) const NO_FAULTS: &str = "; no faults were injected";
@@ -60,10 +60,9 @@ impl Headline {
     }
 
     /// Adds to an accusation that it may be the effect of settings of the servers which the guarantee does not consider.
-    pub(crate) fn qualified_for(mut self, workloads: &[Workload]) -> Self {
-        let systems = workloads.iter().filter_map(|workload| workload.system);
-        let mut names: BTreeSet<String> =
-            systems.flat_map(|it| unknown_settings(it.system)).collect();
+    pub(crate) fn qualified_for(mut self, workloads: &[RunSpec]) -> Self {
+        let systems = workloads.iter().filter_map(|workload| workload.real());
+        let mut names: BTreeSet<String> = systems.flat_map(|it| unknown_settings(it)).collect();
         // A driver that retries, or reads in another mode, breaks the guarantee of a correct system.
         if workloads.iter().any(|it| it.client_program().is_some() && !it.has_declared_guarantee())
         {

@@ -37,7 +37,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
 use crate::runs::run::{FinalReads, Recovery, Run};
-use crate::workloads::{Expectation, Symptoms, Workload};
+use crate::workloads::{Expectation, RunSpec, Symptoms};
 use crate::worlds::scheduler::Scheduler;
 use beyond_values::BeyondValues;
 use corruption::Corruption;
@@ -64,7 +64,9 @@ pub(crate) use history::of_files;
 pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes};
-pub use summary::{Summary, streamed, summarize};
+pub use summary::Summary;
+pub(crate) use summary::streamed;
+pub(crate) use summary::summarize;
 pub(crate) use summary::{gaps_of_streamed, summarize_with_grounds};
 pub use symptoms::symptoms;
 
@@ -163,13 +165,13 @@ pub struct Judged {
 }
 
 /// Checks a run and judges it. `on_key` is called after each object.
-pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()) -> Judged {
+pub(crate) fn judge(workload: &RunSpec, run: Run, budget: Budget, on_key: impl FnMut()) -> Judged {
     judge_with_grounds(workload, run, budget, on_key).0
 }
 
 /// Like [`judge`], but also returns what the headline follows from.
 pub(crate) fn judge_with_grounds(
-    workload: &Workload,
+    workload: &RunSpec,
     run: Run,
     budget: Budget,
     on_key: impl FnMut(),
@@ -307,7 +309,7 @@ struct End {
 
 impl Prechecked {
     /// Final values are only collected for a result that `is_explained`.
-    fn at(workload: &Workload, mut run: Run, budget: Budget, is_explained: bool) -> Self {
+    fn at(workload: &RunSpec, mut run: Run, budget: Budget, is_explained: bool) -> Self {
         let (object, operations) = (workload.clients.registers.object, &run.done());
         let ((mut evidence, read_at), symptoms) = match object {
             Object::Register => (evidence::of_registers(&run.history, &run.faults), symptoms(&run)),
@@ -316,7 +318,7 @@ impl Prechecked {
             }
         };
         let has_nodes =
-            workload.target().is_program() || object.has_transactions() || object.has_invariant();
+            workload.target.is_program() || object.has_transactions() || object.has_invariant();
         if (object == Object::Register || has_nodes) && workload.script.is_none() {
             evidence.failing_nodes = evidence::failing_nodes(workload, &run);
             evidence.unexplained = run.seen.unexplained;
@@ -372,7 +374,7 @@ impl Prechecked {
 }
 
 /// The anomalies of the registers of a simulated run, named as in its verdict.
-pub(crate) fn anomalies_of(workload: &Workload, run: &Run, cancel: Cancel) -> Vec<Anomaly> {
+pub(crate) fn anomalies_of(workload: &RunSpec, run: &Run, cancel: Cancel) -> Vec<Anomaly> {
     let ending = Ending::of(workload, run, &[]);
     let mut history = run.history.clone();
     ending.unmark_unproven(&mut history);
@@ -381,7 +383,7 @@ pub(crate) fn anomalies_of(workload: &Workload, run: &Run, cancel: Cancel) -> Ve
 
 /// The same for the history of some steps, after which the cluster is in the state of `scheduler`.
 pub(crate) fn anomalies_of_steps(
-    workload: &Workload,
+    workload: &RunSpec,
     (history, scheduler): (&History, Scheduler),
     cancel: Cancel,
 ) -> Vec<Anomaly> {
@@ -389,13 +391,13 @@ pub(crate) fn anomalies_of_steps(
 }
 
 /// Whether some client remained unavailable although the protocol should have recovered.
-fn is_stuck(workload: &Workload, recovery: &Recovery) -> bool {
+fn is_stuck(workload: &RunSpec, recovery: &Recovery) -> bool {
     recovery.took.is_none() && !workload.config.protocol.facts().blocks
 }
 
 /// Whether one violation is enough: if linearizability is guaranteed, the other keys cannot change the judgement,
 /// unless the workload expects an anomaly.
-fn until(workload: &Workload) -> Until {
+fn until(workload: &RunSpec) -> Until {
     let is_promised = workload.promise().condition == Condition::Linearizable;
     if is_promised && !workload.expect.is_found() {
         Until::FirstViolation

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_checker::Explanation;
 
 use crate::runs::run::{NodeAssignment, Run};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 const LANE: &str = "process ";
 
@@ -16,7 +16,7 @@ pub(super) struct NodeNames<'w> {
 }
 
 impl<'w> NodeNames<'w> {
-    pub(super) fn of(workload: &'w Workload, run: &Run) -> Self {
+    pub(super) fn of(workload: &'w RunSpec, run: &Run) -> Self {
         Self {
             asked: run.timing.service.has_real_nodes.then(|| run.asked.clone()),
             names: &workload.node_names,

@@ -15,7 +15,7 @@ use crate::model::promise::Condition;
 use crate::model::protocol::Object;
 use crate::runs::run::Run;
 use crate::support::time::Nanos;
-use crate::workloads::{Expectation, Symptoms, Workload};
+use crate::workloads::{Expectation, RunSpec, Symptoms};
 
 /// The summary of a run. It agrees with the result of [`judge`](super::judge).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,13 +41,13 @@ pub struct Summary {
 }
 
 /// Checks a run and judges it.
-pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
+pub(crate) fn summarize(workload: &RunSpec, run: Run, budget: Budget) -> Summary {
     summarize_with_grounds(workload, run, budget).0
 }
 
 /// Like [`summarize`], but also returns what the headline follows from, and the explanation of each anomaly.
 pub(crate) fn summarize_with_grounds(
-    workload: &Workload,
+    workload: &RunSpec,
     run: Run,
     budget: Budget,
 ) -> (Summary, Grounds, Vec<Explanation>) {
@@ -147,7 +147,7 @@ fn add_loss(found: &mut Vec<Violation>, grounds: &Grounds, object: Object) {
 }
 
 /// The gaps in the evidence of a run whose history is not in memory.
-pub(crate) fn gaps_of_streamed(workload: &Workload, run: &Run) -> Vec<Gap> {
+pub(crate) fn gaps_of_streamed(workload: &RunSpec, run: &Run) -> Vec<Gap> {
     // Operations of scripts are not timed, and their history has all there is to know.
     if workload.script.is_some() {
         return Vec::new();
@@ -175,7 +175,7 @@ pub(crate) fn gaps_of_streamed(workload: &Workload, run: &Run) -> Vec<Gap> {
 
 /// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
 /// recording. `None` if it was not checked, unless no operation succeeded.
-pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
+pub(crate) fn streamed(workload: &RunSpec, run: &Run) -> Option<Headline> {
     let (promise, corruption) = (workload.promise(), super::corruption::found(workload, run));
     let verdict = match run.verdict {
         Some(verdict) => verdict,

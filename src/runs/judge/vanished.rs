@@ -8,7 +8,7 @@ use crate::model::protocol::NodeId;
 use crate::runs::run::Run;
 use crate::runs::timing::Absence;
 use crate::support::time::{Nanos, show_duration};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The loss of all test data.
 #[derive(Debug, Clone)]
@@ -32,10 +32,10 @@ impl Vanished {
 /// Whether the test data has vanished: clients had written and read it, and when the restart timeout had passed after
 /// the last fault, every node that responded said that it does not exist. These must be most nodes, since a silent
 /// one may still have it.
-pub(crate) fn vanished(workload: &Workload, run: &Run) -> Option<Vanished> {
+pub(crate) fn vanished(workload: &RunSpec, run: &Run) -> Option<Vanished> {
     let Absence { error, denying, silent, waited, .. } = proven(run)?;
     let writes = run.timing.service.during(0..Nanos::MAX).writes.ok;
-    let home = workload.system.and_then(|real| real.system.test_data());
+    let home = workload.real().and_then(|real| real.system.test_data);
     let home = home.map(|data| format!(" ({})", data.home())).unwrap_or_default();
     let mut story = vec![
         format!(
@@ -69,7 +69,7 @@ pub(crate) fn vanished(workload: &Workload, run: &Run) -> Option<Vanished> {
 
 /// Names the nodes that lack the test data. A later check of the history sees only failed reads, so a loss is a gap,
 /// too.
-pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
     let Absence { error, denying, waited, .. } = run.timing.service.store.absence.as_ref()?;
     let (nodes, waited) = (names(workload, denying), show_duration(*waited));
     let what = match proven(run) {
@@ -91,7 +91,7 @@ fn proven(run: &Run) -> Option<&Absence> {
     (has_existed && is_agreed).then_some(absence)
 }
 
-fn names(workload: &Workload, nodes: &[NodeId]) -> String {
+fn names(workload: &RunSpec, nodes: &[NodeId]) -> String {
     let name = |node: &NodeId| workload.node_names[usize::from(*node)].as_str();
     nodes.iter().map(name).collect::<Vec<_>>().join(", ")
 }

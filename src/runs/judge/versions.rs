@@ -7,11 +7,11 @@ use crate::model::protocol::NodeId;
 use crate::runs::run::Run;
 use crate::runs::timing::{BrokenRule, Contradiction, Disagreement, VersionedOp};
 use crate::support::time::show_duration;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// One violation for each register whose versions contradict each other, the earliest first. Each breaks the guarantee:
 /// the runner applies only the rules that follow from it.
-pub(super) fn violations(workload: &Workload, run: &Run) -> Vec<Violation> {
+pub(super) fn violations(workload: &RunSpec, run: &Run) -> Vec<Violation> {
     let violation = |found: &Contradiction| Violation {
         key: found.key.to_string(),
         anomaly: Anomaly::VersionOrder,
@@ -22,7 +22,7 @@ pub(super) fn violations(workload: &Workload, run: &Run) -> Vec<Violation> {
 
 /// Why the values alone cannot show that the store is correct. A later check of the history sees only those, so a
 /// contradiction is a gap, too.
-pub(super) fn gap(workload: &Workload, run: &Run) -> Option<Gap> {
+pub(super) fn gap(workload: &RunSpec, run: &Run) -> Option<Gap> {
     let store = &run.timing.service.store;
     let why = match (store.contradictions.first(), &store.disagreement) {
         (Some(Contradiction { key, rule, ops: [first, second] }), _) => format!(
@@ -46,11 +46,11 @@ fn meaning(rule: BrokenRule) -> &'static str {
     }
 }
 
-fn name(workload: &Workload, node: NodeId) -> &str {
+fn name(workload: &RunSpec, node: NodeId) -> &str {
     &workload.node_names[usize::from(node)]
 }
 
-fn explain(workload: &Workload, Contradiction { key, rule, ops }: &Contradiction) -> Explanation {
+fn explain(workload: &RunSpec, Contradiction { key, rule, ops }: &Contradiction) -> Explanation {
     let named = || ["A", "B"].into_iter().zip(ops);
     let introduce = |(letter, op): (&str, &VersionedOp)| {
         let VersionedOp { process, value, version, .. } = op;
@@ -92,7 +92,7 @@ fn function(op: &VersionedOp) -> &'static str {
     if op.is_write { "write" } else { "read" }
 }
 
-fn not_caught_up(workload: &Workload, disagreement: &Disagreement) -> String {
+fn not_caught_up(workload: &RunSpec, disagreement: &Disagreement) -> String {
     let Disagreement { key, versions, unread, waited } = disagreement;
     let waited = show_duration(*waited);
     let names = |nodes: &mut dyn Iterator<Item = NodeId>| {

@@ -7,7 +7,7 @@ use crate::runs::record::Recorder;
 use crate::support::memory::MIB;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::sim::Detail;
 
 /// By how much a stage may outlast the time limit. Real systems take minutes to restart after a run of seconds, and
@@ -35,18 +35,18 @@ pub(crate) struct Extent {
 
 impl Extent {
     /// No run of the workload gets further.
-    pub(crate) fn at_most(workload: &Workload) -> Self {
+    pub(crate) fn at_most(workload: &RunSpec) -> Self {
         Self { ops: workload.clients.ops, time: workload.clients.time_limit }
     }
 
     /// How far a run gets at its rate; `None` if it has none.
-    pub(crate) fn by_rate(workload: &Workload) -> Option<Self> {
+    pub(crate) fn by_rate(workload: &RunSpec) -> Option<Self> {
         let (Pace::Fixed(interval) | Pace::Poisson(interval)) = workload.clients.pace?;
         Self { ops: 1, time: interval }.continued(workload)
     }
 
     /// How far a simulated run gets, judging by its beginning; `None` if that tells nothing.
-    pub(crate) fn by_sample(workload: &Workload, seed: Seed) -> Option<Self> {
+    pub(crate) fn by_sample(workload: &RunSpec, seed: Seed) -> Option<Self> {
         // All clients begin at once, so their first operations take no time.
         let ops = (20 * u64::from(workload.clients.count)).max(20_000);
         let mut sample = Self { ops: 0, time: 0 };
@@ -63,7 +63,7 @@ impl Extent {
     }
 
     /// Continues at the same pace until the operations or the time are used up.
-    fn continued(self, workload: &Workload) -> Option<Self> {
+    fn continued(self, workload: &RunSpec) -> Option<Self> {
         let most = Self::at_most(workload);
         let scaled = |value: u64, to: u64, from: u64| {
             let scaled = (u128::from(value) * u128::from(to)).checked_div(from.into())?;
@@ -76,13 +76,13 @@ impl Extent {
     }
 
     /// About how many faults are injected.
-    pub(crate) fn faults(self, workload: &Workload) -> u64 {
+    pub(crate) fn faults(self, workload: &RunSpec) -> u64 {
         let cycles = workload.nemesis.iter().map(|fault| fault.interval + fault.duration);
         cycles.map(|cycle| self.time / cycle.max(1)).fold(0, u64::saturating_add)
     }
 
     /// About the most memory that the run, its check and its report take.
-    pub(crate) fn bytes(self, workload: &Workload) -> u64 {
+    pub(crate) fn bytes(self, workload: &RunSpec) -> u64 {
         let settings = workload.clients.registers;
         let (each, retired) = match (settings.object, settings.ops_per_key) {
             (Object::Register, Some(most)) => {
@@ -114,7 +114,7 @@ pub(crate) enum Cut {
 
 /// Watches the progress of a run.
 pub(crate) struct Bounds<'w> {
-    workload: &'w Workload,
+    workload: &'w RunSpec,
     bytes_most: Option<u64>,
     stage_most: Option<Nanos>,
     /// The current stage, and when it was first seen.
@@ -124,7 +124,7 @@ pub(crate) struct Bounds<'w> {
 impl<'w> Bounds<'w> {
     /// Bounds the memory of a run to `bytes`, and each of its stages to `time_limit` and the [`GRACE`].
     pub(crate) fn new(
-        workload: &'w Workload,
+        workload: &'w RunSpec,
         bytes: Option<u64>,
         time_limit: Option<Nanos>,
     ) -> Self {
@@ -160,8 +160,10 @@ mod tests {
     use super::*;
     use crate::workloads::File;
 
-    fn workload(text: &str) -> Workload {
-        File::parse(Path::new("w.toml"), text).and_then(|file| file.resolve()).expect("it is valid")
+    fn workload(text: &str) -> RunSpec {
+        File::parse(Path::new("w.toml"), text)
+            .and_then(|file| file.to_simulated_spec())
+            .expect("it is valid")
     }
 
     fn at(stage: Stage, ops: u64, now: Nanos) -> Progress {

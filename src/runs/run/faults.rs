@@ -1,7 +1,7 @@
 //! Injects faults, and knows when each was active and whether it was seen to take effect. Runs and benchmarks both
 //! inject theirs here.
 
-use crate::model::nemesis::{Change, Fault, FaultKind};
+use crate::model::nemesis::{Change, Directions, Fault, FaultKind};
 use crate::model::protocol::NodeSet;
 use crate::support::time::Nanos;
 use crate::worlds::World;
@@ -25,7 +25,7 @@ pub struct FaultWindow {
 }
 
 /// A fault that was injected.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Injected {
     /// It ends at [`Nanos::MAX`] while it is active.
     window: FaultWindow,
@@ -33,6 +33,7 @@ struct Injected {
     number: usize,
     /// Whether clients saw its effect.
     is_felt: bool,
+    directions: Directions,
 }
 
 /// An active fault.
@@ -68,6 +69,8 @@ pub(crate) struct Windows {
     /// Those of the faults that were seen to take effect.
     pub(crate) confirmed: Vec<FaultWindow>,
     pub(super) unconfirmed: Vec<FaultWindow>,
+    /// The windows of faults that had directions.
+    pub(super) directed: Vec<(FaultWindow, Directions)>,
 }
 
 impl Faults {
@@ -97,7 +100,15 @@ impl Faults {
             let down = undo.change.down().iter().copied().collect();
             let window =
                 FaultWindow { kind: undo.kind, from: now, to: Nanos::MAX, down, is_met: false };
-            self.on.push(Active { undo, injected: Injected { window, number, is_felt: false } });
+            self.on.push(Active {
+                undo,
+                injected: Injected {
+                    window,
+                    number,
+                    is_felt: false,
+                    directions: fault.directions.clone(),
+                },
+            });
         } else if let Some(index) = self.on.iter().position(|active| active.undo == *fault) {
             let mut injected = self.on.remove(index).injected;
             injected.window.to = now;
@@ -121,8 +132,10 @@ impl Faults {
         let mut all = self.on.iter().map(|active| &active.injected).chain(&self.over);
         let is_alone = all
             .all(|one| one.window.kind == end.kind || one.window.to.saturating_add(margin) < from);
-        self.on[index].injected.is_felt |=
-            is_alone && since >= from && !end.kind.is_more_than_outage();
+        self.on[index].injected.is_felt |= is_alone
+            && since >= from
+            && end.directions.trigger.is_none()
+            && !end.kind.is_more_than_outage();
     }
 
     /// The end of the active fault that `change` undoes.
@@ -152,7 +165,11 @@ impl Faults {
         for one in self.over.drain(..).chain(self.on.drain(..).map(|active| active.injected)) {
             let is_confirmed = one.is_felt || !unconfirmed.contains(&one.number);
             let list = if is_confirmed { &mut windows.confirmed } else { &mut windows.unconfirmed };
-            list.push(FaultWindow { to: one.window.to.min(end), ..one.window });
+            let window = FaultWindow { to: one.window.to.min(end), ..one.window };
+            list.push(window);
+            if one.directions != Directions::NONE {
+                windows.directed.push((window, one.directions));
+            }
         }
         windows
     }
@@ -168,9 +185,10 @@ mod tests {
 
     #[test]
     fn a_fault_counts_if_it_changes_something_and_the_world_confirms_it() {
-        let workload = File::standard().resolve().expect("it is valid");
+        let workload = File::standard().to_simulated_spec().expect("it is valid");
         let mut world = Simulation::new(workload.config, &workload.sim, Seed(1));
         let pause = |node| Fault {
+            directions: Directions::NONE,
             kind: &FaultKind::PAUSE,
             targets: Targets::One,
             is_end: false,

@@ -6,6 +6,7 @@ mod comparing;
 mod corrupt_reads;
 mod durability;
 mod ending;
+mod failed_reads;
 mod final_writes;
 mod finish;
 mod inspecting;
@@ -26,10 +27,11 @@ mod waiting;
 pub use finish::FinalReads;
 pub(crate) use load::{Ended, Load, Observed, Routing, Served, offer};
 pub use recovery::Recovery;
-pub use simulated::SimulatedRun;
+pub(crate) use simulated::SimulatedRun;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::{ControlFlow, DerefMut};
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
 
 use quorate_checker::{EventKind, Verdict};
@@ -38,6 +40,7 @@ use self::acknowledged::Acknowledged;
 use self::awaited::Awaited;
 use self::corrupt_reads::CorruptReads;
 use self::durability::WrittenOnce;
+use self::failed_reads::ReadPaths;
 use self::final_writes::WritePaths;
 use self::isolation::Isolation;
 use self::locks::Locks;
@@ -54,7 +57,7 @@ use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::{Availability, Timing, VersionedOp};
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::{Completion, World};
 
 /// How long a client pauses after its node refused a connection or was unavailable.
@@ -88,8 +91,8 @@ struct Worker {
 
 /// A run in progress, in a world that it borrows or owns.
 #[derive(Clone)]
-pub(super) struct Runner<'w, 'f, W> {
-    workload: &'w Workload,
+pub(super) struct Runner<'f, W> {
+    workload: Arc<RunSpec>,
     world: W,
     recorder: Recorder<'f>,
     generator: Generator,
@@ -112,6 +115,7 @@ pub(super) struct Runner<'w, 'f, W> {
     awaited: Option<Awaited>,
     corrupt_reads: Option<CorruptReads>,
     write_paths: Option<WritePaths>,
+    read_paths: Option<ReadPaths>,
     ops: u64,
     /// The run stops after this many messages.
     messages_most: u64,
@@ -145,13 +149,8 @@ pub(super) struct Runner<'w, 'f, W> {
     notices: Option<Sender<String>>,
 }
 
-impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
-    pub(super) fn new(
-        workload: &'w Workload,
-        seed: Seed,
-        world: W,
-        recorder: Recorder<'f>,
-    ) -> Self {
+impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
+    pub(super) fn new(workload: &RunSpec, seed: Seed, world: W, recorder: Recorder<'f>) -> Self {
         let clients = &workload.clients;
         let mut generator = Generator::Registers(Registers::new(clients.registers));
         if let Some(pace) = clients.pace {
@@ -169,14 +168,14 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         let mut timing = Timing::default();
         timing.service.split(0);
         timing.service.has_real_nodes = world.origin().is_some();
-        timing.service.availability = workload.existing.as_ref().map(|_| Availability::default());
+        timing.service.availability = workload.existing().map(|_| Availability::default());
         let mut nemesis = Nemesis::new(&workload.nemesis, &workload.config, seed);
-        if workload.existing.is_some() {
+        if workload.existing().is_some() {
             nemesis.begin_with_leader();
         }
         let recorder = recorder.beginning_at(world.origin());
         Self {
-            workload,
+            workload: Arc::new(workload.clone()),
             world,
             recorder: recorder.of(clients.registers.object),
             generator: generator.limit(clients.ops).time_limit(clients.time_limit),
@@ -188,13 +187,14 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             faults: Faults::default(),
             healing: Vec::new(),
             pacing: Pacing::new(workload),
-            outages: workload.system.map(|_| Outages::default()),
+            outages: workload.real().map(|_| Outages::default()),
             isolation: Isolation::new(workload),
             written_once: WrittenOnce::new(workload),
             acknowledged: Acknowledged::new(workload),
             awaited: Awaited::new(workload),
             corrupt_reads: CorruptReads::new(workload),
             write_paths: workload.is_real().then(WritePaths::default),
+            read_paths: workload.is_real().then(ReadPaths::default),
             ops: 0,
             messages_most: u64::MAX,
             timing,
@@ -241,6 +241,10 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             || recovery.as_ref().is_some_and(|recovery| recovery.took.is_none());
         // After a load, the store belongs to the next run.
         if !is_down && self.stopped_at.is_none() && self.final_nodes.is_none() {
+            // An object that no node has read is a gap already.
+            if final_reads.as_ref().is_some_and(|reads| reads.read == reads.keys) {
+                self.repeat_failed_reads(watch)?;
+            }
             self.write_through_each_node(watch)?;
         }
         self.read_logs();
@@ -253,6 +257,11 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         self.timing.service.store.are_nodes_unconnected = self.world.are_nodes_unconnected();
         let duration = self.world.now();
         let windows = self.faults.take_windows(duration, &self.world.unconfirmed());
+        self.timing.service.directed_faults = windows
+            .directed
+            .into_iter()
+            .map(|(window, directions)| ((window.kind.name, window.from), directions))
+            .collect();
         for window in windows.unconfirmed {
             *self.timing.service.unconfirmed.entry(window.kind.name).or_default() += 1;
         }
@@ -587,7 +596,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
         {
             let ret = self.recorder.position();
             let op = VersionedOp { process, node, is_write, value, version, call, ret, at: now };
-            self.versions.complete(self.workload, worker, operation.key, op);
+            self.versions.complete(&self.workload, worker, operation.key, op);
         }
         if self.stage == Stage::FinalReads && response.missing_container().is_some() {
             self.denied.get_or_insert(operation.key);
@@ -659,6 +668,15 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
                 paths.add_failure(operation.key);
             }
         }
+        if let Some(paths) = &mut self.read_paths
+            && action == Action::Read
+        {
+            if self.stage == Stage::FinalReads {
+                paths.add_final(node, operation.key, !is_ok && !response.is_of_another_shard());
+            } else if is_ok && self.faults.is_none() {
+                paths.add_before_faults(node, operation.key);
+            }
+        }
         if let Some(once) = &mut self.written_once {
             once.complete(worker, action, is_ok);
         }
@@ -689,7 +707,7 @@ impl<'w, 'f, W: DerefMut<Target: World>> Runner<'w, 'f, W> {
             self.faults.blame(fault, since, AFTERMATH);
         }
         // A command can take minutes to reach a cluster that already runs, and the fault lasts until then.
-        if fault.is_end && self.workload.target().is_existing() {
+        if fault.is_end && self.workload.target.is_existing() {
             let changed = self.faults.begin_to_heal(&mut *self.world, fault);
             self.healing.push((fault.clone(), changed));
             let now = self.world.now();

@@ -8,18 +8,18 @@ use quorate_checker::Verdict;
 use super::faults::Faults;
 use super::{NodeAssignment, ResponseCounts, Run};
 use crate::model::client::{Operation, classify};
-use crate::model::nemesis::{Change, Fault, FaultKind, Targets};
+use crate::model::nemesis::{Change, Directions, Fault, FaultKind, Targets};
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::timing::Timing;
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::Completion;
 use crate::worlds::scheduler::{Script, ScriptRun, Step, TakenStep};
 use crate::worlds::trace::Recording;
 
 /// Runs a script. The result does not depend on a seed.
 pub(super) fn perform(
-    workload: &Workload,
+    workload: &RunSpec,
     script: &Script,
     recorder: Recorder<'_>,
 ) -> Result<Run, RecordError> {
@@ -37,7 +37,7 @@ pub(super) fn perform(
 }
 
 fn record(
-    workload: &Workload,
+    workload: &RunSpec,
     script_run: &ScriptRun,
     mut recorder: Recorder<'_>,
 ) -> Result<Run, RecordError> {
@@ -96,5 +96,5 @@ fn fault_of(step: &Step, faults: &Faults) -> Option<Fault> {
         }
         _ => return None,
     };
-    Some(Fault { kind, targets: Targets::One, is_end, change })
+    Some(Fault { directions: Directions::NONE, kind, targets: Targets::One, is_end, change })
 }

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use super::store::StoreEvidence;
 use crate::model::client::{KnownError, Response};
+use crate::model::nemesis::Directions;
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::time::Nanos;
 use crate::worlds::Failovers;
@@ -53,6 +54,8 @@ pub(crate) struct Service {
     pub(crate) final_rounds: Vec<Range<u32>>,
     /// The numbers of faults that were not seen to take effect, by kind.
     pub(crate) unconfirmed: BTreeMap<&'static str, u64>,
+    /// The directions of the faults that had some, by their kinds and the times at which they began.
+    pub(crate) directed_faults: BTreeMap<(&'static str, Nanos), Directions>,
     /// What the responses showed besides values.
     pub(crate) store: StoreEvidence,
     /// Whether the nodes were processes, so that the history names the node of each operation.

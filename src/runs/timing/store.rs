@@ -39,6 +39,8 @@ pub(crate) struct StoreEvidence {
     pub(crate) missing_writes: Option<MissingWrites>,
     /// `None` if the nodes were simulated, or if the run could not pass anyway.
     pub(crate) final_writes: Option<FinalWrites>,
+    /// A node that could no longer read a key at the end, with its error.
+    pub(crate) unreadable: Option<(NodeId, Key, &'static str)>,
 }
 
 /// The writes through each node with which a run has ended.

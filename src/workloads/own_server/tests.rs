@@ -4,16 +4,16 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::*;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 const HTTP: &str = "http = { read = \"GET /$KEY\", write = \"PUT /$KEY $VALUE\" }";
 
-fn resolved(text: &str) -> Result<Workload, String> {
+fn resolved(text: &str) -> Result<RunSpec, String> {
     let file = File::parse(Path::new("w.toml"), text).map_err(|error| error.to_string())?;
-    file.resolve_to_run().map_err(|error| error.to_string())
+    file.to_spec().map_err(|error| error.to_string())
 }
 
-fn server(fields: &str) -> Result<Workload, String> {
+fn server(fields: &str) -> Result<RunSpec, String> {
     resolved(&format!("[server]\nstart = \"./store $QUORATE_DIR\"\nport = 80\n{fields}"))
 }
 

@@ -8,6 +8,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 use crate::workloads::{BuiltIn, File};
+use crate::worlds::Target;
 
 fn parse(text: &str) -> File {
     File::parse(Path::new("w.toml"), text).unwrap_or_else(|error| panic!("{error}\n{text}"))
@@ -19,7 +20,7 @@ const TEXTS: &str = "a[\"\"'\\\\\n\t =.#\\[\\]a\u{e9}\u{1b}\u{9b}\u{202e}]{0,10}
 #[test]
 fn the_text_is_that_of_release_0_2_0() {
     let stored = include_str!("stored.toml");
-    assert_eq!(parse(stored).resolve_to_run().unwrap().to_toml(), stored);
+    assert_eq!(parse(stored).to_spec().unwrap().to_toml(), stored);
 }
 
 proptest! {
@@ -37,9 +38,9 @@ proptest! {
         seed in any::<u64>(),
         (digits, exponent) in (0.1..1.0, -12..0),
     ) {
-        let mut workload = built_in.parse().unwrap().resolve_to_run().unwrap();
+        let mut workload = built_in.parse().unwrap().to_spec().unwrap();
         (workload.name, workload.about) = (format!("Name {text}"), text.clone());
-        if let Some(program) = &mut workload.program {
+        if let Target::Program(program) = &mut workload.target {
             program.start += &text;
         }
         if workload.script.is_none() && workload.sim.network.loss > 0.0 {
@@ -47,6 +48,6 @@ proptest! {
         }
         let file = parse(&workload.to_toml_with_seed(Seed(seed)));
         prop_assert_eq!(file.seed(), Some(Seed(seed)));
-        prop_assert_eq!(file.resolve_to_run().unwrap(), workload);
+        prop_assert_eq!(file.to_spec().unwrap(), workload);
     }
 }

@@ -15,7 +15,7 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
 use super::hosts::LOGS;
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{AnyClient, Cluster, Member, System, TestData};
 use crate::databases::own::{DIFFERS, Shell, address_variables, register_value};
 use crate::model::client::{Action, Client, KnownError, Operation, Request, Response};
@@ -29,8 +29,10 @@ const START_MAX: Duration = Duration::from_secs(60);
 /// How long a request waits for a process that is still busy with an earlier one.
 const BUSY_MAX: Duration = Duration::from_millis(100);
 const LINE_BYTES_MAX: u64 = 1 << 20;
-/// The beginning of the text of each error that is the fault of the program.
-pub(super) const MISTAKE: &str = "the client program";
+
+/// Histories have it as any other unknown error.
+pub(super) static MISTAKE: KnownError =
+    KnownError { reason: "the client program has broken the protocol", ..KnownError::UNKNOWN };
 
 static FAILED: KnownError = KnownError::fail("", "failed", "the client program says so");
 pub(super) static BUSY: KnownError =
@@ -39,7 +41,7 @@ pub(super) static BUSY: KnownError =
 /// Makes the clients of a cluster: the user's program if the setup has one, and otherwise those of the system.
 #[derive(Debug, Clone)]
 pub(super) struct ClientFactory {
-    system: &'static dyn System,
+    system: &'static System,
     cluster: Arc<Cluster>,
     program: Option<Arc<Program>>,
 }
@@ -55,9 +57,9 @@ struct Program {
 }
 
 impl ClientFactory {
-    pub(super) fn new(system: &'static dyn System, cluster: &Arc<Cluster>, run: &Path) -> Self {
-        let program = system.setup().client_program.clone().map(|command| {
-            let usual = system.test_data().map(TestData::port);
+    pub(super) fn new(system: &'static System, cluster: &Arc<Cluster>, run: &Path) -> Self {
+        let program = cluster.spec().clients.program.clone().map(|command| {
+            let usual = system.test_data.map(TestData::port);
             let with_port = |node: &Member| Member { port: node.port.or(usual), ..node.clone() };
             let nodes = cluster.nodes.iter().map(with_port).collect();
             let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
@@ -73,7 +75,7 @@ impl ClientFactory {
 
     pub(super) fn client(&self) -> AnyClient {
         match &self.program {
-            None => self.system.client(&self.cluster),
+            None => self.system.db.client(&self.cluster),
             Some(program) => AnyClient::new(ProgramClient {
                 program: Arc::clone(program),
                 processes: BTreeMap::new(),
@@ -186,7 +188,7 @@ impl ProgramClient {
         // If the process has exited, the end of its output says so.
         let _ = process.input.write_all(format!("{request}\n").as_bytes()).await;
         let response = process.response(&program.log).await?;
-        meaning(program.cluster.setup(), operation.action, &response)
+        meaning(program.cluster.spec(), operation.action, &response)
     }
 }
 
@@ -194,13 +196,13 @@ impl Client for ProgramClient {
     async fn invoke(&mut self, request: Request) -> Response {
         self.ask(request).await.unwrap_or_else(|mistake| {
             self.processes.remove(&request.node);
-            Response::Error(KnownError::UNKNOWN.with_text(&format!("{MISTAKE} {mistake}")))
+            Response::Error(MISTAKE.with_text(&format!("the client program {mistake}")))
         })
     }
 }
 
 /// Interprets a response. The error is a clause about the program.
-fn meaning(setup: &Setup, action: Action, response: &Json) -> Result<Response, String> {
+fn meaning(spec: &ClusterSpec, action: Action, response: &Json) -> Result<Response, String> {
     let error = response["error"].as_str().unwrap_or("no field `error`");
     Ok(match (response["type"].as_str(), action) {
         (Some("ok"), Action::Read) => {
@@ -218,7 +220,7 @@ fn meaning(setup: &Setup, action: Action, response: &Json) -> Result<Response, S
         }
         (Some("fail"), _) => Response::Error(FAILED.with_text(error)),
         (Some("refused"), _) => Response::Refused,
-        (Some("info"), _) => Response::Error(setup.meaning(&KnownError::UNKNOWN, error)),
+        (Some("info"), _) => Response::Error(spec.meaning(&KnownError::UNKNOWN, error)),
         _ => {
             return Err(format!(
                 "answered with {response}; expected the type ok, fail, refused or info"
@@ -253,7 +255,7 @@ mod tests {
                 if let Some(value) = value {
                     response["value"] = value.clone();
                 }
-                let response = meaning(Setup::usual(), action, &response)
+                let response = meaning(&ClusterSpec::default(), action, &response)
                     .unwrap_or(Response::Error(&KnownError::UNKNOWN));
                 let outcome = classify(&Operation { key: 0, action }, &response);
                 let is_value = value.is_some();

@@ -10,11 +10,13 @@ mod probes;
 mod reach;
 mod shell;
 
-pub use discovery::{Members, discover};
+pub use discovery::Members;
+pub(crate) use discovery::discover;
 pub(crate) use identities::check_nodes_exist;
 pub(crate) use located::{Found, PodFault, Search, current_context};
-pub use measure::{NodeLatencies, measure};
-pub use reach::remove_registers;
+pub use measure::NodeLatencies;
+pub(crate) use measure::measure;
+pub(crate) use reach::remove_registers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -42,11 +44,11 @@ use super::client_program::ClientFactory;
 use super::first_requests::try_client;
 use super::hosts::{Hosts, LOGS, make_dir};
 use super::installed::leader;
-use super::leaders::{Leaders, says_it_leads};
+use super::leaders::Leaders;
 use super::{LiveError, LiveSettings, RunPaths};
 use crate::cluster::PublishedPorts;
-use crate::cluster::setup::Location;
-use crate::databases::live::{AnyClient, Cluster, Existing, SystemWithModes, TestData, VERIFY};
+use crate::cluster::site::Location;
+use crate::databases::live::{AnyClient, Cluster, Existing, RealCluster, TestData, VERIFY};
 use crate::model::nemesis::{Change, Link};
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::process::Process;
@@ -123,7 +125,6 @@ enum Stage {
 /// A cluster that already runs, with the registers of this run.
 #[derive(Debug)]
 pub(super) struct ExistingNodes {
-    choice: SystemWithModes,
     existing: Existing,
     cluster: Arc<Cluster>,
     requests: Background,
@@ -156,30 +157,32 @@ pub(super) struct ExistingNodes {
 impl ExistingNodes {
     /// Checks that all nodes accept connections, and creates the registers.
     pub(super) fn start(
-        choice: SystemWithModes,
         existing: &Existing,
         place: &RunPaths,
         live: LiveSettings,
     ) -> Result<Self, LiveError> {
         make_dir(&place.dir.join(LOGS))?;
         let log = place.dir.join(LOGS).join("commands.log");
-        let existing = &match existing.system.setup().discovered {
+        let existing = &match existing.spec().discovered {
             Some(_) => existing.clone(),
-            None => discover(existing, Members::Listed)?,
+            None => {
+                let mut discovered = discover(existing, Members::Listed)?;
+                discovered.real.modes = existing.real.modes;
+                discovered
+            }
         };
-        let choice = SystemWithModes { system: existing.system, ..choice };
-        let (cluster, requests) = connect(choice, existing)?;
-        let test_data = test_data(choice);
+        let real = &existing.real;
+        let (cluster, requests) = connect(existing)?;
+        let test_data = test_data(real);
         if exists_at_any(&requests, &cluster, test_data)? {
             return Err(occupied(existing, test_data.home()));
         }
         let cleaner = start_cleaner(existing, &place.program, &log)?;
         let mut nodes = Self {
-            choice,
             existing: existing.clone(),
-            clients: ClientFactory::new(choice.system, &cluster, &place.dir),
+            clients: ClientFactory::new(real.system, &cluster, &place.dir),
             leaders: Leaders::new(cluster.nodes.len(), LEADER_PAUSE),
-            identities: Identities::follow(choice, existing, &cluster),
+            identities: Identities::follow(existing, &cluster),
             failovers: FailoverCount::default(),
             cluster,
             requests,
@@ -205,7 +208,7 @@ impl ExistingNodes {
             }
             return Err(error);
         }
-        if choice.system.setup().client_program.is_some() {
+        if real.spec().clients.program.is_some() {
             let limits = (live.start_timeout(), place.cancel);
             try_client(nodes.client(), &nodes.cluster, &nodes.requests, limits, || Ok(()))?;
         }
@@ -213,7 +216,7 @@ impl ExistingNodes {
     }
 
     fn create(&mut self, live: LiveSettings) -> Result<(), LiveError> {
-        let test_data = test_data(self.choice);
+        let test_data = test_data(&self.existing.real);
         let create = |node| test_data.create(&self.cluster, node);
         let max_wait = live.start_timeout().min(CHANGE);
         repeat(max_wait, || from_any(&self.requests, &self.cluster, &create))?;
@@ -221,7 +224,7 @@ impl ExistingNodes {
         if let Some(replication) =
             repeat(max_wait, || from_any(&self.requests, &self.cluster, &read_back))?
         {
-            let _ = self.cluster.setup().replication.set(replication);
+            let _ = self.cluster.spec().observed.replication.set(replication);
         }
         Ok(())
     }
@@ -244,7 +247,7 @@ impl ExistingNodes {
         let undo = self.existing.commands.get(effect.commands()[1]).map_or("", String::as_str);
         for target in &new {
             // It must be there before the fault.
-            let variables = variables(self.choice, &self.cluster, *target);
+            let variables = variables(&self.existing.real, &self.cluster, *target);
             match Watchdog::start(&self.log, undo, &[], &variables) {
                 Ok(watchdog) => {
                     self.faults.insert((effect, *target), Active { variables, watchdog });
@@ -296,7 +299,7 @@ impl ExistingNodes {
 
     /// Starts the commands that need not wait, and checks those that run. Never blocks, since clients go on meanwhile.
     fn poll(&mut self) {
-        let max_wait = match self.cluster.setup().location {
+        let max_wait = match self.cluster.spec().site.location {
             Some(Location::Kubernetes { .. }) => POD_FAULT_MAX,
             _ => COMMAND,
         };
@@ -406,7 +409,7 @@ impl ExistingNodes {
         }
         if let Some(node) = observed.still_up.map(|id| self.cluster.node(id)) {
             let (address, [name, _]) =
-                (node.at(test_data(self.choice).port()), probe.effect.commands());
+                (node.at(test_data(&self.existing.real).port()), probe.effect.commands());
             let problem =
                 format!("still answers at {address} {STILL_UP:?} after the command `{name}`");
             let log = "expected it to be silent until the fault ends".to_owned();
@@ -435,8 +438,14 @@ impl ExistingNodes {
         let first = self.cluster.nodes.len();
         // One that runs beside a node is cut off with that.
         let is_apart = |name: &String| self.cluster.nodes.iter().all(|node| node.name != *name);
-        let helpers =
-            self.cluster.setup().helpers.iter().zip(first..).filter(|(it, _)| is_apart(&it.name));
+        let helpers = self
+            .cluster
+            .spec()
+            .site
+            .helpers
+            .iter()
+            .zip(first..)
+            .filter(|(it, _)| is_apart(&it.name));
         let helpers = helpers.map(|(_, id)| Some(id as NodeId));
         nodes.flat_map(|node| helpers.clone().map(move |helper| (node, helper))).collect()
     }
@@ -450,8 +459,8 @@ impl ExistingNodes {
     }
 }
 
-fn test_data(choice: SystemWithModes) -> &'static dyn TestData {
-    choice.system.test_data().expect("only such systems have URLs")
+fn test_data(real: &RealCluster) -> &'static dyn TestData {
+    real.system.test_data.expect("only such systems have URLs")
 }
 
 impl Hosts for ExistingNodes {
@@ -473,7 +482,7 @@ impl Hosts for ExistingNodes {
         };
         self.failovers.hit(hit);
         let probe = Probe {
-            choice: self.choice,
+            real: self.existing.real.clone(),
             cluster: Arc::clone(&self.cluster),
             clients: self.clients.clone(),
             verify: self.existing.commands.get(VERIFY).cloned(),
@@ -567,7 +576,7 @@ impl Hosts for ExistingNodes {
     fn leader(&mut self) -> Option<NodeId> {
         self.failovers
             .among_rivals()
-            .or_else(|| leader(self.choice.system, &self.cluster, &self.requests))
+            .or_else(|| leader(self.existing.real.system, &self.cluster, &self.requests))
     }
 
     fn leaders(&mut self) -> Option<NodeSet> {
@@ -575,7 +584,7 @@ impl Hosts for ExistingNodes {
             self.cluster.ids().filter(|id| !self.faults.contains_key(&(Effect::Kill, (*id, None))))
         {
             self.leaders
-                .poll(id, &self.requests, || says_it_leads(self.choice.system, &self.cluster, id));
+                .poll(id, &self.requests, || self.existing.real.system.db.leads(&self.cluster, id));
         }
         self.failovers.see(self.leaders.all());
         Some(self.leaders.all())
@@ -586,7 +595,7 @@ impl Hosts for ExistingNodes {
     }
 
     fn address(&self, id: NodeId) -> Option<SocketAddr> {
-        Some(self.cluster.node(id).at(test_data(self.choice).port()))
+        Some(self.cluster.node(id).at(test_data(&self.existing.real).port()))
     }
 }
 
@@ -604,7 +613,7 @@ impl Drop for ExistingNodes {
         if self.cleaner.is_none() {
             return;
         }
-        let test_data = test_data(self.choice);
+        let test_data = test_data(&self.existing.real);
         // A node that was killed may still be starting.
         match repeat(CHANGE, || remove_from_all(&self.requests, &self.cluster, test_data)) {
             Ok(()) => self.cleaner.take().into_iter().for_each(Watchdog::dismiss),

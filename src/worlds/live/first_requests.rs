@@ -138,7 +138,7 @@ impl Requests {
                     return Ok(response);
                 }
                 let text = described(&response);
-                if text.starts_with(MISTAKE) {
+                if response == Response::Error(&MISTAKE) {
                     return Err(text);
                 }
                 match answers.iter_mut().find(|(other, _)| *other == text) {
@@ -165,7 +165,7 @@ fn described(response: &Response) -> String {
             "no line from the client program (does it flush its output?)".to_owned()
         }
         Response::Error(error @ KnownError { name, .. }) => match error.text() {
-            Some(text) if text.starts_with(MISTAKE) => text.to_owned(),
+            Some(text) if **error == MISTAKE => text.to_owned(),
             text => format!("`{}`", text.unwrap_or(name)),
         },
         Response::Refused => "no connection".to_owned(),

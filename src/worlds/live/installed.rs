@@ -44,11 +44,9 @@ use super::power::Disk;
 use super::{DISKS, LiveError, LiveSettings, RunPaths};
 use crate::cluster::endpoint::{Access, Login};
 use crate::cluster::own_server::ServerInterface;
-use crate::cluster::setup::Setup;
-use crate::databases::internals::Internals;
 use crate::databases::live::{
-    AnyClient, Build, BuildError, Cluster, Member, Pending, Role, Service, Start, Statements,
-    System, SystemWithModes,
+    AnyClient, Build, BuildError, Cluster, Member, Pending, RealCluster, Role, Service, Start,
+    Statements, System, capabilities,
 };
 use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
@@ -70,8 +68,8 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
 /// Nodes of an installed system.
 #[derive(Debug)]
 pub(super) struct Installed {
-    system: &'static dyn System,
-    internals: &'static Internals,
+    real: RealCluster,
+
     /// All nodes of the run, by id, as clients address them.
     cluster: Arc<Cluster>,
     /// Those of them that the system consists of now.
@@ -147,21 +145,22 @@ impl Node {
 impl Installed {
     /// Starts all nodes, and waits until the cluster is ready for clients.
     pub(super) fn start(
-        choice: SystemWithModes,
+        real: &RealCluster,
         place: &RunPaths,
         names: &[String],
         network: &NetworkSettings,
         live: LiveSettings,
         hazards: Hazards,
     ) -> Result<Self, LiveError> {
-        let system = choice.system;
-        let found = choice.find().map_err(|error| match error {
+        let system = real.system;
+        let found = real.find().map_err(|error| match error {
             BuildError::NotFound(error) => LiveError::NotFound(error),
             error => LiveError::SetUp { what: "the programs", error: io::Error::other(error) },
         })?;
-        if !std::ptr::eq(system.setup(), Setup::usual()) {
-            let _ = system.setup().version.set(found.version.clone());
+        if system.lifecycle.is_none() {
+            return Err(LiveError::SetUp { what: "the nodes", error: system.cannot_start() });
         }
+        let _ = real.spec.observed.version.set(found.version.clone());
         tracing::info!(system = system.facts().name, version = found.version, "found");
         make_dir(&place.dir.join(LOGS))?;
         let no_dir = |error| LiveError::Dir { dir: place.dir.clone(), error };
@@ -169,8 +168,8 @@ impl Installed {
         let set_up = |what| move |error| LiveError::SetUp { what, error };
         let netns = Netns::start(names.len() as u16, network.loss);
         let netns = netns.map_err(set_up("network namespaces"))?;
-        let delays = Delays::new(names.len() as u16, network, system.setup().delays_links);
-        let cluster = Arc::new(cluster_of(choice, names, &netns, &dir));
+        let delays = Delays::new(names.len() as u16, network, real.spec.delays_links);
+        let cluster = Arc::new(cluster_of(real, names, &netns, &dir));
         write_hosts(&cluster, &dir).map_err(set_up("the hosts file"))?;
         let health_checks = Background::start("health checks", Some(&netns.clients()));
         let health_checks = Arc::new(health_checks.map_err(set_up("the health checks"))?);
@@ -182,8 +181,8 @@ impl Installed {
         let disks = disks.map_err(set_up("power failures"))?;
         let (supervisor, max_wait) = (Supervisor::new(&place.program), live.start_timeout());
         let mut installed = Self {
-            system,
-            internals: Internals::of(system),
+            real: real.clone(),
+
             members: Members::none_of(&cluster),
             clients: ClientFactory::new(system, &cluster, &dir),
             leaders: Leaders::new(names.len(), leadership::PAUSE),
@@ -206,6 +205,10 @@ impl Installed {
         installed.delays.apply(&installed.netns).map_err(set_up("the delays of links"))?;
         installed.start_all()?;
         Ok(installed)
+    }
+
+    fn starter(&self) -> &'static dyn capabilities::Lifecycle {
+        self.real.system.lifecycle.expect("`start` has checked it")
     }
 
     pub(super) fn client(&self) -> AnyClient {
@@ -236,14 +239,14 @@ impl Installed {
             FakeTime::set(&clock, self.nodes[usize::from(id)].clock_offset).map_err(cannot)?;
         }
         let (members, position) = (self.cluster_to_start(id), self.members.position(id));
-        let services = self.system.services(&members, position, start).map_err(cannot)?;
+        let services = self.starter().services(&members, position, start).map_err(cannot)?;
         let only = services.len() == 1;
         for Service { name: service, command } in services {
             let log = if only { format!("{name}.log") } else { format!("{name}-{service}.log") };
             let log = self.dir.join(LOGS).join(log);
             let mut inside = self.netns.inside(id, name, &hosts(&self.dir));
             inside.arg(command.get_program()).args(command.get_args());
-            if let Ok(Some(build)) = Build::of(self.system.facts(), members.setup()) {
+            if let Ok(Some(build)) = Build::of(self.real.system.facts(), members.spec()) {
                 inside.env("PATH", build.search_path());
             }
             inside.envs(command.get_envs().filter_map(|(key, value)| Some((key, value?))));
@@ -278,11 +281,11 @@ impl Installed {
         }
         self.cluster.ids().try_for_each(|id| self.await_ready(id))?;
         self.prepare()?;
-        let setup = self.system.setup();
-        if setup.server.is_some() {
+        let spec = Arc::clone(&self.real.spec);
+        if spec.server.is_some() {
             self.form_cluster()?;
         }
-        if setup.server.is_some() || setup.client_program.is_some() {
+        if spec.server.is_some() || spec.clients.program.is_some() {
             self.try_client()?;
             self.check_description()?;
         }
@@ -294,12 +297,14 @@ impl Installed {
     /// Waits until a member is ready for clients.
     fn await_ready(&mut self, id: NodeId) -> Result<(), LiveError> {
         let (members, position) = (self.members.cluster(), self.members.position(id));
-        self.wait(id, |this| Ok(this.ask(this.system.ready(&members, position), this.answer_max())))
+        self.wait(id, |this| {
+            Ok(this.ask(this.starter().ready(&members, position), this.answer_max()))
+        })
     }
 
     /// The time limit of a health check.
     fn answer_max(&self) -> Duration {
-        if self.system.setup().server.is_some() { COMMAND_MAX } else { MAX_WAIT }
+        if self.real.spec.server.is_some() { COMMAND_MAX } else { MAX_WAIT }
     }
 
     /// Repeats an attempt until it succeeds, or the time of a node to become ready is over. The inner error of an
@@ -321,7 +326,7 @@ impl Installed {
                     return Err(LiveError::not_ready(node, self.max_wait, &why, first));
                 }
                 // Some built-in systems always take long.
-                Err(why) if self.system.setup().server.is_some() => {
+                Err(why) if self.real.spec.server.is_some() => {
                     waiting.tell(&format!("{} to be ready", self.cluster.node(id).name), &why);
                 }
                 Err(_) => {}
@@ -332,9 +337,9 @@ impl Installed {
 
     /// Sets up the cluster. On a busy machine, that can take as long as the start of a node.
     fn prepare(&self) -> Result<(), LiveError> {
-        let (system, max_wait) = (self.system.facts().name, self.max_wait.max(CHANGE));
-        let setup = self.system.prepare(&self.members.cluster());
-        let answer = self.health_checks.answer(setup, max_wait);
+        let (system, max_wait) = (self.real.system.facts().name, self.max_wait.max(CHANGE));
+        let request = self.starter().prepare(&self.members.cluster());
+        let answer = self.health_checks.answer(request, max_wait);
         let prepared = loop {
             match answer.recv_timeout(ASK_EVERY) {
                 Ok(prepared) => break prepared,
@@ -344,7 +349,13 @@ impl Installed {
                 }
             }
         };
-        prepared.map_err(|why| LiveError::Unprepared { system, why })
+        prepared.map_err(|why| LiveError::Unprepared { system, why })?;
+        let check = self.starter().check_read_mode(&self.members.cluster());
+        let checked = self.health_checks.answer(check, max_wait).recv().unwrap_or(Ok(()));
+        checked.map_err(|missing| LiveError::SetUp {
+            what: "the clients",
+            error: io::Error::other(missing),
+        })
     }
 
     /// Sends a request to the cluster, and waits for the response.
@@ -362,11 +373,13 @@ impl Hosts for Installed {
     fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
         Ok(match change {
             Change::KillWhen { nodes, trigger, lose_unsynced } => {
-                each(nodes, |id| self.kill_when(*id, *trigger, *lose_unsynced))
+                each(nodes, |id| self.kill_when(*id, trigger.clone(), *lose_unsynced))
             }
             Change::Stop(nodes) => each(nodes, |id| self.shut_down(*id)),
             Change::Upgrade(nodes) => each(nodes, |id| self.upgrade(*id)),
-            Change::Damage(nodes, damage) => each(nodes, |id| self.plan_damage(*id, *damage)),
+            Change::Damage(nodes, damage) => {
+                each(nodes, |id| self.plan_damage(*id, damage.clone()))
+            }
             Change::Maintain(nodes, what) => each(nodes, |id| self.maintain(*id, *what)),
             Change::EndMaintenance(nodes, what) => {
                 each(nodes, |id| self.end_maintenance(*id, *what))
@@ -374,9 +387,9 @@ impl Hosts for Installed {
             Change::RemoveMembers(nodes) => each(nodes, |id| self.decommission(*id)),
             Change::AddMembers(nodes) => each(nodes, |id| self.recommission(*id)),
             Change::Isolate(id, links) => {
-                if let Some(transfer) = self.internals.snapshot_transfer {
+                if let Some((_, logged)) = self.real.snapshot_transfer() {
                     let tail = LogTail::from_now(&self.nodes[usize::from(*id)].logs);
-                    self.confirmations.expect(Proof::Logged(tail, transfer.logged));
+                    self.confirmations.expect(Proof::Logged(tail, logged.to_owned()));
                 }
                 self.set_cuts(links, true).map_err(LiveError::partition)?
             }
@@ -514,7 +527,7 @@ impl Hosts for Installed {
 
     fn set_clock_offset(&mut self, id: NodeId, offset: i64) -> bool {
         let is_said = self.fake_time.is_some() && FakeTime::set(&self.clock(id), offset).is_ok();
-        if self.system.setup().server.is_some() && offset != 0 {
+        if self.real.spec.server.is_some() && offset != 0 {
             let is_seen = self.confirmations.expect_flag();
             if self.follows_fake_time(id) {
                 is_seen.set();
@@ -538,7 +551,7 @@ impl Hosts for Installed {
             node.running.iter_mut().find_map(|process| {
                 // In this order, since a timed kill may fire in between.
                 let how = process.ended().filter(|_| !node.lifecycle.expects_exit())?.to_string();
-                let is_own = self.system.setup().server.is_some() && how == "exit status: 0";
+                let is_own = self.real.spec.server.is_some() && how == "exit status: 0";
                 let hint = if is_own { "; expected `start` to stay in the foreground" } else { "" };
                 Some(LiveError::ended(&member.name, &(how + hint), process))
             })
@@ -546,11 +559,11 @@ impl Hosts for Installed {
     }
 
     fn leader(&mut self) -> Option<NodeId> {
-        if self.system.setup().server.is_some() {
+        if self.real.spec.server.is_some() {
             // The run must not wait for a script.
             return self.follow_leaders().and(self.leaders.latest());
         }
-        self.members.at(leader(self.system, &self.members.cluster(), &self.health_checks)?)
+        self.members.at(leader(self.real.system, &self.members.cluster(), &self.health_checks)?)
     }
 
     fn leaders(&mut self) -> Option<NodeSet> {
@@ -576,22 +589,22 @@ impl Drop for Installed {
 
 /// The first node that considers itself the leader.
 pub(super) fn leader(
-    system: &dyn System,
+    system: &System,
     cluster: &Arc<Cluster>,
     health_checks: &Background,
 ) -> Option<NodeId> {
-    let ask = |id| (id, health_checks.answer(system.health(cluster, id), MAX_WAIT));
+    let ask = |id| (id, health_checks.answer(system.db.health(cluster, id), MAX_WAIT));
     let asked: Vec<_> = cluster.ids().map(ask).collect();
     let leads = |answer: Result<Result<Role, String>, _>| answer == Ok(Ok(Role::Leader));
     asked.into_iter().find(|(_, told)| leads(told.recv())).map(|(id, _)| id)
 }
 
 /// The nodes of a run in `dir`, as clients address them.
-fn cluster_of(choice: SystemWithModes, names: &[String], netns: &Netns, dir: &Path) -> Cluster {
-    let setup = choice.system.setup();
-    let mut access = Access::of_setup(setup);
+fn cluster_of(real: &RealCluster, names: &[String], netns: &Netns, dir: &Path) -> Cluster {
+    let spec = real.spec();
+    let mut access = Access::of_cluster(Arc::clone(&real.spec));
     if let Some(ServerInterface::Protocol { user, password, database, .. }) =
-        setup.server.as_ref().map(|it| &it.interface)
+        spec.server.as_ref().map(|it| &it.interface)
     {
         access.login = user.as_ref().or(password.as_ref()).map(|_| Login {
             user: user.clone().unwrap_or_default(),
@@ -599,14 +612,14 @@ fn cluster_of(choice: SystemWithModes, names: &[String], netns: &Netns, dir: &Pa
         });
         access.path.clone_from(database);
     }
-    let (access, port) = (Arc::new(access), setup.server.as_ref().map(|server| server.port));
+    let (access, port) = (Arc::new(access), spec.server.as_ref().map(|server| server.port));
     let member = |id| {
         let name = file_name(names, id);
         let dir = dir.join(DISKS).join(&name);
         Member { name, ip: netns.address(id), dir, port, access: Arc::clone(&access) }
     };
     let nodes = (0..names.len() as NodeId).map(member).collect();
-    Cluster { modes: choice.modes, nodes, statements: Statements(setup.statements.clone()) }
+    Cluster { modes: real.modes, nodes, statements: Statements(spec.clients.statements.clone()) }
 }
 
 /// The hosts file of the cluster.

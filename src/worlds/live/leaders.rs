@@ -1,11 +1,10 @@
 //! Keeps asking the nodes whether they lead, without holding up the run.
 
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::time::{Duration, Instant};
 
 use super::background::Background;
-use crate::databases::live::{Cluster, Pending, Role, System};
+use crate::databases::live::Pending;
 use crate::model::protocol::{NodeId, NodeSet};
 
 /// A node has this many of the shortest pauses to answer. Each request needs a login, which a busy node is slow with.
@@ -13,16 +12,6 @@ const ANSWER_PAUSES: u32 = 8;
 /// The pause after an answer is this many times as long as the answer took, since some systems start a program for it.
 const PAUSE_FACTOR: u32 = 10;
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-
-/// Whether a node of a built-in system considers itself the leader.
-pub(super) fn says_it_leads(
-    system: &dyn System,
-    cluster: &Arc<Cluster>,
-    node: NodeId,
-) -> Pending<bool> {
-    let health = system.health(cluster, node);
-    Box::pin(async move { health.await == Ok(Role::Leader) })
-}
 
 /// The nodes that consider themselves the leader, as far as they have said.
 #[derive(Debug)]

@@ -43,8 +43,11 @@ use std::time::{Duration, Instant};
 
 pub use clients::Clients;
 pub use error::LiveError;
+pub(crate) use existing::discover;
+pub(crate) use existing::measure;
+pub(crate) use existing::remove_registers;
 pub(crate) use existing::{Found, PodFault, Search, check_nodes_exist, current_context};
-pub use existing::{Members, NodeLatencies, discover, measure, remove_registers};
+pub use existing::{Members, NodeLatencies};
 pub use external_store::ExternalStore;
 pub(crate) use hosts::LOGS;
 pub(crate) use installed::can_slow_disks;
@@ -71,8 +74,7 @@ use quorate_checker::Cancel;
 
 use super::servers::Servers;
 use super::sim::SimSettings;
-use super::{Completion, Traffic, TrafficTimeline, World, WorldError, WorldKind};
-use crate::databases::live::{Existing, SystemWithModes};
+use super::{Completion, Target, Traffic, TrafficTimeline, World, WorldError, WorldKind};
 use crate::model::client::{Client, Operation, Request, Response};
 use crate::model::nemesis::{Change, Link};
 use crate::model::promise::Hazards;
@@ -81,7 +83,7 @@ use crate::support::leftovers::{self, TempDir};
 use crate::support::process::end_orphans;
 use crate::support::rng::Seed;
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::worlds::program::{Interface, Program};
+use crate::worlds::program::Interface;
 
 /// The directory of the nodes' disks, relative to the run directory.
 pub const DISKS: &str = "disks";
@@ -175,22 +177,20 @@ enum Event {
     Awaited(Link),
 }
 
-/// The nodes of a live cluster.
+/// The part of a run's description that a live world needs.
 #[derive(Debug, Clone, Copy)]
-pub enum LiveNodes<'p> {
-    /// Embedded nodes, in a live world of this kind.
-    Embedded(WorldKind),
-    /// Nodes of an installed system, each in its own network namespace.
-    System {
-        /// The system.
-        choice: SystemWithModes,
-        /// The hazards to prepare for: clocks are skewed by a library, and power failures need separate disks.
-        hazards: Hazards,
-    },
-    /// Nodes of a cluster that already runs.
-    Existing(SystemWithModes, &'p Existing),
-    /// External programs.
-    Program(&'p Program),
+pub(crate) struct LiveSpec<'r> {
+    pub(crate) target: &'r Target,
+    /// Where Quorate's own nodes run.
+    pub(crate) world: WorldKind,
+    pub(crate) node_names: &'r [String],
+    /// The hazards to prepare for: clocks are skewed by a library, and power failures need separate disks.
+    pub(crate) hazards: Hazards,
+    /// The number of clients.
+    pub(crate) clients: u32,
+    /// Its latencies are minimums: real links and disks may be slower.
+    pub(crate) settings: &'r SimSettings,
+    pub(crate) live: LiveSettings,
 }
 
 /// What a run records besides its history.
@@ -239,24 +239,19 @@ pub struct Live {
 }
 
 impl Live {
-    /// Starts a cluster and `clients` clients. The latencies in `settings` are minimums: real links and disks may be
-    /// slower.
-    pub fn start(
+    /// Starts a cluster and its clients.
+    pub(crate) fn launch(
         place: &RunPaths,
-        nodes: LiveNodes<'_>,
-        node_names: &[String],
-        clients: u32,
-        settings: &SimSettings,
-        live: LiveSettings,
+        spec: LiveSpec<'_>,
         seed: Seed,
     ) -> Result<Self, LiveError> {
         let disks = make_disks(&place.dir)?;
         let log = MergedLog::start(&place.dir);
         let log = log.map_err(|error| LiveError::Dir { dir: place.dir.clone(), error })?;
-        let mut world =
-            Self::start_nodes((place, disks), nodes, node_names, clients, settings, live, seed)?;
+        let mut world = Self::start_nodes((place, disks), spec, seed)?;
         let origin = log.begin(world.began);
-        let mut story = Story { log, origin, names: node_names.to_vec(), leaders: NodeSet::EMPTY };
+        let mut story =
+            Story { log, origin, names: spec.node_names.to_vec(), leaders: NodeSet::EMPTY };
         // The first operations may end before the first look.
         story.note_leaders(world.hosts.leaders().unwrap_or(NodeSet::EMPTY));
         world.story = Some(story);
@@ -265,28 +260,25 @@ impl Live {
 
     fn start_nodes(
         (place, disks): (&RunPaths, TempDir),
-        nodes: LiveNodes<'_>,
-        node_names: &[String],
-        clients: u32,
-        settings: &SimSettings,
-        live: LiveSettings,
+        spec: LiveSpec<'_>,
         seed: Seed,
     ) -> Result<Self, LiveError> {
+        let LiveSpec { target, world, node_names, hazards, clients, settings, live } = spec;
         let (sender, events) = channel();
         let (network, max_wait) = (&settings.network, settings.timeout);
-        match nodes {
-            LiveNodes::Embedded(kind) => {
+        match target {
+            Target::Simulated => {
                 let ends = (&sender, &events);
                 let nodes =
-                    EmbeddedNodes::start(place, kind, node_names, settings, live, seed, ends)?;
+                    EmbeddedNodes::start(place, world, node_names, settings, live, seed, ends)?;
                 let (addresses, namespace) = (nodes.addresses(), nodes.of_clients());
                 let outbound = nodes.outbound();
                 let all = (0..clients).map(|_| NodeClient::new(&addresses, outbound.clone()));
                 let hosts = (disks, Box::new(nodes) as Box<dyn Hosts>);
                 Self::of(hosts, all, (1, namespace.as_deref()), max_wait, sender, events)
             }
-            LiveNodes::System { choice, hazards } => {
-                let nodes = Installed::start(choice, place, node_names, network, live, hazards)?;
+            Target::Installed(real) => {
+                let nodes = Installed::start(real, place, node_names, network, live, hazards)?;
                 let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
                 let namespace = nodes.of_clients();
                 Self::of(
@@ -298,8 +290,8 @@ impl Live {
                     events,
                 )
             }
-            LiveNodes::Existing(choice, existing) => {
-                let nodes = ExistingNodes::start(choice, existing, place, live)?;
+            Target::Existing(existing) => {
+                let nodes = ExistingNodes::start(existing, place, live)?;
                 let all = (0..clients).map(|_| nodes.client()).collect();
                 let all = PatientClient::all(all, max_wait, sender.clone());
                 Self::of(
@@ -311,7 +303,7 @@ impl Live {
                     events,
                 )
             }
-            LiveNodes::Program(program) => match program.interface {
+            Target::Program(program) => match program.interface {
                 Interface::Maelstrom(workload) => {
                     let (names, settings) = ((node_names, clients), (settings, live));
                     let (nodes, all) = Maelstrom::start(

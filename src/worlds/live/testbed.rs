@@ -11,13 +11,12 @@ use super::existing::ExistingNodes;
 use super::filter::joined;
 use super::hosts::Hosts;
 use super::installed::Installed;
-use super::{Live, LiveError, LiveSettings, RunPaths, make_disks};
+use super::{Live, LiveError, LiveSpec, RunPaths, make_disks};
 use crate::cluster::endpoint::Access;
-use crate::databases::live::{AnyClient, Cluster, Existing, Member, SystemWithModes};
+use crate::databases::live::{AnyClient, Cluster, Member, RealCluster};
 use crate::model::promise::Hazards;
 use crate::support::time::Nanos;
 use crate::worlds::World;
-use crate::worlds::sim::NetworkSettings;
 
 /// Dropping it stops the nodes, or ends all faults and removes the test data.
 #[derive(Debug)]
@@ -31,29 +30,30 @@ pub(crate) struct Testbed {
 
 impl Testbed {
     /// Starts the nodes, or creates the test data in a cluster that already runs.
-    pub(crate) fn start(
-        place: &RunPaths,
-        choice: SystemWithModes,
-        existing: Option<&Existing>,
-        names: &[String],
-        network: &NetworkSettings,
-        live: LiveSettings,
-    ) -> Result<Self, LiveError> {
-        if choice.system.setup().client_program.is_some() {
+    pub(crate) fn start(place: &RunPaths, spec: LiveSpec<'_>) -> Result<Self, LiveError> {
+        let LiveSpec { target, node_names, settings, live, .. } = spec;
+        let real = target.real().expect("only a real system has a testbed");
+        if real.spec().clients.program.is_some() {
             let error = std::io::Error::other(
                 "a benchmark would time the client program, so it needs a built-in client",
             );
             return Err(LiveError::SetUp { what: "the clients", error });
         }
         let disks = make_disks(&place.dir)?;
-        let (cluster, namespace, hosts): (_, _, Box<dyn Hosts>) = match existing {
+        let (cluster, namespace, hosts): (_, _, Box<dyn Hosts>) = match target.existing() {
             Some(existing) => {
-                let nodes = ExistingNodes::start(choice, existing, place, live)?;
+                let nodes = ExistingNodes::start(existing, place, live)?;
                 (Arc::clone(nodes.cluster()), None, Box::new(nodes))
             }
             None => {
-                let nodes =
-                    Installed::start(choice, place, names, network, live, Hazards::default())?;
+                let nodes = Installed::start(
+                    real,
+                    place,
+                    node_names,
+                    &settings.network,
+                    live,
+                    Hazards::default(),
+                )?;
                 (Arc::clone(nodes.cluster()), Some(nodes.of_clients()), Box::new(nodes))
             }
         };
@@ -79,20 +79,20 @@ impl Testbed {
     /// Calls `work` with a world of `count` new clients on so many threads.
     pub(crate) fn with_clients<T: Send>(
         &self,
-        choice: SystemWithModes,
+        real: &RealCluster,
         (count, threads): (u32, usize),
         timeout: Nanos,
         work: impl FnOnce(&mut dyn World) -> T + Send,
     ) -> Result<T, LiveError> {
         let member = |member: &Member| {
             let mut access = Access::clone(&member.access);
-            access.setup = Some(choice.system.setup());
+            access.spec = Some(Arc::clone(&real.spec));
             Member { access: Arc::new(access), ..member.clone() }
         };
         let (nodes, statements) = (&self.cluster.nodes, self.cluster.statements.clone());
         let (n, nodes) = (nodes.len(), nodes.iter().map(member).collect());
-        let cluster = Arc::new(Cluster { modes: choice.modes, nodes, statements });
-        let clients = (0..count).map(|_| choice.system.client(&cluster)).collect();
+        let cluster = Arc::new(Cluster { modes: real.modes, nodes, statements });
+        let clients = (0..count).map(|_| real.system.db.client(&cluster)).collect();
         let namespace = self.namespace.as_deref();
         // A thread cannot always return from a namespace.
         let inside = move || {

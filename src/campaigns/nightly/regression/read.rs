@@ -5,18 +5,16 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Error, Result, ensure};
 use quorate_checker::Anomaly;
 use quorate_checker::Assessment;
-use toml::Table;
 
 use super::{Regression, RegressionTest, Regressions};
-use crate::campaigns::nightly::saved::{CLUSTER, Record, Saved, table, without_bug};
+use crate::campaigns::nightly::saved::{Record, Saved, without_bug};
 use crate::campaigns::nightly::{FINDINGS, has_nights, or_damage, toml_files, with_way_out};
 use crate::campaigns::torture::UNAVAILABLE;
 use crate::campaigns::torture::live::NODE_FAILURE;
-use crate::cluster::setup::Aspect;
 use crate::runs::judge::Headline;
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
-use crate::workloads::{Expectation, File, Workload, slug};
+use crate::workloads::{Aspect, Expectation, File, RunSpec, slug};
 
 /// What a user can do about a damaged test, besides restoring it.
 const WAY_OUT: &str = "delete it to stop testing it";
@@ -82,7 +80,7 @@ fn was_finding(path: &Path, text: &str) -> bool {
 
 /// Today's workload for a finding that failed with this expectation. `promise` may allow a loss, so a finding under
 /// `durable` could never fail with it.
-fn asking_for(current: &Workload, expect: &str) -> Workload {
+fn asking_for(current: &RunSpec, expect: &str) -> RunSpec {
     let mut current = current.clone();
     if expect == Expectation::DURABLE.name() && current.expect == Expectation::Promise {
         (current.expect, current.clients.final_reads) = (Expectation::DURABLE, true);
@@ -93,7 +91,7 @@ fn asking_for(current: &Workload, expect: &str) -> Workload {
 impl RegressionTest {
     /// Reads a file, or the files in a folder. A finding of one of these `workloads` gets that one's cluster. One bad
     /// file in a folder does not keep the others from running.
-    pub(crate) fn read_all(path: &Path, workloads: &[Workload]) -> Result<Tests> {
+    pub(crate) fn read_all(path: &Path, workloads: &[RunSpec]) -> Result<Tests> {
         if path.is_dir() {
             return Self::read_each(&toml_files(path)?, workloads);
         }
@@ -101,7 +99,7 @@ impl RegressionTest {
     }
 
     /// Reads only the findings of these workloads in the folder of an archive.
-    pub(crate) fn read_of(dir: &Path, workloads: &[Workload]) -> Result<Tests> {
+    pub(crate) fn read_of(dir: &Path, workloads: &[RunSpec]) -> Result<Tests> {
         let is_of = |path: &PathBuf| match Saved::read(path) {
             Ok(saved) => workloads.iter().any(|it| it.name == saved.finding.signature.workload),
             // An identifier starts with its workload.
@@ -113,7 +111,7 @@ impl RegressionTest {
         Ok(tests)
     }
 
-    fn read_each(paths: &[PathBuf], workloads: &[Workload]) -> Result<Tests> {
+    fn read_each(paths: &[PathBuf], workloads: &[RunSpec]) -> Result<Tests> {
         let mut tests = Tests::default();
         for path in paths {
             match or_damage(Self::read(path, workloads))? {
@@ -128,29 +126,29 @@ impl RegressionTest {
         Ok(tests)
     }
 
-    fn read(path: &Path, workloads: &[Workload]) -> Result<Self> {
-        let TestFile { tables, seed, saved } = TestFile::read(path)?;
+    fn read(path: &Path, workloads: &[RunSpec]) -> Result<Self> {
+        let TestFile { file, saved } = TestFile::read(path)?;
+        let seed = file.seed();
         let record = saved.as_ref().map(|saved| &saved.finding);
-        let current = record.and_then(|record| current_workload(record, &tables, workloads));
-        let (saved_run, search) = saved_run_and_search(tables, record);
+        let current = record.and_then(|record| current_workload(record, &file, workloads));
+        let (saved_run, search) = saved_run_and_search(file, record)?;
         let mut lacks_saved_run = false;
-        let campaign = current.clone().map_or_else(|| resolve(path, &search), Ok)?;
+        let campaign = current.clone().map_or_else(|| search.to_spec(), Ok)?;
         let (exact, workload) = match &current {
             None => {
-                let exact = resolve(path, &saved_run)?;
+                let exact = saved_run.to_spec()?;
                 (Some(exact.clone()), if exact.is_real() { exact } else { campaign.clone() })
             }
             // What a cluster that already runs may be subjected to is the user's decision of today.
-            Some(current) if current.existing.is_some() => (None, current.clone()),
+            Some(current) if current.existing().is_some() => (None, current.clone()),
             Some(current) => {
-                let exact = on_cluster_of(current, path, saved_run);
+                let exact = on_cluster_of(current, path, &saved_run);
                 lacks_saved_run = exact.is_none();
-                let real = exact.clone().filter(Workload::is_real);
+                let real = exact.clone().filter(RunSpec::is_real);
                 (exact, real.unwrap_or_else(|| current.clone()))
             }
         };
-        let expecting =
-            |workload: Workload| Workload { expect: without_bug(&workload), ..workload };
+        let expecting = |workload: RunSpec| RunSpec { expect: without_bug(&workload), ..workload };
         let exact = exact.and_then(|exact| {
             let seed = seed.or(exact.script.as_ref().map(|_| Seed(0)))?;
             Some((expecting(exact), seed))
@@ -159,6 +157,7 @@ impl RegressionTest {
         Ok(Self {
             id: saved.as_ref().map_or_else(|| stem(path), Saved::id),
             path: path.to_owned(),
+            file: saved_run,
             against: current.map(|current| current.name),
             shows: Some(workload.expect).filter(|expect| expect.is_found() && saved.is_none()),
             saved,
@@ -171,22 +170,21 @@ impl RegressionTest {
 }
 
 /// The workload from which runs with other faults are drawn; `None` unless Quorate starts real nodes, and has faults for them.
-fn with_other_faults(mut campaign: Workload) -> Option<Workload> {
-    if !campaign.is_real() || campaign.existing.is_some() {
+fn with_other_faults(mut campaign: RunSpec) -> Option<RunSpec> {
+    if !campaign.is_real() || campaign.existing().is_some() {
         return None;
     }
-    if campaign.nemesis.is_empty() && campaign.varied().is_empty() {
+    if campaign.nemesis.is_empty() && campaign.varied.is_empty() {
         campaign.vary(
             [Aspect::Faults, Aspect::Time, Aspect::Clients, Aspect::Keys, Aspect::Rate].into(),
         );
     }
-    Some(campaign).filter(|it| !it.nemesis.is_empty() || !it.varied().is_empty())
+    Some(campaign).filter(|it| !it.nemesis.is_empty() || !it.varied.is_empty())
 }
 
 /// The file of a regression test.
 struct TestFile {
-    tables: Table,
-    seed: Option<Seed>,
+    file: File,
     /// `None` for a workload of the user's own.
     saved: Option<Saved>,
 }
@@ -204,73 +202,48 @@ impl TestFile {
         );
         let saved = Saved::parse(&text);
         let file = File::parse(path, &text);
-        let (seed, saved) = match or_damage(saved.with_context(|| shown.to_string()))? {
+        let (file, saved) = match or_damage(saved.with_context(|| shown.to_string()))? {
             // The errors of a workload file name the line and the field.
             Err(damage) => return Err(file.err().map_or(damage, Error::from)),
-            Ok(saved) => (file?.seed(), saved),
+            Ok(saved) => (file?, saved),
         };
         ensure!(
             saved.is_some() || !was_finding(path, &text),
             "{shown} is cut short; expected a table `finding`, or another name for a workload of your own"
         );
-        Ok(Self { tables: text.parse()?, seed, saved })
+        Ok(Self { file, saved })
     }
 }
 
-/// Today's version of the workload in which a finding with these tables was found, if it has the same kind of nodes.
+/// Today's version of the workload in which a finding in this file was found, if it has the same kind of nodes.
 /// That a simulated cluster passes says nothing about a program of the same name.
-fn current_workload(record: &Record, tables: &Table, workloads: &[Workload]) -> Option<Workload> {
+fn current_workload(record: &Record, file: &File, workloads: &[RunSpec]) -> Option<RunSpec> {
     let named = workloads.iter().find(|one| one.name == record.signature.workload)?;
     let current = asking_for(named, &record.expect);
-    let own = table(&current);
-    let agrees = |kind| own.contains_key(kind) == tables.contains_key(kind);
-    ["system", "server", "maelstrom", "http"].into_iter().all(agrees).then_some(current)
+    file.has_nodes_like(&current).then_some(current)
 }
 
-/// Divides the tables of a test into those of the run that failed, and those of the search that follows it.
-fn saved_run_and_search(mut saved_run: Table, record: Option<&Record>) -> (Table, Table) {
-    saved_run.retain(|name, _| name != "finding" && name != "seed");
-    // A fix makes some steps of the script impossible, so they have to be skipped.
-    if let Some(toml::Value::String(script)) = saved_run.get_mut("script") {
-        script.push_str("\nlenient");
-    }
-    let mut search = saved_run.clone();
-    search.remove("script");
+/// Divides a test into the run that failed, and the search that follows it.
+fn saved_run_and_search(mut saved_run: File, record: Option<&Record>) -> Result<(File, File)> {
+    saved_run.make_script_lenient();
+    let has_search = record.is_some_and(|record| !record.search.is_empty());
+    let mut search = if has_search { saved_run.search()? } else { saved_run.without_script() };
     if let Some(record) = record {
-        if !record.search.is_empty() {
-            search.retain(|name, _| CLUSTER.contains(&name));
-            search.extend(record.search.clone());
-        }
-        for tables in [&mut saved_run, &mut search] {
-            tables.insert("name".to_owned(), record.signature.workload.clone().into());
-            tables.insert("expect".to_owned(), record.expect.clone().into());
+        for file in [&mut saved_run, &mut search] {
+            file.set_name_and_expectation(&record.signature.workload, &record.expect);
         }
     }
-    (saved_run, search)
+    Ok((saved_run, search))
 }
 
 /// The run that failed, on the cluster of today's workload. Warns and returns `None` if it does not fit that cluster.
-fn on_cluster_of(current: &Workload, path: &Path, mut saved_run: Table) -> Option<Workload> {
-    saved_run.retain(|name, _| !CLUSTER.contains(&name));
-    saved_run
-        .extend(table(current).into_iter().filter(|(name, _)| CLUSTER.contains(&name.as_str())));
-    // A script starts no processes, and a file may not have both.
-    if saved_run.contains_key("script")
-        && let Some(toml::Value::Table(cluster)) = saved_run.get_mut("cluster")
-    {
-        cluster.remove("start_timeout");
-    }
-    let resolved = resolve(path, &saved_run).inspect_err(|error| {
+fn on_cluster_of(current: &RunSpec, path: &Path, saved_run: &File) -> Option<RunSpec> {
+    let resolved = saved_run.on_cluster_of(current).inspect_err(|error| {
         warn_once(&format!(
             "the saved run of {} does not fit the cluster of {} any more, so the test only has new runs: {error:#}",
             path.display(),
             current.name
         ));
     });
-    let Workload { expect, system, .. } = *current;
-    Some(Workload { expect, system, like: current.like.clone(), ..resolved.ok()? })
-}
-
-fn resolve(path: &Path, tables: &Table) -> Result<Workload> {
-    Ok(File::parse(path, &tables.to_string())?.resolve_to_run()?)
+    resolved.ok()
 }

@@ -13,7 +13,7 @@ use crate::runs::run::start_world;
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
 use crate::support::time::{MILLISECOND, Nanos, SECOND, show_duration};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::live::{LiveError, RunPaths};
 use crate::worlds::{World, WorldKind};
 
@@ -39,7 +39,7 @@ impl Election {
     }
 
     /// Makes the faults of a variant long and rare enough for an election and some service after each.
-    pub(super) fn pace(self, mut variant: Workload) -> Workload {
+    pub(super) fn pace(self, mut variant: RunSpec) -> RunSpec {
         if self.slowness() == 1 {
             return variant;
         }
@@ -52,7 +52,7 @@ impl Election {
             if fault.interval == 0 {
                 fault.duration = 2 * self.0;
             }
-            if fault.kind.directions.after.is_none() {
+            if fault.directions.after.is_none() {
                 // An interval may be half its mean, and a split vote doubles an election.
                 fault.interval = fault.interval.max((count + 2) * self.0);
             }
@@ -67,11 +67,11 @@ impl LiveCampaign {
     /// Starts a cluster in `dir` to measure its election, unless Quorate knows the system or no fault needs that.
     pub(in crate::campaigns) fn measure_election(
         &self,
-        base: &Workload,
+        base: &RunSpec,
         dir: &Path,
     ) -> Result<Election> {
-        let is_ours = base.program.is_some() || base.own_server().is_some();
-        let has_faults = !base.nemesis.is_empty() || !base.varied().is_empty();
+        let is_ours = base.program().is_some() || base.own_server().is_some();
+        let has_faults = !base.nemesis.is_empty() || !base.varied.is_empty();
         if !is_ours
             || !has_faults
             || base.config.n < 3
@@ -79,7 +79,7 @@ impl LiveCampaign {
         {
             return Ok(Election::default());
         }
-        let mut workload = Workload { nemesis: Vec::new(), ..base.clone() };
+        let mut workload = RunSpec { nemesis: Vec::new(), ..base.clone() };
         workload.clients.count = CLIENTS;
         let paths =
             RunPaths { cancel: self.cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };

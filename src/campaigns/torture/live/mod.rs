@@ -28,18 +28,17 @@ pub(crate) use scope::Scope;
 
 use super::trial::{SEPARATOR, evidence, evidence_of, note_expected, overlaps};
 use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
-use crate::cluster::setup::Aspect;
-use crate::databases::internals::{Internals, LACKS_READ_MODE};
 use crate::runs::judge::summarize_with_grounds;
 use crate::runs::record::{Recorder, save_gaps_beside};
 use crate::runs::run::{RunError, run_in, start_world};
+use crate::runs::store::workload_file;
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
-use crate::workloads::{File, Target, Workload};
+use crate::workloads::{Aspect, File, RunSpec};
 use crate::worlds::live::{
     LOGS, LiveError, MERGED_LOG, MESSAGE_LOG, RunPaths, can_slow_disks, has_own_mounts,
 };
-use crate::worlds::{WorldError, WorldKind};
+use crate::worlds::{Target, WorldError, WorldKind};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
 pub const NODE_FAILURE: &str = "node-failure";
@@ -75,7 +74,7 @@ pub(in crate::campaigns) struct Finished {
 
 impl Finished {
     /// Leaves out the anomalies that the guarantee of this variant allows. Nothing else knows that guarantee later.
-    fn only_failures(mut self, variant: &Workload) -> Self {
+    fn only_failures(mut self, variant: &RunSpec) -> Self {
         let failures = self.row.failures(variant);
         if !failures.is_empty() {
             let parts =
@@ -88,14 +87,14 @@ impl Finished {
 }
 
 /// Whether a process can run several clusters of a workload at once. Others might share addresses or files.
-pub fn can_run_in_parallel(workload: &Workload) -> bool {
+pub(crate) fn can_run_in_parallel(workload: &RunSpec) -> bool {
     variant::has_messages(workload) || cores_per_cluster(workload).is_some()
 }
 
 /// The cores that a cluster of a real system needs; `None` unless its clusters are known to keep to their namespaces.
-pub(crate) fn cores_per_cluster(workload: &Workload) -> Option<usize> {
-    let Target::Installed(choice) = workload.target() else { return None };
-    Some(Internals::of(choice.system).campaign?.cores)
+pub(crate) fn cores_per_cluster(workload: &RunSpec) -> Option<usize> {
+    let Target::Installed(choice) = &workload.target else { return None };
+    Some(choice.system.internals.campaign?.cores)
 }
 
 impl LiveCampaign {
@@ -107,14 +106,21 @@ impl LiveCampaign {
     ///
     /// # Panics
     /// If a run panics.
-    pub fn torture(
+    pub(crate) fn run_plan(
         &self,
         plan: &Plan,
         store: &mut CampaignStore,
         rows: &mut Vec<Row>,
         watch: &mut dyn FnMut(&Tally),
     ) -> Result<Tally> {
-        self.continue_from(Tally::of(&plan.workloads, rows), plan, store, rows, &|_| true, watch)
+        self.continue_from(
+            Tally::of_rows(&plan.workloads, rows),
+            plan,
+            store,
+            rows,
+            &|_| true,
+            watch,
+        )
     }
 
     /// Like [`Self::torture`], with the tally of these rows. Further trials only begin while `goes_on` says so.
@@ -186,7 +192,7 @@ impl LiveCampaign {
         &self,
         plan: &Plan,
         trial: u64,
-        mut variant: Workload,
+        mut variant: RunSpec,
         dir: &Path,
         has_started: bool,
     ) -> Result<Option<Finished>> {
@@ -194,13 +200,13 @@ impl LiveCampaign {
         let base = &plan.workloads[place];
         let mut run = self.run(&variant, seed, dir);
         match run.as_ref().err().and_then(|error| error.downcast_ref()) {
-            Some(LiveError::Unprepared { why, .. })
-                if why.contains(LACKS_READ_MODE) && base.varied().contains(&Aspect::Read) =>
+            Some(why)
+                if LiveError::missing_read_mode(why).is_some()
+                    && base.varied.contains(&Aspect::Read) =>
             {
                 warn_once(&format!("runs go without a mode: {why}"));
                 let mut fixed = base.clone();
-                fixed
-                    .vary(base.varied().iter().copied().filter(|it| *it != Aspect::Read).collect());
+                fixed.vary(base.varied.iter().copied().filter(|it| *it != Aspect::Read).collect());
                 variant = draw_varied(plan, &fixed, (trial, Election::default()));
                 let _ = fs::remove_dir_all(dir);
                 run = self.run(&variant, seed, dir);
@@ -217,7 +223,7 @@ impl LiveCampaign {
             }
             _ => {}
         }
-        Ok(run?.map(|run| if base.varied().is_empty() { run } else { run.only_failures(&variant) }))
+        Ok(run?.map(|run| if base.varied.is_empty() { run } else { run.only_failures(&variant) }))
     }
 
     /// The variant for a trial: a new one, or one like that of a nearest miss so far.
@@ -227,13 +233,13 @@ impl LiveCampaign {
         (trial, election): (u64, Election),
         store: &CampaignStore,
         rows: &[Row],
-    ) -> Result<Workload> {
+    ) -> Result<RunSpec> {
         let (place, seed) = plan.trial(trial);
-        if plan.workloads[place].existing.is_some() {
+        if plan.workloads[place].existing().is_some() {
             // The load and the faults of a cluster that already runs are the user's decision.
             return Ok(plan.workloads[place].clone());
         }
-        if !plan.workloads[place].varied().is_empty() {
+        if !plan.workloads[place].varied.is_empty() {
             return Ok(draw_varied(plan, &plan.workloads[place], (trial, election)));
         }
         let turn = trial / plan.workloads.len() as u64;
@@ -253,14 +259,14 @@ impl LiveCampaign {
     /// Runs a workload in `dir`, and judges it; `None` if it was cancelled.
     pub(in crate::campaigns) fn run(
         &self,
-        workload: &Workload,
+        workload: &RunSpec,
         seed: Seed,
         dir: &Path,
     ) -> Result<Option<Finished>> {
         let in_dir = || format!("the run in {} failed", dir.display());
         let cancel = self.cancel;
         fs::create_dir_all(dir).with_context(in_dir)?;
-        fs::write(dir.join(WORKLOAD), workload.to_toml()).with_context(in_dir)?;
+        workload_file::write(&dir.join(WORKLOAD), &workload).with_context(in_dir)?;
         let mut file = BufWriter::new(fs::File::create(dir.join(HISTORY)).with_context(in_dir)?);
         save_gaps_beside(&dir.join(HISTORY), &[Gap::Unfinished]).with_context(in_dir)?;
         // A run goes on after a violation, or a bug that shows early would hide all others.
@@ -281,7 +287,7 @@ impl LiveCampaign {
         let run = match run {
             // In a cluster that already runs, this error is about the commands of the user.
             Err(RunError::World(WorldError::Live(error @ LiveError::Node { .. })))
-                if !workload.target().is_existing() =>
+                if !workload.target.is_existing() =>
             {
                 fs::write(dir.join("error.txt"), format!("{error}\n")).with_context(in_dir)?;
                 fs::write(dir.join(FAILURE), failure_of_node(&error)).with_context(in_dir)?;
@@ -340,14 +346,14 @@ impl LiveCampaign {
         store: &CampaignStore,
         group: &Group,
         runs: u64,
-        watch: &mut dyn FnMut(&Workload),
+        watch: &mut dyn FnMut(&RunSpec),
     ) -> Result<()> {
         let name = saved_as(&group.workload, group.seed, "-shrunk");
         if runs == 0 || store.file(&name).exists() {
             return Ok(());
         }
         let (workload, dir) = (read_variant(store, group.seed)?, store.file("runs/shrinking"));
-        if workload.target().is_existing() {
+        if workload.target.is_existing() {
             // That would be more runs in the user's cluster than were asked for.
             return Ok(());
         }
@@ -364,14 +370,14 @@ impl LiveCampaign {
         })?;
         // If it was stopped before it had found anything smaller, the next command tries again.
         if let Some(smallest) = shrunk.or((!self.cancel.is_requested()).then_some(workload)) {
-            store.save(&name, &smallest.to_toml_with_seed(group.seed))?;
+            store.save(&name, &workload_file::text(&smallest, Some(group.seed)))?;
         }
         Ok(())
     }
 }
 
 /// The variant for a trial of a workload that leaves some aspects open.
-fn draw_varied(plan: &Plan, base: &Workload, (trial, election): (u64, Election)) -> Workload {
+fn draw_varied(plan: &Plan, base: &RunSpec, (trial, election): (u64, Election)) -> RunSpec {
     // Counting from the first seed lets short campaigns with other seeds have other scenarios.
     let turn = plan.first.0.wrapping_add(trial / plan.workloads.len() as u64);
     draw_turn(base, turn, plan.trial(trial).1, election)
@@ -379,15 +385,14 @@ fn draw_varied(plan: &Plan, base: &Workload, (trial, election): (u64, Election))
 
 /// The variant for a turn: one with a scenario if the workload leaves aspects open, and else one with its own faults.
 pub(in crate::campaigns) fn draw_turn(
-    base: &Workload,
+    base: &RunSpec,
     turn: u64,
     seed: Seed,
     election: Election,
-) -> Workload {
+) -> RunSpec {
     let machine =
         scenarios::Machine { has_own_disks: has_own_mounts(), can_slow_disks: can_slow_disks() };
-    let drawn =
-        (!base.varied().is_empty()).then(|| swarm::draw(base, turn, seed, machine, election));
+    let drawn = (!base.varied.is_empty()).then(|| swarm::draw(base, turn, seed, machine, election));
     drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(base, turn, seed)))
 }
 
@@ -426,14 +431,14 @@ fn node_failure(seed: Seed) -> Finished {
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.
 fn keep(
     store: &mut CampaignStore,
-    workload: &Workload,
+    workload: &RunSpec,
     row: &AssessedRow,
     evidence: &str,
 ) -> Result<()> {
     if row.is_failure() || !row.found.is_empty() {
         let (variant, name) =
             (read_variant(store, row.seed)?, saved_as(&workload.name, row.seed, ""));
-        store.save(&name, &variant.to_toml_with_seed(row.seed))?;
+        store.save(&name, &workload_file::text(&variant, Some(row.seed)))?;
         store.save(&(name.trim_end_matches("toml").to_owned() + "txt"), evidence)?;
     } else if row.inconclusive.is_none() {
         // A night of these would fill the disk.
@@ -453,11 +458,11 @@ pub(in crate::campaigns) fn saved_as(workload: &str, seed: Seed, suffix: &str) -
     format!("{}-{seed}{suffix}.toml", crate::campaigns::earlier::prefix_of_run(workload))
 }
 
-fn read_variant(store: &CampaignStore, seed: Seed) -> Result<Workload> {
+fn read_variant(store: &CampaignStore, seed: Seed) -> Result<RunSpec> {
     let path = run_dir(store, seed).join(WORKLOAD);
     let text =
         fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    Ok(File::parse(&path, &text)?.resolve_to_run()?)
+    Ok(File::parse(&path, &text)?.to_spec()?)
 }
 
 /// The arguments with which `quorate run` repeats the first run of a group, shrunk if it was.
@@ -499,8 +504,8 @@ mod tests {
 
     pub(super) const RAFT: &str = include_str!("../../../../workloads/maelstrom/raft.toml");
 
-    pub(super) fn parsed(text: &str) -> Workload {
-        File::parse(Path::new("w.toml"), text).unwrap().resolve_to_run().unwrap()
+    pub(super) fn parsed(text: &str) -> RunSpec {
+        File::parse(Path::new("w.toml"), text).unwrap().to_spec().unwrap()
     }
 
     #[test]
@@ -508,7 +513,8 @@ mod tests {
         let (workloads, dir) = (vec![parsed(RAFT)], tempfile::tempdir().unwrap());
         let plan = Plan { workloads, first: Seed(0), trials: None, shard: Shard::WHOLE, ops: 0 };
         let (store, mut rows) =
-            CampaignStore::open(dir.path(), &CampaignManifest::of(&plan), &plan.workloads).unwrap();
+            CampaignStore::open_for(dir.path(), &CampaignManifest::of_plan(&plan), &plan.workloads)
+                .unwrap();
         for (trial, margin) in [(0, 900), (1, 700), (2, 800)] {
             let (mut variant, dir) = (parsed(RAFT), run_dir(&store, Seed(trial)));
             variant.about = margin.to_string();

@@ -4,12 +4,14 @@ use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
 use crate::campaigns::torture::swarm::{scale, some};
-use crate::databases::internals::{Cause, Internals, Moment};
+use crate::databases::live::RealCluster;
 use crate::model::nemesis::Targets::{self, All, Leader, Majority, Minority, One};
-use crate::model::nemesis::{After, Directions, FaultKind, FaultSchedule, NodeRole, Trigger};
+use crate::model::nemesis::{
+    After, Cause, Directions, FaultKind, FaultSchedule, Moment, NodeRole, Trigger,
+};
 use crate::support::rng::Rng;
 use crate::support::time::MILLISECOND;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The mean time in milliseconds for which a kill waits for a moment of a recovery.
 const MOMENT_WAIT: u64 = 5000;
@@ -106,8 +108,8 @@ pub(super) fn of_turn(turn: u64) -> (Scenario, u64) {
 pub(super) struct Stage<'a> {
     /// The number of earlier turns of the scenario.
     pub(super) round: u64,
-    pub(super) workload: &'a Workload,
-    pub(super) internals: &'a Internals,
+    pub(super) workload: &'a RunSpec,
+    pub(super) real: &'a RealCluster,
     /// The factor on all times.
     pub(super) slowness: u64,
     pub(super) machine: Machine,
@@ -125,7 +127,7 @@ impl Stage<'_> {
     fn has(&self, kind: &FaultKind) -> bool {
         let n = self.workload.config.n;
         let least = match kind {
-            _ if kind.damages_files && self.internals.checksummed_files.is_empty() => u16::MAX,
+            _ if kind.damages_files && self.real.checksummed_files().is_empty() => u16::MAX,
             _ if kind.damages_files => 3,
             _ if [&FaultKind::REMOVE_MEMBER, &FaultKind::ISOLATE_UNTIL_SNAPSHOT]
                 .contains(&kind) =>
@@ -135,7 +137,7 @@ impl Stage<'_> {
             _ if [&FaultKind::PARTITION, &FaultKind::TRANSFER_LEADERSHIP].contains(&kind) => 2,
             _ => 1,
         };
-        n >= least && self.internals.lacks(kind).is_none()
+        n >= least && self.real.lacks(kind).is_none()
     }
 
     /// A fault with its mean interval and duration in milliseconds; `None` if this cluster cannot have it.
@@ -148,7 +150,7 @@ impl Stage<'_> {
         let [interval, duration] =
             [interval, duration].map(|time| time * self.slowness * MILLISECOND);
         let mut targets = targets.to_vec();
-        if !self.internals.has_leader && targets.contains(&Leader) {
+        if !self.real.has_leader() && targets.contains(&Leader) {
             targets.retain(|it| ![Leader, One].contains(it));
             targets.push(One);
         }
@@ -157,6 +159,7 @@ impl Stage<'_> {
             targets = vec![One];
         }
         self.has(kind).then_some(FaultSchedule {
+            directions: kind.directions.clone(),
             kind,
             targets,
             value: 0,
@@ -185,11 +188,12 @@ impl Stage<'_> {
     }
 
     /// A crash that waits for a moment, in a sequence with what brings the moment about.
-    fn kill_at(&self, Moment { trigger, cause }: Moment) -> Option<Vec<FaultSchedule>> {
+    fn kill_at(&self, Moment { trigger, cause }: &Moment) -> Option<Vec<FaultSchedule>> {
         let kill = |times| {
-            self.fault(&FaultKind::CRASH, &[One], times).map(|crash| waiting_for(crash, trigger))
+            self.fault(&FaultKind::CRASH, &[One], times)
+                .map(|crash| waiting_for(crash, trigger.clone()))
         };
-        Some(match cause {
+        Some(match *cause {
             // It chooses its node itself, and lasts until the node has shut down.
             Cause::During(kind) if kind.rolling.is_some() => {
                 vec![
@@ -217,35 +221,34 @@ impl Stage<'_> {
     fn relapse(&self) -> Option<Vec<FaultSchedule>> {
         let crash = |targets, times| self.fault(&FaultKind::CRASH, &[targets], times);
         let is_of_recovery = |moment: &&Moment| matches!(moment.cause, Cause::After(kind) if *kind == FaultKind::CRASH);
-        let death = match self.internals.moments.iter().rfind(is_of_recovery) {
-            Some(moment) => waiting_for(crash(Minority, (1, MOMENT_WAIT))?, moment.trigger),
+        let death = match self.real.moments().iter().rfind(is_of_recovery) {
+            Some(moment) => waiting_for(crash(Minority, (1, MOMENT_WAIT))?, moment.trigger.clone()),
             None => crash(Minority, (1200, 600))?,
         };
         (self.workload.config.n >= 3).then_some(vec![
             aimed(crash(Minority, (700, 500))?, NodeRole::Follower),
-            directed(crash(Leader, (1, 2800))?, |it| it.after = Some(After::End)),
+            directed(crash(Leader, (1, 2800))?, |directions| directions.after = Some(After::End)),
             step(death, After::Start, NodeRole::Same),
             step(crash(Majority, (1, 3000))?, After::End, NodeRole::Others),
         ])
     }
 }
 
-fn directed(fault: FaultSchedule, change: impl FnOnce(&mut Directions)) -> FaultSchedule {
-    let mut directions = fault.kind.directions;
-    change(&mut directions);
-    FaultSchedule { kind: fault.kind.directed(directions), ..fault }
+fn directed(mut fault: FaultSchedule, change: impl FnOnce(&mut Directions)) -> FaultSchedule {
+    change(&mut fault.directions);
+    fault
 }
 
 fn aimed(fault: FaultSchedule, role: NodeRole) -> FaultSchedule {
-    directed(fault, |it| it.role = Some(role))
+    directed(fault, |directions| directions.role = Some(role))
 }
 
 fn step(fault: FaultSchedule, after: After, role: NodeRole) -> FaultSchedule {
-    directed(aimed(fault, role), |it| it.after = Some(after))
+    directed(aimed(fault, role), |directions| directions.after = Some(after))
 }
 
 fn waiting_for(crash: FaultSchedule, trigger: Trigger) -> FaultSchedule {
-    directed(crash, |it| it.trigger = Some(trigger))
+    directed(crash, |directions| directions.trigger = Some(trigger))
 }
 
 /// One to `most` of these faults.
@@ -344,7 +347,7 @@ impl Scenario {
             }
             Self::TimedKills => {
                 let is_quick = |moment: &&Moment| !moment.needs_snapshot();
-                stage.kill_at(*stage.in_turn(stage.internals.moments.iter().filter(is_quick))?)?
+                stage.kill_at(stage.in_turn(stage.real.moments().iter().filter(is_quick))?)?
             }
             Self::DamagedFiles => {
                 // A file without its end looks like a node that lags, which every system handles all the time.
@@ -370,9 +373,9 @@ impl Scenario {
             Self::CatchUp => {
                 let isolation =
                     stage.fault(&FaultKind::ISOLATE_UNTIL_SNAPSHOT, &[One], (500, 60_000))?;
-                let moment = stage.internals.moments.iter().find(|moment| moment.needs_snapshot());
+                let moment = stage.real.moments().iter().find(|moment| moment.needs_snapshot());
                 match moment.filter(|_| rng.random_ratio(1, 2)) {
-                    Some(moment) => stage.kill_at(*moment)?,
+                    Some(moment) => stage.kill_at(moment)?,
                     None => vec![isolation],
                 }
             }
@@ -413,12 +416,12 @@ fn power_failures(stage: &Stage<'_>, rng: &mut Rng) -> Option<Vec<FaultSchedule>
     // On a slow disk, much is on its way when the power fails.
     let faults = match stage.slow_disks(&[All], (600, 1400)).filter(|_| stage.round % 4 != 1) {
         Some(slow) => {
-            vec![slow, directed(failures, |it| it.after = Some(After::Start))]
+            vec![slow, directed(failures, |directions| directions.after = Some(After::Start))]
         }
         None => vec![failures],
     };
     // A node that never waits for its disk may find its file torn, and is right to refuse it.
-    let defers_writes = (stage.internals.defers_writes)(stage.workload.system?.system.setup());
+    let defers_writes = (stage.real.system.internals.defers_writes)(stage.real.spec());
     (stage.machine.has_own_disks && !defers_writes).then_some(faults)
 }
 

@@ -4,17 +4,17 @@ use anyhow::Result;
 
 use crate::model::nemesis::{FaultKind, remove_fault};
 use crate::support::time::SECOND;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Real runs are not deterministic, so a smaller workload has this many runs to show the finding.
 const ATTEMPTS: u64 = 2;
 
 /// The smallest workload for which `fails` returned true within `runs` calls, if any is smaller than this one.
 pub(super) fn shrink(
-    workload: &Workload,
+    workload: &RunSpec,
     runs: u64,
-    fails: &mut dyn FnMut(&Workload) -> Result<bool>,
-) -> Result<Option<Workload>> {
+    fails: &mut dyn FnMut(&RunSpec) -> Result<bool>,
+) -> Result<Option<RunSpec>> {
     let (mut smallest, mut misses) = (None, 0);
     for _ in 0..runs {
         let candidates = smaller(smallest.as_ref().unwrap_or(workload));
@@ -33,9 +33,9 @@ pub(super) fn shrink(
 }
 
 /// The workload without each of its faults, without each of their targets, and half as long.
-fn smaller(workload: &Workload) -> Vec<Workload> {
+fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
     let mut all = Vec::new();
-    let mut add = |change: &dyn Fn(&mut Workload)| {
+    let mut add = |change: &dyn Fn(&mut RunSpec)| {
         let mut smaller = workload.clone();
         change(&mut smaller);
         all.push(smaller);
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn only_what_a_finding_needs_is_left_though_it_shows_in_every_second_run() {
         let (workload, mut runs) = (parsed(RAFT), 0);
-        let fails = &mut |it: &Workload| {
+        let fails = &mut |it: &RunSpec| {
             runs += 1;
             let has_fault = it.nemesis.iter().any(|it| it.targets.contains(&Targets::Majority));
             Ok(runs % 2 == 0 && has_fault && it.clients.time_limit > 4 * SECOND)

@@ -15,7 +15,7 @@ use crate::model::latency::Latency;
 use crate::model::nemesis::{FaultKind, FaultSchedule, Staleness, Targets};
 use crate::model::protocol::Object;
 use crate::support::rng::{Rng, Seed};
-use crate::workloads::{Clients, Workload};
+use crate::workloads::{Clients, RunSpec};
 use crate::worlds::program::{Interface, Program};
 
 /// How the faults of a run are aimed.
@@ -50,13 +50,13 @@ const COUNT_MAX: u32 = 256;
 const HOPS: RangeInclusive<u64> = 12..=18;
 
 /// Draws the variant for a workload's run number `turn`.
-pub(super) fn draw(base: &Workload, turn: u64, seed: Seed) -> Workload {
+pub(super) fn draw(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
     let rng = &mut seed.fork("swarm");
     let isolation = (base.nemesis.iter())
         .find(|it| {
             it.kind == &FaultKind::PARTITION && may_hit_leader(base, it) && has_messages(base)
         })
-        .map(|partition| FaultSchedule { targets: vec![Targets::Leader], ..*partition });
+        .map(|partition| FaultSchedule { targets: vec![Targets::Leader], ..partition.clone() });
     let aim = match TURNS[turn as usize % TURNS.len()] {
         Aim::NewLeaders | Aim::Elections if isolation.is_none() => Aim::Leader,
         aim => aim,
@@ -79,11 +79,11 @@ pub(super) fn draw(base: &Workload, turn: u64, seed: Seed) -> Workload {
     };
     let stale = stale_messages(base, &nemesis, turn);
     nemesis.extend(stale);
-    Workload { nemesis, sim, clients: draw_clients(base.clients.clone(), aim, rng), ..base.clone() }
+    RunSpec { nemesis, sim, clients: draw_clients(base.clients.clone(), aim, rng), ..base.clone() }
 }
 
 /// The same variant, with faults that are somewhat longer or shorter.
-pub(super) fn mutate(mut variant: Workload, seed: Seed) -> Workload {
+pub(super) fn mutate(mut variant: RunSpec, seed: Seed) -> RunSpec {
     let rng = &mut seed.fork("swarm");
     for fault in &mut variant.nemesis {
         stretch(fault, rng);
@@ -120,17 +120,17 @@ fn draw_clients(mut clients: Clients, aim: Aim, rng: &mut Rng) -> Clients {
 }
 
 /// Whether the leader is known, and the fault could hit it alone anyway.
-fn may_hit_leader(base: &Workload, fault: &FaultSchedule) -> bool {
-    base.program.as_ref().is_none_or(Program::has_leader)
+fn may_hit_leader(base: &RunSpec, fault: &FaultSchedule) -> bool {
+    base.program().is_none_or(Program::has_leader)
         && fault.targets.iter().any(|it| matches!(it, Targets::One | Targets::Leader))
         && fault.kind.targets.contains(&Targets::Leader)
-        && fault.kind.directions.role.is_none()
+        && fault.directions.role.is_none()
 }
 
-fn draw_faults(base: &Workload, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
+fn draw_faults(base: &RunSpec, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
     let all: Vec<&FaultSchedule> = base.nemesis.iter().collect();
     // The steps of a sequence only make sense together.
-    let has_sequence = all.iter().any(|fault| fault.kind.directions.after.is_some());
+    let has_sequence = all.iter().any(|fault| fault.directions.after.is_some());
     let chosen = if aim == Aim::Random || has_sequence { all } else { some(&all, rng) };
     let mut faults: Vec<FaultSchedule> = chosen.into_iter().cloned().collect();
     for fault in &mut faults {
@@ -146,8 +146,8 @@ fn draw_faults(base: &Workload, aim: Aim, rng: &mut Rng) -> Vec<FaultSchedule> {
 }
 
 /// Whether Quorate carries the messages between nodes.
-pub(super) fn has_messages(workload: &Workload) -> bool {
-    workload.program.as_ref().is_some_and(|it| matches!(it.interface, Interface::Maelstrom(_)))
+pub(super) fn has_messages(workload: &RunSpec) -> bool {
+    workload.program().is_some_and(|it| matches!(it.interface, Interface::Maelstrom(_)))
 }
 
 /// Makes a fault half to twice as long, and as frequent.
@@ -162,11 +162,12 @@ pub(super) fn stretch(fault: &mut FaultSchedule, rng: &mut Rng) {
 }
 
 /// Slows all links down for most of a run, which makes races between messages likely.
-fn slow_links(base: &Workload, rng: &mut Rng) -> Option<FaultSchedule> {
+fn slow_links(base: &RunSpec, rng: &mut Rng) -> Option<FaultSchedule> {
     let (kind, timeout) = (&FaultKind::SLOW_LINKS, base.sim.timeout);
     let value =
         (timeout / rng.random_range(HOPS)).checked_div(base.sim.network.latency.middle())?;
     (value >= 2).then(|| FaultSchedule {
+        directions: kind.directions.clone(),
         kind,
         targets: vec![Targets::All],
         value: value.min(1000),
@@ -177,7 +178,7 @@ fn slow_links(base: &Workload, rng: &mut Rng) -> Option<FaultSchedule> {
 }
 
 /// Whether the workload names this fault of single messages, or has a network that could do the same by chance.
-fn allows(base: &Workload, kind: &FaultKind) -> bool {
+fn allows(base: &RunSpec, kind: &FaultKind) -> bool {
     let network = &base.sim.network;
     let has = |kind: &FaultKind| base.nemesis.iter().any(|fault| fault.kind == kind);
     let is_implied = match kind.staleness() {
@@ -191,7 +192,7 @@ fn allows(base: &Workload, kind: &FaultKind) -> bool {
 }
 
 /// Holds messages back or replays them for most of a run, unless its other faults already do.
-fn stale_messages(base: &Workload, others: &[FaultSchedule], turn: u64) -> Vec<FaultSchedule> {
+fn stale_messages(base: &RunSpec, others: &[FaultSchedule], turn: u64) -> Vec<FaultSchedule> {
     // Holding messages back slows a cluster down, and a replay of a lost message has the same effect.
     let is_spare = |kind: &FaultKind| {
         kind == &FaultKind::HOLD_MESSAGES
@@ -204,6 +205,7 @@ fn stale_messages(base: &Workload, others: &[FaultSchedule], turn: u64) -> Vec<F
         .filter(|kind| kind.staleness().is_some())
         .filter(|kind| allows(base, kind) && is_new(kind) && !is_spare(kind));
     let schedule = |kind: &&'static FaultKind| FaultSchedule {
+        directions: kind.directions.clone(),
         kind,
         targets: vec![Targets::All],
         value: 0,

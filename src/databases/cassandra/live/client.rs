@@ -54,7 +54,7 @@ impl client::Session for Client {
         Ok(Self {
             session: Session::open(cluster.node(node).endpoint(CLIENTS)).await?,
             prepared: Default::default(),
-            has_timestamps: has_client_timestamps(cluster.setup()),
+            has_timestamps: has_client_timestamps(cluster.spec()),
         })
     }
 
@@ -63,7 +63,7 @@ impl client::Session for Client {
         let Some((statement, mut parameters)) = statement(request.operation, levels) else {
             return Ok(Response::Unavailable);
         };
-        let size = cluster.setup().value_size;
+        let size = cluster.spec().clients.value_size;
         if statement != Statement::Read {
             let salt = parameters.values.iter().flatten().fold(0, |salt, value| salt ^ value);
             parameters.payload = payload(salt, size);
@@ -88,7 +88,7 @@ impl client::Session for Client {
                 // This operation is not sent again. The next one prepares its statement anew.
                 slot.take_if(|_| error.code == UNPREPARED);
                 let in_table = error.meaning(parameters.serial.is_some());
-                Response::Error(cluster.setup().meaning(in_table, &error.to_string()))
+                Response::Error(cluster.spec().meaning(in_table, &error.to_string()))
             }
         })
     }

@@ -12,7 +12,8 @@ use super::keyspace;
 use super::replicas::Replicas;
 use super::session::Session;
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, Peer, Setup, Stored, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, Peer, Stored, View};
 use crate::cluster::{Replication, Unknown};
 use crate::databases::cassandra::logins;
 use crate::databases::cassandra::strategy::Strategy;
@@ -69,15 +70,15 @@ struct Version {
     version: String,
 }
 
-pub(super) fn is_scylla(setup: &Setup) -> bool {
-    setup.view().is_some_and(|view| view.product == SCYLLA)
+pub(super) fn is_scylla(spec: &ClusterSpec) -> bool {
+    spec.view().is_some_and(|view| view.product == SCYLLA)
 }
 
 /// Whether tables lack the option that prevents a snapshot when they are dropped.
-pub(super) fn keeps_snapshots(setup: &Setup) -> bool {
-    is_scylla(setup)
-        || setup.server.is_some()
-        || setup.view().is_some_and(|view| release(&view.version) < (5, 0))
+pub(super) fn keeps_snapshots(spec: &ClusterSpec) -> bool {
+    is_scylla(spec)
+        || spec.server.is_some()
+        || spec.view().is_some_and(|view| release(&view.version) < (5, 0))
 }
 
 /// The major and the minor number of a version.

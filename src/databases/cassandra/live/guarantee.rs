@@ -3,7 +3,8 @@
 use super::describe::{PAXOS, SYNC, UNKNOWN, is_scylla, is_weak};
 use super::level::Level;
 use super::replicas::{Replicas, has_client_timestamps, spans_centres};
-use crate::cluster::setup::{Setup, Stored};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::Stored;
 use crate::databases::live::{DataLossHazard, Modes};
 use crate::model::promise::{Condition, Promise, QuorumCondition};
 
@@ -21,18 +22,18 @@ fn eventual(because: &str, reason: &str) -> Promise {
 }
 
 /// What holds whatever the clocks say and the clients do. With a [`dataset`], its rule may guarantee more.
-pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
+pub(super) fn promise(modes: Modes, spec: &ClusterSpec) -> Promise {
     let [read, write] = Level::of(modes);
-    let nodes = if setup.nodes.is_empty() { 3 } else { setup.nodes.len() };
-    let replicas = Replicas::of(setup, nodes).total();
-    let (is_local, is_spread) = (read.is_local() || write.is_local(), spans_centres(setup));
+    let nodes = if spec.nodes.is_empty() { 3 } else { spec.nodes.len() };
+    let replicas = Replicas::of(spec, nodes).total();
+    let (is_local, is_spread) = (read.is_local() || write.is_local(), spans_centres(spec));
     let may_miss = read.count(replicas) + write.count(replicas) <= replicas;
     match (read.is_serial(), write.is_serial()) {
         (true, true) if is_local && is_spread => eventual(
             "LOCAL_SERIAL runs Paxos in each data centre by itself",
             "Two data centres can both update the same value, and the latest timestamp wins.",
         ),
-        (true, true) => of_transactions(setup),
+        (true, true) => of_transactions(spec),
         (true, false) => eventual(
             "plain writes bypass Paxos",
             "Transactions do not see plain writes in progress, and the latest timestamp wins.",
@@ -53,7 +54,7 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
             "plain reads bypass Paxos",
             "A plain read does not see transactions that have been accepted but not committed.",
         ),
-        (false, false) if has_client_timestamps(setup) => eventual(
+        (false, false) if has_client_timestamps(spec) => eventual(
             "the latest timestamp wins",
             "Quorums guarantee more only while no disk is lost, and no compare-and-set takes its timestamp from the \
              clock of a node.",
@@ -66,9 +67,9 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
     }
 }
 
-fn of_transactions(setup: &Setup) -> Promise {
+fn of_transactions(spec: &ClusterSpec) -> Promise {
     const REASON: &str = "Some variants of Paxos give up linearizable reads to save a round trip.";
-    match setup.reported(PAXOS).filter(|variant| is_weak(PAXOS, variant)) {
+    match spec.reported(PAXOS).filter(|variant| is_weak(PAXOS, variant)) {
         None => Promise {
             condition: Condition::Linearizable,
             remedy: String::new(),
@@ -90,10 +91,10 @@ fn of_transactions(setup: &Setup) -> Promise {
 
 /// Nodes that Quorate starts sync each write. A periodic sync also marks the end of the commit log only every 100 ms,
 /// and a node that restarts replays nothing after the last mark.
-pub(super) fn unsynced(modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-    let sync = setup.reported(SYNC).filter(|sync| is_weak(SYNC, sync))?;
+pub(super) fn unsynced(modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+    let sync = spec.reported(SYNC).filter(|sync| is_weak(SYNC, sync))?;
     // ScyllaDB syncs lightweight transactions whatever the setting.
-    if is_scylla(setup) && Level::of(modes)[1].is_serial() {
+    if is_scylla(spec) && Level::of(modes)[1].is_serial() {
         return None;
     }
     let (reason, remedy) = if sync == UNKNOWN {
@@ -115,13 +116,13 @@ pub(super) fn unsynced(modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
 }
 
 /// The registers as the rule of Cassandra takes them, if timestamps order their writes by real time.
-pub(super) fn dataset(modes: Modes, setup: &Setup, nodes: usize) -> Option<Stored> {
+pub(super) fn dataset(modes: Modes, spec: &ClusterSpec, nodes: usize) -> Option<Stored> {
     let [read, write] = Level::of(modes);
     let is_plain = !read.is_serial() && !write.is_serial() && write != Level::ANY;
     // What a crash loses is a hazard of its own.
     let settings = [("read", read.name), ("write", write.name), (SYNC, "batch")];
-    (is_plain && has_client_timestamps(setup)).then(|| Stored {
-        replicas: Some(Replicas::of(setup, nodes).to_string()),
+    (is_plain && has_client_timestamps(spec)).then(|| Stored {
+        replicas: Some(Replicas::of(spec, nodes).to_string()),
         settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         ..Stored::default()
     })
@@ -132,19 +133,22 @@ mod tests {
     use super::super::replicas::tests::{discovered, modes};
     use super::*;
 
-    fn reporting(name: &str, value: &str) -> Setup {
-        let mut setup = discovered(&[]);
-        let view = &mut setup.discovered.as_mut().expect("it is discovered").merged;
+    fn reporting(name: &str, value: &str) -> ClusterSpec {
+        let mut spec = discovered(&[]);
+        let view = &mut spec.discovered.as_mut().expect("it is discovered").merged;
         view.settings.insert(name.to_owned(), value.to_owned());
-        setup
+        spec
     }
 
     #[test]
     fn transactions_are_linearizable_if_one_paxos_orders_all() {
-        let holds = |level, setup: &Setup| {
-            promise(modes(level, level), setup).condition == Condition::Linearizable
+        let holds = |level, spec: &ClusterSpec| {
+            promise(modes(level, level), spec).condition == Condition::Linearizable
         };
-        assert!(holds("SERIAL", &reporting(PAXOS, "v2")) && holds("LOCAL_SERIAL", Setup::usual()));
+        assert!(
+            holds("SERIAL", &reporting(PAXOS, "v2"))
+                && holds("LOCAL_SERIAL", &ClusterSpec::default())
+        );
         assert!(!holds("LOCAL_SERIAL", &reporting(PAXOS, "v2")));
         assert!(!holds("SERIAL", &reporting(PAXOS, "v2_without_linearizable_reads")));
         assert!(!holds("SERIAL", &reporting(PAXOS, UNKNOWN)));
@@ -152,8 +156,8 @@ mod tests {
 
     #[test]
     fn writes_count_as_synced_only_if_the_nodes_say_so() {
-        let loses = |setup: &Setup| unsynced(modes("QUORUM", "QUORUM"), setup).is_some();
+        let loses = |spec: &ClusterSpec| unsynced(modes("QUORUM", "QUORUM"), spec).is_some();
         assert!(loses(&reporting(SYNC, "periodic")) && loses(&reporting(SYNC, UNKNOWN)));
-        assert!(!loses(&reporting(SYNC, "group")) && !loses(Setup::usual()));
+        assert!(!loses(&reporting(SYNC, "group")) && !loses(&ClusterSpec::default()));
     }
 }

@@ -43,16 +43,16 @@ fn simple_keyspace_statement(replicas: &Replicas) -> String {
 
 /// Creates the table of registers unless it exists, and waits until the nodes can use it.
 pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
-    let (setup, deadline) = (cluster.setup(), Instant::now() + AGREEMENT);
-    let replicas = Replicas::of(setup, cluster.nodes.len());
+    let (spec, deadline) = (cluster.spec(), Instant::now() + AGREEMENT);
+    let replicas = Replicas::of(spec, cluster.nodes.len());
     replicas.check_levels(cluster.modes).map_err(io::Error::other)?;
     // The data centres of a server of the user are unknown.
-    let is_simple = has_simple_strategy(setup) || setup.server.is_some();
+    let is_simple = has_simple_strategy(spec) || spec.server.is_some();
     let statement = if is_simple { simple_keyspace_statement } else { keyspace_statement };
     let (mut session, keyspace) = (open(cluster, node).await?, statement(&replicas));
     // Many versions of ScyllaDB have no lightweight transactions with tablets. Older ones lack the option, and a
     // cluster may enforce tablets.
-    let option = if is_scylla(setup) { " AND tablets = {'enabled': false}" } else { "" };
+    let option = if is_scylla(spec) { " AND tablets = {'enabled': false}" } else { "" };
     let mut created = session.query(&format!("{keyspace}{option}"), Level::ONE).await?;
     if !option.is_empty() && created.as_ref().is_err_and(ServerError::is_invalid) {
         created = session.query(&keyspace, Level::ONE).await?;
@@ -67,8 +67,8 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
     let table = format!(
         "CREATE TABLE IF NOT EXISTS {NAME}.registers (k bigint PRIMARY KEY, v bigint, absent int{}) \
          WITH speculative_retry = '50ms'{}",
-        if setup.value_size == 0 { "" } else { ", payload blob" },
-        if keeps_snapshots(setup) { "" } else { " AND allow_auto_snapshot = false" }
+        if spec.clients.value_size == 0 { "" } else { ", payload blob" },
+        if keeps_snapshots(spec) { "" } else { " AND allow_auto_snapshot = false" }
     );
     session.query(&table, Level::ONE).await??;
     wait_for_table(cluster, deadline).await
@@ -77,7 +77,7 @@ pub(super) async fn create(cluster: &Cluster, node: NodeId) -> io::Result<()> {
 /// Waits until each node knows the table, and reaches all replicas of a register unless a member is down.
 async fn wait_for_table(cluster: &Cluster, deadline: Instant) -> io::Result<()> {
     let read = format!("SELECT v FROM {NAME}.registers WHERE k = 0");
-    let members = cluster.setup().view().map_or(&[][..], |view| &view.members);
+    let members = cluster.spec().view().map_or(&[][..], |view| &view.members);
     let is_whole = members.iter().all(|peer| !peer.node.is_down);
     let mut sessions = Vec::new();
     for node in cluster.ids() {
@@ -110,8 +110,8 @@ async fn wait_for_table(cluster: &Cluster, deadline: Instant) -> io::Result<()> 
 
 /// How a node says that the keyspace is replicated. Fails unless that is what was asked for.
 pub(super) async fn replication(cluster: &Cluster, node: NodeId) -> io::Result<String> {
-    let replicas = Replicas::of(cluster.setup(), cluster.nodes.len());
-    let (strategy, asked) = if has_simple_strategy(cluster.setup()) {
+    let replicas = Replicas::of(cluster.spec(), cluster.nodes.len());
+    let (strategy, asked) = if has_simple_strategy(cluster.spec()) {
         ("SimpleStrategy", replicas.total().to_string())
     } else {
         ("NetworkTopologyStrategy", replicas.to_string())
@@ -124,7 +124,7 @@ pub(super) async fn replication(cluster: &Cluster, node: NodeId) -> io::Result<S
         let found = found.unwrap_or_else(|| "no durable replicas".to_owned());
         return Err(io::Error::other(format!("keyspace `{NAME}` has {found}; expected {asked}")));
     }
-    let snapshot = if keeps_snapshots(cluster.setup()) {
+    let snapshot = if keeps_snapshots(cluster.spec()) {
         "; unless auto_snapshot is off, its removal leaves a snapshot of that keyspace on each node"
     } else {
         ""

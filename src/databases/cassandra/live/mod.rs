@@ -17,13 +17,14 @@ use std::sync::Arc;
 pub(super) use self::internals::INTERNALS;
 use self::level::Level;
 use self::session::Session;
-use crate::cluster::setup::{Discovered, Setup, Stored, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, Stored, View};
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Program, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Setting, Start, System,
-    TestData,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Setting, Start, TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::{NodeId, Object};
@@ -68,8 +69,8 @@ const SETTINGS: &[Setting] = &[
 #[derive(Debug)]
 pub(super) struct Cassandra;
 
-impl System for Cassandra {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Cassandra {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
@@ -77,20 +78,18 @@ impl System for Cassandra {
         SETTINGS
     }
 
-    fn check(&self, modes: Modes, setup: &Setup, nodes: usize) -> Result<(), String> {
-        replicas::check(modes, setup, nodes)
+    fn check(&self, modes: Modes, spec: &ClusterSpec, nodes: usize) -> Result<(), String> {
+        replicas::check(modes, spec, nodes)
+    }
+}
+
+impl Guarantees for Cassandra {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
+        guarantee::promise(modes, spec)
     }
 
-    fn promise(&self, modes: Modes) -> Promise {
-        self.promise_in(modes, Setup::usual())
-    }
-
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        guarantee::promise(modes, setup)
-    }
-
-    fn unsynced_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        guarantee::unsynced(modes, setup)
+    fn unsynced(&self, modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        guarantee::unsynced(modes, spec)
     }
 
     /// Hints are best effort: a coordinator that is killed loses those that it has not written yet.
@@ -99,19 +98,12 @@ impl System for Cassandra {
             "replicas still disagree, but Cassandra only promises that they converge after `nodetool repair`",
         )
     }
+}
 
+impl Lifecycle for Cassandra {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let lib = cluster.build(&FACTS).unwrap_or_else(|| FACTS.home().join("lib"));
         Ok(vec![Service { name: "cassandra", command: node::command(cluster, node, start, &lib)? }])
-    }
-
-    /// A node accepts connections once it can serve clients. There is no leader.
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let server = cluster.node(node).endpoint(CLIENTS);
-        Box::pin(async move {
-            let opened = Session::open(server).await;
-            opened.map(|_| Role::Follower).map_err(|error| error.to_string())
-        })
     }
 
     /// A node that does not know all others when the table is created may miss it for minutes.
@@ -128,17 +120,30 @@ impl System for Cassandra {
     fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
         request(cluster, |cluster| async move {
             keyspace::create(&cluster, 0).await?;
-            if !cluster.setup().replicas.is_empty() {
-                let _ = cluster.setup().replication.set(keyspace::replication(&cluster, 0).await?);
+            if !cluster.spec().replicas.is_empty() {
+                let _ = cluster
+                    .spec()
+                    .observed
+                    .replication
+                    .set(keyspace::replication(&cluster, 0).await?);
             }
             Ok(())
         })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Cassandra)
+impl Health for Cassandra {
+    /// A node accepts connections once it can serve clients. There is no leader.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let server = cluster.node(node).endpoint(CLIENTS);
+        Box::pin(async move {
+            let opened = Session::open(server).await;
+            opened.map(|_| Role::Follower).map_err(|error| error.to_string())
+        })
     }
+}
 
+impl Clients for Cassandra {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<client::Client>::boxed(cluster)
     }
@@ -188,16 +193,16 @@ impl TestData for Cassandra {
         )
     }
 
-    fn dataset(&self, modes: Modes, setup: &Setup, nodes: usize) -> Option<Stored> {
-        guarantee::dataset(modes, setup, nodes)
+    fn dataset(&self, modes: Modes, spec: &ClusterSpec, nodes: usize) -> Option<Stored> {
+        guarantee::dataset(modes, spec, nodes)
     }
 
-    fn replicas(&self, setup: &Setup, nodes: usize) -> Option<String> {
-        Some(replicas::Replicas::of(setup, nodes).to_string())
+    fn replicas(&self, spec: &ClusterSpec, nodes: usize) -> Option<String> {
+        Some(replicas::Replicas::of(spec, nodes).to_string())
     }
 
-    fn is_buffered(&self, modes: Modes, setup: &Setup) -> bool {
-        guarantee::unsynced(modes, setup).is_some()
+    fn is_buffered(&self, modes: Modes, spec: &ClusterSpec) -> bool {
+        guarantee::unsynced(modes, spec).is_some()
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {

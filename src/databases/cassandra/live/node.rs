@@ -52,11 +52,11 @@ pub(super) fn command(
 ) -> io::Result<Command> {
     let own = cluster.node(node);
     let mut text = settings(cluster, node, start);
-    for (name, value) in &cluster.setup().server_settings {
+    for (name, value) in &cluster.spec().server_settings {
         text += &format!("{name}: {value}\n");
     }
     own.write("conf/cassandra.yaml", &text)?;
-    let centre = cluster.setup().nodes.get(usize::from(node)).map(|node| node.region.as_str());
+    let centre = cluster.spec().nodes.get(usize::from(node)).map(|node| node.region.as_str());
     let centre = centre.filter(|centre| !centre.is_empty()).unwrap_or(USUAL_CENTRE);
     own.write("conf/cassandra-rackdc.properties", &format!("dc={centre}\nrack=rack1\n"))?;
     own.write("conf/logback.xml", LOGGING)?;

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::describe::is_scylla;
 use super::level::Level;
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::compat::release::before_0_2;
 use crate::databases::live::Modes;
 use crate::support::wording::list;
@@ -33,11 +33,11 @@ impl Replicas {
     }
 
     /// The nodes of the cluster, of which so many are tested.
-    fn nodes(setup: &Setup, tested: usize) -> Self {
-        match setup.view() {
+    fn nodes(spec: &ClusterSpec, tested: usize) -> Self {
+        match spec.view() {
             Some(view) => Self::counted(view.members.iter().map(|peer| &peer.node.region)),
-            None if setup.nodes.is_empty() => Self([(USUAL_CENTRE.to_owned(), tested)].into()),
-            None => Self::counted(setup.nodes.iter().map(|node| &node.region)),
+            None if spec.nodes.is_empty() => Self([(USUAL_CENTRE.to_owned(), tested)].into()),
+            None => Self::counted(spec.nodes.iter().map(|node| &node.region)),
         }
     }
 
@@ -51,13 +51,13 @@ impl Replicas {
     }
 
     /// The replicas of the registers. Each node that Quorate starts has one by default.
-    pub(super) fn of(setup: &Setup, tested: usize) -> Self {
-        let nodes = Self::nodes(setup, tested);
-        match &setup.replicas[..] {
-            [] if has_simple_strategy(setup) => {
-                Self::counted(setup.nodes.iter().map(|node| &node.region))
+    pub(super) fn of(spec: &ClusterSpec, tested: usize) -> Self {
+        let nodes = Self::nodes(spec, tested);
+        match &spec.replicas[..] {
+            [] if has_simple_strategy(spec) => {
+                Self::counted(spec.nodes.iter().map(|node| &node.region))
             }
-            [] if setup.view().is_some() => nodes.usual(),
+            [] if spec.view().is_some() => nodes.usual(),
             [] => nodes,
             [(centre, count)] if centre.is_empty() => nodes.each(|_| usize::from(*count)),
             given => Self(
@@ -93,37 +93,36 @@ impl fmt::Display for Replicas {
 
 /// Whether the keyspace is that of release 7e51d23, with `SimpleStrategy` and as many replicas as nodes are tested. Its
 /// local levels wait for a majority of all replicas, so it guarantees at least what a replica on each tested node does.
-pub(super) fn has_simple_strategy(setup: &Setup) -> bool {
-    before_0_2() && setup.replicas.is_empty() && setup.view().is_some()
+pub(super) fn has_simple_strategy(spec: &ClusterSpec) -> bool {
+    before_0_2() && spec.replicas.is_empty() && spec.view().is_some()
 }
 
 /// Whether the replicas of the registers are in several data centres.
-pub(super) fn spans_centres(setup: &Setup) -> bool {
-    Replicas::of(setup, 1).0.len() > 1
+pub(super) fn spans_centres(spec: &ClusterSpec) -> bool {
+    Replicas::of(spec, 1).0.len() > 1
 }
 
 /// Whether clients send timestamps with their plain writes.
-pub(super) fn has_client_timestamps(setup: &Setup) -> bool {
-    setup
-        .setting(TIMESTAMPS)
-        .map_or_else(|| setup.is_timed || spans_centres(setup), |whose| whose == "client")
+pub(super) fn has_client_timestamps(spec: &ClusterSpec) -> bool {
+    spec.setting(TIMESTAMPS)
+        .map_or_else(|| spec.clients.is_timed || spans_centres(spec), |whose| whose == "client")
 }
 
 /// Checks that the cluster can hold the replicas, and that these can serve the levels.
-pub(super) fn check(modes: Modes, setup: &Setup, tested: usize) -> Result<(), String> {
-    let (replicas, [read, write]) = (Replicas::of(setup, tested), Level::of(modes));
-    if write.is_serial() && setup.setting(TIMESTAMPS).is_some() {
+pub(super) fn check(modes: Modes, spec: &ClusterSpec, tested: usize) -> Result<(), String> {
+    let (replicas, [read, write]) = (Replicas::of(spec, tested), Level::of(modes));
+    if write.is_serial() && spec.setting(TIMESTAMPS).is_some() {
         return Err(format!(
             "{TIMESTAMPS} has no effect on writes at {}, which Paxos orders; expected one of the two",
             write.name
         ));
     }
-    if setup.view().is_none() {
+    if spec.view().is_none() {
         // One node may be the address of a larger cluster, and a number of replicas may apply to several data centres.
-        let may_grow = setup.replicas.iter().all(|(centre, _)| centre.is_empty()) && tested == 1;
+        let may_grow = spec.replicas.iter().all(|(centre, _)| centre.is_empty()) && tested == 1;
         return if may_grow { Ok(()) } else { replicas.check_levels(modes) };
     }
-    let nodes = Replicas::nodes(setup, tested).0;
+    let nodes = Replicas::nodes(spec, tested).0;
     for (centre, count) in &replicas.0 {
         let Some(most) = nodes.get(centre) else {
             let known: Vec<&String> = nodes.keys().collect();
@@ -139,14 +138,14 @@ pub(super) fn check(modes: Modes, setup: &Setup, tested: usize) -> Result<(), St
         }
     }
     let local = [read, write].into_iter().find(|level| level.is_local());
-    let outside = setup.nodes.iter().find(|node| !replicas.0.contains_key(&node.region));
+    let outside = spec.nodes.iter().find(|node| !replicas.0.contains_key(&node.region));
     if let Some((level, node)) = local.zip(outside) {
         return Err(format!(
             "{} cannot succeed through {}, since {} has no replicas; expected some there, or a URL without its nodes",
             level.name, node.name, node.region
         ));
     }
-    if read == Level::EACH_QUORUM && is_scylla(setup) {
+    if read == Level::EACH_QUORUM && is_scylla(spec) {
         return Err(
             "ScyllaDB has EACH_QUORUM only for writes; expected another level for reads".to_owned()
         );
@@ -157,24 +156,24 @@ pub(super) fn check(modes: Modes, setup: &Setup, tested: usize) -> Result<(), St
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::cluster::setup::{Discovered, Peer, View};
+    use crate::cluster::view::{Discovered, Peer, View};
 
     /// A cluster with five nodes in the east and two in the west, with these replicas.
-    pub(in super::super) fn discovered(replicas: &[(&str, u16)]) -> Setup {
+    pub(in super::super) fn discovered(replicas: &[(&str, u16)]) -> ClusterSpec {
         let mut merged = View::new("Cassandra", "5.0.9", "");
         for (number, region) in ["east"; 5].into_iter().chain(["west"; 2]).enumerate() {
             let mut peer = Peer::new("", "", &format!("n{number}"));
             peer.node.region = region.to_owned();
             merged.members.push(peer);
         }
-        Setup {
+        ClusterSpec {
             replicas: replicas
                 .iter()
                 .map(|(centre, count)| ((*centre).to_owned(), *count))
                 .collect(),
             nodes: merged.members.iter().map(|peer| peer.node.clone()).collect(),
             discovered: Some(Discovered { merged, ..Discovered::default() }),
-            ..Setup::default()
+            ..ClusterSpec::default()
         }
     }
 
@@ -184,12 +183,15 @@ pub(super) mod tests {
 
     #[test]
     fn each_data_centre_has_up_to_three_replicas() {
-        let of = |setup: &Setup| Replicas::of(setup, 5).to_string();
+        let of = |spec: &ClusterSpec| Replicas::of(spec, 5).to_string();
         assert_eq!(of(&discovered(&[])), "east=3,west=2");
         assert_eq!(of(&discovered(&[("", 2)])), "east=2,west=2");
         assert_eq!(of(&discovered(&[("east", 4)])), "east=4");
-        assert_eq!(of(Setup::usual()), "datacenter1=5");
-        assert!(has_client_timestamps(&discovered(&[])) && !has_client_timestamps(Setup::usual()));
+        assert_eq!(of(&ClusterSpec::default()), "datacenter1=5");
+        assert!(
+            has_client_timestamps(&discovered(&[]))
+                && !has_client_timestamps(&ClusterSpec::default())
+        );
     }
 
     #[test]
@@ -204,7 +206,7 @@ pub(super) mod tests {
             assert!(error.contains(problem), "{error}");
         }
         assert_eq!(check(modes("QUORUM", "ANY"), &discovered(&[("east", 3)]), 7), Ok(()));
-        assert_eq!(check(modes("THREE", "ONE"), Setup::usual(), 1), Ok(()));
-        assert!(check(modes("THREE", "ONE"), Setup::usual(), 2).is_err());
+        assert_eq!(check(modes("THREE", "ONE"), &ClusterSpec::default(), 1), Ok(()));
+        assert!(check(modes("THREE", "ONE"), &ClusterSpec::default(), 2).is_err());
     }
 }

@@ -9,11 +9,13 @@ use serde_json::{Value as Json, json};
 use tokio::time::timeout;
 
 use crate::cluster::http::{Answer, Http, NoAnswer};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{
+    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
-use crate::databases::live::{
-    Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, System,
-};
+use crate::databases::live::{Cluster, DataLossHazard, Modes, Pending, Role, Service, Start};
 use crate::model::client::{Action, Client, KnownError, Operation, Request, Response, json_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object};
@@ -83,16 +85,18 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Ceph;
 
-impl System for Ceph {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Ceph {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         Some("Python, which runs its gateway, cannot sleep under libfaketime")
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for Ceph {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         const SOURCE: &str =
             "Ceph documentation, \"Architecture\", \"Pools\"; Weil et al., \"RADOS\", 2007";
         if modes.write == MIN_SIZE_1 {
@@ -118,7 +122,7 @@ impl System for Ceph {
         }
     }
 
-    fn disk_loss_hazard(&self, _modes: Modes) -> Option<DataLossHazard> {
+    fn disk_loss_hazard(&self, _modes: Modes, _: &ClusterSpec) -> Option<DataLossHazard> {
         Some(DataLossHazard {
             reason: "The new disk has the OSD id of the old one. Until it is filled, it can form a quorum with a replica \
                      that missed the latest writes.",
@@ -126,7 +130,9 @@ impl System for Ceph {
             source: "Ceph documentation, \"Peering\", \"min_size\"",
         })
     }
+}
 
+impl Lifecycle for Ceph {
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         own.write("ceph.conf", &settings(cluster, node))?;
@@ -138,7 +144,9 @@ impl System for Ceph {
         command.args(cluster.nodes.iter().map(|node| &node.name));
         Ok(vec![Service { name: "ceph", command }])
     }
+}
 
+impl Health for Ceph {
     /// The leader is the primary of all objects.
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let gateway = cluster.node(node).at(GATEWAY);
@@ -153,7 +161,9 @@ impl System for Ceph {
             }
         })
     }
+}
 
+impl Admission for Ceph {
     /// A monitor that has lost its disk waits for a majority without it. With one that was down, it could form a
     /// majority that does not know what the third has acknowledged.
     fn admit(
@@ -176,7 +186,9 @@ impl System for Ceph {
             admitted
         })
     }
+}
 
+impl Clients for Ceph {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(CephClient { cluster: Arc::clone(cluster), http: Http::default() })
     }

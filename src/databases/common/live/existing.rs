@@ -7,16 +7,18 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::url::{Dialect, MEMBERS, Url};
-use super::{Cluster, Modes, Pending, Statements, System};
+use super::{Cluster, Modes, Pending, RealCluster, Statements, System};
 use crate::cluster::endpoint::{Login, TlsFiles};
-use crate::cluster::setup::{Discovered, Helper, Setup, Stored, View};
+use crate::cluster::site::Helper;
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, Stored, View};
 use crate::compat::release::before_0_2;
 use crate::model::nemesis::{FaultKind, FaultSchedule};
 use crate::model::protocol::NodeId;
 use crate::support::wording::list;
 
 /// How a cluster of a system is reached and discovered, and how the registers of a test stay apart from its other data.
-pub trait TestData: Sync {
+pub(crate) trait TestData: Sync {
     /// The port of clients, unless the URL has another one.
     fn port(&self) -> u16;
 
@@ -26,8 +28,8 @@ pub trait TestData: Sync {
     }
 
     /// The other systems that such a URL may lead to, which [`View::variant`] names.
-    fn variants(&self) -> &'static [&'static dyn System] {
-        &[]
+    fn variants(&self) -> Vec<&'static System> {
+        Vec::new()
     }
 
     /// What a node reports about itself and its cluster. Changes nothing, and asks no other node. What the user may not
@@ -65,17 +67,17 @@ pub trait TestData: Sync {
 
     /// Its replicas and settings as `quorate explain` takes them, if plain reads and writes of registers have the guarantee
     /// of that rule whatever the clocks of the nodes say.
-    fn dataset(&self, _modes: Modes, _setup: &Setup, _nodes: usize) -> Option<Stored> {
+    fn dataset(&self, _modes: Modes, _spec: &ClusterSpec, _nodes: usize) -> Option<Stored> {
         None
     }
 
     /// The number of its replicas, such as `3` or `dc1=3,dc2=3`; `None` for one on each node.
-    fn replicas(&self, _setup: &Setup, _nodes: usize) -> Option<String> {
+    fn replicas(&self, _spec: &ClusterSpec, _nodes: usize) -> Option<String> {
         None
     }
 
-    /// Whether even a node that is only killed loses acknowledged writes, as [`System::unsynced_in`] explains.
-    fn is_buffered(&self, _modes: Modes, _setup: &Setup) -> bool {
+    /// Whether even a node that is only killed loses acknowledged writes, as `Guarantees::unsynced` explains.
+    fn is_buffered(&self, _modes: Modes, _spec: &ClusterSpec) -> bool {
         false
     }
 
@@ -85,27 +87,27 @@ pub trait TestData: Sync {
 
 /// A cluster that already runs.
 #[derive(Debug, Clone)]
-pub struct Existing {
-    /// The system.
-    pub system: &'static dyn System,
+pub(crate) struct Existing {
+    pub(crate) real: RealCluster,
     /// The URL that names the system, its nodes, and perhaps a user, but not the password.
-    pub url: String,
+    pub(crate) url: String,
     /// The user and the password, if it requires them.
-    pub login: Option<Login>,
+    pub(crate) login: Option<Login>,
     /// The files for TLS, if it requires that.
-    pub tls: Option<TlsFiles>,
+    pub(crate) tls: Option<TlsFiles>,
     /// The nodes.
-    pub nodes: Vec<Address>,
+    pub(crate) nodes: Vec<Address>,
     /// SQL statements that replace those of Quorate.
-    pub statements: Statements,
+    pub(crate) statements: Statements,
     /// The shell commands that begin and end faults, by name.
-    pub commands: BTreeMap<&'static str, String>,
+    pub(crate) commands: BTreeMap<&'static str, String>,
 }
 
 impl PartialEq for Existing {
     fn eq(&self, other: &Self) -> bool {
-        (&self.url, &self.tls, &self.statements, &self.commands)
-            == (&other.url, &other.tls, &other.statements, &other.commands)
+        self.real == other.real
+            && (&self.url, &self.tls, &self.statements, &self.commands)
+                == (&other.url, &other.tls, &other.statements, &other.commands)
     }
 }
 
@@ -158,15 +160,19 @@ impl Address {
 }
 
 impl Existing {
+    pub(crate) fn spec(&self) -> &ClusterSpec {
+        &self.real.spec
+    }
+
     /// Parses a URL such as `etcd://user:password@10.0.0.1,10.0.0.2,10.0.0.3:2379`. A node can have a name of its own, as
     /// in `redis://redis1=localhost:6379`. The password can also be in the variable [`PASSWORD`], or in the file that
     /// [`PASSWORD_FILE`] names. The error says what would be right.
-    pub fn parse(url: &str) -> Result<Self, String> {
+    pub(crate) fn parse(url: &str) -> Result<Self, String> {
         let (mut url, password) = Url::parse(url)?;
         let login = url.complete(password)?;
         let (commands, statements) = (BTreeMap::new(), Statements::default());
         Ok(Self {
-            system: url.system,
+            real: RealCluster::of(url.system),
             url: url.to_string(),
             login,
             tls: url.tls()?,
@@ -200,7 +206,7 @@ impl Existing {
     /// The parts of its URL.
     pub(crate) fn parsed(&self) -> Url {
         let mut url =
-            Url::parse(&self.url).map_or_else(|_| Url::plain(self.system), |(url, _)| url);
+            Url::parse(&self.url).map_or_else(|_| Url::plain(self.real.system), |(url, _)| url);
         url.nodes.clone_from(&self.nodes);
         url
     }
@@ -231,7 +237,7 @@ impl Existing {
     }
 
     /// Checks that there are commands for a fault. The error says what is missing.
-    pub fn check(&self, fault: &FaultSchedule) -> Result<(), String> {
+    pub(crate) fn check(&self, fault: &FaultSchedule) -> Result<(), String> {
         let name = fault.kind.name;
         let Some([begin, end]) = commands_of(fault.kind).filter(|_| fault.value == 0) else {
             let able: Vec<&str> = COMMANDS.iter().map(|(kind, ..)| kind.name).collect();
@@ -241,7 +247,7 @@ impl Existing {
             ));
         };
         // A location has all commands, once it has been looked up.
-        if self.system.setup().location.is_some()
+        if self.spec().site.location.is_some()
             || [begin, end].into_iter().all(|command| self.commands.contains_key(command))
         {
             return if *fault.kind == FaultKind::PARTITION {
@@ -290,7 +296,7 @@ mod tests {
     fn urls_name_a_system_and_its_nodes() {
         let existing =
             Existing::parse("redis://a=localhost:6380,10.0.0.2,db-3:1/").expect("it is valid");
-        assert_eq!(existing.system.facts().name, "redis");
+        assert_eq!(existing.real.system.facts().name, "redis");
         let nodes = existing.nodes.iter().map(|node| (&node.name[..], &node.host[..], node.port));
         let expected = [
             ("a", "localhost", Some(6380)),

@@ -1,7 +1,5 @@
 //! What a benchmark needs to know of a system.
 
-use super::System;
-use crate::databases::Server;
 use crate::model::protocol::Key;
 
 /// Which keys are always served by the same nodes.
@@ -46,9 +44,4 @@ impl UnderLoad {
     /// A system whose modes only concern its clients, and which stores values of any size.
     pub(crate) const USUAL: Self =
         Self { shares_cluster: true, pads_values: true, ..Self::UNKNOWN };
-
-    /// The traits of a system.
-    pub(crate) fn of(system: &dyn System) -> Self {
-        Server::of(system).map_or(Self::UNKNOWN, |server| server.under_load)
-    }
 }

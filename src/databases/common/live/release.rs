@@ -8,8 +8,8 @@ use std::process::Command;
 
 use super::find::{self, Found, NotFound};
 use super::install::{self, InstallError};
-use super::{SystemInfo, SystemWithModes};
-use crate::cluster::setup::Setup;
+use super::{RealCluster, SystemInfo};
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::DATABASES;
 use crate::support::wording::list;
 
@@ -243,11 +243,11 @@ fn version_of(archive: &Path, prefix: &str) -> Option<String> {
 
 impl Build {
     /// The build that a setup selects; `None` for the usual programs.
-    pub(crate) fn of(facts: &SystemInfo, setup: &Setup) -> Result<Option<Self>, BuildError> {
-        if let Some(release) = &setup.release {
+    pub(crate) fn of(facts: &SystemInfo, spec: &ClusterSpec) -> Result<Option<Self>, BuildError> {
+        if let Some(release) = &spec.programs.release {
             return Release::parse(release).map_err(BuildError::Unknown)?.build().map(Some);
         }
-        let Some(path) = &setup.program else {
+        let Some(path) = &spec.programs.path else {
             let is_missing = facts.programs.iter().any(|program| program.path().is_none());
             return Release::usual(facts.name)
                 .filter(|_| is_missing)
@@ -349,18 +349,18 @@ impl Build {
     }
 }
 
-impl SystemWithModes {
+impl RealCluster {
     /// Checks that the programs of its setup are there, and returns their version.
-    pub fn find(&self) -> Result<Found, BuildError> {
+    pub(crate) fn find(&self) -> Result<Found, BuildError> {
         let facts = self.system.facts();
-        if self.system.setup().server.is_some() {
+        if self.spec().server.is_some() {
             // Only the shell knows which programs the commands of the user need.
             return Ok(Found { version: String::new() });
         }
-        if let Some(next) = &self.system.setup().upgrade_to {
+        if let Some(next) = &self.spec().programs.upgrade_to {
             Release::parse(next).map_err(BuildError::Unknown)?.find()?;
         }
-        match Build::of(facts, self.system.setup())? {
+        match Build::of(facts, self.spec())? {
             None => Ok(facts.find()?),
             Some(build) => Ok(facts.accept(build.version()?)),
         }

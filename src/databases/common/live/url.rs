@@ -10,7 +10,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 
 use super::{Address, PASSWORD, PASSWORD_FILE, System};
 use crate::cluster::endpoint::{Login, TlsFiles};
-use crate::cluster::setup::host_and_port;
+use crate::cluster::view::host_and_port;
 use crate::compat::release::before_0_2;
 use crate::databases::SERVER_SYSTEMS;
 use crate::model::protocol::NODE_COUNT_MAX;
@@ -112,7 +112,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 /// A URL without its password.
 #[derive(Debug, Clone)]
 pub(crate) struct Url {
-    pub(crate) system: &'static dyn System,
+    pub(crate) system: &'static System,
     pub(crate) dialect: &'static Dialect,
     scheme: String,
     /// The user, percent-encoded.
@@ -127,12 +127,12 @@ fn decoded(text: &str) -> String {
 }
 
 /// The systems that have URLs.
-fn dialects() -> impl Iterator<Item = (&'static dyn System, &'static Dialect)> {
+fn dialects() -> impl Iterator<Item = (&'static System, &'static Dialect)> {
     let systems = SERVER_SYSTEMS.iter().copied().chain([crate::databases::own::TCP]);
-    systems.filter_map(|system| Some((system, system.test_data()?.dialect())))
+    systems.filter_map(|system| Some((system, system.test_data?.dialect())))
 }
 
-fn schemes(system: &dyn System, dialect: &Dialect) -> impl Iterator<Item = &'static str> + use<> {
+fn schemes(system: &System, dialect: &Dialect) -> impl Iterator<Item = &'static str> + use<> {
     [system.facts().name]
         .into_iter()
         .chain(dialect.schemes.iter().chain(dialect.tls_schemes).copied())
@@ -140,10 +140,10 @@ fn schemes(system: &dyn System, dialect: &Dialect) -> impl Iterator<Item = &'sta
 
 impl Url {
     /// A URL with nothing but the scheme of a system.
-    pub(crate) fn plain(system: &'static dyn System) -> Self {
+    pub(crate) fn plain(system: &'static System) -> Self {
         Self {
             system,
-            dialect: system.test_data().map_or(&Dialect::PLAIN, |data| data.dialect()),
+            dialect: system.test_data.map_or(&Dialect::PLAIN, |data| data.dialect()),
             scheme: system.facts().name.to_owned(),
             user: String::new(),
             nodes: Vec::new(),

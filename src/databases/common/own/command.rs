@@ -26,7 +26,7 @@ const INIT: &str = "trap 'kill -TERM -1' TERM; sh -c \"$0\" & server=$!; \
 
 /// The variables that say where a node is, and where the others are.
 pub(crate) fn address_variables(cluster: &Cluster, node: NodeId) -> Vec<(&'static str, String)> {
-    let template = cluster.setup().server.as_ref().map_or("$QUORATE_ADDRESS", |it| &it.peer);
+    let template = cluster.spec().server.as_ref().map_or("$QUORATE_ADDRESS", |it| &it.peer);
     let list = |is_listed: &dyn Fn(NodeId) -> bool| {
         let listed = cluster.ids().filter(|other| is_listed(*other));
         let peers = listed.map(|other| filled(template, &of_node(cluster, other)));
@@ -60,7 +60,7 @@ fn is_started(member: &Member) -> bool {
 pub(super) fn start(cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Command> {
     let server = described(cluster);
     let special = match start {
-        _ if cluster.setup().release.is_some() => server.command("upgrade"),
+        _ if cluster.spec().programs.release.is_some() => server.command("upgrade"),
         Start::First if node == 0 => server.command("bootstrap"),
         _ => None,
     };

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use crate::cluster::http::{Http, NoAnswer};
 use crate::cluster::own_server::{HttpApi, RequestTemplate, ResponsePattern, filled};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{Cluster, Member};
 use crate::model::client::{
     Action, Client, KnownError, Operation, Request, Response, corrupt_text, json_value,
@@ -27,13 +27,13 @@ static REDIRECTED: KnownError =
 
 pub(super) struct Templated {
     cluster: Arc<Cluster>,
-    api: &'static HttpApi,
+    api: Arc<HttpApi>,
     /// By node.
     connections: Vec<Http>,
 }
 
 impl Templated {
-    pub(super) fn new(cluster: &Arc<Cluster>, api: &'static HttpApi) -> Self {
+    pub(super) fn new(cluster: &Arc<Cluster>, api: Arc<HttpApi>) -> Self {
         let connections = cluster.ids().map(|_| Http::default()).collect();
         Self { cluster: Arc::clone(cluster), api, connections }
     }
@@ -65,8 +65,8 @@ impl Templated {
                 location.filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
             else {
                 return Ok(meaning(
-                    self.api,
-                    self.cluster.setup(),
+                    &self.api,
+                    self.cluster.spec(),
                     operation,
                     answer.status,
                     &said,
@@ -78,7 +78,7 @@ impl Templated {
                 None => {
                     let text = format!("{} to {location}, which is no node", answer.status);
                     return Ok(Response::Error(
-                        self.cluster.setup().meaning(&KnownError::UNKNOWN, &text),
+                        self.cluster.spec().meaning(&KnownError::UNKNOWN, &text),
                     ));
                 }
             }
@@ -103,11 +103,12 @@ impl Templated {
 
 impl Client for Templated {
     async fn invoke(&mut self, Request { node, operation, .. }: Request) -> Response {
+        let api = Arc::clone(&self.api);
         let template = match operation.action {
-            Action::Read => Some(&self.api.read),
-            Action::Write(_) => Some(&self.api.write),
-            Action::Cas { expected: Some(_), .. } => self.api.cas.as_ref(),
-            Action::Cas { expected: None, .. } => self.api.create.as_ref(),
+            Action::Read => Some(&api.read),
+            Action::Write(_) => Some(&api.write),
+            Action::Cas { expected: Some(_), .. } => api.cas.as_ref(),
+            Action::Cas { expected: None, .. } => api.create.as_ref(),
             _ => None,
         };
         let Some(template) = template else { return Response::Unavailable };
@@ -136,7 +137,7 @@ fn variables(Operation { key, action }: Operation) -> Vec<(&'static str, String)
 /// Interprets a response. Whatever the workload does not explain has an unknown outcome.
 fn meaning(
     api: &HttpApi,
-    setup: &Setup,
+    spec: &ClusterSpec,
     operation: Operation,
     status: u16,
     body: &str,
@@ -144,7 +145,7 @@ fn meaning(
     let text = format!("{status} {}", body.trim());
     let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&text));
     let unknown = |text: &str| Response::Error(KnownError::UNKNOWN.with_text(text));
-    match (operation.action, setup.classified(&text)) {
+    match (operation.action, spec.classified(&text)) {
         (Action::Cas { .. }, _) if is_among(&api.differs) => Response::Error(&DIFFERS),
         (_, Some(error)) => Response::Error(error),
         (Action::Read, _) if is_among(&api.missing) => Response::Value(None),
@@ -210,12 +211,10 @@ mod tests {
             "[server]\nstart = \"x\"\nport = 1\nfail = [\"not leader\"]\ninfo = [\"lost\"]\n[server.http]\n\
              read = \"GET /$KEY\"\nwrite = \"PUT /$KEY $VALUE\"\n{fields}"
         );
-        let workload = File::parse("w.toml".as_ref(), &text).unwrap().resolve_to_run().unwrap();
-        let setup = workload.system.unwrap().system.setup();
-        let ServerInterface::Http(api) = &setup.server.as_ref().unwrap().interface else {
-            panic!()
-        };
-        meaning(api, setup, Operation { key: 7, action }, status, body)
+        let workload = File::parse("w.toml".as_ref(), &text).unwrap().to_spec().unwrap();
+        let spec = workload.real().unwrap().spec();
+        let ServerInterface::Http(api) = &spec.server.as_ref().unwrap().interface else { panic!() };
+        meaning(&api, spec, Operation { key: 7, action }, status, body)
     }
 
     #[test]

@@ -2,27 +2,29 @@
 
 mod command;
 mod http;
-mod internals;
+mod operations;
 mod tcp;
 
-pub(crate) use command::{Shell, address_variables, leads};
+pub(crate) use command::{Shell, address_variables};
 pub(crate) use http::{DIFFERS, register_value};
-pub(crate) use internals::{MAINTENANCE, internals};
+pub(crate) use operations::MAINTENANCE;
 pub(crate) use tcp::TCP;
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use tokio::net::TcpStream;
 
 use super::internals::pending;
 use super::live::{
-    AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Role, Service, Start, System,
-    SystemInfo,
+    AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Role, Service, Start, SystemInfo,
 };
-use super::row::{Compatible, Server};
+use super::row::Compatible;
 use crate::cluster::own_server::{OwnServer, ServerInterface};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::System;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::model::client::{Client, Request, Response};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{NodeId, Object};
@@ -46,46 +48,70 @@ const FACTS: SystemInfo = SystemInfo {
 
 #[derive(Debug)]
 struct Own {
-    facts: &'static SystemInfo,
+    protocol: Option<&'static str>,
+    facts: SystemInfo,
 }
 
 /// The built-in systems whose clients can talk to other servers with their protocol.
-pub(crate) fn protocols() -> impl Iterator<Item = (&'static Server, Compatible)> {
-    Server::all().filter_map(|server| Some((server, server.compatible?)))
+pub(crate) fn protocols() -> impl Iterator<Item = (&'static System, Compatible)> {
+    System::all().filter_map(|server| Some((server, server.compatible?)))
 }
 
 /// The built-in system whose protocol a server speaks, if any.
-pub(crate) fn protocol_of(server: &OwnServer) -> Option<(&'static Server, Compatible)> {
+pub(crate) fn protocol_of(server: &OwnServer) -> Option<(&'static System, Compatible)> {
     let ServerInterface::Protocol { name, .. } = server.interface else { return None };
-    protocols().find(|(row, _)| row.system.facts().name == name)
+    protocols().find(|(row, _)| row.facts().name == name)
 }
 
-/// The system for a description. It finds the rest of the description in the setup of its cluster.
-pub(crate) fn system(server: &OwnServer) -> &'static dyn System {
-    let facts = match (&server.interface, protocol_of(server)) {
-        (ServerInterface::Http(api), _) => SystemInfo { has_cas: api.cas.is_some(), ..FACTS },
-        (_, Some((row, Compatible { modes, .. }))) => {
-            let SystemInfo { reads, writes, errors, .. } = *row.system.facts();
-            let only = |all: &'static [Mode], name| {
-                all.iter().find(|mode| mode.name == name).map_or(all, std::slice::from_ref)
-            };
-            let (reads, writes) = modes
-                .map_or((reads, writes), |(read, write)| (only(reads, read), only(writes, write)));
-            SystemInfo { reads, writes, errors, ..FACTS }
+/// The facts about a server depend on its client. Each entry has the protocol of that client, if it is a built-in one.
+static KINDS: LazyLock<Vec<Own>> = LazyLock::new(|| {
+    let plain =
+        [true, false].map(|has_cas| Own { protocol: None, facts: SystemInfo { has_cas, ..FACTS } });
+    let compatible = protocols().map(|(system, Compatible { modes, .. })| {
+        let SystemInfo { name, mut reads, mut writes, errors, .. } = *system.facts();
+        let only = |all: &'static [Mode], name| {
+            all.iter().find(|mode| mode.name == name).map_or(all, std::slice::from_ref)
+        };
+        if let Some((read, write)) = modes {
+            (reads, writes) = (only(reads, read), only(writes, write));
         }
-        _ => FACTS,
+        Own { protocol: Some(name), facts: SystemInfo { reads, writes, errors, ..FACTS } }
+    });
+    plain.into_iter().chain(compatible).collect()
+});
+
+/// The row of each kind.
+static ROWS: LazyLock<Vec<System>> = LazyLock::new(|| {
+    let row = |own: &'static Own| System {
+        lifecycle: Some(own),
+        admission: Some(own),
+        members: Some(own),
+        maintenance: Some(own),
+        internals: &operations::INTERNALS,
+        ..System::new(own)
     };
-    Box::leak(Box::new(Own { facts: Box::leak(Box::new(facts)) }))
+    KINDS.iter().map(row).collect()
+});
+
+/// The system for a description. Its methods find the rest of the description in the cluster that they get.
+pub(crate) fn system(server: &OwnServer) -> &'static System {
+    let kind = match &server.interface {
+        ServerInterface::Http(api) => (None, api.cas.is_some()),
+        ServerInterface::Protocol { name, .. } => (Some(*name), true),
+        ServerInterface::Program => (None, true),
+    };
+    let index = KINDS.iter().position(|own| (own.protocol, own.facts.has_cas) == kind);
+    &ROWS[index.expect("every client has a kind")]
 }
 
-fn described(cluster: &Cluster) -> &'static OwnServer {
-    cluster.setup().server.as_deref().expect("the setup of such a system has its description")
+fn described(cluster: &Cluster) -> &OwnServer {
+    cluster.spec().server.as_deref().expect("a cluster of such a system has its description")
 }
 
 /// The guarantee that the workload declares.
-fn declared(setup: &Setup) -> Promise {
+fn declared(spec: &ClusterSpec) -> Promise {
     Promise {
-        condition: setup.promised.unwrap_or(Condition::Linearizable),
+        condition: spec.promised.unwrap_or(Condition::Linearizable),
         because: "declared in the workload".to_owned(),
         rule: None,
         reason: "Quorate does not know how the server works.".to_owned(),
@@ -97,7 +123,7 @@ fn declared(setup: &Setup) -> Promise {
 /// Creates the table of a server with the protocol of a built-in system, unless it exists.
 pub(crate) fn create_test_data(cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
     let row = protocol_of(described(cluster)).filter(|(_, protocol)| protocol.needs_table);
-    let data = row.and_then(|(row, _)| row.system.test_data());
+    let data = row.and_then(|(row, _)| row.test_data);
     pending(cluster, |cluster| async move {
         let Some(data) = data else { return Ok(()) };
         let mut problems = Vec::new();
@@ -128,36 +154,29 @@ async fn is_ready(cluster: &Cluster, node: NodeId) -> Result<(), String> {
     })
 }
 
-impl System for Own {
-    fn facts(&self) -> &'static SystemInfo {
-        self.facts
+impl Facts for Own {
+    fn facts(&self) -> &SystemInfo {
+        &self.facts
+    }
+}
+
+impl Guarantees for Own {
+    fn promise(&self, _: Modes, spec: &ClusterSpec) -> Promise {
+        declared(spec)
     }
 
-    fn promise(&self, _: Modes) -> Promise {
-        declared(Setup::usual())
-    }
-
-    fn promise_in(&self, _: Modes, setup: &Setup) -> Promise {
-        declared(setup)
-    }
-
-    fn unsynced_in(&self, _: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        setup.server.as_ref().filter(|server| !server.syncs).map(|_| DataLossHazard {
+    fn unsynced(&self, _: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        spec.server.as_ref().filter(|server| !server.syncs).map(|_| DataLossHazard {
             reason: "The workload has syncs = false.",
             remedy: "",
             source: "the workload",
         })
     }
+}
 
+impl Lifecycle for Own {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         Ok(vec![Service { name: "server", command: command::start(cluster, node, start)? }])
-    }
-
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        pending(cluster, |cluster| async move {
-            is_ready(&cluster, node).await?;
-            Ok::<_, String>(if leads(&cluster, node).await { Role::Leader } else { Role::Follower })
-        })
     }
 
     fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
@@ -167,24 +186,42 @@ impl System for Own {
     fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
         pending(cluster, |cluster| async move { command::run(&cluster, 0, "init", None).await })
     }
+}
 
-    fn admit(
-        &self,
-        cluster: &Arc<Cluster>,
-        node: NodeId,
-        start: Start,
-    ) -> Pending<Result<(), String>> {
-        match start {
-            Start::Wiped => command::via_any_other(cluster, node, "admit"),
-            Start::First | Start::Again => Box::pin(std::future::ready(Ok(()))),
-        }
+impl Health for Own {
+    fn has_leader(&self, spec: &ClusterSpec) -> bool {
+        spec.server.as_ref().is_some_and(|server| server.has_leader())
     }
 
+    fn leads(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<bool> {
+        /// A command that waits for a leader to exist does not show that its node leads.
+        const COMMAND_MAX: Duration = Duration::from_millis(1500);
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            tokio::time::timeout(COMMAND_MAX, command::leads(&cluster, node)).await.unwrap_or(false)
+        })
+    }
+
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        pending(cluster, |cluster| async move {
+            is_ready(&cluster, node).await?;
+            Ok::<_, String>(if command::leads(&cluster, node).await {
+                Role::Leader
+            } else {
+                Role::Follower
+            })
+        })
+    }
+}
+
+impl Clients for Own {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let server = described(cluster);
         match (&server.interface, protocol_of(server)) {
-            (ServerInterface::Http(api), _) => AnyClient::new(http::Templated::new(cluster, api)),
-            (_, Some((row, _))) => row.system.client(cluster),
+            (ServerInterface::Http(api), _) => {
+                AnyClient::new(http::Templated::new(cluster, Arc::clone(api)))
+            }
+            (_, Some((row, _))) => row.db.client(cluster),
             _ => AnyClient::new(NoClient),
         }
     }

@@ -1,18 +1,19 @@
 //! A cluster of the user's own store that already runs, at a URL such as `tcp://a:7000,b:7000`. Only a client program can
 //! talk to it.
 
-use std::io;
 use std::sync::Arc;
 
 use super::{FACTS, NoClient, declared};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health};
 use crate::databases::live::{
-    AnyClient, Cluster, Modes, Pending, Role, Service, Start, System, SystemInfo, TestData,
+    AnyClient, Cluster, Modes, Pending, Role, System, SystemInfo, TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::NodeId;
 
-pub(crate) const TCP: &dyn System = &Tcp;
+pub(crate) const TCP: &System =
+    &System { test_data: Some(&Tcp), failover: |_| None, ..System::new(&Tcp) };
 
 #[derive(Debug)]
 struct Tcp;
@@ -21,31 +22,25 @@ fn at_once<T: Send + 'static>(answer: T) -> Pending<T> {
     Box::pin(std::future::ready(answer))
 }
 
-impl System for Tcp {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Tcp {
+    fn facts(&self) -> &SystemInfo {
         &SystemInfo { name: "tcp", about: "a cluster that a client program talks to", ..FACTS }
     }
+}
 
-    fn promise(&self, _: Modes) -> Promise {
-        declared(Setup::usual())
+impl Guarantees for Tcp {
+    fn promise(&self, _: Modes, spec: &ClusterSpec) -> Promise {
+        declared(spec)
     }
+}
 
-    fn promise_in(&self, _: Modes, setup: &Setup) -> Promise {
-        declared(setup)
-    }
-
-    fn services(&self, _: &Cluster, _: NodeId, _: Start) -> io::Result<Vec<Service>> {
-        Err(io::Error::other("the cluster already runs"))
-    }
-
+impl Health for Tcp {
     fn health(&self, _: &Arc<Cluster>, _: NodeId) -> Pending<Result<Role, String>> {
         at_once(Err("Quorate does not know its protocol".to_owned()))
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Tcp)
-    }
-
+impl Clients for Tcp {
     fn client(&self, _: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(NoClient)
     }

@@ -1,13 +1,11 @@
 //! What a system does by its own documentation, as opposed to the protocol that simulates it.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
-
 use super::table::same;
 use super::{Assumption, DatabaseSettings, System, Value};
 use crate::cluster::Replication;
-use crate::cluster::setup::View;
+use crate::cluster::view::View;
 use crate::compat;
+use crate::compat::interned;
 use crate::model::promise::{Promise, Survived};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::model::quorum::Formula;
@@ -206,13 +204,9 @@ pub(crate) fn everywhere(
     Ok(Placement::Listed(vec![ReplicaSet::new("", members)]))
 }
 
-/// A value that no table lists, such as a list of names. Each distinct one is kept until the program ends.
+/// A value that no table lists, such as a list of names.
 pub(crate) fn word(text: &str) -> Value {
-    static WORDS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut words = WORDS.lock().unwrap_or_else(PoisonError::into_inner);
-    let word = words.get(text).copied().unwrap_or_else(|| String::leak(text.to_owned()));
-    words.insert(word);
-    Value::Word(word)
+    Value::Word(interned::text(text))
 }
 
 /// The value of the setting with one of these names.

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::log_in;
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::model::topology::Role;
 
 /// The state of a member that gossip considers alive.

@@ -13,14 +13,14 @@ use serde_json::json;
 
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::http::{Answer, Http, NoAnswer};
-use crate::cluster::setup::{View, host_and_port};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{View, host_and_port};
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::padding::padded;
-use crate::databases::live::{
-    Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
-};
+use crate::databases::live::{Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData};
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
@@ -101,16 +101,18 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Consul;
 
-impl System for Consul {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Consul {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         Some("Go programs read the clock without the C library")
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for Consul {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         const SOURCE: &str = "Consul documentation, \"Consistency modes\"; Ongaro 2014, chapter 6";
         let (because, reason) = match modes.read {
             STALE => (
@@ -143,7 +145,9 @@ impl System for Consul {
             source: SOURCE,
         }
     }
+}
 
+impl Lifecycle for Consul {
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let settings = json!({
@@ -176,7 +180,9 @@ impl System for Consul {
         command.arg("-config-file").arg(file);
         Ok(vec![Service { name: "consul", command }])
     }
+}
 
+impl Health for Consul {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move {
@@ -187,7 +193,7 @@ impl System for Consul {
             let answer = answer.map_err(|error| error.to_string())?;
             let leader = answer.json().and_then(|json| Some(json.as_str()?.to_owned()));
             // Behind a published port, a server has another address in Raft than the one that clients use.
-            let mut views = cluster.setup().discovered.iter().flat_map(|all| &all.views);
+            let mut views = cluster.spec().discovered.iter().flat_map(|all| &all.views);
             let is_own =
                 views.any(|(name, view)| *name == own.name && Some(&view.own) == leader.as_ref());
             match leader.as_deref().filter(|leader| !leader.is_empty()).and_then(host_and_port) {
@@ -197,11 +203,9 @@ impl System for Consul {
             }
         })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Consul)
-    }
-
+impl Clients for Consul {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let http = log_in(&cluster.node(0).endpoint(CLIENTS));
         AnyClient::new(ConsulClient { cluster: Arc::clone(cluster), http })
@@ -329,7 +333,7 @@ impl ConsulClient {
 
     async fn put(&mut self, node: NodeId, path: &str, value: Value) -> Result<Answer, NoAnswer> {
         let request = HttpRequest::builder().method(Method::PUT).uri(path);
-        let text = padded(value, self.cluster.setup().value_size);
+        let text = padded(value, self.cluster.spec().clients.value_size);
         self.http.send(self.cluster.node(node).endpoint(CLIENTS), request, text).await
     }
 }

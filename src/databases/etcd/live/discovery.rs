@@ -10,7 +10,7 @@ use super::log_in;
 use crate::cluster::Impairment;
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::http::{Answer, Http};
-use crate::cluster::setup::{Peer, Stored, View};
+use crate::cluster::view::{Peer, Stored, View};
 use crate::databases::etcd::alarm;
 use crate::model::topology::Role;
 

@@ -4,18 +4,21 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use base64::Engine as _;
 use serde_json::{Value as Json, json};
 
-use super::{BASE64, all, call, dismiss, number, set_member, status};
-use crate::cluster::setup::Setup;
+use super::{BASE64, Etcd, all, call, number, set_member, status};
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::internals::{
-    CampaignScale, Cause, Internals, Membership, Moment, Replica, ServerSetting, SnapshotTransfer,
-    pending,
+    CampaignScale, Internals, ServerSetting, SnapshotTransfer, pending,
 };
-use crate::databases::live::Cluster;
-use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::databases::live::capabilities::{
+    Done, Maintain, MemberRequest, Members, Replica, Replicas,
+};
+use crate::databases::live::{Cluster, Pending};
+use crate::model::nemesis::{Cause, FaultKind, Maintenance, Moment, Trigger};
 use crate::model::protocol::NodeId;
 use crate::support::text::warn_once;
 
@@ -26,34 +29,19 @@ const USUAL_CATCH_UP: u64 = 5000;
 const APPLYING_SNAPSHOT: &str = "\"applying snapshot\"";
 
 pub(crate) const INTERNALS: Internals = Internals {
-    maintenance: &[
-        (Maintenance::Compact, |all, node| {
-            pending(all, |all| async move { compact(&all, node).await })
-        }),
-        (Maintenance::Defragment, |all, node| {
-            pending(all, |all| async move {
-                call(&all, node, "/v3/maintenance/defragment", &json!({})).await.map(drop)
-            })
-        }),
-        (Maintenance::Lead, |all, node| pending(all, |all| async move { lead(&all, node).await })),
-    ],
-    membership: Some(Membership {
-        remove: dismiss,
-        add: |all, node| pending(all, |all| async move { set_member(&all, node, true).await }),
-    }),
     // The pages of the database itself have no checksums.
     checksummed_files: &["wal/*.wal", "snap/*.snap"],
     moments: &[
         Moment {
-            trigger: Trigger::File("snap/db.tmp*"),
+            trigger: Trigger::file("snap/db.tmp*"),
             cause: Cause::During(&FaultKind::DEFRAGMENT),
         },
         Moment {
-            trigger: Trigger::Log("compact tree index"),
+            trigger: Trigger::log("compact tree index"),
             cause: Cause::During(&FaultKind::COMPACT),
         },
         Moment {
-            trigger: Trigger::Log(APPLYING_SNAPSHOT),
+            trigger: Trigger::log(APPLYING_SNAPSHOT),
             cause: Cause::After(&FaultKind::ISOLATE_UNTIL_SNAPSHOT),
         },
     ],
@@ -67,9 +55,6 @@ pub(crate) const INTERNALS: Internals = Internals {
         "compaction hash mismatch",
         "\"alarm\":\"CORRUPT\"",
     ],
-    read_replica: Some(|all, node| {
-        pending(all, |all| async move { replica(&all, node).await.map(Some) })
-    }),
     settings: Some(&[
         ServerSetting {
             name: SNAPSHOT_COUNT,
@@ -106,9 +91,48 @@ pub(crate) const INTERNALS: Internals = Internals {
     ..Internals::UNKNOWN
 };
 
+impl Maintain for Etcd {
+    fn request(&self, what: Maintenance, _: &ClusterSpec) -> Option<MemberRequest> {
+        match what {
+            Maintenance::Compact => Some(|cluster, node| {
+                pending(cluster, |cluster| async move { compact(&cluster, node).await })
+            }),
+            Maintenance::Defragment => Some(|cluster, node| {
+                pending(cluster, |cluster| async move {
+                    call(&cluster, node, "/v3/maintenance/defragment", &json!({})).await.map(drop)
+                })
+            }),
+            Maintenance::Lead => Some(|cluster, node| {
+                pending(cluster, |cluster| async move { lead(&cluster, node).await })
+            }),
+            Maintenance::Snapshot => None,
+        }
+    }
+}
+
+impl Members for Etcd {
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        pending(cluster, |cluster| async move { set_member(&cluster, node, false).await })
+    }
+
+    fn add(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        pending(cluster, |cluster| async move { set_member(&cluster, node, true).await })
+    }
+}
+
+impl Replicas for Etcd {
+    fn read(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<Replica>, String>> {
+        pending(cluster, |cluster| async move { replica(&cluster, node).await.map(Some) })
+    }
+}
+
 /// The flags for the settings of a setup. Some began as experimental ones, so the program is asked what it calls them.
-pub(super) fn flags(program: &Path, setup: &Setup) -> io::Result<Vec<String>> {
-    if setup.server_settings.is_empty() {
+pub(super) fn flags(program: &Path, spec: &ClusterSpec) -> io::Result<Vec<String>> {
+    if spec.server_settings.is_empty() {
         return Ok(Vec::new());
     }
     let help = Command::new(program).arg("--help").stdin(Stdio::null()).output()?;
@@ -127,11 +151,11 @@ pub(super) fn flags(program: &Path, setup: &Setup) -> io::Result<Vec<String>> {
             }
         }
     };
-    Ok(setup.server_settings.iter().filter_map(flag).collect())
+    Ok(spec.server_settings.iter().filter_map(flag).collect())
 }
 
-fn writes_until_snapshot(setup: &Setup) -> u64 {
-    let value = |name: &str| setup.server_settings.get(name)?.parse::<u64>().ok();
+fn writes_until_snapshot(spec: &ClusterSpec) -> u64 {
+    let value = |name: &str| spec.server_settings.get(name)?.parse::<u64>().ok();
     // These are the highest defaults of any version.
     value(SNAPSHOT_COUNT).unwrap_or(100_000) + value(CATCH_UP).unwrap_or(0).max(USUAL_CATCH_UP)
 }

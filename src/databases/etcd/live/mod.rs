@@ -16,13 +16,15 @@ use serde_json::{Value as Json, json};
 pub(super) use self::internals::INTERNALS;
 use crate::cluster::endpoint::{Endpoint, Login};
 use crate::cluster::http::{Answer, Http, NoAnswer};
-use crate::cluster::setup::{Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::View;
+use crate::databases::live::capabilities::{
+    Admission, Clients, Done, Facts, Guarantees, Health, Lifecycle, Members,
+};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::padding::padded;
-use crate::databases::live::{
-    Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
-};
+use crate::databases::live::{Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData};
 use crate::model::client::{Action, Client, KnownError, Request, Response, Version, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object, Value};
@@ -105,16 +107,18 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Etcd;
 
-impl System for Etcd {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Etcd {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         Some("Go programs read the clock without the C library")
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for Etcd {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         const SOURCE: &str = "etcd documentation, \"KV API guarantees\"; Ongaro 2014, chapter 6";
         if modes.read == SERIALIZABLE {
             return Promise {
@@ -139,7 +143,9 @@ impl System for Etcd {
             source: SOURCE,
         }
     }
+}
 
+impl Lifecycle for Etcd {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let url = |port| format!("http://{}", own.at(port));
@@ -156,10 +162,12 @@ impl System for Etcd {
         let state = if start == Start::Wiped { "existing" } else { "new" };
         command.args(["--initial-cluster-state", state]);
         command.args(["--logger", "zap", "--log-outputs", "stderr"]);
-        command.args(internals::flags(&program, cluster.setup())?);
+        command.args(internals::flags(&program, cluster.spec())?);
         Ok(vec![Service { name: "etcd", command }])
     }
+}
 
+impl Health for Etcd {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move {
@@ -170,6 +178,12 @@ impl System for Etcd {
                 Some(_) => Ok(Role::Follower),
             }
         })
+    }
+}
+
+impl Admission for Etcd {
+    fn dismiss(&self, cluster: &Arc<Cluster>, node: NodeId) -> Option<Done> {
+        Some(Members::remove(self, cluster, node))
     }
 
     fn admit(
@@ -183,11 +197,9 @@ impl System for Etcd {
             if start == Start::Wiped { set_member(&cluster, node, true).await } else { Ok(()) }
         })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Etcd)
-    }
-
+impl Clients for Etcd {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(EtcdClient { cluster: Arc::clone(cluster), http: None })
     }
@@ -267,12 +279,6 @@ async fn log_in(server: &Endpoint) -> io::Result<Http> {
     Ok(http)
 }
 
-/// Removes a member from the cluster.
-pub(super) fn dismiss(cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-    let cluster = Arc::clone(cluster);
-    Box::pin(async move { set_member(&cluster, node, false).await })
-}
-
 /// Makes a node a new member, or no member, through any other node that knows a leader.
 async fn set_member(cluster: &Cluster, node: NodeId, is_member: bool) -> Result<(), String> {
     let mut failure = "there is no other node".to_owned();
@@ -319,8 +325,8 @@ impl Client for EtcdClient {
         let (path, document) = match request.operation.action {
             Action::Read => ("/v3/kv/range", range(key, is_serializable)),
             Action::Write(value) => {
-                let text = padded(value, self.cluster.setup().value_size);
-                match self.cluster.setup().extra_keys {
+                let text = padded(value, self.cluster.spec().clients.value_size);
+                match self.cluster.spec().clients.extra_keys {
                     0 => ("/v3/kv/put", put(key, &text)),
                     extra_keys => ("/v3/kv/txn", batch(key, &text, extra_keys)),
                 }
@@ -355,7 +361,7 @@ impl EtcdClient {
         };
         match http.post(server, path, document).await {
             Ok(answer) => {
-                let response = successful(&answer, self.cluster.setup());
+                let response = successful(&answer, self.cluster.spec());
                 if response == Err(Response::Error(&NO_LOGIN)) {
                     self.http = None;
                 }
@@ -412,14 +418,14 @@ fn compare_and_set(key: Key, expected: Option<Value>, new: Value) -> Json {
 }
 
 /// The document of a response, or its error.
-fn successful(answer: &Answer, setup: &Setup) -> Result<Json, Response> {
+fn successful(answer: &Answer, spec: &ClusterSpec) -> Result<Json, Response> {
     let json = answer.json().unwrap_or_default();
     if answer.status != 200 || !json["header"].is_object() {
         // Several errors share a code of gRPC, so etcd's own client tells them apart by their whole messages, too.
         let said = json["message"].as_str().or(json["error"].as_str()).unwrap_or_default();
         let said = said.trim_start_matches("etcdserver: ");
         let in_table = KnownError::with_message(FACTS.errors, said);
-        return Err(Response::Error(setup.meaning(in_table, &answer.text())));
+        return Err(Response::Error(spec.meaning(in_table, &answer.text())));
     }
     Ok(json)
 }
@@ -467,7 +473,7 @@ mod tests {
 
     /// Interprets a response of etcd 3.4.23.
     fn parse_response(action: Action, status: u16, body: &'static str) -> Response {
-        successful(&Answer::of(status, body), Setup::usual())
+        successful(&Answer::of(status, body), &ClusterSpec::default())
             .map_or_else(|error| error, |json| super::parse_response(action, &json))
     }
 

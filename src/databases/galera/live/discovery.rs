@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use super::{DIRTY_READS, SPLIT_BRAIN, SYNC};
-use crate::cluster::setup::{Discovered, Peer, Stored, View};
+use crate::cluster::view::{Discovered, Peer, Stored, View};
 use crate::databases::mysql::live::{Connection, FLUSH, Variables};
 use crate::model::topology::Role;
 

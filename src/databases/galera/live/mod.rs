@@ -10,12 +10,15 @@ use std::sync::Arc;
 
 use quorate_checker::Isolation;
 
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{
+    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+};
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{IsolationMode, Mode, Program, SystemInfo};
 use crate::databases::live::sql::OBJECTS;
 use crate::databases::live::{
-    Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, System, TestData,
+    Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, TestData,
 };
 use crate::databases::mysql::live::{
     self, Connection, ERRORS, FLUSH, LOCAL, Registers, Session, Variables,
@@ -85,113 +88,9 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Galera;
 
-impl System for Galera {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Galera {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
-    }
-
-    fn check(&self, _modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        live::check(setup)
-    }
-
-    fn promise(&self, modes: Modes) -> Promise {
-        if modes.read != SYNC {
-            return Promise {
-                condition: Condition::Eventual,
-                because: "wsrep_sync_wait = 0: a node answers from what it has applied".into(),
-                rule: None,
-                reason: "A commit is acknowledged once all nodes have received it, not once they have applied it. An \
-                         isolated node answers until it notices that it has lost the others."
-                    .into(),
-                remedy: format!("read = \"{SYNC}\""),
-                source: SOURCE,
-            };
-        }
-        Promise {
-            condition: Condition::Linearizable,
-            because: "all nodes apply the same commits in the same order, and reads wait for it".into(),
-            rule: None,
-            reason: "Of two concurrent changes of a row, only the first in this order commits. A node without a \
-                     majority refuses all statements."
-                .into(),
-            remedy: String::new(),
-            source: SOURCE,
-        }
-    }
-
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        let lossy = |because: String, reason: &str, remedy: String| Promise {
-            condition: Condition::WrittenValues,
-            because,
-            rule: None,
-            reason: reason.into(),
-            remedy,
-            source: SOURCE,
-        };
-        if let Some(name) = SPLIT_BRAIN.into_iter().find(|name| setup.reported(name).is_some()) {
-            return lossy(
-                format!("{name} = true: nodes accept writes without a quorum"),
-                "Both sides of a partition commit, and their data diverges.",
-                format!("{name} = false"),
-            );
-        }
-        if setup.reported(FLUSH) == Some("0") {
-            return lossy(
-                format!("{FLUSH} = 0: a commit is acknowledged before it is in the log"),
-                "If all nodes crash at once, the commits of the last second are lost.",
-                format!("{FLUSH} = 1"),
-            );
-        }
-        self.promise(modes)
-    }
-
-    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        matches!(setup.reported(FLUSH), Some("0" | "2")).then_some(DataLossHazard {
-            reason: "A commit is acknowledged before it is on any disk.",
-            remedy: "innodb_flush_log_at_trx_commit = 1",
-            source: SOURCE,
-        })
-    }
-
-    fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
-        let file = cluster.node(node).write("galera.cnf", &settings(cluster, node))?;
-        let mut command = Command::new("unshare");
-        command.args(AS_MYSQL).args(["sh", "-c", SCRIPT, "sh"]).arg(file);
-        if node == 0 && start == Start::First {
-            command.arg("--wsrep-new-cluster");
-        }
-        Ok(vec![Service { name: "mariadb", command }])
-    }
-
-    /// There is no leader.
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        const READY: &str = "SHOW STATUS LIKE 'wsrep_ready'";
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            let status = async |to: &mut Connection| Variables::of(to, READY).await;
-            match live::once(&cluster, node, status).await?.get("wsrep_ready") {
-                "ON" => Ok(Role::Follower),
-                found => Err(format!("wsrep_ready is {found:?}")),
-            }
-        })
-    }
-
-    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
-        Registers.create(cluster, 0)
-    }
-
-    /// A node joins by copying the data of another one, which must be ready.
-    fn admit(
-        &self,
-        cluster: &Arc<Cluster>,
-        node: NodeId,
-        start: Start,
-    ) -> Pending<Result<(), String>> {
-        if node == 0 || start != Start::First {
-            return Box::pin(std::future::ready(Ok(())));
-        }
-        let health = self.health(cluster, node - 1);
-        Box::pin(async move { health.await.map(|_| ()) })
     }
 
     fn isolations(&self) -> &'static [IsolationMode] {
@@ -222,10 +121,116 @@ impl System for Galera {
         ]
     }
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Registers)
+    fn check(&self, _modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        live::check(spec)
+    }
+}
+
+impl Guarantees for Galera {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
+        let lossy = |because: String, reason: &str, remedy: String| Promise {
+            condition: Condition::WrittenValues,
+            because,
+            rule: None,
+            reason: reason.into(),
+            remedy,
+            source: SOURCE,
+        };
+        if let Some(name) = SPLIT_BRAIN.into_iter().find(|name| spec.reported(name).is_some()) {
+            return lossy(
+                format!("{name} = true: nodes accept writes without a quorum"),
+                "Both sides of a partition commit, and their data diverges.",
+                format!("{name} = false"),
+            );
+        }
+        if spec.reported(FLUSH) == Some("0") {
+            return lossy(
+                format!("{FLUSH} = 0: a commit is acknowledged before it is in the log"),
+                "If all nodes crash at once, the commits of the last second are lost.",
+                format!("{FLUSH} = 1"),
+            );
+        }
+        if modes.read != SYNC {
+            return Promise {
+                condition: Condition::Eventual,
+                because: "wsrep_sync_wait = 0: a node answers from what it has applied".into(),
+                rule: None,
+                reason: "A commit is acknowledged once all nodes have received it, not once they have applied it. An \
+                         isolated node answers until it notices that it has lost the others."
+                    .into(),
+                remedy: format!("read = \"{SYNC}\""),
+                source: SOURCE,
+            };
+        }
+        Promise {
+            condition: Condition::Linearizable,
+            because: "all nodes apply the same commits in the same order, and reads wait for it".into(),
+            rule: None,
+            reason: "Of two concurrent changes of a row, only the first in this order commits. A node without a \
+                     majority refuses all statements."
+                .into(),
+            remedy: String::new(),
+            source: SOURCE,
+        }
     }
 
+    fn unsynced(&self, _modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        matches!(spec.reported(FLUSH), Some("0" | "2")).then_some(DataLossHazard {
+            reason: "A commit is acknowledged before it is on any disk.",
+            remedy: "innodb_flush_log_at_trx_commit = 1",
+            source: SOURCE,
+        })
+    }
+}
+
+impl Lifecycle for Galera {
+    fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
+        let file = cluster.node(node).write("galera.cnf", &settings(cluster, node))?;
+        let mut command = Command::new("unshare");
+        command.args(AS_MYSQL).args(["sh", "-c", SCRIPT, "sh"]).arg(file);
+        if node == 0 && start == Start::First {
+            command.arg("--wsrep-new-cluster");
+        }
+        Ok(vec![Service { name: "mariadb", command }])
+    }
+
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        Registers.create(cluster, 0)
+    }
+}
+
+impl Health for Galera {
+    /// There is no leader.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        const READY: &str = "SHOW STATUS LIKE 'wsrep_ready'";
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            let status = async |to: &mut Connection| Variables::of(to, READY).await;
+            match live::once(&cluster, node, status).await?.get("wsrep_ready") {
+                "ON" => Ok(Role::Follower),
+                found => Err(format!("wsrep_ready is {found:?}")),
+            }
+        })
+    }
+}
+
+impl Admission for Galera {
+    /// A node joins by copying the data of another one, which must be ready.
+    fn admit(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        start: Start,
+    ) -> Pending<Result<(), String>> {
+        if node == 0 || start != Start::First {
+            return Box::pin(std::future::ready(Ok(())));
+        }
+        let health = self.health(cluster, node - 1);
+        Box::pin(async move { health.await.map(|_| ()) })
+    }
+}
+
+impl Clients for Galera {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Session>::boxed(cluster)
     }

@@ -11,9 +11,11 @@ use std::thread;
 
 use tokio::sync::oneshot;
 
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
-use crate::databases::live::{Cluster, Member, Modes, Pending, Role, Service, Start, System};
+use crate::databases::live::{Cluster, Member, Modes, Pending, Role, Service, Start};
 use crate::model::client::{
     Action, Client, KnownError, Operation, Request, Response, stored_value,
 };
@@ -92,12 +94,14 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct GlusterFs;
 
-impl System for GlusterFs {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for GlusterFs {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for GlusterFs {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         let (condition, because, reason, remedy) = match modes.write {
             AUTO => (
                 Condition::Regular,
@@ -128,7 +132,9 @@ impl System for GlusterFs {
             source: "GlusterFS documentation, \"Automatic File Replication\", \"Split brain and the ways to deal with it\"",
         }
     }
+}
 
+impl Lifecycle for GlusterFs {
     fn services(&self, cluster: &Cluster, _node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let start = match start {
             Start::First => "first",
@@ -147,7 +153,9 @@ impl System for GlusterFs {
         }
         Ok(vec![Service { name: "glusterfs", command }])
     }
+}
 
+impl Health for GlusterFs {
     /// No node leads.
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let own = cluster.node(node).clone();
@@ -157,7 +165,9 @@ impl System for GlusterFs {
             found.map(|_| Role::Follower).map_err(|error| format!("no mounted volume: {error}"))
         })
     }
+}
 
+impl Clients for GlusterFs {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(GlusterClient { cluster: Arc::clone(cluster) })
     }

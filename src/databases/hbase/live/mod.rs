@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use self::session::{Answer, Message, Session};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::install::{Download, Source};
-use crate::databases::live::{
-    Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, System,
-};
+use crate::databases::live::{Cluster, DataLossHazard, Modes, Pending, Role, Service, Start};
 use crate::model::client::{
     Action, Client, KnownError, Operation, Request, Response, stored_value,
 };
@@ -114,12 +114,14 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct HBase;
 
-impl System for HBase {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for HBase {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for HBase {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         let (condition, because, reason, remedy) = match (modes.read, modes.write) {
             (_, SKIP_WAL) => (
                 Condition::WrittenValues,
@@ -150,26 +152,18 @@ impl System for HBase {
         }
     }
 
-    fn unsynced(&self, _modes: Modes) -> Option<DataLossHazard> {
+    fn unsynced(&self, _modes: Modes, _: &ClusterSpec) -> Option<DataLossHazard> {
         Some(DataLossHazard {
             reason: "Datanodes have the write-ahead log in memory when they acknowledge it.",
             remedy: "",
             source: "HBase documentation, hbase.wal.hsync",
         })
     }
+}
 
+impl Lifecycle for HBase {
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
         node::services(cluster, node, &FACTS.home().join("lib"))
-    }
-
-    /// The leader is the server of the region.
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            let regions = regions(&cluster, node, REGISTERS).await?;
-            let leads = regions.iter().any(is_primary);
-            Ok(if leads { Role::Leader } else { Role::Follower })
-        })
     }
 
     /// Ready are all nodes at once, when every replica of the region is open. The table is created here.
@@ -203,7 +197,21 @@ impl System for HBase {
             if replicas(&cluster) == 1 { place(&cluster, REGISTERS, last).await } else { Ok(()) }
         })
     }
+}
 
+impl Health for HBase {
+    /// The leader is the server of the region.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            let regions = regions(&cluster, node, REGISTERS).await?;
+            let leads = regions.iter().any(is_primary);
+            Ok(if leads { Role::Leader } else { Role::Follower })
+        })
+    }
+}
+
+impl Clients for HBase {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(HBaseClient { cluster: Arc::clone(cluster), open: None })
     }

@@ -95,10 +95,10 @@ impl Open {
         let before =
             if is_unknown { records::ask_as_leader(session, &topic).await? } else { NO_ERROR };
         // Asking every time would add the round trip that acks=0 is meant to save.
-        if is_unknown && before == NO_ERROR && cluster.setup().is_timed {
+        if is_unknown && before == NO_ERROR && cluster.spec().clients.is_timed {
             self.led.insert(key);
         }
-        let value = padded(value, cluster.setup().value_size);
+        let value = padded(value, cluster.spec().clients.value_size);
         let outcome = match before {
             NO_ERROR => records::produce(session, &topic, value, acks).await?,
             code => (code, None),

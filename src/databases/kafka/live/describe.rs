@@ -21,7 +21,7 @@ use super::replication::{MIN_INSYNC, UNCLEAN_ELECTIONS};
 use super::session::{CLUSTER_DENIED, NO_ERROR, Session, TOPIC_DENIED, check, explain, only};
 use super::topics::{self, BROKER, PREFIX, TOPIC, name_of};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Peer, Stored, View};
+use crate::cluster::view::{Peer, Stored, View};
 use crate::cluster::{Impairment, Knowledge, Unknown};
 use crate::databases::kafka::internal;
 use crate::model::topology::{Placement, ReplicaSet, Role};

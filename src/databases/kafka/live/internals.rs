@@ -1,12 +1,12 @@
 //! The files, log and settings of Kafka.
 
-use crate::databases::internals::{CampaignScale, Cause, Internals, Moment, ServerSetting};
-use crate::model::nemesis::{FaultKind, Trigger};
+use crate::databases::internals::{CampaignScale, Internals, ServerSetting};
+use crate::model::nemesis::{Cause, FaultKind, Moment, Trigger};
 
 pub(crate) const INTERNALS: Internals = Internals {
     checksummed_files: &["quorate-*/*.log"],
     moments: &[Moment {
-        trigger: Trigger::Log("Recovering unflushed segment"),
+        trigger: Trigger::log("Recovering unflushed segment"),
         cause: Cause::After(&FaultKind::CRASH),
     }],
     corruption_reports: &["UnexpectedAppendOffsetException", "OffsetsOutOfOrderException"],

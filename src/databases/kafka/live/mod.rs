@@ -17,12 +17,14 @@ use std::sync::Arc;
 
 pub(super) use self::internals::INTERNALS;
 use self::session::{NO_ERROR, Session, UNKNOWN_TOPIC, only};
-use crate::cluster::setup::{Discovered, Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, View};
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::{NodeId, Object};
@@ -93,8 +95,8 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct Kafka;
 
-impl System for Kafka {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Kafka {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
@@ -102,19 +104,17 @@ impl System for Kafka {
         replication::SETTINGS
     }
 
-    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        replication::check(modes, setup)
+    fn check(&self, modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        replication::check(modes, spec)
+    }
+}
+
+impl Guarantees for Kafka {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
+        replication::promise(modes, spec)
     }
 
-    fn promise(&self, modes: Modes) -> Promise {
-        replication::promise(modes, Setup::usual())
-    }
-
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        replication::promise(modes, setup)
-    }
-
-    fn unsynced(&self, _modes: Modes) -> Option<DataLossHazard> {
+    fn unsynced(&self, _modes: Modes, _: &ClusterSpec) -> Option<DataLossHazard> {
         Some(DataLossHazard {
             reason: "Brokers leave it to the operating system when records are written to disk.",
             remedy: "",
@@ -122,10 +122,12 @@ impl System for Kafka {
         })
     }
 
-    fn disk_loss_hazard_in(&self, modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        replication::disk_loss_hazard(modes, setup)
+    fn disk_loss_hazard(&self, modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        replication::disk_loss_hazard(modes, spec)
     }
+}
 
+impl Lifecycle for Kafka {
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         if !own.file("data/meta.properties").exists() {
@@ -139,7 +141,7 @@ impl System for Kafka {
             own.write("data/meta.properties", &text)?;
         }
         let mut text = settings(cluster, node);
-        for (name, value) in &cluster.setup().server_settings {
+        for (name, value) in &cluster.spec().server_settings {
             text += &format!("{name}={value}\n");
         }
         let file = own.write("server.properties", &text)?;
@@ -147,14 +149,6 @@ impl System for Kafka {
         let mut command = Command::new("java");
         command.args(JAVA).arg(archives.join("*")).arg("kafka.Kafka").arg(file);
         Ok(vec![Service { name: "kafka", command }])
-    }
-
-    /// The leader is that of the first log.
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        ask(cluster, node, |mut session, _| async move {
-            let code = records::ask_as_leader(&mut session, &topics::name(0)).await?;
-            Ok(if code == NO_ERROR { Role::Leader } else { Role::Follower })
-        })
     }
 
     /// A node is ready once it knows all others and the leader of the first log, which is created here.
@@ -180,15 +174,23 @@ impl System for Kafka {
     fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
         ask(cluster, 0, |mut session, cluster| async move {
             let replication = topics::read_back(&mut session, &cluster).await?;
-            let _ = cluster.setup().replication.set(replication);
+            let _ = cluster.spec().observed.replication.set(replication);
             Ok(())
         })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Kafka)
+impl Health for Kafka {
+    /// The leader is that of the first log.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        ask(cluster, node, |mut session, _| async move {
+            let code = records::ask_as_leader(&mut session, &topics::name(0)).await?;
+            Ok(if code == NO_ERROR { Role::Leader } else { Role::Follower })
+        })
     }
+}
 
+impl Clients for Kafka {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<client::Open>::boxed(cluster)
     }

@@ -1,7 +1,7 @@
 //! How the topics of a test are replicated, and what Kafka then guarantees.
 
 use super::{ALL, NONE, ONE, UNCLEAN};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{Cluster, DataLossHazard, Modes, Setting};
 use crate::model::promise::{Condition, Promise};
 
@@ -36,23 +36,23 @@ pub(crate) struct Replication {
 
 impl Replication {
     pub(super) fn of(cluster: &Cluster) -> Self {
-        Self::new(cluster.modes, cluster.setup(), cluster.nodes.len())
+        Self::new(cluster.modes, cluster.spec(), cluster.nodes.len())
     }
 
     /// The same before there is a cluster. Only the setup of one that already runs is sure to have its nodes.
-    fn planned(modes: Modes, setup: &Setup) -> Self {
-        Self::new(modes, setup, if setup.nodes.is_empty() { usize::MAX } else { setup.nodes.len() })
+    fn planned(modes: Modes, spec: &ClusterSpec) -> Self {
+        Self::new(modes, spec, if spec.nodes.is_empty() { usize::MAX } else { spec.nodes.len() })
     }
 
-    pub(crate) fn new(modes: Modes, setup: &Setup, nodes: usize) -> Self {
+    pub(crate) fn new(modes: Modes, spec: &ClusterSpec, nodes: usize) -> Self {
         // With two replicas, the death of one leaves the other alone in sync.
         let usual = nodes.min(if modes.write == UNCLEAN { 2 } else { 3 });
-        let replicas = setup.replicas.first().map_or(usual, |(_, count)| usize::from(*count));
-        let least = setup.setting(MIN_INSYNC).and_then(|least| least.parse().ok());
+        let replicas = spec.replicas.first().map_or(usual, |(_, count)| usize::from(*count));
+        let least = spec.setting(MIN_INSYNC).and_then(|least| least.parse().ok());
         Self {
             replicas,
             least: least.unwrap_or(if modes.write == ALL { replicas / 2 + 1 } else { 1 }),
-            is_unclean: modes.write == UNCLEAN || setup.setting(UNCLEAN_ELECTIONS) == Some("true"),
+            is_unclean: modes.write == UNCLEAN || spec.setting(UNCLEAN_ELECTIONS) == Some("true"),
         }
     }
 
@@ -69,21 +69,21 @@ impl Replication {
     }
 }
 
-pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
-    if setup.replicas.iter().any(|(region, _)| !region.is_empty()) {
+pub(super) fn check(modes: Modes, spec: &ClusterSpec) -> Result<(), String> {
+    if spec.replicas.iter().any(|(region, _)| !region.is_empty()) {
         return Err(
             "Kafka has no replication factor per data centre; expected one number for --rf"
                 .to_owned(),
         );
     }
-    if modes.write == UNCLEAN && setup.setting(UNCLEAN_ELECTIONS) == Some("false") {
+    if modes.write == UNCLEAN && spec.setting(UNCLEAN_ELECTIONS) == Some("false") {
         return Err(format!(
             "write = {UNCLEAN} conflicts with {UNCLEAN_ELECTIONS}=false; expected write = {ALL}"
         ));
     }
-    let Replication { replicas, least, .. } = Replication::planned(modes, setup);
-    let brokers = setup.nodes.len();
-    if setup.discovered.is_some() && replicas > brokers {
+    let Replication { replicas, least, .. } = Replication::planned(modes, spec);
+    let brokers = spec.nodes.len();
+    if spec.discovered.is_some() && replicas > brokers {
         return Err(format!("--rf {replicas} needs as many brokers, but the run has {brokers}"));
     }
     if !(1..=replicas).contains(&least) {
@@ -94,8 +94,8 @@ pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
     Ok(())
 }
 
-pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
-    let Replication { replicas, least, is_unclean } = Replication::planned(modes, setup);
+pub(super) fn promise(modes: Modes, spec: &ClusterSpec) -> Promise {
+    let Replication { replicas, least, is_unclean } = Replication::planned(modes, spec);
     let (condition, because, reason) = match modes.write {
         ONE => (
             Condition::WrittenValues,
@@ -128,7 +128,7 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
     };
     let remedies = [
         (modes.write != ALL).then(|| format!("write = \"{ALL}\"")),
-        (setup.setting(UNCLEAN_ELECTIONS) == Some("true"))
+        (spec.setting(UNCLEAN_ELECTIONS) == Some("true"))
             .then(|| format!("{UNCLEAN_ELECTIONS}=false")),
     ];
     Promise {
@@ -142,9 +142,9 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
 }
 
 /// Why the loss of one disk may break the guarantee.
-pub(super) fn disk_loss_hazard(modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-    let is_durable = promise(modes, setup).condition == Condition::Durable;
-    (is_durable && Replication::planned(modes, setup).least == 1).then_some(DataLossHazard {
+pub(super) fn disk_loss_hazard(modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+    let is_durable = promise(modes, spec).condition == Condition::Durable;
+    (is_durable && Replication::planned(modes, spec).least == 1).then_some(DataLossHazard {
         reason: "With min.insync.replicas=1, the leader may be the only replica that has an acknowledged record.",
         remedy: "min.insync.replicas=2",
         source: "Kafka documentation, \"Availability and Durability Guarantees\"",
@@ -154,7 +154,7 @@ pub(super) fn disk_loss_hazard(modes: Modes, setup: &Setup) -> Option<DataLossHa
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::setup::Discovered;
+    use crate::cluster::view::Discovered;
     use crate::model::topology::Node;
 
     fn modes(write: &'static str) -> Modes {
@@ -162,8 +162,8 @@ mod tests {
     }
 
     /// A running cluster with so many brokers.
-    fn setup(brokers: usize, replicas: Option<u16>, settings: &[(&str, &str)]) -> Setup {
-        Setup {
+    fn spec(brokers: usize, replicas: Option<u16>, settings: &[(&str, &str)]) -> ClusterSpec {
+        ClusterSpec {
             nodes: vec![Node::new(""); brokers],
             discovered: Some(Discovered::default()),
             replicas: replicas.map(|count| (String::new(), count)).into_iter().collect(),
@@ -171,34 +171,34 @@ mod tests {
                 .iter()
                 .map(|&(name, value)| (name.to_owned(), value.to_owned()))
                 .collect(),
-            ..Setup::default()
+            ..ClusterSpec::default()
         }
     }
 
     #[test]
     fn the_guarantee_follows_the_settings_of_the_topics() {
-        let because = |setup: Setup| promise(modes(ALL), &setup).because;
-        assert_eq!(because(Setup::default()), "acks=all and min.insync.replicas=2");
-        assert_eq!(because(setup(1, None, &[])), "acks=all and min.insync.replicas=1");
-        assert_eq!(because(setup(6, Some(5), &[])), "acks=all and min.insync.replicas=3");
+        let because = |spec: ClusterSpec| promise(modes(ALL), &spec).because;
+        assert_eq!(because(ClusterSpec::default()), "acks=all and min.insync.replicas=2");
+        assert_eq!(because(spec(1, None, &[])), "acks=all and min.insync.replicas=1");
+        assert_eq!(because(spec(6, Some(5), &[])), "acks=all and min.insync.replicas=3");
         assert_eq!(
-            because(setup(3, None, &[(UNCLEAN_ELECTIONS, "true")])),
+            because(spec(3, None, &[(UNCLEAN_ELECTIONS, "true")])),
             "unclean leader elections"
         );
-        assert!(disk_loss_hazard(modes(ALL), &setup(3, None, &[(MIN_INSYNC, "1")])).is_some());
-        assert!(disk_loss_hazard(modes(ALL), Setup::usual()).is_none());
+        assert!(disk_loss_hazard(modes(ALL), &spec(3, None, &[(MIN_INSYNC, "1")])).is_some());
+        assert!(disk_loss_hazard(modes(ALL), &ClusterSpec::default()).is_none());
     }
 
     #[test]
     fn impossible_settings_are_refused() {
-        assert_eq!(check(modes(ALL), &setup(3, Some(2), &[(MIN_INSYNC, "2")])), Ok(()));
-        for (write, setup, problem) in [
-            (ALL, setup(3, Some(4), &[]), "--rf 4 needs as many brokers"),
-            (ALL, setup(2, None, &[(MIN_INSYNC, "3")]), "expected 1 to 2"),
-            (ALL, setup(3, None, &[(MIN_INSYNC, "0")]), "expected 1 to 3"),
-            (UNCLEAN, setup(3, None, &[(UNCLEAN_ELECTIONS, "false")]), "conflicts"),
+        assert_eq!(check(modes(ALL), &spec(3, Some(2), &[(MIN_INSYNC, "2")])), Ok(()));
+        for (write, spec, problem) in [
+            (ALL, spec(3, Some(4), &[]), "--rf 4 needs as many brokers"),
+            (ALL, spec(2, None, &[(MIN_INSYNC, "3")]), "expected 1 to 2"),
+            (ALL, spec(3, None, &[(MIN_INSYNC, "0")]), "expected 1 to 3"),
+            (UNCLEAN, spec(3, None, &[(UNCLEAN_ELECTIONS, "false")]), "conflicts"),
         ] {
-            let error = check(modes(write), &setup).expect_err(problem);
+            let error = check(modes(write), &spec).expect_err(problem);
             assert!(error.contains(problem), "{error}");
         }
     }

@@ -20,7 +20,7 @@ use super::session::{
     CLUSTER_DENIED, MAX_WAIT_MS, NO_ERROR, Session, TOPIC_DENIED, UNKNOWN_TOPIC, Versions, check,
     explain, only, text,
 };
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::Cluster;
 use crate::model::protocol::Key;
 use crate::support::wording::counted;
@@ -107,14 +107,14 @@ pub(super) async fn create(
     let replication = Replication::of(cluster);
     let mut live = metadata(session, Some(&[])).await?.brokers;
     // Faults only reach the brokers of the run.
-    if let Some(tested) = tested(cluster.setup()) {
+    if let Some(tested) = tested(cluster.spec()) {
         live.retain(|broker| tested.contains(&broker.node_id));
     }
     // Each run of a benchmark has new topics, which stand for those that a broker had before it went down.
-    if cluster.setup().is_timed {
+    if cluster.spec().clients.is_timed {
         let started = || cluster.ids().map(|node| BrokerId(super::broker(node))).collect();
-        let all = if cluster.setup().view().is_some() {
-            tested(cluster.setup()).unwrap_or_default()
+        let all = if cluster.spec().view().is_some() {
+            tested(cluster.spec()).unwrap_or_default()
         } else {
             started()
         };
@@ -166,10 +166,10 @@ fn lacks(rights: &str) -> String {
 }
 
 /// The brokers of a run on a cluster that already runs, if all are identified.
-fn tested(setup: &Setup) -> Option<Vec<BrokerId>> {
-    let members = &setup.view()?.members;
+fn tested(spec: &ClusterSpec) -> Option<Vec<BrokerId>> {
+    let members = &spec.view()?.members;
     let id = |name: &String| members.iter().find(|peer| peer.node.name == *name)?.id.parse().ok();
-    setup.nodes.iter().map(|node| id(&node.name).map(BrokerId)).collect()
+    spec.nodes.iter().map(|node| id(&node.name).map(BrokerId)).collect()
 }
 
 /// The replicas of a log, its leader first. Like Kafka, this spreads leaders over brokers, and replicas over racks.
@@ -245,7 +245,7 @@ pub(super) async fn read_back(session: &mut Session, cluster: &Cluster) -> io::R
         Err(code) => return wrong(format!("no readable settings: {}", explain(code, None))),
     };
     let shown = expected.iter().filter(|(name, _)| [MIN_INSYNC, UNCLEAN_ELECTIONS].contains(name));
-    let shown = shown.map(|(name, value)| match cluster.setup().reported(name) {
+    let shown = shown.map(|(name, value)| match cluster.spec().reported(name) {
         Some(default) if default != value => {
             format!("{name}={value} (the brokers' default is {default})")
         }

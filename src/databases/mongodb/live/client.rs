@@ -57,8 +57,8 @@ pub(super) struct Registers {
     is_at_secondary: bool,
 }
 
-fn concerns(cluster: &Cluster) -> Concerns<'static> {
-    Concerns { modes: cluster.modes, setup: cluster.setup() }
+fn concerns(cluster: &Cluster) -> Concerns<'_> {
+    Concerns { modes: cluster.modes, spec: cluster.spec() }
 }
 
 impl Registers {
@@ -83,7 +83,7 @@ impl Registers {
             return Ok(Response::Unavailable);
         };
         // Servers leave it to drivers to choose the members that a preference allows.
-        let is_known = self.is_at_secondary && self.cluster.setup().is_timed;
+        let is_known = self.is_at_secondary && self.cluster.spec().clients.is_timed;
         if action == Action::Read && concerns.preference() == "secondary" && !is_known {
             let hello = connection.send("admin", doc! { "hello": 1 }).await?;
             self.is_at_secondary = is_set(&hello, "secondary");
@@ -143,7 +143,7 @@ fn command(
     // An update that changes nothing is not replicated, so even a replaced primary could acknowledge it.
     let update = |value: i64| {
         let mut set = doc! { "value": value };
-        if let bytes @ [_, ..] = payload(key ^ value, concerns.setup.value_size) {
+        if let bytes @ [_, ..] = payload(key ^ value, concerns.spec.clients.value_size) {
             set.insert(
                 "payload",
                 Binary { subtype: BinarySubtype::Generic, bytes: bytes.to_vec() },

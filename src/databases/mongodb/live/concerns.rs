@@ -2,7 +2,7 @@
 
 use bson::{Document, doc};
 
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::Modes;
 use crate::model::promise::{Condition, Promise};
 use crate::model::topology::{Node, Role};
@@ -21,12 +21,12 @@ const VOTERS_MAX: usize = 7;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Concerns<'a> {
     pub(super) modes: Modes,
-    pub(super) setup: &'a Setup,
+    pub(super) spec: &'a ClusterSpec,
 }
 
 impl Concerns<'_> {
     pub(super) fn preference(&self) -> &str {
-        self.setup.setting(PREFERENCE).unwrap_or("primary")
+        self.spec.setting(PREFERENCE).unwrap_or("primary")
     }
 
     /// The number of members that a write waits for; `None` for a majority.
@@ -36,15 +36,15 @@ impl Concerns<'_> {
 
     /// Whether `w=majority` waits for the journals by itself; `None` if the user may not read that.
     fn is_majority_journaled(&self) -> Option<bool> {
-        match self.setup.view() {
+        match self.spec.view() {
             None => Some(true),
-            Some(_) => self.setup.reported(MAJORITY_JOURNALED)?.parse().ok(),
+            Some(_) => self.spec.reported(MAJORITY_JOURNALED)?.parse().ok(),
         }
     }
 
     /// The `j` of writes. Where it is unknown whether a majority implies it, they ask for it.
     fn journal(&self) -> Option<bool> {
-        let given = self.setup.setting(JOURNAL).or_else(|| self.setup.reported(JOURNAL));
+        let given = self.spec.setting(JOURNAL).or_else(|| self.spec.reported(JOURNAL));
         let is_needed = self.count().is_none() && self.is_majority_journaled().is_none();
         given.and_then(|given| given.parse().ok()).or(is_needed.then_some(true))
     }
@@ -62,7 +62,7 @@ impl Concerns<'_> {
         if let Some(journal) = self.journal() {
             concern.insert("j", journal);
         }
-        if let Some(limit) = self.setup.setting(TIMEOUT).and_then(|text| text.parse::<i64>().ok()) {
+        if let Some(limit) = self.spec.setting(TIMEOUT).and_then(|text| text.parse::<i64>().ok()) {
             concern.insert("wtimeout", limit);
         }
         concern
@@ -70,14 +70,14 @@ impl Concerns<'_> {
 
     /// The members; none before a cluster is discovered.
     fn members(&self) -> Vec<Node> {
-        match self.setup.view() {
+        match self.spec.view() {
             Some(view) => view.members.iter().map(|peer| peer.node.clone()).collect(),
-            None => self.setup.nodes.clone(),
+            None => self.spec.nodes.clone(),
         }
     }
 
     fn is_partial(&self) -> bool {
-        self.setup.view().is_some_and(|view| view.is_partial)
+        self.spec.view().is_some_and(|view| view.is_partial)
     }
 
     pub(super) fn check(&self) -> Result<(), String> {
@@ -92,7 +92,7 @@ impl Concerns<'_> {
         if members.is_empty() {
             return Ok(());
         }
-        if self.setup.view().is_none() {
+        if self.spec.view().is_none() {
             let roles = [Role::Voter, Role::Passive, Role::Learner, Role::Arbiter];
             let is_wrong = |node: &&Node| !roles.iter().any(|role| node.roles == [*role]);
             if let Some(node) = members.iter().find(is_wrong) {
@@ -216,20 +216,20 @@ impl Concerns<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::setup::{Discovered, Peer, View};
+    use crate::cluster::view::{Discovered, Peer, View};
 
-    fn started(roles: &[Role]) -> Setup {
+    fn started(roles: &[Role]) -> ClusterSpec {
         let node = |role: &Role| {
             let mut node = Node::new("n");
             node.roles = vec![*role];
             node
         };
         let settings = [(JOURNAL.to_owned(), "true".to_owned())].into();
-        Setup { nodes: roles.iter().map(node).collect(), settings, ..Setup::default() }
+        ClusterSpec { nodes: roles.iter().map(node).collect(), settings, ..ClusterSpec::default() }
     }
 
-    fn of<'a>(write: &'static str, setup: &'a Setup) -> Concerns<'a> {
-        Concerns { modes: Modes { read: LINEARIZABLE, write, isolation: None }, setup }
+    fn of<'a>(write: &'static str, spec: &'a ClusterSpec) -> Concerns<'a> {
+        Concerns { modes: Modes { read: LINEARIZABLE, write, isolation: None }, spec }
     }
 
     #[test]
@@ -257,10 +257,10 @@ mod tests {
         let members = vec![Peer::new("", "", "a"); 3];
         let merged = View { members, is_partial: true, ..View::default() };
         let discovered = Some(Discovered { merged, ..Discovered::default() });
-        let ordinary = Setup { discovered: discovered.clone(), ..Setup::default() };
+        let ordinary = ClusterSpec { discovered: discovered.clone(), ..ClusterSpec::default() };
         assert_eq!(of(MAJORITY, &ordinary).write_concern(), doc! { "w": MAJORITY, "j": true });
         assert_eq!(of(MAJORITY, &ordinary).promise().condition, Condition::Linearizable);
-        let journaled = Setup { discovered, ..started(&[]) };
+        let journaled = ClusterSpec { discovered, ..started(&[]) };
         assert_eq!(of("2", &journaled).promise().condition, Condition::Eventual);
     }
 }

@@ -9,7 +9,7 @@ use super::concerns::{JOURNAL, MAJORITY, MAJORITY_JOURNALED};
 use super::wire::{Connection, Failure, documents, is_set, number, text, texts};
 use super::{FACTS, login};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, Peer, Stored, View};
+use crate::cluster::view::{Discovered, Peer, Stored, View};
 use crate::cluster::{Impairment, Unknown};
 use crate::databases::live::Mode;
 use crate::model::topology::{Node, Placement, ReplicaSet, Role};

@@ -9,7 +9,7 @@ use super::concerns::{JOURNAL, MAJORITY, PREFERENCE, TIMEOUT};
 use super::wire::{Failure, batch, is_set};
 use super::{COLLECTION, MongoDb, PORT, PREFERENCES, database, discovery, login, with_connection};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, View};
+use crate::cluster::view::{Discovered, View};
 use crate::databases::live::{Cluster, Dialect, Pending, TestData, UrlOption};
 use crate::model::protocol::NodeId;
 

@@ -7,29 +7,20 @@ use std::sync::Arc;
 use bson::{Bson, Document, doc};
 
 use super::wire::{Connection, documents, is_set, number, text};
-use super::{COLLECTION, NAME, PORT, member, with_connection};
-use crate::databases::internals::{
-    CampaignScale, Cause, Internals, Membership, Moment, Replica, ServerSetting, pending,
+use super::{COLLECTION, MongoDb, NAME, PORT, member, with_connection};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::internals::{CampaignScale, Internals, ServerSetting, pending};
+use crate::databases::live::capabilities::{
+    Done, Maintain, MemberRequest, Members, Replica, Replicas,
 };
 use crate::databases::live::{Cluster, Pending};
-use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::model::nemesis::{Cause, FaultKind, Maintenance, Moment, Trigger};
 use crate::model::protocol::NodeId;
 
 pub(crate) const INTERNALS: Internals = Internals {
-    maintenance: &[
-        (Maintenance::Defragment, |all, node| {
-            command(all, node, NAME, doc! { "compact": COLLECTION, "force": true })
-        }),
-        (Maintenance::Snapshot, |all, node| command(all, node, "admin", doc! { "fsync": 1 })),
-        (Maintenance::Lead, |all, node| command(all, node, "admin", doc! { "replSetStepUp": 1 })),
-    ],
-    membership: Some(Membership {
-        remove: |all, node| pending(all, |all| async move { reconfigure(&all, node, false).await }),
-        add: |all, node| pending(all, |all| async move { reconfigure(&all, node, true).await }),
-    }),
     checksummed_files: &["collection-*.wt", "index-*.wt", "journal/WiredTigerLog.*"],
     moments: &[Moment {
-        trigger: Trigger::Log("Recovering from"),
+        trigger: Trigger::log("Recovering from"),
         cause: Cause::After(&FaultKind::CRASH),
     }],
     corruption_reports: &[
@@ -38,7 +29,6 @@ pub(crate) const INTERNALS: Internals = Internals {
         "Tripwire assertion",
         "DataCorruptionDetected",
     ],
-    read_replica: Some(replica),
     settings: Some(&[
         ServerSetting {
             name: "syncdelay",
@@ -55,6 +45,43 @@ pub(crate) const INTERNALS: Internals = Internals {
     campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
     ..Internals::UNKNOWN
 };
+
+impl Maintain for MongoDb {
+    fn request(&self, what: Maintenance, _: &ClusterSpec) -> Option<MemberRequest> {
+        match what {
+            Maintenance::Defragment => Some(|cluster, node| {
+                command(cluster, node, NAME, doc! { "compact": COLLECTION, "force": true })
+            }),
+            Maintenance::Snapshot => {
+                Some(|cluster, node| command(cluster, node, "admin", doc! { "fsync": 1 }))
+            }
+            Maintenance::Lead => {
+                Some(|cluster, node| command(cluster, node, "admin", doc! { "replSetStepUp": 1 }))
+            }
+            Maintenance::Compact => None,
+        }
+    }
+}
+
+impl Members for MongoDb {
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        pending(cluster, |cluster| async move { reconfigure(&cluster, node, false).await })
+    }
+
+    fn add(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        pending(cluster, |cluster| async move { reconfigure(&cluster, node, true).await })
+    }
+}
+
+impl Replicas for MongoDb {
+    fn read(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<Replica>, String>> {
+        replica(cluster, node)
+    }
+}
 
 fn command(
     cluster: &Cluster,

@@ -19,10 +19,11 @@ use self::concerns::{Concerns, JOURNAL, LINEARIZABLE, MAJORITY, PREFERENCE, SOUR
 pub(super) use self::internals::INTERNALS;
 use self::wire::{Connection, is_set, text};
 use crate::cluster::endpoint::{Access, Endpoint};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::{
-    AnyClient, Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, System, TestData,
+    AnyClient, Cluster, DataLossHazard, Modes, Pending, Role, Service, Start, TestData,
 };
 use crate::model::promise::Promise;
 use crate::model::protocol::{NodeId, Object};
@@ -88,8 +89,8 @@ const SETTINGS: &[Setting] = &[
 #[derive(Debug)]
 pub(super) struct MongoDb;
 
-impl System for MongoDb {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for MongoDb {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
@@ -97,23 +98,21 @@ impl System for MongoDb {
         SETTINGS
     }
 
-    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        Concerns { modes, setup }.check()
-    }
-
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         Some("mongod does not start with libfaketime")
     }
 
-    fn promise(&self, modes: Modes) -> Promise {
-        self.promise_in(modes, Setup::usual())
+    fn check(&self, modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        Concerns { modes, spec }.check()
+    }
+}
+
+impl Guarantees for MongoDb {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
+        Concerns { modes, spec }.promise()
     }
 
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        Concerns { modes, setup }.promise()
-    }
-
-    fn disk_loss_hazard(&self, _modes: Modes) -> Option<DataLossHazard> {
+    fn disk_loss_hazard(&self, _modes: Modes, _: &ClusterSpec) -> Option<DataLossHazard> {
         Some(DataLossHazard {
             reason: "A member that restarts empty votes again, and may elect one that lacks the writes that it had \
                      acknowledged.",
@@ -121,7 +120,9 @@ impl System for MongoDb {
             source: SOURCE,
         })
     }
+}
 
+impl Lifecycle for MongoDb {
     fn services(&self, cluster: &Cluster, node: NodeId, _: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let mut command = Command::new(cluster.program(&FACTS, "mongod"));
@@ -135,16 +136,10 @@ impl System for MongoDb {
         {
             command.args(["--setParameter", "allowMultipleArbiters=true"]);
         }
-        for (name, value) in &cluster.setup().server_settings {
+        for (name, value) in &cluster.spec().server_settings {
             command.args(["--setParameter", &format!("{name}={value}")]);
         }
         Ok(vec![Service { name: "mongod", command }])
-    }
-
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        with_connection(cluster.node(node).endpoint(PORT), |connection| async move {
-            state(&connection.hello)
-        })
     }
 
     /// The first member that may become the primary initiates the set, which it refuses until all others listen.
@@ -178,11 +173,17 @@ impl System for MongoDb {
             Ok(())
         })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&MongoDb)
+impl Health for MongoDb {
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        with_connection(cluster.node(node).endpoint(PORT), |connection| async move {
+            state(&connection.hello)
+        })
     }
+}
 
+impl Clients for MongoDb {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(client::Registers::new(cluster))
     }
@@ -219,7 +220,7 @@ fn state(hello: &Document) -> io::Result<Role> {
 
 fn role(cluster: &Cluster, node: NodeId) -> topology::Role {
     // The position of a member changes if one before it leaves.
-    let (all, name) = (&cluster.setup().nodes, &cluster.node(node).name);
+    let (all, name) = (&cluster.spec().nodes, &cluster.node(node).name);
     let node = all.iter().find(|node| node.name == *name).or(all.get(usize::from(node)));
     node.and_then(|node| node.roles.first().copied()).unwrap_or(topology::Role::Voter)
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::connection::Connection;
 use super::server::{self, Kind};
-use super::{MySql, PRIMARY, Session, discovery, session};
-use crate::cluster::setup::{Discovered, View};
+use super::{PRIMARY, Session, discovery, session};
+use crate::cluster::view::{Discovered, View};
 use crate::databases::live::client::Session as _;
 use crate::databases::live::{Cluster, Dialect, Pending, System, TestData};
 use crate::model::protocol::NodeId;
@@ -79,7 +79,7 @@ fn removed(cluster: &Cluster) -> &'static str {
 
 /// Any server that is writable and no replica may remove it: there may have been a failover.
 async fn remove(connection: &mut Connection, cluster: &Cluster) -> io::Result<()> {
-    if matches!(Kind::of(cluster.setup().view()), Kind::Source | Kind::Group)
+    if matches!(Kind::of(cluster.spec().view()), Kind::Source | Kind::Group)
         && let Some(why) = server::objection(connection).await?
     {
         return Err(io::Error::other(why));
@@ -103,7 +103,7 @@ async fn arrives(cluster: &Cluster, node: NodeId) -> bool {
 
 /// Which replicas have got the table. One that is stopped, delayed or has a filter cannot serve reads.
 async fn replication(cluster: &Cluster) -> Result<Option<String>, String> {
-    let has_replicas = Kind::of(cluster.setup().view()) == Kind::Source && cluster.nodes.len() > 1;
+    let has_replicas = Kind::of(cluster.spec().view()) == Kind::Source && cluster.nodes.len() > 1;
     let source = cluster.ids().find(|node| has_replicas && session::is_source(cluster, *node));
     let Some(source) = source else { return Ok(None) };
     let mut text = format!("on {}", cluster.node(source).name);
@@ -137,8 +137,8 @@ impl TestData for Registers {
         }
     }
 
-    fn variants(&self) -> &'static [&'static dyn System] {
-        &[&MySql]
+    fn variants(&self) -> Vec<&'static System> {
+        System::called("mysql").into_iter().collect()
     }
 
     fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {

@@ -7,7 +7,8 @@ use super::connection::{Connection, Record};
 use super::server::{self, GROUP, Kind, Upstream, Variables};
 use super::{FACTS, FLUSH, LOCAL, SYNC_BINLOG};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, Peer, Setup, View, host_and_port};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, Peer, View, host_and_port};
 use crate::databases::galera;
 use crate::model::topology::Role;
 use crate::support::time::{Nanos, SECOND};
@@ -229,9 +230,9 @@ fn unreached(views: &[(String, View)]) -> Option<String> {
 }
 
 /// Checks that no node of the run has reported an obstacle to it.
-pub(crate) fn check(setup: &Setup) -> Result<(), String> {
-    let views = setup.discovered.iter().flat_map(|discovered| &discovered.views);
-    let mut tested = views.filter(|(name, _)| setup.nodes.iter().any(|node| node.name == *name));
+pub(crate) fn check(spec: &ClusterSpec) -> Result<(), String> {
+    let views = spec.discovered.iter().flat_map(|discovered| &discovered.views);
+    let mut tested = views.filter(|(name, _)| spec.nodes.iter().any(|node| node.name == *name));
     let obstacle = tested.find_map(|(name, view)| Some((name, view.settings.get(OBSTACLE)?)));
     obstacle.map_or(Ok(()), |(name, obstacle)| Err(format!("{name}: {obstacle}")))
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 
 use super::connection::{Connection, Record};
-use crate::cluster::setup::{Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::View;
 
 /// Products that have MySQL's protocol, but replicate in their own way. Each has its name in its version, or in the
 /// comment on that.
@@ -43,8 +44,8 @@ pub(super) enum Upstream {
 
 impl Kind {
     /// A server of the user replicates by its own means.
-    pub(super) fn in_setup(setup: &Setup) -> Self {
-        if setup.server.is_some() { Self::Distributed } else { Self::of(setup.view()) }
+    pub(super) fn in_setup(spec: &ClusterSpec) -> Self {
+        if spec.server.is_some() { Self::Distributed } else { Self::of(spec.view()) }
     }
 
     /// That of a discovered cluster. Quorate itself only starts Galera.

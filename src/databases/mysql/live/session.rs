@@ -51,7 +51,7 @@ pub(crate) struct Session {
 /// Whether a node was the source of all others when the cluster was discovered.
 pub(super) fn is_source(cluster: &Cluster, node: NodeId) -> bool {
     let name = &cluster.node(node).name;
-    cluster.setup().nodes.iter().any(|node| node.name == *name && node.is(Role::Primary))
+    cluster.spec().nodes.iter().any(|node| node.name == *name && node.is(Role::Primary))
 }
 
 /// Why a run may not write to a node; `None` if it may. It never follows a failover, which may have lost commits.
@@ -60,13 +60,13 @@ pub(super) async fn objection(
     cluster: &Cluster,
     node: NodeId,
 ) -> io::Result<Option<&'static str>> {
-    match Kind::in_setup(cluster.setup()) {
+    match Kind::in_setup(cluster.spec()) {
         Kind::Galera | Kind::Distributed => return Ok(None),
         Kind::Source if !is_source(cluster, node) => return Ok(Some("it is not the source")),
         Kind::Source | Kind::Group => {}
     }
     let id = server::identity(connection).await?.id();
-    let mut views = cluster.setup().discovered.iter().flat_map(|discovered| &discovered.views);
+    let mut views = cluster.spec().discovered.iter().flat_map(|discovered| &discovered.views);
     if views.any(|(name, view)| *name == cluster.node(node).name && view.own != id) {
         return Ok(Some("another server answers at its address"));
     }
@@ -86,7 +86,7 @@ impl client::Session for Session {
         // With other defaults of the server, writes would never commit, or reads would see what is not committed.
         connection.run("SET SESSION autocommit = 1").await?;
         connection.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ").await?;
-        if Kind::in_setup(cluster.setup()) == Kind::Galera {
+        if Kind::in_setup(cluster.spec()) == Kind::Galera {
             connection.run(galera::live::session_statement(cluster.modes)).await?;
         }
         if !may_write {
@@ -113,7 +113,7 @@ impl client::Session for Session {
         };
         // Only a new session notices that the source is writable again, or that a member has been elected.
         let may_change =
-            is_source(cluster, request.node) || Kind::in_setup(cluster.setup()) == Kind::Group;
+            is_source(cluster, request.node) || Kind::in_setup(cluster.spec()) == Kind::Group;
         if may_change && response == Response::Error(&NOT_PRIMARY) {
             return Err(Broken(response));
         }
@@ -144,7 +144,7 @@ impl Transactional for Session {
             Answer::Error(error) => {
                 let in_table = KnownError::with_code(ERRORS, &error.code.to_string());
                 let text = format!("{} {}", error.code, error.message);
-                Response::Error(cluster.setup().meaning(in_table, &text))
+                Response::Error(cluster.spec().meaning(in_table, &text))
             }
             answer => response(operation.action, answer),
         })

@@ -30,7 +30,7 @@ const SIZE_REQUIRED: u64 = 10113;
 
 /// The number of replicas of the bucket.
 pub(super) fn replicas(cluster: &Cluster) -> usize {
-    let chosen = cluster.setup().replicas.first().map(|(_, count)| usize::from(*count));
+    let chosen = cluster.spec().replicas.first().map(|(_, count)| usize::from(*count));
     chosen.unwrap_or(cluster.nodes.len().min(REPLICAS_MAX.into()))
 }
 

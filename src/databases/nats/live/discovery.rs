@@ -15,7 +15,7 @@ use super::bucket::{REPLICAS_MAX, STREAM};
 use super::connection::Connection;
 use super::{MONITORING, SYNCED, items, monitor, servers};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, Peer, Stored, View};
+use crate::cluster::view::{Discovered, Peer, Stored, View};
 use crate::cluster::{Impairment, Unknown};
 use crate::model::topology::{Placement, ReplicaSet};
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
@@ -9,12 +10,12 @@ use serde_json::{Value as Json, json};
 use super::bucket::{self, STREAM};
 use super::connection::Connection;
 use super::registers::{GET, NO_MESSAGE};
-use super::{CLIENTS, SYNCED, is_alone, items, leader, servers, status};
-use crate::databases::internals::{
-    CampaignScale, Cause, Internals, Moment, Replica, ServerSetting, pending,
-};
-use crate::databases::live::Cluster;
-use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use super::{CLIENTS, Nats, SYNCED, is_alone, items, leader, servers, status};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::internals::{CampaignScale, Internals, ServerSetting, pending};
+use crate::databases::live::capabilities::{Maintain, MemberRequest, Replica, Replicas};
+use crate::databases::live::{Cluster, Pending};
+use crate::model::nemesis::{Cause, FaultKind, Maintenance, Moment, Trigger};
 use crate::model::protocol::NodeId;
 
 /// How often the leader is asked to step down for a server, and how long that server is watched each time.
@@ -23,18 +24,14 @@ const LOOKS: u32 = 12;
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 pub(crate) const INTERNALS: Internals = Internals {
-    maintenance: &[(Maintenance::Lead, |all, node| {
-        pending(all, |all| async move { lead(&all, node).await })
-    })],
     checksummed_files: &["KV_quorate/msgs/*.blk", "_js_/*/msgs/*.blk", "snapshots/snap.*"],
     moments: &[
-        Moment { trigger: Trigger::Log("Restored "), cause: Cause::After(&FaultKind::CRASH) },
+        Moment { trigger: Trigger::log("Restored "), cause: Cause::After(&FaultKind::CRASH) },
         Moment {
-            trigger: Trigger::File("snapshots/snap.*"),
+            trigger: Trigger::file("snapshots/snap.*"),
             cause: Cause::During(&FaultKind::ROLLING_RESTART),
         },
     ],
-    read_replica: Some(|all, node| pending(all, |all| async move { replica(&all, node).await })),
     settings: Some(&[ServerSetting {
         name: "max_outstanding_catchup",
         about: "the bytes that a leader sends ahead to a server that catches up",
@@ -45,10 +42,30 @@ pub(crate) const INTERNALS: Internals = Internals {
     ..Internals::UNKNOWN
 };
 
+impl Maintain for Nats {
+    fn request(&self, what: Maintenance, _: &ClusterSpec) -> Option<MemberRequest> {
+        match what {
+            Maintenance::Lead => Some(|cluster, node| {
+                pending(cluster, |cluster| async move { lead(&cluster, node).await })
+            }),
+            Maintenance::Compact | Maintenance::Defragment | Maintenance::Snapshot => None,
+        }
+    }
+}
+
+impl Replicas for Nats {
+    fn read(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<Replica>, String>> {
+        pending(cluster, |cluster| async move { replica(&cluster, node).await })
+    }
+}
+
 /// The block `jetstream` of the configuration; `None` if it has nothing but defaults.
 pub(super) fn config(cluster: &Cluster) -> Option<String> {
-    let own =
-        cluster.setup().server_settings.iter().map(|(name, value)| format!("{name}: {value}"));
+    let own = cluster.spec().server_settings.iter().map(|(name, value)| format!("{name}: {value}"));
     let synced = (cluster.modes.write == SYNCED).then(|| "sync_interval: always".to_owned());
     let lines: Vec<String> = synced.into_iter().chain(own).collect();
     (!lines.is_empty()).then(|| format!("jetstream {{ {} }}\n", lines.join(", ")))

@@ -22,14 +22,16 @@ use self::bucket::STREAM;
 use self::connection::Connection;
 pub(super) use self::internals::INTERNALS;
 use crate::cluster::http::Http;
-use crate::cluster::setup::{Discovered, Setup, View};
-use crate::databases::internals::LACKS_READ_MODE;
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, View};
+use crate::databases::live::capabilities::{
+    Clients, Facts, Guarantees, Health, Lifecycle, MissingReadMode,
+};
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{Mode, Program, Setting, SystemInfo};
 use crate::databases::live::install::{Download, Source};
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
-    UrlOption,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, TestData, UrlOption,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::{Condition, Promise};
@@ -159,8 +161,8 @@ const DIALECT: Dialect = Dialect {
 #[derive(Debug)]
 pub(super) struct Nats;
 
-impl System for Nats {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Nats {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
@@ -168,8 +170,12 @@ impl System for Nats {
         SETTINGS
     }
 
-    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        match setup.replicas[..] {
+    fn clock_skew_unsupported(&self) -> Option<&'static str> {
+        Some("Go programs read the clock without the C library")
+    }
+
+    fn check(&self, modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        match spec.replicas[..] {
             [] => {}
             [(ref region, 1..=REPLICAS_MAX)] if region.is_empty() => {}
             _ => {
@@ -178,12 +184,12 @@ impl System for Nats {
                 ));
             }
         }
-        let Some(view) = setup.view() else { return Ok(()) };
-        check_size(setup, view.members.len())?;
+        let Some(view) = spec.view() else { return Ok(()) };
+        check_size(spec, view.members.len())?;
         if modes.write != SYNCED {
             return Ok(());
         }
-        match setup.reported(discovery::SYNC_INTERVAL) {
+        match spec.reported(discovery::SYNC_INTERVAL) {
             Some(discovery::ALWAYS) => Ok(()),
             Some(interval) => Err(format!(
                 "write = \"{SYNCED}\" is a setting of the servers, which have sync_interval={interval}; expected \
@@ -195,12 +201,10 @@ impl System for Nats {
             )),
         }
     }
+}
 
-    fn clock_skew_unsupported(&self) -> Option<&'static str> {
-        Some("Go programs read the clock without the C library")
-    }
-
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for Nats {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         const SOURCE: &str = "NATS documentation, \"JetStream\", \"Consistency\"";
         let (because, reason) = match modes.read {
             DIRECT => (
@@ -235,16 +239,18 @@ impl System for Nats {
         }
     }
 
-    fn unsynced(&self, modes: Modes) -> Option<DataLossHazard> {
+    fn unsynced(&self, modes: Modes, _: &ClusterSpec) -> Option<DataLossHazard> {
         (modes.write != SYNCED).then_some(DataLossHazard {
             reason: "Servers sync their writes every two minutes.",
             remedy: "write = \"synced\", which is sync_interval = always",
             source: "NATS documentation, \"JetStream\", sync_interval",
         })
     }
+}
 
+impl Lifecycle for Nats {
     fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
-        check_size(cluster.setup(), cluster.nodes.len()).map_err(io::Error::other)?;
+        check_size(cluster.spec(), cluster.nodes.len()).map_err(io::Error::other)?;
         let own = cluster.node(node);
         let url = |address: SocketAddr| format!("nats://{address}");
         let routes: Vec<String> = cluster.nodes.iter().map(|node| url(node.at(PEERS))).collect();
@@ -267,6 +273,48 @@ impl System for Nats {
         Ok(vec![Service { name: "nats", command }])
     }
 
+    /// Before there is a bucket, the servers elect a leader that places streams.
+    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            match leader(&status(&cluster, node).await?["meta_cluster"]) {
+                None if !is_alone(&cluster) => Err("the cluster has no leader".to_owned()),
+                _ => Ok(()),
+            }
+        })
+    }
+
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            // Servers that have just started lose requests and responses until they all know each other.
+            while !matches!(timeout(MAX_WAIT, create_bucket(&cluster)).await, Ok(Ok(true))) {
+                tokio::time::sleep(RETRY_EVERY).await;
+            }
+            Ok(())
+        })
+    }
+
+    fn check_read_mode(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), MissingReadMode>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            if cluster.modes.read == CONFIRMED
+                && matches!(
+                    timeout(MAX_WAIT, registers::can_confirm(&cluster)).await,
+                    Ok(Ok(false))
+                )
+            {
+                let reason = format!(
+                    "it takes no condition on another subject; expected NATS 2.11 or later, or read = \"{LEADER}\""
+                );
+                return Err(MissingReadMode { mode: CONFIRMED, reason });
+            }
+            Ok(())
+        })
+    }
+}
+
+impl Health for Nats {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move {
@@ -294,44 +342,9 @@ impl System for Nats {
             }
         })
     }
+}
 
-    /// Before there is a bucket, the servers elect a leader that places streams.
-    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            match leader(&status(&cluster, node).await?["meta_cluster"]) {
-                None if !is_alone(&cluster) => Err("the cluster has no leader".to_owned()),
-                _ => Ok(()),
-            }
-        })
-    }
-
-    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            // Servers that have just started lose requests and responses until they all know each other.
-            while !matches!(timeout(MAX_WAIT, create_bucket(&cluster)).await, Ok(Ok(true))) {
-                tokio::time::sleep(RETRY_EVERY).await;
-            }
-            if cluster.modes.read == CONFIRMED
-                && matches!(
-                    timeout(MAX_WAIT, registers::can_confirm(&cluster)).await,
-                    Ok(Ok(false))
-                )
-            {
-                return Err(format!(
-                    "the server {LACKS_READ_MODE} {CONFIRMED}, since it takes no condition on another subject; expected \
-                     NATS 2.11 or later, or read = \"{LEADER}\""
-                ));
-            }
-            Ok(())
-        })
-    }
-
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Nats)
-    }
-
+impl Clients for Nats {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Connection>::boxed(cluster)
     }
@@ -392,8 +405,8 @@ fn is_alone(cluster: &Cluster) -> bool {
     cluster.nodes.len() == 1
 }
 
-fn check_size(setup: &Setup, servers: usize) -> Result<(), String> {
-    match setup.replicas.first() {
+fn check_size(spec: &ClusterSpec, servers: usize) -> Result<(), String> {
+    match spec.replicas.first() {
         Some((_, replicas)) if usize::from(*replicas) > servers => {
             Err(format!("found --rf {replicas}; expected at most {servers}, the number of servers"))
         }

@@ -41,7 +41,7 @@ impl client::Session for Connection {
     }
 
     async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
-        Ok(carry_out(self, request, cluster.modes.read, cluster.setup().value_size).await?)
+        Ok(carry_out(self, request, cluster.modes.read, cluster.spec().clients.value_size).await?)
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::Range;
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -14,7 +15,8 @@ use tokio_postgres::{Error, Statement};
 use super::session::{Session, VIA, column, text};
 use super::{AT_STANDBY, FACTS, IS_STANDBY, NOT_AS_EXPECTED, PORT, PRIMARY, own};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Setup, host_and_port};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::host_and_port;
 use crate::databases::live::Cluster;
 use crate::databases::live::client::{self, Broken};
 use crate::databases::live::padding::payload;
@@ -117,7 +119,7 @@ const CAS: Query = (
 /// The session of a client.
 pub(super) struct Registers {
     session: Session,
-    setup: &'static Setup,
+    spec: Arc<ClusterSpec>,
     /// Each is prepared at its first use: those that the user has replaced may not fit the table.
     prepared: BTreeMap<&'static str, Statement>,
 }
@@ -157,7 +159,7 @@ impl client::Session for Registers {
         {
             return Err(io::Error::other(AT_STANDBY));
         }
-        Ok(Self { session, setup: cluster.setup(), prepared: BTreeMap::new() })
+        Ok(Self { session, spec: Arc::clone(cluster.spec()), prepared: BTreeMap::new() })
     }
 
     async fn carry_out(&mut self, cluster: &Cluster, request: Request) -> Result<Response, Broken> {
@@ -186,11 +188,11 @@ impl Transactional for Registers {
                 Ok(messages) if operation.action == Action::Read => Ok(own::value(&messages)),
                 Ok(messages) => Ok(changed(own::rows_changed(&statement, &messages))),
                 // The session may be in a transaction that has failed.
-                Err(error) => Err(Broken(response_to(self.setup, &error)?)),
+                Err(error) => Err(Broken(response_to(&self.spec, &error)?)),
             };
         }
         let key = operation.key.cast_signed();
-        let size = cluster.setup().value_size;
+        let size = cluster.spec().clients.value_size;
         let result = match operation.action {
             Action::Read if size > 0 => self.read(cluster, READ_PAYLOAD, &[&key]).await,
             Action::Write(value) if size > 0 => {
@@ -203,14 +205,14 @@ impl Transactional for Registers {
             Action::Cas { expected: Some(old), new } => self.change(CAS, &[&key, &new, &old]).await,
             _ => Ok(Response::Unavailable),
         };
-        result.or_else(|error| response_to(self.setup, &error))
+        result.or_else(|error| response_to(&self.spec, &error))
     }
 
     async fn sum(&mut self, cluster: &Cluster, rows: Range<Key>) -> Result<Response, Broken> {
         let (start, end) = (rows.start.cast_signed(), rows.end.cast_signed());
         self.read(cluster, SUM, &[&start, &end])
             .await
-            .or_else(|error| response_to(self.setup, &error))
+            .or_else(|error| response_to(&self.spec, &error))
     }
 
     /// After an error, `COMMIT` would succeed and roll back, but every error is followed by `ROLLBACK`.
@@ -219,7 +221,7 @@ impl Transactional for Registers {
             .with(|client| client.simple_query(statement))
             .await
             .err()
-            .map(|error| response_to(self.setup, &error))
+            .map(|error| response_to(&self.spec, &error))
             .transpose()
     }
 }
@@ -282,11 +284,11 @@ fn changed(rows: Option<u64>) -> Response {
 }
 
 /// Only the SQLSTATE counts for the table: the message may contain anything, such as the digits of another code.
-fn response_to(setup: &Setup, failure: &Error) -> Result<Response, Broken> {
+fn response_to(spec: &ClusterSpec, failure: &Error) -> Result<Response, Broken> {
     let Some(said) = failure.as_db_error() else { return Err(Broken(Response::ConnectionLost)) };
     let code = said.code().code();
     let in_table = KnownError::with_code(FACTS.errors, code);
-    let response = Response::Error(setup.meaning(in_table, &format!("{code} {}", said.message())));
+    let response = Response::Error(spec.meaning(in_table, &format!("{code} {}", said.message())));
     match said.parsed_severity() {
         Some(Severity::Fatal | Severity::Panic) => Err(Broken(response)),
         _ => Ok(response),

@@ -14,7 +14,7 @@ use super::members::{ELECTORS, UNMONITORED};
 use super::patroni::{self, Patroni};
 use super::session::{Session, VIA, column, text};
 use super::{COMMIT, FACTS, FAILOVER, FSYNC, PORT, PRODUCT, STANDBYS};
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::databases::live::{Cluster, Member};
 use crate::databases::postgresql::patroni::NAME as PATRONI;
 use crate::databases::postgresql::standbys::Synchronous;
@@ -278,9 +278,10 @@ impl Asking<'_> {
         let helpers = self
             .member
             .access
-            .setup
-            .filter(|setup| setup.is_read_only)
-            .map_or(&[][..], |setup| &setup.helpers);
+            .spec
+            .as_ref()
+            .filter(|spec| spec.is_read_only)
+            .map_or(&[][..], |spec| &spec.site.helpers);
         if !helpers.is_empty() {
             let names: Vec<&str> = helpers.iter().map(|helper| &*helper.name).collect();
             self.view.settings.insert(ELECTORS.to_owned(), names.join(","));

@@ -3,7 +3,7 @@
 use super::members::{is_of_primary, synchronous};
 use super::patroni::MODE;
 use super::{ANY, FAILOVER, FSYNC, LOCAL, OFF, ON, PRODUCT, STANDBYS};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{DataLossHazard, Modes};
 use crate::model::promise::{Condition, Promise};
 
@@ -15,7 +15,7 @@ pub(super) fn waits(modes: Modes) -> bool {
     ![OFF, LOCAL].contains(&modes.write)
 }
 
-pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
+pub(super) fn promise(modes: Modes, spec: &ClusterSpec) -> Promise {
     let promise = |condition, because: &str, reason: &str, remedy: &str| Promise {
         condition,
         because: because.into(),
@@ -24,7 +24,7 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
         remedy: remedy.into(),
         source: SOURCE,
     };
-    let list = setup.view().and_then(synchronous);
+    let list = spec.view().and_then(synchronous);
     let is_asynchronous = list.as_ref().is_some_and(|list| list.count == 0 || !waits(modes));
     if modes.write == OFF {
         return promise(
@@ -34,17 +34,17 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
             "write = \"on\"",
         );
     }
-    if let Some(tool) = setup.reported(FAILOVER) {
+    if let Some(tool) = spec.reported(FAILOVER) {
         let reason = if is_asynchronous {
             "Commits wait for no standby, so the one that is promoted may lack some that were acknowledged."
-        } else if setup.reported(MODE).is_some_and(|mode| mode != "off") {
+        } else if spec.reported(MODE).is_some_and(|mode| mode != "off") {
             "A former primary may still answer reads, and may show commits that no standby has. The new one has all \
              acknowledged commits."
         } else {
             "A former primary may still answer reads, and may show commits that no standby has. Whether the new one \
              has all acknowledged commits depends on the settings of that tool."
         };
-        let is_off = setup.reported(MODE) == Some("off");
+        let is_off = spec.reported(MODE) == Some("off");
         let remedy = if is_off {
             "synchronous_mode in `patronictl edit-config` keeps acknowledged writes"
         } else {
@@ -67,14 +67,14 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
         let because = "a standby answers from what it has replayed";
         return promise(Condition::Eventual, because, reason, "read = \"primary\"");
     }
-    if let Some(view) = setup.view().filter(|view| view.product != PRODUCT) {
+    if let Some(view) = spec.view().filter(|view| view.product != PRODUCT) {
         let because =
             format!("{} is expected to behave like one server of PostgreSQL", view.product);
         let reason =
             "Its own settings were not read. One server shows a commit once it is acknowledged.";
         return promise(Condition::Linearizable, &because, reason, "");
     }
-    let has_standbys = setup.view().is_some_and(|view| view.members.len() > 1);
+    let has_standbys = spec.view().is_some_and(|view| view.members.len() > 1);
     let caveat = match (has_standbys, is_asynchronous) {
         (false, _) => "",
         (true, false) => " This assumes that nothing promotes a standby.",
@@ -89,8 +89,8 @@ pub(super) fn promise(modes: Modes, setup: &Setup) -> Promise {
     promise(Condition::Linearizable, because, &reason, "")
 }
 
-pub(super) fn unsynced(setup: &Setup) -> Option<DataLossHazard> {
-    (setup.reported(FSYNC) == Some(OFF)).then_some(DataLossHazard {
+pub(super) fn unsynced(spec: &ClusterSpec) -> Option<DataLossHazard> {
+    (spec.reported(FSYNC) == Some(OFF)).then_some(DataLossHazard {
         reason: "With fsync = off, the log is never synced.",
         remedy: "fsync = on",
         source: "PostgreSQL documentation, fsync",
@@ -98,10 +98,10 @@ pub(super) fn unsynced(setup: &Setup) -> Option<DataLossHazard> {
 }
 
 /// Refuses a run that could not create its table or commit, or whose write mode would have no effect.
-pub(super) fn check(modes: Modes, setup: &Setup) -> Result<(), String> {
-    let Some(discovered) = &setup.discovered else { return Ok(()) };
+pub(super) fn check(modes: Modes, spec: &ClusterSpec) -> Result<(), String> {
+    let Some(discovered) = &spec.discovered else { return Ok(()) };
     let Some(list) = synchronous(&discovered.merged) else { return Ok(()) };
-    let is_tested = |name: &String| setup.nodes.iter().any(|node| node.name == *name);
+    let is_tested = |name: &String| spec.nodes.iter().any(|node| node.name == *name);
     let primary =
         discovered.views.iter().find(|(name, view)| is_of_primary(view) && is_tested(name));
     let Some((name, primary)) = primary else {

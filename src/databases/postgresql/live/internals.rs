@@ -3,29 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{LOCAL, OFF, PRIMARY_NODE, ask_once};
-use crate::databases::internals::{
-    CampaignScale, Cause, Internals, Moment, Replica, ServerSetting,
-};
+use super::{LOCAL, OFF, PRIMARY_NODE, PostgreSql, ask_once};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::internals::{CampaignScale, Internals, ServerSetting};
+use crate::databases::live::capabilities::{Maintain, MemberRequest, Replica, Replicas};
 use crate::databases::live::{Cluster, Pending};
-use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::model::nemesis::{Cause, FaultKind, Maintenance, Moment, Trigger};
 use crate::model::protocol::NodeId;
 use crate::support::process::Signal;
 
 pub(crate) const INTERNALS: Internals = Internals {
     has_data_per_major: true,
-    // Standbys replay the first two from the log of the primary.
-    maintenance: &[
-        (Maintenance::Compact, |all, _| execute(all, PRIMARY_NODE, "VACUUM quorate_registers")),
-        (Maintenance::Defragment, |all, _| {
-            execute(all, PRIMARY_NODE, "VACUUM FULL quorate_registers")
-        }),
-        (Maintenance::Snapshot, |all, node| execute(all, node, "CHECKPOINT")),
-    ],
     // After SIGTERM, it would wait until all clients have left.
     stop_signal: Signal::INT,
     moments: &[Moment {
-        trigger: Trigger::Log("redo starts at"),
+        trigger: Trigger::log("redo starts at"),
         cause: Cause::After(&FaultKind::CRASH),
     }],
     corruption_reports: &[
@@ -34,7 +26,6 @@ pub(crate) const INTERNALS: Internals = Internals {
         "invalid page in block",
         "could not access status of transaction",
     ],
-    read_replica: Some(replica),
     settings: Some(&[
         ServerSetting { name: "shared_buffers", about: "the memory for pages", small: &["1MB"] },
         ServerSetting { name: "wal_buffers", about: "the memory for the log", small: &["32kB"] },
@@ -59,6 +50,32 @@ pub(crate) const INTERNALS: Internals = Internals {
     campaign: Some(CampaignScale { slowness: 1, cores: 1 }),
     ..Internals::UNKNOWN
 };
+
+impl Maintain for PostgreSql {
+    // Standbys replay the first two from the log of the primary.
+    fn request(&self, what: Maintenance, _: &ClusterSpec) -> Option<MemberRequest> {
+        match what {
+            Maintenance::Compact => {
+                Some(|cluster, _| execute(cluster, PRIMARY_NODE, "VACUUM quorate_registers"))
+            }
+            Maintenance::Defragment => {
+                Some(|cluster, _| execute(cluster, PRIMARY_NODE, "VACUUM FULL quorate_registers"))
+            }
+            Maintenance::Snapshot => Some(|cluster, node| execute(cluster, node, "CHECKPOINT")),
+            Maintenance::Lead => None,
+        }
+    }
+}
+
+impl Replicas for PostgreSql {
+    fn read(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<Replica>, String>> {
+        replica(cluster, node)
+    }
+}
 
 fn execute(cluster: &Cluster, node: NodeId, statement: &str) -> Pending<Result<(), String>> {
     let answer = ask_once(cluster, node, Some(LOCAL), statement);

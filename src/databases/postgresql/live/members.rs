@@ -3,7 +3,7 @@
 
 use super::patroni::{MODE, NO_SUCCESSOR, PASSIVE, PAUSED, STRICT};
 use super::{COMMIT, FAILOVER, FSYNC, STANDBYS};
-use crate::cluster::setup::{Discovered, Peer, Stored, View};
+use crate::cluster::view::{Discovered, Peer, Stored, View};
 use crate::cluster::{Impairment, Otherwise, Unknown};
 use crate::databases::postgresql::patroni;
 use crate::databases::postgresql::standbys::Synchronous;

@@ -21,12 +21,16 @@ use self::client::Registers;
 pub(super) use self::internals::INTERNALS;
 pub(super) use self::members::{failover, promotes_any_standby};
 use self::session::{DIALECT, Session, text};
-use crate::cluster::setup::{Discovered, Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, View};
+use crate::databases::live::capabilities::{
+    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+};
 use crate::databases::live::client::{AnyClient, SessionClient};
 use crate::databases::live::facts::{IsolationMode, Mode, Program, SystemInfo};
 use crate::databases::live::sql::OBJECTS;
 use crate::databases::live::{
-    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, System, TestData,
+    Cluster, DataLossHazard, Dialect, Modes, Pending, Role, Service, Start, TestData,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::Promise;
@@ -135,73 +139,9 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct PostgreSql;
 
-impl System for PostgreSql {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for PostgreSql {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
-    }
-
-    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        guarantee::check(modes, setup)
-    }
-
-    fn promise(&self, modes: Modes) -> Promise {
-        self.promise_in(modes, Setup::usual())
-    }
-
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        guarantee::promise(modes, setup)
-    }
-
-    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        guarantee::unsynced(setup)
-    }
-
-    fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
-        let own = cluster.node(node);
-        let access = own.write("pg_hba.conf", ACCESS)?;
-        let mut command = Command::new("unshare");
-        command.args(AS_NOBODY).args(["sh", "-c", &script(cluster, node)?, "sh"]);
-        let own_settings = [
-            format!("listen_addresses={}", own.ip),
-            format!("hba_file={}", access.display()),
-            // A standby reports this name to the primary.
-            format!("cluster_name={}", own.name),
-            format!("{STANDBYS}={}", synchronous_standbys(cluster)),
-        ];
-        for setting in SETTINGS.into_iter().chain(own_settings.iter().map(String::as_str)) {
-            command.args(["-c", setting]);
-        }
-        for (name, value) in &cluster.setup().server_settings {
-            command.args(["-c", &format!("{name}={value}")]);
-        }
-        Ok(vec![Service { name: "postgres", command }])
-    }
-
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let is_standby = ask_once(cluster, node, None, IS_STANDBY);
-        Box::pin(
-            async move { Ok(if is_standby.await? == "t" { Role::Follower } else { Role::Leader }) },
-        )
-    }
-
-    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
-        self.create(cluster, PRIMARY_NODE)
-    }
-
-    /// A standby starts with a copy of the primary's data. A primary that has lost its disk is never admitted.
-    fn admit(
-        &self,
-        cluster: &Arc<Cluster>,
-        node: NodeId,
-        start: Start,
-    ) -> Pending<Result<(), String>> {
-        if node == PRIMARY_NODE {
-            let is_first = start == Start::First;
-            let lost = || Err("the primary has lost its disk, and there is no failover".to_owned());
-            return Box::pin(std::future::ready(if is_first { Ok(()) } else { lost() }));
-        }
-        let answer = ask_once(cluster, PRIMARY_NODE, None, "SELECT 1");
-        Box::pin(async move { answer.await.map(|_| ()) })
     }
 
     fn isolations(&self) -> &'static [IsolationMode] {
@@ -233,10 +173,76 @@ impl System for PostgreSql {
         ]
     }
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&PostgreSql)
+    fn check(&self, modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        guarantee::check(modes, spec)
+    }
+}
+
+impl Guarantees for PostgreSql {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
+        guarantee::promise(modes, spec)
     }
 
+    fn unsynced(&self, _modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        guarantee::unsynced(spec)
+    }
+}
+
+impl Lifecycle for PostgreSql {
+    fn services(&self, cluster: &Cluster, node: NodeId, _start: Start) -> io::Result<Vec<Service>> {
+        let own = cluster.node(node);
+        let access = own.write("pg_hba.conf", ACCESS)?;
+        let mut command = Command::new("unshare");
+        command.args(AS_NOBODY).args(["sh", "-c", &script(cluster, node)?, "sh"]);
+        let own_settings = [
+            format!("listen_addresses={}", own.ip),
+            format!("hba_file={}", access.display()),
+            // A standby reports this name to the primary.
+            format!("cluster_name={}", own.name),
+            format!("{STANDBYS}={}", synchronous_standbys(cluster)),
+        ];
+        for setting in SETTINGS.into_iter().chain(own_settings.iter().map(String::as_str)) {
+            command.args(["-c", setting]);
+        }
+        for (name, value) in &cluster.spec().server_settings {
+            command.args(["-c", &format!("{name}={value}")]);
+        }
+        Ok(vec![Service { name: "postgres", command }])
+    }
+
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        self.create(cluster, PRIMARY_NODE)
+    }
+}
+
+impl Health for PostgreSql {
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let is_standby = ask_once(cluster, node, None, IS_STANDBY);
+        Box::pin(
+            async move { Ok(if is_standby.await? == "t" { Role::Follower } else { Role::Leader }) },
+        )
+    }
+}
+
+impl Admission for PostgreSql {
+    /// A standby starts with a copy of the primary's data. A primary that has lost its disk is never admitted.
+    fn admit(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+        start: Start,
+    ) -> Pending<Result<(), String>> {
+        if node == PRIMARY_NODE {
+            let is_first = start == Start::First;
+            let lost = || Err("the primary has lost its disk, and there is no failover".to_owned());
+            return Box::pin(std::future::ready(if is_first { Ok(()) } else { lost() }));
+        }
+        let answer = ask_once(cluster, PRIMARY_NODE, None, "SELECT 1");
+        Box::pin(async move { answer.await.map(|_| ()) })
+    }
+}
+
+impl Clients for PostgreSql {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Registers>::boxed(cluster)
     }
@@ -271,7 +277,7 @@ impl TestData for PostgreSql {
     }
 
     fn create(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let usual = if cluster.setup().value_size == 0 {
+        let usual = if cluster.spec().clients.value_size == 0 {
             "CREATE TABLE quorate_registers (key int PRIMARY KEY, value bigint NOT NULL)"
         } else {
             "CREATE TABLE quorate_registers (key int PRIMARY KEY, value bigint NOT NULL, payload bytea)"
@@ -319,7 +325,7 @@ impl TestData for PostgreSql {
 
 /// Whether the cluster has reported the settings of PostgreSQL, which other products with its protocol lack.
 fn is_discovered(cluster: &Cluster) -> bool {
-    cluster.setup().reported(STANDBYS).is_some()
+    cluster.spec().reported(STANDBYS).is_some()
 }
 
 /// The `synchronous_commit` that waits for the disk of the primary, but for no standby of a cluster that already runs.

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 
 use super::session::Session;
 use crate::cluster::http::Http;
-use crate::cluster::setup::{Peer, Setup, View};
+use crate::cluster::view::{Peer, View};
 use crate::databases::live::Member;
 use crate::databases::postgresql::patroni::add_unknown_candidates;
 use crate::model::topology::Role;
@@ -87,10 +87,13 @@ impl Patroni {
         inside: (&str, &str),
     ) -> Self {
         let port = given_port(member).ok().flatten();
-        let is_forwarded = member.access.setup.is_some_and(Setup::is_forwarded);
+        let is_forwarded = member.access.spec.as_ref().is_some_and(|spec| spec.site.is_forwarded());
         let api = port.unwrap_or(PORT);
-        let published =
-            member.access.setup.and_then(|setup| setup.published.host_port(&member.name, api));
+        let published = member
+            .access
+            .spec
+            .as_ref()
+            .and_then(|spec| spec.site.published.host_port(&member.name, api));
         // A client that uses the container's own address also uses the ports inside it.
         let is_direct = member.address().to_string() == inside.0;
         let at = SocketAddr::new(

@@ -8,9 +8,13 @@ use std::io;
 use std::sync::Arc;
 
 use self::amqp::{Published, Queue, Session, SessionError};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{
+    Admission, Clients, Facts, Guarantees, Health, Lifecycle,
+};
 use crate::databases::live::client::{self, AnyClient, Broken, SessionClient};
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
-use crate::databases::live::{Cluster, Modes, Pending, Role, Service, Start, System};
+use crate::databases::live::{Cluster, Modes, Pending, Role, Service, Start};
 use crate::model::client::{Action, KnownError, Request, Response, stored_value};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::{Key, NodeId, Object};
@@ -87,12 +91,14 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(super) struct RabbitMq;
 
-impl System for RabbitMq {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for RabbitMq {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for RabbitMq {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         let (condition, because, reason, remedy) = match modes.write {
             QUORUM => (
                 Condition::AtLeastOnce,
@@ -131,12 +137,33 @@ impl System for RabbitMq {
                      partitions\"; Kingsbury on RabbitMQ, 2014",
         }
     }
+}
 
+impl Lifecycle for RabbitMq {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let command = node::command(cluster, node, start)?;
         Ok(vec![Service { name: "rabbitmq", command }])
     }
 
+    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move { make_sure(&cluster).await.map_err(told) })
+    }
+}
+
+impl Health for RabbitMq {
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let cluster = Arc::clone(cluster);
+        Box::pin(async move {
+            // The leader of a quorum queue is unknown; any other queue 0 lives on the first node.
+            let is_home = node == 0 && cluster.modes.write != QUORUM;
+            let session = open(&cluster, node).await;
+            session.map(|_| if is_home { Role::Leader } else { Role::Follower }).map_err(told)
+        })
+    }
+}
+
+impl Admission for RabbitMq {
     /// Other nodes wait until the first one is ready, since joining fails while it creates its tables.
     fn admit(
         &self,
@@ -150,22 +177,9 @@ impl System for RabbitMq {
             if joins { open(&cluster, 0).await.map(drop).map_err(told) } else { Ok(()) }
         })
     }
+}
 
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move {
-            // The leader of a quorum queue is unknown; any other queue 0 lives on the first node.
-            let is_home = node == 0 && cluster.modes.write != QUORUM;
-            let session = open(&cluster, node).await;
-            session.map(|_| if is_home { Role::Leader } else { Role::Follower }).map_err(told)
-        })
-    }
-
-    fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
-        let cluster = Arc::clone(cluster);
-        Box::pin(async move { make_sure(&cluster).await.map_err(told) })
-    }
-
+impl Clients for RabbitMq {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         SessionClient::<Open>::boxed(cluster)
     }

@@ -25,10 +25,11 @@ use super::server::{
 };
 use super::wire::command;
 use super::{existing, keys};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::{
     AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Program, Role, Service, Start,
-    System, SystemInfo, TestData,
+    SystemInfo,
 };
 use crate::model::client::{Client, KnownError, Request, Response};
 use crate::model::promise::Promise;
@@ -105,40 +106,41 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(crate) struct RedisCluster;
 
-impl System for RedisCluster {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for RedisCluster {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
-    }
-
-    fn check(&self, modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        existing::check_shards(modes, setup)
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         Some(RIGHT_CLOCKS)
     }
 
-    fn promise(&self, modes: Modes) -> Promise {
+    fn check(&self, modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        existing::check_shards(modes, spec)
+    }
+}
+
+impl Guarantees for RedisCluster {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
         let because = match modes.write {
             ASYNC => "a write is acknowledged before the replica has it",
             _ => "WAIT counts the replica, but an isolated primary still answers reads",
         };
-        eventual(
+        let usual = eventual(
             because,
             "An isolated primary keeps acknowledging writes and answering reads until it notices. Its \
              replica is elected in its place, and writes that the replica lacks are discarded.",
             "Redis documentation, \"Redis cluster specification\", \"Write safety\"",
-        )
+        );
+        existing::promise(usual, spec)
     }
 
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        existing::promise(self.promise(modes), setup)
+    fn unsynced(&self, _modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        existing::unsynced(spec)
     }
+}
 
-    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        existing::unsynced(setup)
-    }
-
+impl Lifecycle for RedisCluster {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let service = |server: (u16, &'static str)| {
@@ -156,10 +158,22 @@ impl System for RedisCluster {
         SERVERS.into_iter().map(service).collect()
     }
 
+    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
+        let [primary, replica] = SERVERS.map(|(port, _)| cluster.node(node).at(port));
+        Box::pin(async move {
+            expect_replication(primary, "connected_slaves:1").await?;
+            expect_replication(replica, "master_link_status:up").await?;
+            expect_up(primary).await?;
+            expect_up(replica).await
+        })
+    }
+}
+
+impl Health for RedisCluster {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let servers = endpoints(cluster, node);
         // A takeover can only be counted within one shard, so a cluster that already runs has one leader.
-        let is_discovered = cluster.setup().view().is_some();
+        let is_discovered = cluster.spec().view().is_some();
         Box::pin(async move {
             for server in servers {
                 let is_leader = if is_discovered {
@@ -174,21 +188,9 @@ impl System for RedisCluster {
             Ok(Role::Follower)
         })
     }
+}
 
-    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        let [primary, replica] = SERVERS.map(|(port, _)| cluster.node(node).at(port));
-        Box::pin(async move {
-            expect_replication(primary, "connected_slaves:1").await?;
-            expect_replication(replica, "master_link_status:up").await?;
-            expect_up(primary).await?;
-            expect_up(replica).await
-        })
-    }
-
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&RedisCluster)
-    }
-
+impl Clients for RedisCluster {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let options = options(cluster);
         let lines = [Line::default(), Line::default()];
@@ -204,9 +206,9 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
         // No release with strings could connect to a cluster that already runs.
         has_strings: false,
         replicas: usize::from(cluster.modes.write == WAIT_ONE),
-        value_size: cluster.setup().value_size,
+        value_size: cluster.spec().clients.value_size,
         errors: FACTS.errors,
-        setup: cluster.setup(),
+        spec: Arc::clone(cluster.spec()),
     }
 }
 
@@ -261,7 +263,7 @@ impl Client for ClusterClient {
     async fn invoke(&mut self, request: Request) -> Response {
         let mut answer = Response::Unavailable;
         for (line, server) in self.lines.iter_mut().zip(endpoints(&self.cluster, request.node)) {
-            answer = line.ask(server, self.options, request.operation).await;
+            answer = line.ask(server, &self.options, request.operation).await;
             if answer != Response::Error(&MOVED) {
                 break;
             }

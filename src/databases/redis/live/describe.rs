@@ -8,7 +8,7 @@ use super::strings;
 use super::watchers::{self, MASTER};
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::databases::live::PASSWORD;
 use crate::model::topology::Role;
 use crate::support::time::{MILLISECOND, Nanos};

@@ -10,7 +10,8 @@ use super::server::{ANY, ASYNC, CommandOptions, SERVER, WAIT_MAJORITY, WAIT_ONE,
 use super::watchers::MASTER;
 use super::{Redis, RedisCluster, cluster, sentinel, shards, strings};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, View};
 use crate::databases::live::{
     Cluster, DataLossHazard, Dialect, Modes, Pending, System, TestData, UrlOption,
 };
@@ -46,8 +47,8 @@ impl TestData for Redis {
         &DIALECT
     }
 
-    fn variants(&self) -> &'static [&'static dyn System] {
-        &[&RedisCluster]
+    fn variants(&self) -> Vec<&'static System> {
+        System::called("redis-cluster").into_iter().collect()
     }
 
     fn describe(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<io::Result<View>> {
@@ -58,8 +59,8 @@ impl TestData for Redis {
         merge::conclude(discovered)
     }
 
-    fn is_buffered(&self, _modes: Modes, setup: &Setup) -> bool {
-        unsynced(setup).is_some()
+    fn is_buffered(&self, _modes: Modes, spec: &ClusterSpec) -> bool {
+        unsynced(spec).is_some()
     }
 
     fn home(&self) -> &'static str {
@@ -67,7 +68,7 @@ impl TestData for Redis {
     }
 
     fn exists(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<bool, String>> {
-        if strings::are_used(cluster.setup()) {
+        if strings::are_used(cluster.spec()) {
             return Box::pin(strings::exist(server(cluster, node)));
         }
         Box::pin(keys::exist(server(cluster, node)))
@@ -78,7 +79,7 @@ impl TestData for Redis {
     }
 
     fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
-        if strings::are_used(cluster.setup()) {
+        if strings::are_used(cluster.spec()) {
             return Box::pin(strings::remove(server(cluster, node)));
         }
         Box::pin(keys::remove(server(cluster, node)))
@@ -107,8 +108,8 @@ impl TestData for RedisCluster {
         merge::conclude(discovered)
     }
 
-    fn is_buffered(&self, _modes: Modes, setup: &Setup) -> bool {
-        unsynced(setup).is_some()
+    fn is_buffered(&self, _modes: Modes, spec: &ClusterSpec) -> bool {
+        unsynced(spec).is_some()
     }
 
     fn home(&self) -> &'static str {
@@ -128,7 +129,7 @@ impl TestData for RedisCluster {
         cluster: &Arc<Cluster>,
         _node: NodeId,
     ) -> Pending<Result<Option<String>, String>> {
-        let shards = cluster.setup().view().map_or(&[][..], shards::of);
+        let shards = cluster.spec().view().map_or(&[][..], shards::of);
         let counts = || shards.iter().map(|shard| shard.replicas.len() - 1);
         let phrase = counts().min().zip(counts().max()).map(|range| {
             let replicas = match range {
@@ -154,7 +155,7 @@ impl TestData for RedisCluster {
 async fn rehearse(server: Endpoint, options: CommandOptions) -> Result<(), String> {
     let mut server = look(server).await?;
     let explained = if options.has_strings { strings::explained } else { keys::explained };
-    for command in rehearsal(options) {
+    for command in rehearsal(&options) {
         match server.call(&command).await {
             Err(error) if error.code() != "MOVED" => return Err(explained(&error)),
             _ => {}
@@ -164,8 +165,8 @@ async fn rehearse(server: Endpoint, options: CommandOptions) -> Result<(), Strin
 }
 
 /// The number of replicas that WAIT has to count outside cluster mode, in a run with so many nodes.
-pub(super) fn awaited(modes: Modes, setup: &Setup, nodes: usize) -> usize {
-    let servers = setup.view().map_or(nodes, |view| {
+pub(super) fn awaited(modes: Modes, spec: &ClusterSpec, nodes: usize) -> usize {
+    let servers = spec.view().map_or(nodes, |view| {
         let known = view.members.iter().filter(|peer| peer.node.has_data()).count();
         known.max(count(view, CONNECTED).map_or(0, |replicas| replicas + 1))
     });
@@ -177,15 +178,15 @@ pub(super) fn awaited(modes: Modes, setup: &Setup, nodes: usize) -> usize {
 }
 
 /// Checks that a primary and its replicas can be tested in these modes.
-pub(super) fn check(modes: Modes, setup: &Setup, nodes: usize) -> Result<(), String> {
-    let Some(view) = setup.view() else { return Ok(()) };
-    if let Some(sentinel) = setup.nodes.iter().find(|node| !node.has_data()) {
+pub(super) fn check(modes: Modes, spec: &ClusterSpec, nodes: usize) -> Result<(), String> {
+    let Some(view) = spec.view() else { return Ok(()) };
+    if let Some(sentinel) = spec.nodes.iter().find(|node| !node.has_data()) {
         return Err(format!(
             "{} is a Sentinel; expected its address alone, ?members=all, or the addresses of the servers",
             sentinel.name
         ));
     }
-    if !setup.nodes.iter().any(|node| node.is(Role::Primary)) {
+    if !spec.nodes.iter().any(|node| node.is(Role::Primary)) {
         return Err("none of the nodes is the primary; expected its address in the URL".to_owned());
     }
     let major = view.version.split('.').next().and_then(|major| major.parse::<u32>().ok());
@@ -195,7 +196,7 @@ pub(super) fn check(modes: Modes, setup: &Setup, nodes: usize) -> Result<(), Str
             view.title()
         ));
     }
-    let needed = awaited(modes, setup, nodes);
+    let needed = awaited(modes, spec, nodes);
     match count(view, CONNECTED) {
         Some(connected) if modes.write != ASYNC && connected < needed.max(1) => Err(format!(
             "--write {} waits for replicas, but the primary has {connected} of the {} that it needs; expected \
@@ -208,15 +209,15 @@ pub(super) fn check(modes: Modes, setup: &Setup, nodes: usize) -> Result<(), Str
 }
 
 /// Checks that all shards can be tested in these modes.
-pub(super) fn check_shards(modes: Modes, setup: &Setup) -> Result<(), String> {
-    let Some(view) = setup.view() else { return Ok(()) };
+pub(super) fn check_shards(modes: Modes, spec: &ClusterSpec) -> Result<(), String> {
+    let Some(view) = spec.view() else { return Ok(()) };
     if shards::of(view).is_empty() {
         return Err("no node serves any slot; expected a cluster that has been created".to_owned());
     }
     for shard in shards::of(view) {
         let mut nodes = shard.replicas.iter().map(|member| &view.members[*member].node);
         let primary = nodes.next().map_or("", |node| &node.name);
-        if !setup.nodes.iter().any(|node| node.name == primary) {
+        if !spec.nodes.iter().any(|node| node.name == primary) {
             return Err(format!(
                 "{primary}, the primary of {}, is not among the nodes that are tested; expected all primaries to be \
                  up, and in the URL unless that has only one address",
@@ -234,10 +235,10 @@ pub(super) fn check_shards(modes: Modes, setup: &Setup) -> Result<(), String> {
 }
 
 /// The guarantee with the discovered settings, given that of the clusters that Quorate starts.
-pub(super) fn promise(usual: Promise, setup: &Setup) -> Promise {
-    let Some(view) = setup.view() else { return usual };
-    let has_replicas = view.variant.is_none() && setup.nodes.len() > 1;
-    let because = match setup.reported(READ_ONLY) {
+pub(super) fn promise(usual: Promise, spec: &ClusterSpec) -> Promise {
+    let Some(view) = spec.view() else { return usual };
+    let has_replicas = view.variant.is_none() && spec.nodes.len() > 1;
+    let because = match spec.reported(READ_ONLY) {
         Some("no") if has_replicas => "replicas accept writes (replica-read-only no)",
         None if has_replicas => "without +info, it is unknown whether replicas accept writes",
         _ => return usual,
@@ -253,8 +254,8 @@ pub(super) fn promise(usual: Promise, setup: &Setup) -> Promise {
 }
 
 /// Why a server that is killed forgets its data; `None` if all keep a log.
-pub(super) fn unsynced(setup: &Setup) -> Option<DataLossHazard> {
-    let reason = match setup.view()?.settings.get(APPEND_ONLY).map(String::as_str) {
+pub(super) fn unsynced(spec: &ClusterSpec) -> Option<DataLossHazard> {
+    let reason = match spec.view()?.settings.get(APPEND_ONLY).map(String::as_str) {
         Some("yes") => return None,
         Some(_) => {
             "With appendonly no, a primary restarts with its last snapshot, if any, and its replicas follow it."

@@ -3,7 +3,7 @@
 use super::describe::{APPEND_ONLY, CLUSTER, MIN_REPLICAS, READS_WHEN_DOWN, STALE_DATA, SYNC};
 use super::merge::{count, is, is_server};
 use super::watchers::QUORUM;
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::cluster::{Impairment, Otherwise, Unknown};
 use crate::model::topology::{Placement, ReplicaSet, Role};
 

@@ -1,29 +1,28 @@
 //! The maintenance, log and settings of Redis with Sentinel.
 
+use super::Redis;
 use super::describe::SYNC;
 use super::server::{SERVER, look};
 use super::wire::command;
-use crate::databases::internals::{CampaignScale, Cause, Internals, Moment, ServerSetting};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::internals::{CampaignScale, Internals, ServerSetting};
+use crate::databases::live::capabilities::{Maintain, MemberRequest};
 use crate::databases::live::{Cluster, Pending};
-use crate::model::nemesis::{FaultKind, Maintenance, Trigger};
+use crate::model::nemesis::{Cause, FaultKind, Maintenance, Moment, Trigger};
 use crate::model::protocol::NodeId;
 
 pub(crate) const INTERNALS: Internals = Internals {
-    maintenance: &[
-        (Maintenance::Compact, |all, node| execute(all, node, "BGREWRITEAOF")),
-        (Maintenance::Snapshot, |all, node| execute(all, node, "BGSAVE")),
-    ],
     moments: &[
         Moment {
-            trigger: Trigger::Log("file rewriting started"),
+            trigger: Trigger::log("file rewriting started"),
             cause: Cause::During(&FaultKind::COMPACT),
         },
         Moment {
-            trigger: Trigger::Log("Background saving started"),
+            trigger: Trigger::log("Background saving started"),
             cause: Cause::During(&FaultKind::SNAPSHOT),
         },
         Moment {
-            trigger: Trigger::Log("Full resync from"),
+            trigger: Trigger::log("Full resync from"),
             cause: Cause::After(&FaultKind::CRASH),
         },
     ],
@@ -41,14 +40,24 @@ pub(crate) const INTERNALS: Internals = Internals {
         },
     ]),
     // With `everysec`, it postpones writing its file for up to two seconds while the last sync is still running.
-    defers_writes: |setup| {
-        let own = setup.server_settings.get(SYNC).map(String::as_str);
-        own.or(setup.reported(SYNC)).is_none_or(|sync| sync == "everysec")
+    defers_writes: |spec| {
+        let own = spec.server_settings.get(SYNC).map(String::as_str);
+        own.or(spec.reported(SYNC)).is_none_or(|sync| sync == "everysec")
     },
     has_value_sizes: true,
     campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
     ..Internals::UNKNOWN
 };
+
+impl Maintain for Redis {
+    fn request(&self, what: Maintenance, _: &ClusterSpec) -> Option<MemberRequest> {
+        match what {
+            Maintenance::Compact => Some(|cluster, node| execute(cluster, node, "BGREWRITEAOF")),
+            Maintenance::Snapshot => Some(|cluster, node| execute(cluster, node, "BGSAVE")),
+            Maintenance::Defragment | Maintenance::Lead => None,
+        }
+    }
+}
 
 fn execute(cluster: &Cluster, node: NodeId, words: &'static str) -> Pending<Result<(), String>> {
     let server = cluster.node(node).endpoint(SERVER);

@@ -7,7 +7,8 @@ use super::describe::{
 };
 use super::watchers::QUORUM;
 use super::{health, strings};
-use crate::cluster::setup::{Discovered, Helper, Peer, Stored, View};
+use crate::cluster::site::Helper;
+use crate::cluster::view::{Discovered, Peer, Stored, View};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::model::topology::Role;
 

@@ -13,10 +13,11 @@ use super::server::{
     WAIT_MAJORITY, WAIT_ONE, WAIT_TOO_FEW, eventual, expect_replication, leads, look, settings,
 };
 use super::wire::{Fields, command};
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::{
     AnyClient, Cluster, DataLossHazard, Mode, Modes, Pending, Program, Role, Service, Start,
-    System, SystemInfo, TestData,
+    SystemInfo,
 };
 use crate::model::client::{Client, KnownError, Request, Response};
 use crate::model::promise::Promise;
@@ -70,41 +71,42 @@ const FACTS: SystemInfo = SystemInfo {
 #[derive(Debug)]
 pub(crate) struct Redis;
 
-impl System for Redis {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for Redis {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
-    }
-
-    fn check(&self, modes: Modes, setup: &Setup, nodes: usize) -> Result<(), String> {
-        existing::check(modes, setup, nodes)
     }
 
     fn clock_skew_unsupported(&self) -> Option<&'static str> {
         Some(RIGHT_CLOCKS)
     }
 
-    fn promise(&self, modes: Modes) -> Promise {
+    fn check(&self, modes: Modes, spec: &ClusterSpec, nodes: usize) -> Result<(), String> {
+        existing::check(modes, spec, nodes)
+    }
+}
+
+impl Guarantees for Redis {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise {
         let because = match modes.write {
             ASYNC => "a write is acknowledged before any replica has it",
             WAIT_ONE => "WAIT counts replicas, but Sentinel may promote one that was not counted",
             _ => "WAIT counts replicas, but a primary that was replaced still answers reads",
         };
-        eventual(
+        let usual = eventual(
             because,
             "After a failover, the old primary discards writes that the new one lacks. Until it learns of \
              the failover, it keeps acknowledging writes and answering reads.",
             "Redis documentation, \"Replication\" and \"WAIT\"; Kingsbury on Redis, 2013",
-        )
+        );
+        existing::promise(usual, spec)
     }
 
-    fn promise_in(&self, modes: Modes, setup: &Setup) -> Promise {
-        existing::promise(self.promise(modes), setup)
+    fn unsynced(&self, _modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        existing::unsynced(spec)
     }
+}
 
-    fn unsynced_in(&self, _modes: Modes, setup: &Setup) -> Option<DataLossHazard> {
-        existing::unsynced(setup)
-    }
-
+impl Lifecycle for Redis {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         // Both processes update these files, and must find their own versions when they restart.
@@ -128,11 +130,6 @@ impl System for Redis {
         ])
     }
 
-    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
-        let leads = leads(cluster.node(node).endpoint(SERVER));
-        Box::pin(async move { Ok(if leads.await? { Role::Leader } else { Role::Follower }) })
-    }
-
     fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<(), String>> {
         let cluster = Arc::clone(cluster);
         Box::pin(async move { ready(&cluster, node).await })
@@ -142,11 +139,16 @@ impl System for Redis {
         let cluster = Arc::clone(cluster);
         Box::pin(async move { watch(&cluster).await })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&Redis)
+impl Health for Redis {
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
+        let leads = leads(cluster.node(node).endpoint(SERVER));
+        Box::pin(async move { Ok(if leads.await? { Role::Leader } else { Role::Follower }) })
     }
+}
 
+impl Clients for Redis {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         let options = options(cluster);
         AnyClient::new(RedisClient { cluster: Arc::clone(cluster), options, line: Line::default() })
@@ -158,11 +160,11 @@ pub(super) fn options(cluster: &Cluster) -> CommandOptions {
     CommandOptions {
         greeting: None,
         reads_like_writes: cluster.modes.read != ANY,
-        has_strings: super::strings::are_used(cluster.setup()),
-        replicas: existing::awaited(cluster.modes, cluster.setup(), cluster.nodes.len()),
-        value_size: cluster.setup().value_size,
+        has_strings: super::strings::are_used(cluster.spec()),
+        replicas: existing::awaited(cluster.modes, cluster.spec(), cluster.nodes.len()),
+        value_size: cluster.spec().clients.value_size,
         errors: FACTS.errors,
-        setup: cluster.setup(),
+        spec: Arc::clone(cluster.spec()),
     }
 }
 
@@ -177,7 +179,7 @@ fn server_file(cluster: &Cluster, node: NodeId) -> String {
     if let Some(primary) = first_primary(cluster, node) {
         text += &format!("replicaof {} {SERVER}\n", primary.ip());
     }
-    for (name, value) in &cluster.setup().server_settings {
+    for (name, value) in &cluster.spec().server_settings {
         text += &format!("{name} {value}\n");
     }
     text
@@ -248,7 +250,7 @@ struct RedisClient {
 impl Client for RedisClient {
     async fn invoke(&mut self, request: Request) -> Response {
         let server = self.cluster.node(request.node).endpoint(SERVER);
-        self.line.ask(server, self.options, request.operation).await
+        self.line.ask(server, &self.options, request.operation).await
     }
 
     fn disconnect(&mut self) {

@@ -2,13 +2,14 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::keys::hash_of;
 use super::strings;
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::padding::padded;
 use crate::databases::live::{Cluster, Member};
 use crate::model::client::{Action, KnownError, Operation, Response, stored_value};
@@ -126,7 +127,7 @@ pub(super) fn settings(node: &Member, port: u16, dir: &Path) -> String {
 /// The servers of a node of Redis Cluster: two if Quorate has started it.
 pub(super) fn endpoints(cluster: &Cluster, node: NodeId) -> Vec<Endpoint> {
     let ports: &[u16] =
-        if cluster.setup().view().is_some() { &[SERVER] } else { &[SERVER, SERVER + 1] };
+        if cluster.spec().view().is_some() { &[SERVER] } else { &[SERVER, SERVER + 1] };
     ports.iter().map(|port| cluster.node(node).endpoint(*port)).collect()
 }
 
@@ -177,7 +178,7 @@ async fn greeted(server: &Endpoint, greeting: Option<&str>) -> Result<Connection
 }
 
 /// How clients send commands.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct CommandOptions {
     /// A command to send first on each connection.
     pub(super) greeting: Option<&'static str>,
@@ -191,7 +192,7 @@ pub(super) struct CommandOptions {
     pub(super) value_size: usize,
     /// The meaning of error messages.
     pub(super) errors: &'static [KnownError],
-    pub(super) setup: &'static Setup,
+    pub(super) spec: Arc<ClusterSpec>,
 }
 
 /// A client's connection to one server at a time, opened on demand.
@@ -205,7 +206,7 @@ impl Line {
     pub(super) async fn ask(
         &mut self,
         server: impl Into<Endpoint>,
-        options: CommandOptions,
+        options: &CommandOptions,
         operation: Operation,
     ) -> Response {
         let server = server.into();
@@ -220,7 +221,7 @@ impl Line {
         answer.unwrap_or_else(|error| match error {
             CommandError::Said(ref text) => {
                 let in_table = KnownError::with_code(options.errors, error.code());
-                Response::Error(options.setup.meaning(in_table, text))
+                Response::Error(options.spec.meaning(in_table, text))
             }
             CommandError::Broken(_) => {
                 self.open = None;
@@ -236,7 +237,7 @@ impl Line {
 }
 
 /// The commands of clients with these options, in an order that leaves nothing behind.
-pub(super) fn rehearsal(options: CommandOptions) -> Vec<Command> {
+pub(super) fn rehearsal(options: &CommandOptions) -> Vec<Command> {
     let remove = command("DEL").arg(hash_of(0));
     let mut all: Vec<Command> = options.greeting.map(command).into_iter().collect();
     all.extend([remove.clone(), read(options, 0), write(options, 0, 0), remove]);
@@ -245,7 +246,7 @@ pub(super) fn rehearsal(options: CommandOptions) -> Vec<Command> {
 }
 
 /// Adds the key of a register, or its hash and its field.
-fn of(command: Command, options: CommandOptions, register: Key) -> Command {
+fn of(command: Command, options: &CommandOptions, register: Key) -> Command {
     if options.has_strings {
         command.arg(strings::key_of(register))
     } else {
@@ -253,19 +254,19 @@ fn of(command: Command, options: CommandOptions, register: Key) -> Command {
     }
 }
 
-fn read(options: CommandOptions, register: Key) -> Command {
+fn read(options: &CommandOptions, register: Key) -> Command {
     let (text, verb) = if options.has_strings { (GET_STRING, "GET") } else { (GET, "HGET") };
     of(if options.reads_like_writes { script(text) } else { command(verb) }, options, register)
 }
 
-fn write(options: CommandOptions, register: Key, value: Value) -> Command {
+fn write(options: &CommandOptions, register: Key, value: Value) -> Command {
     let verb = if options.has_strings { "SET" } else { "HSET" };
     of(command(verb), options, register).arg(padded(value, options.value_size))
 }
 
 async fn ask(
     connection: &mut Connection,
-    options: CommandOptions,
+    options: &CommandOptions,
     Operation { key, action }: Operation,
 ) -> Result<Response, CommandError> {
     match action {
@@ -303,7 +304,7 @@ fn found(reply: &Reply, response: fn(Option<Value>) -> Response) -> Response {
 /// Waits until enough replicas have the last write on this connection.
 async fn acknowledge(
     connection: &mut Connection,
-    options: CommandOptions,
+    options: &CommandOptions,
 ) -> Result<Response, CommandError> {
     if options.replicas == 0 {
         return Ok(Response::Written);
@@ -330,7 +331,8 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::databases::live::System as _;
+
+    use crate::databases::live::capabilities::Facts;
 
     /// The response to a write with WAIT if the server sends these replies.
     async fn written(replies: &'static str) -> Response {
@@ -341,9 +343,9 @@ mod tests {
             stream.write_all(replies.as_bytes()).await?;
             stream.read_to_end(&mut Vec::new()).await
         });
-        let errors = super::super::RedisCluster.facts().errors;
+        let errors = Facts::facts(&super::super::RedisCluster).errors;
         let options = CommandOptions {
-            setup: Setup::usual(),
+            spec: Arc::default(),
             greeting: None,
             reads_like_writes: false,
             has_strings: false,
@@ -351,7 +353,7 @@ mod tests {
             value_size: 0,
             errors,
         };
-        Line::default().ask(address, options, Operation { key: 0, action: Action::Write(1) }).await
+        Line::default().ask(address, &options, Operation { key: 0, action: Action::Write(1) }).await
     }
 
     #[tokio::test]

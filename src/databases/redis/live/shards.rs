@@ -1,6 +1,6 @@
 //! The members and shards of Redis Cluster, as `CLUSTER NODES` lists them.
 
-use crate::cluster::setup::{Peer, Stored, View};
+use crate::cluster::view::{Peer, Stored, View};
 use crate::model::topology::{Placement, ReplicaSet, Role};
 use crate::support::time::{Nanos, SECOND};
 

@@ -4,7 +4,7 @@
 use super::server::look;
 use super::wire::{Command, CommandError, Connection, Reply, command};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::Setup;
+use crate::cluster::spec::ClusterSpec;
 use crate::compat::release::before_0_2;
 use crate::model::protocol::Key;
 
@@ -14,11 +14,11 @@ pub(super) const SETTING: (&str, &str) = ("registers", "strings");
 pub(super) const RIGHTS: &str = "~quorate:* +scan +del +get +set +eval +wait";
 
 /// Whether the registers of a cluster are strings. All its clients must agree on that.
-pub(super) fn are_used(setup: &Setup) -> bool {
+pub(super) fn are_used(spec: &ClusterSpec) -> bool {
     // Other servers with this protocol often have nothing but strings.
     before_0_2()
-        || setup.server.is_some()
-        || setup.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
+        || spec.server.is_some()
+        || spec.view().is_some_and(|view| view.settings.contains_key(SETTING.0))
 }
 
 /// Whether the user may read strings, but no hashes. Changes nothing.

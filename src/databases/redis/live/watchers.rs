@@ -6,7 +6,7 @@ use super::describe::SENTINELS;
 use super::merge::count;
 use super::shards::peer;
 use super::wire::{Command, CommandError, Connection, Fields, Reply, command};
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::model::topology::Role;
 use crate::support::time::{MILLISECOND, Nanos, SECOND};
 use crate::support::wording::list;

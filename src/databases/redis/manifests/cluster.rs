@@ -1,7 +1,7 @@
 //! Redis Cluster in the output of `CLUSTER NODES` and of `redis-cli --cluster check`.
 
 use super::super::live::shards;
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::cluster::{Deployment, Impairment, Source, Unknown};
 use crate::databases::manifests::repository::Repository;
 use crate::databases::manifests::tree::Tree;

@@ -10,7 +10,7 @@ use super::session::Session;
 use super::wire::{Ask, Grant, NO_AUTH, NO_NODE};
 use super::{PREFIX, sasl};
 use crate::cluster::endpoint::Endpoint;
-use crate::cluster::setup::{Discovered, Peer, Stored, View, host_and_port};
+use crate::cluster::view::{Discovered, Peer, Stored, View, host_and_port};
 use crate::databases::zookeeper::server::ServerLine;
 use crate::model::topology::Role;
 
@@ -154,7 +154,7 @@ async fn denial(session: &mut Session, to: &Endpoint) -> io::Result<Option<Strin
         meant.fold(0, |all, grant| all | grant.permissions) & NEEDED == NEEDED
     };
     // Only the server knows its superusers and how it matches addresses and certificates.
-    let is_read_only = to.access.setup.is_some_and(|setup| setup.is_read_only);
+    let is_read_only = to.access.spec.as_ref().is_some_and(|spec| spec.is_read_only);
     let rehearsal = session.child(&format!("{PREFIX}rehearsal"));
     if gives_all(&|_| false)
         || session.ask(Ask::Children(&root)).await?.code != NO_AUTH

@@ -2,38 +2,35 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 
 use super::session::Session;
 use super::wire::Ask;
-use super::{CLIENTS, registers, server_id, server_line};
+use super::{CLIENTS, ZooKeeper, registers, server_id, server_line};
 use crate::databases::internals::{
-    CampaignScale, Cause, FalseAlarms, Internals, Membership, Moment, Replica, ServerSetting,
-    SnapshotTransfer, pending,
+    CampaignScale, FalseAlarms, Internals, ServerSetting, SnapshotTransfer, pending,
 };
-use crate::databases::live::Cluster;
-use crate::model::nemesis::{FaultKind, Trigger};
+use crate::databases::live::capabilities::{Done, Members, Replica, Replicas};
+use crate::databases::live::{Cluster, Pending};
+use crate::model::nemesis::{Cause, FaultKind, Moment, Trigger};
 use crate::model::protocol::NodeId;
 
 const GETTING_SNAPSHOT: &str = "Getting a snapshot from leader";
 
 pub(crate) const INTERNALS: Internals = Internals {
-    membership: Some(Membership {
-        remove: |all, node| pending(all, |all| async move { reconfigure(&all, node, false).await }),
-        add: |all, node| pending(all, |all| async move { reconfigure(&all, node, true).await }),
-    }),
     checksummed_files: &["version-2/log.*", "version-2/snapshot.*"],
     moments: &[
-        Moment { trigger: Trigger::Log("Getting a "), cause: Cause::After(&FaultKind::CRASH) },
+        Moment { trigger: Trigger::log("Getting a "), cause: Cause::After(&FaultKind::CRASH) },
         Moment {
-            trigger: Trigger::Log("Learner received NEWLEADER"),
+            trigger: Trigger::log("Learner received NEWLEADER"),
             cause: Cause::After(&FaultKind::CRASH),
         },
         Moment {
-            trigger: Trigger::Log("Learner received UPTODATE"),
+            trigger: Trigger::log("Learner received UPTODATE"),
             cause: Cause::After(&FaultKind::CRASH),
         },
         Moment {
-            trigger: Trigger::Log(GETTING_SNAPSHOT),
+            trigger: Trigger::log(GETTING_SNAPSHOT),
             cause: Cause::After(&FaultKind::ISOLATE_UNTIL_SNAPSHOT),
         },
     ],
@@ -51,9 +48,6 @@ pub(crate) const INTERNALS: Internals = Internals {
             "Reading configuration from",
         ],
         repeated_as: "Digests are not matching",
-    }),
-    read_replica: Some(|all, node| {
-        pending(all, |all| async move { replica(&all, node).await.map(Some) })
     }),
     settings: Some(&[
         ServerSetting {
@@ -76,6 +70,26 @@ pub(crate) const INTERNALS: Internals = Internals {
     campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
     ..Internals::UNKNOWN
 };
+
+impl Members for ZooKeeper {
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        pending(cluster, |cluster| async move { reconfigure(&cluster, node, false).await })
+    }
+
+    fn add(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        pending(cluster, |cluster| async move { reconfigure(&cluster, node, true).await })
+    }
+}
+
+impl Replicas for ZooKeeper {
+    fn read(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<Replica>, String>> {
+        pending(cluster, |cluster| async move { replica(&cluster, node).await.map(Some) })
+    }
+}
 
 /// Adds or removes a server through any other one. Repeating either changes nothing.
 async fn reconfigure(cluster: &Cluster, node: NodeId, joins: bool) -> io::Result<()> {

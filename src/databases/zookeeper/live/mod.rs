@@ -18,11 +18,13 @@ pub(super) use self::internals::INTERNALS;
 use self::registers::ZooKeeperClient;
 use self::session::Session;
 use self::wire::{Ask, NO_NODE};
-use crate::cluster::setup::{Discovered, Setup, View};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, View};
+use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::databases::live::client::AnyClient;
 use crate::databases::live::facts::{Mode, Program, SystemInfo};
 use crate::databases::live::{
-    Cluster, Dialect, Modes, Pending, Role, Service, Start, System, TestData, UrlOption,
+    Cluster, Dialect, Modes, Pending, Role, Service, Start, TestData, UrlOption,
 };
 use crate::model::client::KnownError;
 use crate::model::promise::{Condition, Promise};
@@ -114,16 +116,18 @@ fn classes_in(folder: &Path) -> OsString {
 #[derive(Debug)]
 pub(super) struct ZooKeeper;
 
-impl System for ZooKeeper {
-    fn facts(&self) -> &'static SystemInfo {
+impl Facts for ZooKeeper {
+    fn facts(&self) -> &SystemInfo {
         &FACTS
     }
 
-    fn check(&self, _modes: Modes, setup: &Setup, _nodes: usize) -> Result<(), String> {
-        setup.reported(discovery::DENIED).map_or(Ok(()), |problem| Err(problem.to_owned()))
+    fn check(&self, _modes: Modes, spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        spec.reported(discovery::DENIED).map_or(Ok(()), |problem| Err(problem.to_owned()))
     }
+}
 
-    fn promise(&self, modes: Modes) -> Promise {
+impl Guarantees for ZooKeeper {
+    fn promise(&self, modes: Modes, _: &ClusterSpec) -> Promise {
         let (because, remedy) = if modes.read == SYNC {
             ("sync contacts the leader, which does not verify that it still leads", "")
         } else {
@@ -140,12 +144,14 @@ impl System for ZooKeeper {
             source: "ZooKeeper documentation, \"Consistency guarantees\"; Hunt et al., \"ZooKeeper\", 2010",
         }
     }
+}
 
+impl Lifecycle for ZooKeeper {
     fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>> {
         let own = cluster.node(node);
         let file = own.file("zoo.cfg");
         // Once members change, the server keeps its own list of them in its configuration.
-        if start != Start::Again || !cluster.setup().changes_members || !file.exists() {
+        if start != Start::Again || !cluster.spec().changes_members || !file.exists() {
             own.write("data/myid", &server_id(cluster, node).to_string())?;
             own.write("zoo.cfg", &settings(cluster, node))?;
         }
@@ -155,7 +161,9 @@ impl System for ZooKeeper {
         command.arg("org.apache.zookeeper.server.quorum.QuorumPeerMain").arg(file);
         Ok(vec![Service { name: "zookeeper", command }])
     }
+}
 
+impl Health for ZooKeeper {
     fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>> {
         let server = cluster.node(node).endpoint(CLIENTS);
         Box::pin(async move {
@@ -166,11 +174,9 @@ impl System for ZooKeeper {
             }
         })
     }
+}
 
-    fn test_data(&self) -> Option<&'static dyn TestData> {
-        Some(&ZooKeeper)
-    }
-
+impl Clients for ZooKeeper {
     fn client(&self, cluster: &Arc<Cluster>) -> AnyClient {
         AnyClient::new(ZooKeeperClient::new(cluster))
     }
@@ -248,10 +254,10 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
         own.file("data").display(),
         own.ip,
     );
-    if cluster.setup().changes_members {
+    if cluster.spec().changes_members {
         text += "reconfigEnabled=true\nstandaloneEnabled=false\nskipACL=yes\n";
     }
-    for (name, value) in &cluster.setup().server_settings {
+    for (name, value) in &cluster.spec().server_settings {
         text += &format!("{name}={value}\n");
     }
     cluster.ids().fold(text, |text, node| text + &server_line(cluster, node) + "\n")
@@ -259,16 +265,12 @@ fn settings(cluster: &Cluster, node: NodeId) -> String {
 
 /// The position of a server changes if one before it leaves, but its address does not.
 fn server_id(cluster: &Cluster, node: NodeId) -> u16 {
-    if cluster.setup().changes_members {
-        cluster.node(node).ip.octets()[3].into()
-    } else {
-        node + 1
-    }
+    if cluster.spec().changes_members { cluster.node(node).ip.octets()[3].into() } else { node + 1 }
 }
 
 fn server_line(cluster: &Cluster, node: NodeId) -> String {
     let (id, ip) = (server_id(cluster, node), cluster.node(node).ip);
     let line = format!("server.{id}={ip}:{PEERS}:{ELECTION}");
     // A reconfiguration needs the address for clients, too.
-    if cluster.setup().changes_members { format!("{line};{ip}:{CLIENTS}") } else { line }
+    if cluster.spec().changes_members { format!("{line};{ip}:{CLIENTS}") } else { line }
 }

@@ -36,7 +36,8 @@ impl Client for ZooKeeperClient {
         }
         let Some((_, session)) = &mut self.open else { return Response::Refused };
         let syncs = self.cluster.modes.read == SYNC;
-        let answer = carry_out(session, request, syncs, self.cluster.setup().value_size).await;
+        let answer =
+            carry_out(session, request, syncs, self.cluster.spec().clients.value_size).await;
         self.seen = self.seen.max(session.seen);
         answer.unwrap_or_else(|_| {
             self.open = None;

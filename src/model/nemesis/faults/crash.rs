@@ -14,7 +14,7 @@ impl FaultKind {
         changes_state: true,
         draw: |draw| {
             let (nodes, lose_unsynced) = (draw.nodes(), draw.value != 0);
-            match draw.directions.trigger {
+            match draw.directions.trigger.clone() {
                 None => Change::Kill { nodes, lose_unsynced },
                 Some(trigger) => Change::KillWhen { nodes, trigger, lose_unsynced },
             }

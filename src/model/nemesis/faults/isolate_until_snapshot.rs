@@ -1,7 +1,7 @@
 //! A follower is cut off until the others have discarded the part of their log that it lacks.
 
 use super::{FaultKind, Part};
-use crate::model::nemesis::{Change, Directions, NodeRole, Targets};
+use crate::model::nemesis::{Change, Directions, Targets};
 use crate::support::time::SECOND;
 
 impl FaultKind {
@@ -13,7 +13,7 @@ impl FaultKind {
         targets: &[Targets::One],
         usual: &[Targets::One],
         usual_times: Some((2 * SECOND, 60 * SECOND)),
-        directions: Directions { role: Some(NodeRole::Follower), ..Directions::NONE },
+        directions: &Directions::FOLLOWER,
         changes_state: false,
         draw: |draw| {
             let links = draw.links();

@@ -57,8 +57,8 @@ pub struct FaultKind {
     pub(crate) changes_state: bool,
     /// The nodes that it is limited to; `None` if it can be injected into all.
     pub(crate) restriction: Option<Restriction>,
-    /// What a workload says about this occurrence of the kind. Kinds are equal whatever their directions.
-    pub(crate) directions: Directions,
+    /// Its directions unless the workload has others.
+    pub(crate) directions: &'static Directions,
     /// Its interval and duration unless the workload chooses; `None` for those that suit the nodes.
     pub(crate) usual_times: Option<(Nanos, Nanos)>,
     /// Whether it goes through the nodes in turn.
@@ -68,7 +68,7 @@ pub struct FaultKind {
     /// What it asks of a node, if it is maintenance.
     pub(crate) maintenance: Option<Maintenance>,
     /// Draws an occurrence.
-    pub(super) draw: fn(&mut Draw<'_>) -> Change,
+    pub(crate) draw: fn(&mut Draw<'_>) -> Change,
 }
 
 impl FaultKind {
@@ -111,7 +111,7 @@ impl FaultKind {
         endangers: |_, _| {},
         changes_state: false,
         restriction: None,
-        directions: Directions::NONE,
+        directions: &Directions::NONE,
         usual_times: None,
         rolling: None,
         damages_files: false,
@@ -150,8 +150,7 @@ impl FaultKind {
 
     /// Whether it is more than the outage that it may cause, so that an outage does not show that it took effect.
     pub(crate) fn is_more_than_outage(&self) -> bool {
-        self.directions.trigger.is_some()
-            || self.part == Part::Disks
+        self.part == Part::Disks
             || self.restriction.is_some_and(|only| only.nodes == [NodeKind::System])
     }
 

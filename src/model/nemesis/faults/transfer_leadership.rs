@@ -1,7 +1,7 @@
 //! A planned change of the leader. No guarantee depends on it.
 
 use super::FaultKind;
-use crate::model::nemesis::{Change, Directions, Maintenance, NodeRole, Targets};
+use crate::model::nemesis::{Change, Directions, Maintenance, Targets};
 
 impl FaultKind {
     /// A node takes over from the leader.
@@ -10,7 +10,7 @@ impl FaultKind {
         events: ["transfer-leadership", "end-transfer"],
         maintenance: Some(Maintenance::Lead),
         targets: &[Targets::One],
-        directions: Directions { role: Some(NodeRole::Follower), ..Directions::NONE },
+        directions: &Directions::FOLLOWER,
         changes_state: false,
         draw: |draw| Change::Maintain(draw.nodes(), Maintenance::Lead),
         ..Self::BASE_OF_MAINTENANCE

@@ -203,7 +203,7 @@ impl Compared<'_> {
             .chain(0..self.plan.rows.len())
             .find(|row| database(&self.plan.rows[*row]).is_some())?;
         let row = &self.plan.rows[place];
-        let entry = if row.workload.target().is_database() {
+        let entry = if row.workload.target.is_database() {
             let promise = row.workload.promise();
             ("guaranteed", vec![format!("{} {}", guarantee(&promise), promise.reason)])
         } else {

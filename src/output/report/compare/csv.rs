@@ -25,7 +25,7 @@ impl Line<'_> {
     /// The protocol, R and W; of a real system, its name and its modes.
     fn configuration(&self) -> [String; 3] {
         let config = &self.row.workload.config;
-        match self.row.workload.system {
+        match self.row.workload.real() {
             Some(real) => {
                 [real.system.facts().name, real.modes.read, real.modes.write].map(str::to_owned)
             }

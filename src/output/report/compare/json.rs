@@ -134,12 +134,12 @@ fn seen(seen: &ClientStats) -> Json {
 
 fn configuration(row: &Row) -> Json {
     let (workload, config) = (&row.workload, &row.workload.config);
-    let has = |setting| !workload.target().is_database() && config.protocol.has(setting);
+    let has = |setting| !workload.target.is_database() && config.protocol.has(setting);
     json!({
         "name": workload.name,
         "system": database(row),
         "settings": row_name(row),
-        "protocol": (!workload.target().is_database()).then(|| config.protocol.name()),
+        "protocol": (!workload.target.is_database()).then(|| config.protocol.name()),
         "n": config.n,
         "r": has(Setting::R).then_some(config.r),
         "w": has(Setting::W).then_some(config.w),

@@ -76,32 +76,32 @@ impl Compared<'_> {
 }
 
 /// Whether every configuration kept its guarantee.
-pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
+pub(crate) fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
     Compared::with(question, comparison, |compared| compared.headline())
 }
 
 /// The headline, a table for each condition, and the recommendation.
-pub fn comparison_table(question: &ComparisonPlan, comparison: &Comparison) -> String {
+pub(crate) fn comparison_table(question: &ComparisonPlan, comparison: &Comparison) -> String {
     Compared::with(question, comparison, |compared| compared.table())
 }
 
 /// A comparison as JSON. Times are in nanoseconds; estimates have 95 % confidence intervals.
-pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Json {
+pub(crate) fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Json {
     Compared::with(question, comparison, |compared| compared.json())
 }
 
 /// A comparison as CSV, with a confidence interval beside each estimate.
-pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
+pub(crate) fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
     Compared::with(question, comparison, |compared| compared.csv(crate::support::escape::csv_cell))
 }
 
 /// A row of heat maps for each protocol, N and condition; for the settings of a database, their latencies.
-pub fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
+pub(crate) fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
     Compared::with(question, comparison, |compared| compared.picture())
 }
 
 /// A comparison as an HTML page. `result` replaces its headline and its recommendation.
-pub fn comparison_page(
+pub(crate) fn comparison_page(
     question: &ComparisonPlan,
     comparison: &Comparison,
     result: Option<&str>,

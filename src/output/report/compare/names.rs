@@ -26,7 +26,7 @@ fn is_counted(config: &Configuration) -> bool {
 
 /// The name of the database of a row; `None` for a protocol.
 pub(super) fn database(row: &Row) -> Option<String> {
-    let name = match (row.workload.system, &row.workload.like) {
+    let name = match (row.workload.real(), &row.workload.like) {
         (Some(real), _) => real.system.facts().name,
         (None, Some(_)) => &row.workload.name,
         (None, None) => return None,
@@ -49,7 +49,7 @@ pub(super) fn row_name(row: &Row) -> String {
 
 fn group_name(row: &Row) -> String {
     let config = &row.workload.config;
-    let count = match row.workload.system {
+    let count = match row.workload.real() {
         Some(_) => counted(config.n.into(), "node"),
         // The model may have other nodes than the database has replicas.
         None => row.size.clone().unwrap_or_else(|| format!("N = {}", config.n)),
@@ -97,7 +97,7 @@ impl Compared<'_> {
                 == (&other.build, &other.size, others.like.is_some())
                 && (row.size.is_some() || own.config.n == others.config.n)
                 && (own.like.is_some()
-                    || own.system.is_some()
+                    || own.real().is_some()
                     || own.config.protocol == others.config.protocol)
         };
         if self.plan.rows.iter().all(is_alike) {
@@ -141,8 +141,8 @@ impl Compared<'_> {
         facts.extend(
             row.clients_in.as_ref().map(|zone| ("clients", format!("only in {}", zone.name))),
         );
-        let setup = row.workload.system.map(|real| real.system.setup());
-        if let Some(discovered) = setup.and_then(|setup| setup.discovered.as_ref()) {
+        let spec = row.workload.real().map(|real| real.spec());
+        if let Some(discovered) = spec.and_then(|spec| spec.discovered.as_ref()) {
             facts.push(("members", row.workload.node_names.join(", ")));
             let settings =
                 discovered.merged.settings.iter().map(|(name, value)| format!("{name}={value}"));
@@ -179,7 +179,7 @@ impl Compared<'_> {
 
     fn cluster(&self, row: &Row) -> String {
         let service = self.plan.service;
-        match row.workload.system {
+        match row.workload.real() {
             _ if self.plan.is_simulated() && service.cores == 0 => "simulated".to_owned(),
             _ if self.plan.is_simulated() => {
                 format!("simulated; a node takes {} for a message", show_duration(service.message))
@@ -188,9 +188,9 @@ impl Compared<'_> {
             Some(_) => {
                 // Only the configuration that has started the cluster knows its version.
                 let mut all = self.plan.rows.iter().chain(&self.plan.probes);
-                let title = all.find_map(|row| Tested::of(row.workload.system?.system).title());
+                let title = all.find_map(|row| Tested::of(row.workload.real()?).title());
                 let title = self.builds().or(title).or(database(row)).unwrap_or_default();
-                match &row.workload.existing {
+                match row.workload.existing() {
                     Some(existing) => format!("{title} at {}", existing.url),
                     None => format!("{title}, with all nodes and clients on this machine"),
                 }
@@ -205,7 +205,7 @@ impl Compared<'_> {
         builds.dedup();
         let named = |build: &String| {
             let mut rows = self.plan.rows.iter().filter(|row| row.build.as_ref() == Some(build));
-            let title = rows.find_map(|row| Tested::of(row.workload.system?.system).title());
+            let title = rows.find_map(|row| Tested::of(row.workload.real()?).title());
             title.map_or_else(|| build.clone(), |title| format!("{build} ({title})"))
         };
         builds.into_iter().map(named).reduce(|one, other| format!("{one} and {other}"))
@@ -223,7 +223,7 @@ impl Compared<'_> {
                 (f64::from(weight) * 1000.0 / f64::from(read + write + cas)).round() / 10.0
             )
         });
-        let size = row.workload.system.map_or(0, |real| real.system.setup().value_size);
+        let size = row.workload.real().map_or(0, |real| real.spec().clients.value_size);
         format!(
             "{} on {} ({}){}",
             parts.collect::<Vec<_>>().join(", "),
@@ -354,7 +354,7 @@ fn placement(row: &Row) -> Option<String> {
         let nodes: Vec<&str> = zone.nodes.iter().map(|node| names[node].as_str()).collect();
         format!("{} in {}", nodes.join(", "), zone.name)
     });
-    let is_delayed = workload.system.is_none_or(|real| real.system.setup().delays_links);
+    let is_delayed = workload.real().is_none_or(|real| real.spec().delays_links);
     let zone = |node: u16| row.zones.iter().position(|zone| zone.nodes.contains(node.into()));
     let links = workload.sim.network.links.iter().filter(|_| is_delayed);
     let apart = links.filter(|(from, to, _)| row.zones.is_empty() || zone(*from) != zone(*to));

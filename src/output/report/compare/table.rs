@@ -56,9 +56,9 @@ impl Compared<'_> {
     pub(crate) fn plan_as_text(&self) -> String {
         let (plan, mut out) = (self.plan, String::new());
         let Some(row) = plan.rows.first() else { return out };
-        if let Some(existing) = &row.workload.existing {
+        if let Some(existing) = row.workload.existing() {
             entry(&mut out, "connect", &format!("to {}, and discover its members", existing.url));
-            let home = existing.system.test_data().map_or("", |data| data.home());
+            let home = existing.real.system.test_data.map_or("", |data| data.home());
             entry(
                 &mut out,
                 "create",

@@ -246,8 +246,9 @@ fn without_times(counterexample: &str) -> String {
 /// The counterexample of a finding, and how to reproduce it.
 fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> Markup {
     let picture = |saved: &Saved| {
-        let workload =
-            File::parse(Path::new(""), &saved.workload).and_then(|file| file.resolve()).ok()?;
+        let workload = File::parse(Path::new(""), &saved.workload)
+            .and_then(|file| file.to_simulated_spec())
+            .ok()?;
         Some(BASE64_STANDARD.encode(script_picture(&workload)?))
     };
     html! {

@@ -15,7 +15,7 @@ use crate::runs::judge::judge;
 use crate::runs::run::simulate_recording;
 use crate::support::rng::Seed;
 use crate::support::time::{MILLISECOND, Nanos};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::trace::{Recording, SpaceTime};
 
 /// At most this many counterexamples have a diagram.
@@ -43,8 +43,8 @@ struct Cited {
 ///
 /// # Panics
 /// If the workload has an impossible script.
-pub fn behind(
-    workload: &Workload,
+pub(crate) fn behind(
+    workload: &RunSpec,
     seed: Seed,
     result: &VerdictFile,
     certificate: &Certificate,
@@ -83,7 +83,7 @@ pub fn behind(
 ///
 /// # Panics
 /// If the script is impossible.
-pub fn script_picture(workload: &Workload) -> Option<String> {
+pub(crate) fn script_picture(workload: &RunSpec) -> Option<String> {
     workload.script.as_ref()?;
     let recorded = simulate_recording(workload, Seed(0), &mut |_| true);
     let (run, recording) = recorded.expect("nothing is written, and the script was resolved");
@@ -106,7 +106,7 @@ pub fn script_picture(workload: &Workload) -> Option<String> {
 
 /// The space-time data of a recording, and the index of each operation in it.
 fn draw(
-    workload: &Workload,
+    workload: &RunSpec,
     recording: &Recording,
     keys: &[Key],
 ) -> Option<(SpaceTime, BTreeMap<Id, usize>)> {

@@ -7,6 +7,7 @@ use maud::Markup;
 
 use super::draw;
 use super::scene::Scene;
+use crate::compat::interned;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::protocol::NodeId;
 use crate::output::report::context::Cited;
@@ -43,8 +44,7 @@ pub(in crate::output::report) fn of_logged_messages(
         Some(MessageSpan {
             from: id(&fit(&message.src))?,
             to: id(&fit(&message.dest))?,
-            // The simulator's types are constants. This leaks a few words for each diagram.
-            kind: fit(&message.kind).leak(),
+            kind: interned::text(&fit(&message.kind)),
             sent: message.sent,
             ended: ending.map(|ending| (message.ended, ending)),
             serves: None,

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::script_picture;
 use crate::output::report::chart::tests::{hostile_names, seeded, texts};
 use crate::output::report::fit;
-use crate::workloads::{File, Workload};
+use crate::workloads::{File, RunSpec};
 
 /// Nodes whose names are markup, and a read that misses a write.
 const STALE: &str = r#"
@@ -26,8 +26,8 @@ r = 1
 w = 1
 "#;
 
-fn workload(text: &str) -> Workload {
-    File::parse(Path::new("stale.toml"), text).unwrap().resolve().unwrap()
+fn workload(text: &str) -> RunSpec {
+    File::parse(Path::new("stale.toml"), text).unwrap().to_simulated_spec().unwrap()
 }
 
 /// The titles of all parts.

@@ -8,7 +8,7 @@ use super::phase::Phase;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::protocol::{Key, NodeId, NodeSet, Object, Value};
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The acknowledged writes to each register, counter or set.
 #[derive(Debug, Clone)]
@@ -31,7 +31,7 @@ struct Stored {
 impl Acknowledged {
     /// `None` if the final reads do not wait for missing writes. In the simulator they only wait if a loss fails the
     /// run, and nothing else would show it.
-    pub(super) fn new(workload: &Workload) -> Option<Self> {
+    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
         let object = workload.clients.registers.object;
         let is_asked = || {
             let test = workload.durability();

@@ -11,7 +11,7 @@ use quorate_checker::{Datum, EventKind};
 use crate::model::client::{Action, Operation, Response, Transaction};
 use crate::model::protocol::{Key, Object, Value};
 use crate::support::time::Nanos;
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// The writes and probes of all objects.
 #[derive(Debug, Clone)]
@@ -58,7 +58,7 @@ impl Elements {
 
 impl Awaited {
     /// `None` if the store is simulated, or if no wait could change the result.
-    pub(super) fn new(workload: &Workload) -> Option<Self> {
+    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
         let (clients, object) = (&workload.clients, workload.clients.registers.object);
         let waits = match object {
             Object::Queue | Object::Log => true,

@@ -12,8 +12,7 @@ use crate::model::client::{Action, Operation, Response, Version};
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::runs::timing::{Absence, Disagreement};
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Target;
-use crate::worlds::World;
+use crate::worlds::{Target, World};
 
 /// The pauses between rounds of reads double up to this length.
 const PAUSE_MOST: Nanos = 2 * SECOND;
@@ -41,7 +40,7 @@ impl Phase for Round {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Finds out whether the test data has vanished, and whether all nodes have ended at the same version. Nodes that
     /// differ get until `restart_timeout` after `healed_at`, and at least half of it from now, to catch up.
     pub(super) fn compare_nodes(
@@ -104,7 +103,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     ) -> Result<Option<Disagreement>, RunError> {
         let begun = self.world.now();
         // Other clusters may have members that never serve reads, such as learners.
-        let is_own = matches!(self.workload.target(), Target::Installed(_));
+        let is_own = matches!(&self.workload.target, Target::Installed(_));
         for number in 0.. {
             let newest = self.versions.newest().filter(|_| !self.versions.is_contradicted());
             let Some((key, readers)) = newest else { break };

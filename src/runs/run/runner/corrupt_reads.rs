@@ -3,7 +3,8 @@
 use crate::model::client::{Response, corrupt_text};
 use crate::model::protocol::Object;
 use crate::support::text::warn_once;
-use crate::workloads::{Target, Workload};
+use crate::workloads::RunSpec;
+use crate::worlds::Target;
 use crate::worlds::program::Interface;
 
 /// What is known of the client of a real store.
@@ -16,9 +17,9 @@ pub(super) struct CorruptReads {
 
 impl CorruptReads {
     /// `None` if the store is simulated.
-    pub(super) fn new(workload: &Workload) -> Option<Self> {
+    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
         // The user's statements may select a wrong column, and an HTTP server may wrap its values.
-        let is_untried = match workload.target() {
+        let is_untried = match &workload.target {
             Target::Simulated => return None,
             Target::Installed(_) => false,
             Target::Existing(..) => true,

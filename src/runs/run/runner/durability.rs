@@ -4,7 +4,7 @@
 use crate::model::client::{Action, Transaction};
 use crate::model::protocol::Object;
 use crate::support::time::{MILLISECOND, Nanos};
-use crate::workloads::{Expectation, Workload};
+use crate::workloads::{Expectation, RunSpec};
 
 /// Each of these registers is read many times at the end, so on real systems there are at most this many, at least this
 /// far apart, and one for this many acknowledged writes.
@@ -29,10 +29,10 @@ pub(super) struct WrittenOnce {
 
 impl WrittenOnce {
     /// `None` unless clients read their registers at the end, and the system is real or expected to be durable.
-    pub(super) fn new(workload: &Workload) -> Option<Self> {
+    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
         let clients = &workload.clients;
         let object = clients.registers.object;
-        let (interval, writes_least) = match workload.system {
+        let (interval, writes_least) = match workload.real() {
             _ if !matches!(object, Object::Register | Object::RwRegister)
                 || !clients.final_reads =>
             {

@@ -65,7 +65,7 @@ impl WritePaths {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Writes through the nodes in turn, until each shard and each required node has accepted a write. They have as
     /// long for that as replicas have to converge.
     pub(super) fn write_through_each_node(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
@@ -86,7 +86,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 }
                 for key in to_write {
                     attempt += 1;
-                    if let Some(error) = self.write_unrecorded(node, key, attempt)? {
+                    if let Some(error) =
+                        self.invoke_unrecorded(node, self.final_write(key, attempt))?
+                    {
                         result.errors.insert(node, error);
                     } else {
                         result.accepting.insert(node);
@@ -102,25 +104,32 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 self.timing.service.store.final_writes = Some(result);
                 return Ok(());
             }
-            if result.waited > SILENCE_MAX {
-                let limit = show_duration(limit);
-                warn_once(&format!("waiting up to {limit} for the cluster to accept writes again"));
-            }
-            let until = self.world.now() + (result.waited / 4).clamp(RECONNECT, SECOND);
-            while self.world.now() < until {
-                self.wait(until)?;
-            }
+            self.back_off((result.waited, limit), "the cluster to accept writes again")?;
         }
     }
 
-    /// Sends one write, and returns its error. No other operation may be in flight.
-    fn write_unrecorded(
+    /// Pauses before the next attempt, and says what a long wait is for.
+    pub(super) fn back_off(
+        &mut self,
+        (waited, limit): (Nanos, Nanos),
+        what: &str,
+    ) -> Result<(), RunError> {
+        if waited > SILENCE_MAX {
+            warn_once(&format!("waiting up to {} for {what}", show_duration(limit)));
+        }
+        let until = self.world.now() + (waited / 4).clamp(RECONNECT, SECOND);
+        while self.world.now() < until {
+            self.wait(until)?;
+        }
+        Ok(())
+    }
+
+    /// Sends one operation, and returns its error. No other operation may be in flight.
+    pub(super) fn invoke_unrecorded(
         &mut self,
         node: NodeId,
-        key: Key,
-        attempt: Key,
+        operation: Operation,
     ) -> Result<Option<&'static str>, RunError> {
-        let operation = self.final_write(key, attempt);
         // This client is already connected to the node.
         let worker = self.workers.iter().position(|worker| worker.node == node).unwrap_or(0);
         self.workers[worker] = Worker { node, operation, ..self.workers[worker] };

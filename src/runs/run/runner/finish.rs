@@ -40,13 +40,13 @@ pub struct FinalReads {
     pub restart_timeout: Nanos,
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Runs all phases after the last fault. Returns the final reads and the recovery, if the workload asks for them.
     pub(super) fn finish(
         &mut self,
         watch: Watch<'_>,
     ) -> Result<(Option<FinalReads>, Option<Recovery>), RunError> {
-        let clients = &self.workload.clients;
+        let clients = self.workload.clients.clone();
         let has_end = clients.registers.object.kind().final_reads == ReadAtTheEnd::ToTheEnd;
         let is_read = clients.final_reads || has_end;
         let is_unreadable = self.final_nodes.is_some_and(NodeSet::is_empty);

@@ -3,7 +3,7 @@
 use std::ops::DerefMut;
 
 use super::{RECONNECT, RunError, Runner, Watch};
-use crate::databases::internals::Replica;
+use crate::databases::live::capabilities::Replica;
 use crate::model::promise::Condition;
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::runs::timing::{Divergence, ReplicaComparison};
@@ -19,7 +19,7 @@ const PAUSE_MOST: Nanos = SECOND;
 
 type Replicas = Vec<(NodeId, Result<Replica, String>)>;
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// The nodes that have refused to run with a damaged file.
     pub(super) fn refusing_nodes(&mut self) -> NodeSet {
         self.world.servers().map_or(NodeSet::EMPTY, |servers| servers.refusing())

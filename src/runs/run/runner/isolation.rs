@@ -1,8 +1,7 @@
 //! Ends the isolation of a follower once it needs a snapshot to catch up.
 
-use crate::databases::internals::Internals;
 use crate::model::nemesis::{Fault, FaultKind};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// Counts the writes that the isolated node misses.
 #[derive(Debug, Clone, Copy)]
@@ -14,13 +13,10 @@ pub(super) struct Isolation {
 
 impl Isolation {
     /// `None` unless the workload has that fault.
-    pub(super) fn new(workload: &Workload) -> Option<Self> {
-        let system = workload.system?.system;
+    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+        let system = workload.real()?.system;
         workload.nemesis.iter().find(|fault| *fault.kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT)?;
-        Some(Self {
-            needed: (Internals::of(system).snapshot_transfer?.writes)(system.setup()),
-            missed: None,
-        })
+        Some(Self { needed: workload.real()?.snapshot_transfer()?.0, missed: None })
     }
 
     pub(super) fn note_fault(&mut self, fault: &Fault) {

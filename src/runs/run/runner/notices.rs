@@ -9,7 +9,7 @@ use crate::model::nemesis::FaultKind;
 use crate::support::time::{Nanos, SECOND, show_duration};
 use crate::worlds::World;
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Sends the notices of this run to a channel, beginning with its expected length.
     pub(in crate::runs::run) fn with_notices(mut self, notices: Option<Sender<String>>) -> Self {
         self.notices = notices;

@@ -4,10 +4,9 @@
 use std::ops::DerefMut;
 
 use super::{RECONNECT, Runner};
-use crate::databases::Server;
 use crate::model::nemesis::FaultKind;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::World;
 
 /// How long clients are served before the next fault, unless half of an interval is shorter.
@@ -28,8 +27,8 @@ pub(super) struct Pacing {
 
 impl Pacing {
     /// `None` unless the nodes are those of a real system.
-    pub(super) fn new(workload: &Workload) -> Option<Self> {
-        workload.system.map(|_| Self::default())
+    pub(super) fn new(workload: &RunSpec) -> Option<Self> {
+        workload.real().map(|_| Self::default())
     }
 
     /// Notes that a fault is being ended.
@@ -46,7 +45,7 @@ impl Pacing {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Postpones the next fault if it is due to begin, but has to wait. Returns whether it did.
     pub(super) fn hold_back(&mut self, now: Nanos) -> bool {
         let Some(pacing) = &mut self.pacing else { return false };
@@ -57,7 +56,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         }
         let Some(schedule) = self.nemesis.due_to_begin(now) else { return false };
         // All faults wait equally long. Otherwise a frequent one would always come first, and a rare one never.
-        let firsts = self.workload.nemesis.iter().filter(|it| it.kind.directions.after.is_none());
+        let firsts = self.workload.nemesis.iter().filter(|it| it.directions.after.is_none());
         let pause = firsts.map(|it| it.interval / 2).fold(SERVICE, Nanos::min);
         let clients = &self.workload.clients;
         let mix = clients.registers.mix;
@@ -74,10 +73,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 || now + 3 * schedule.duration / 2 < clients.time_limit;
             // A replaced leader that still accepts writes would hide the downtime of the next fault.
             let is_split = self.world.has_several_leaders()
-                && self
-                    .workload
-                    .system
-                    .is_some_and(|real| Server::failover_of(real.system).is_some());
+                && self.workload.real().is_some_and(|real| real.failover().is_some());
             is_wanted && !self.nemesis.has_active() && (!is_split || is_overdue)
         } else {
             pacing.overtime_from.is_none()
@@ -99,22 +95,19 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
     /// begun.
     fn goes_before(&self, due: &FaultKind) -> Option<&'static FaultKind> {
         let is_repeated = !self.nemesis.has_pending(due);
-        let others = self
-            .workload
-            .nemesis
-            .iter()
-            .filter(|it| is_repeated && it.kind.directions.after.is_none());
+        let others =
+            self.workload.nemesis.iter().filter(|it| is_repeated && it.directions.after.is_none());
         let mut kinds = [&FaultKind::PARTITION].into_iter().chain(others.map(|it| it.kind));
         kinds
             .find(|kind| *kind != due && self.nemesis.has_pending(kind))
-            .filter(|_| self.workload.target().is_existing())
+            .filter(|_| self.workload.target.is_existing())
     }
 
     /// Whether clients go on after the time limit until each kind of fault has had its turn.
     pub(super) fn ends_turns(&self) -> bool {
         let is_located =
-            self.workload.system.is_some_and(|real| real.system.setup().location.is_some());
-        (is_located || self.workload.max_downtime().is_some())
+            self.workload.real().is_some_and(|real| real.spec().site.location.is_some());
+        (is_located || self.workload.max_downtime.is_some())
             && self.workload.has_one_fault_at_a_time()
     }
 

@@ -42,7 +42,7 @@ pub(super) trait Phase {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Runs a phase, until `until` at most. After an operation that did not succeed, a client pauses; the pauses grow
     /// with the duration of the phase.
     pub(super) fn carry_out(

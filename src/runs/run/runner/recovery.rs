@@ -8,7 +8,7 @@ use super::phase::Phase;
 use super::{RunError, Runner, Watch};
 use crate::model::client::{Action, Operation, Procedure, Response, Transaction};
 use crate::model::generator::Writers;
-use crate::model::nemesis::{Change, Fault, FaultKind, Targets};
+use crate::model::nemesis::{Change, Directions, Fault, FaultKind, Targets};
 use crate::model::protocol::{Key, NodeId, Value};
 use crate::runs::run::NodeAssignment;
 use crate::support::time::Nanos;
@@ -87,7 +87,7 @@ impl Phase for Recovering {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Runs the recovery check within the time limit `within`, of which `waited` has already passed.
     pub(super) fn recover(
         &mut self,
@@ -128,8 +128,13 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         let links = (0..n).flat_map(|from| (0..n).map(move |to| (from, to)));
         let cut = links.filter(|(from, to)| nodes.contains(from) != nodes.contains(to)).collect();
         let targets = if nodes.len() == 1 { Targets::One } else { Targets::Halves };
-        let fault =
-            Fault { kind: &FaultKind::PARTITION, targets, is_end: false, change: Change::Cut(cut) };
+        let fault = Fault {
+            directions: Directions::NONE,
+            kind: &FaultKind::PARTITION,
+            targets,
+            is_end: false,
+            change: Change::Cut(cut),
+        };
         self.apply(&fault)?;
         let recovery = self.recover(within, 0, watch)?;
         fault.undo().iter().try_for_each(|heal| self.apply(heal))?;

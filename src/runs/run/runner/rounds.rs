@@ -34,7 +34,7 @@ const PROBES: usize = 2;
 const CONFIRMED_KEYS: usize = 8;
 const CONFIRMATIONS: usize = 20;
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Marks the beginning of final reads.
     fn settle(&mut self) -> Result<(), RunError> {
         let now = self.world.now();
@@ -57,7 +57,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         if !self.has_succeeded() {
             return Ok(());
         }
-        let (clients, n) = (&self.workload.clients, self.workload.config.n);
+        let (clients, n) = (self.workload.clients.clone(), self.workload.config.n);
         let object = clients.registers.object;
         let limit = clients.time_limit.max(clients.restart_timeout);
         let counts = (clients.count as usize, usize::from(n));
@@ -102,7 +102,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             let for_replicas = if differs { self.wait_for_replicas() } else { 0 };
             let has_waited = reads.quiet >= for_writes.max(for_replicas);
             // The last pause could double the wait that the user was told.
-            if self.workload.existing.is_some() && !has_waited && self.stopped_at.is_none() {
+            if self.workload.existing().is_some() && !has_waited && self.stopped_at.is_none() {
                 left = for_writes.max(for_replicas) - reads.quiet;
                 self.notify_of_wait(left);
             }
@@ -149,7 +149,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
 
     /// How long replicas have to converge.
     pub(super) fn longest_wait(&self) -> Nanos {
-        let clients = &self.workload.clients;
+        let clients = self.workload.clients.clone();
         let recovery = clients.recovery.filter(|_| self.workload.is_real());
         (self.workload.catch_up_timeout() / QUIET_SHARE).max(recovery.unwrap_or(0))
     }
@@ -205,7 +205,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         if disputed.is_empty() || !self.workload.is_real() {
             return Ok(false);
         }
-        let clients = &self.workload.clients;
+        let clients = self.workload.clients.clone();
         let counts = (clients.count as usize, usize::from(self.workload.config.n));
         let keys: Vec<Key> = disputed.iter().copied().take(CONFIRMED_KEYS).collect();
         let (look, ops) = (Action::read_of(clients.registers.object), keys.len() * counts.1);
@@ -239,7 +239,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
             Interface::Maelstrom(maelstrom) => !maelstrom.is_local(),
             Interface::Http => false,
         };
-        self.workload.program.as_ref().is_some_and(has_network)
+        self.workload.program().is_some_and(has_network)
             && self.workload.nemesis.iter().any(|fault| *fault.kind == FaultKind::PARTITION)
             && self.world.traffic().cut == 0
     }
@@ -254,7 +254,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         if missed.is_empty() {
             return 0;
         }
-        let (test, clients) = (self.workload.durability(), &self.workload.clients);
+        let (test, clients) = (self.workload.durability(), self.workload.clients.clone());
         // Eventual consistency lets an older write win, but not a register be empty or a set lack an element.
         let is_gone =
             clients.registers.object != Object::Register || missed.values().any(Option::is_none);
@@ -341,7 +341,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         silent: NodeSet,
         watch: Watch<'_>,
     ) -> Result<(), RunError> {
-        let clients = &self.workload.clients;
+        let clients = self.workload.clients.clone();
         reads.quiet = clients.settle;
         self.be_quiet(clients.settle, watch)?;
         if self.stopped_at.is_some() {
@@ -366,7 +366,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
                 self.probe_for_lag(&missing, silent, clients.time_limit, watch)?;
             }
             let mut quiet = reads.quiet.clamp(MILLISECOND, wait.max(MILLISECOND));
-            if self.workload.existing.is_some() {
+            if self.workload.existing().is_some() {
                 let left = wait.saturating_sub(reads.quiet).max(clients.settle).max(MILLISECOND);
                 quiet = quiet.min(left);
                 self.notify_of_wait(left);
@@ -384,7 +384,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
         keys: &[Key],
         watch: Watch<'_>,
     ) -> Result<BTreeSet<Key>, RunError> {
-        let clients = &self.workload.clients;
+        let clients = self.workload.clients.clone();
         let (object, n) = (clients.registers.object, self.workload.config.n);
         let readers = self.final_nodes.map_or(clients.count, |_| clients.count.min(n.into()));
         let mut ending = Ending::new(object, keys, readers, n);

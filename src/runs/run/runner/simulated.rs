@@ -8,7 +8,7 @@ use crate::runs::record::Recorder;
 use crate::runs::run::{Run, RunError};
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::Nanos;
-use crate::workloads::{Branch, Workload};
+use crate::workloads::{Branch, RunSpec};
 use crate::worlds::World;
 use crate::worlds::sim::{Detail, NodeStep, Simulation};
 
@@ -30,8 +30,8 @@ struct Wait {
 
 /// A simulated run in progress. A clone is a snapshot.
 #[derive(Clone)]
-pub struct SimulatedRun<'w, 'f> {
-    runner: Runner<'w, 'f, Box<Simulation>>,
+pub(crate) struct SimulatedRun<'f> {
+    runner: Runner<'f, Box<Simulation>>,
     seed: Seed,
     /// Draws the faults that follow steps.
     rng: Rng,
@@ -46,9 +46,14 @@ pub struct SimulatedRun<'w, 'f> {
     branches: Vec<Branch>,
 }
 
-impl<'w, 'f> SimulatedRun<'w, 'f> {
+impl<'f> SimulatedRun<'f> {
     /// Starts a run of a workload without a script.
-    pub fn new(workload: &'w Workload, seed: Seed, recorder: Recorder<'f>, detail: Detail) -> Self {
+    pub(crate) fn new(
+        workload: &RunSpec,
+        seed: Seed,
+        recorder: Recorder<'f>,
+        detail: Detail,
+    ) -> Self {
         let (config, clients) = (workload.config.clone(), workload.clients.count);
         let mut world =
             Box::new(Simulation::detailed(config, &workload.sim, seed, detail, clients));
@@ -72,7 +77,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
 
     /// Stops the run if the nodes send more than `most` further messages.
     #[must_use]
-    pub fn limit_messages(mut self, most: u64) -> Self {
+    pub(crate) fn limit_messages(mut self, most: u64) -> Self {
         self.runner.messages_most = self.runner.world.traffic().messages + most;
         self.runner.world.limit_messages(self.runner.messages_most);
         self
@@ -80,8 +85,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
 
     /// Continues until a node has taken a step; without a schedule, to the end. Returns `None` once the clients are
     /// done or the run was stopped.
-    pub fn step(&mut self, watch: Watch<'_>) -> Result<Option<NodeStep>, RunError> {
-        let schedule = &self.runner.workload.schedule;
+    pub(crate) fn step(&mut self, watch: Watch<'_>) -> Result<Option<NodeStep>, RunError> {
         loop {
             // Most steps only concern nodes, and then clients and the nemesis need not be asked again.
             let now = self.runner.world.now();
@@ -96,10 +100,10 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
                 Some(Wait { until, calm_until: until.min(self.runner.generator.deadline()) })
             });
             (self.steps, self.last) = (self.steps.saturating_add(1), step);
-            if self.rng.random::<f64>() < schedule.aim * self.rarity() {
+            if self.rng.random::<f64>() < self.runner.workload.schedule.aim * self.rarity() {
                 self.aim();
             }
-            let next = schedule.branches.get(self.branches.len());
+            let next = self.runner.workload.schedule.branches.get(self.branches.len());
             if let Some(branch) = next.filter(|branch| branch.step == self.steps) {
                 self.branch(branch.seed);
             }
@@ -108,7 +112,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
     }
 
     /// Continues with other faults, operations, delays and message orders.
-    pub fn branch(&mut self, seed: u32) {
+    pub(crate) fn branch(&mut self, seed: u32) {
         self.interrupted = None;
         self.branches.push(Branch { step: self.steps, seed });
         self.rng = Seed(self.seed.0 ^ u64::from(seed)).fork("branch");
@@ -122,7 +126,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
     }
 
     /// Runs to the end, heals all faults, and runs the phases after them.
-    pub fn finish(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
+    pub(crate) fn finish(mut self, watch: Watch<'_>) -> Result<Run, RunError> {
         while self.step(watch)?.is_some() {}
         self.runner.world.set_stepwise(false);
         self.runner.world.stop_prioritising();
@@ -132,30 +136,30 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
     }
 
     /// The workload that repeats this run from its seed, without snapshots, and ends with its next operation.
-    pub fn to_workload(&self) -> Workload {
-        let mut workload = self.runner.workload.clone();
+    pub(crate) fn to_workload(&self) -> RunSpec {
+        let mut workload = RunSpec::clone(&self.runner.workload);
         workload.schedule.branches.clone_from(&self.branches);
         workload.clients.ops = workload.clients.ops.min(self.runner.ops + 1);
         workload
     }
 
     /// The number of steps so far.
-    pub fn steps(&self) -> u32 {
+    pub(crate) fn steps(&self) -> u32 {
         self.steps
     }
 
     /// The cluster.
-    pub fn world(&self) -> &Simulation {
+    pub(crate) fn world(&self) -> &Simulation {
         &self.runner.world
     }
 
     /// The verdict so far, if the run is checked while it is recorded.
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub(crate) fn verdict(&self) -> Option<Verdict> {
         self.runner.recorder.verdict()
     }
 
     fn draw_priorities(&mut self) {
-        let Workload { schedule, sim, .. } = self.runner.workload;
+        let RunSpec { schedule, sim, .. } = &*self.runner.workload;
         if let Some(count) = schedule.change_points {
             self.runner.world.prioritise(count, sim.network.latency.middle(), &mut self.rng);
         }

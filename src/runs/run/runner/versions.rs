@@ -4,13 +4,13 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::databases::live::{Modes, SystemWithModes};
+use crate::databases::live::{Modes, RealCluster};
 use crate::model::client::Version;
 use crate::model::object::Values;
 use crate::model::promise::{Condition, keeps_acknowledged};
 use crate::model::protocol::{Key, NodeSet, Object, Value};
 use crate::runs::timing::{BrokenRule, Contradiction, VersionedOp};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 
 /// How many overwritten versions are remembered, which bounds the memory of a long run. The latest version of each
 /// register is never forgotten.
@@ -29,18 +29,18 @@ struct Rules {
 
 impl Rules {
     /// `None` if the store may lose acknowledged writes, since it then assigns their versions again.
-    fn of(workload: &Workload) -> Option<Self> {
+    fn of(workload: &RunSpec) -> Option<Self> {
         let (registers, condition) = (workload.clients.registers, workload.promise().condition);
         let is_linearizable = condition == Condition::Linearizable;
         // The read mode of a system changes who answers, not how writes are replicated.
-        let has_one_log = |real: SystemWithModes| {
+        let has_one_log = |real: &RealCluster| {
             real.system.facts().reads.iter().any(|read| {
                 let modes = Modes { read: read.name, ..real.modes };
-                let promise = SystemWithModes { modes, ..real }.promise(workload.hazards());
+                let promise = RealCluster { modes, ..real.clone() }.promise(workload.hazards());
                 promise.condition >= Condition::Sequential
             })
         };
-        let keeps_writes = match workload.system {
+        let keeps_writes = match workload.real() {
             _ if registers.object != Object::Register || condition <= Condition::WrittenValues => {
                 false
             }
@@ -49,7 +49,7 @@ impl Rules {
         };
         keeps_writes.then_some(Self {
             are_values_unique: registers.values == Values::Unique,
-            are_writes_ordered: is_linearizable || workload.target().is_database(),
+            are_writes_ordered: is_linearizable || workload.target.is_database(),
             are_reads_ordered: is_linearizable,
         })
     }
@@ -89,7 +89,7 @@ impl Versions {
     }
 
     /// Compares the operation that a worker has completed with the earlier ones on its register.
-    pub(super) fn complete(&mut self, workload: &Workload, worker: u32, key: Key, op: VersionedOp) {
+    pub(super) fn complete(&mut self, workload: &RunSpec, worker: u32, key: Key, op: VersionedOp) {
         let Some(rules) = *self.rules.get_or_init(|| Rules::of(workload)) else { return };
         if let Some((rule, earlier)) = self.contradicted(rules, worker, key, op)
             && self.broken.insert(key)

@@ -12,9 +12,10 @@ use std::time::{Duration, Instant};
 use super::super::LiveError;
 use super::super::background::Background;
 use super::CHANGE;
-use super::reach::{START_MAX, member, requests, usual_modes};
-use crate::cluster::setup::{Helper, Peer, Setup, View};
-use crate::databases::live::{Address, Cluster, Existing, TestData, configured};
+use super::reach::{START_MAX, member, requests};
+use crate::cluster::site::{Helper, Site};
+use crate::cluster::view::{Peer, View};
+use crate::databases::live::{Address, Cluster, Existing, TestData};
 use crate::model::topology::Role;
 use crate::support::time::Nanos;
 
@@ -57,22 +58,24 @@ struct Search<'a> {
 }
 
 /// Reads the members, the version and the settings of a cluster, and changes nothing there. Returns the cluster with
-/// the nodes to test, and with all that in the setup of its system.
+/// the nodes to test, and with all that in its description.
 ///
 /// # Errors
 /// If no node answers, one refuses the login, or the URL leads to one node twice or to several clusters.
-pub fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveError> {
-    let data =
-        existing.system.test_data().ok_or_else(|| refused("the system has no URLs".to_owned()))?;
-    if let Setup { location: Some(location), located: None, .. } = existing.system.setup() {
+pub(crate) fn discover(existing: &Existing, members: Members) -> Result<Existing, LiveError> {
+    let data = existing
+        .real
+        .system
+        .test_data
+        .ok_or_else(|| refused("the system has no URLs".to_owned()))?;
+    if let Site { location: Some(location), located: None, .. } = &existing.spec().site {
         return Err(refused(format!(
             "its nodes are those of {location}, which this command does not look up; expected `quorate run` or `quorate \
              torture`, or `quorate regress --against` with the workload"
         )));
     }
-    let setup =
-        Setup { is_read_only: members == Members::Answering, ..existing.system.setup().clone() };
-    let existing = &Existing { system: configured(existing.system, setup), ..existing.clone() };
+    let existing = &mut existing.clone();
+    existing.real.spec_mut().is_read_only = members == Members::Answering;
     let mut search = Search { existing, data, requests: requests()?, asked: Vec::new() };
     search.ask_listed()?;
     search.check_distinct()?;
@@ -143,8 +146,10 @@ impl Search<'_> {
             let answer = match member(self.existing, address) {
                 Ok(member) => {
                     let at = member.at(self.data.port());
-                    let (modes, statements) =
-                        (usual_modes(self.existing), self.existing.statements.clone());
+                    let (modes, statements) = (
+                        self.existing.real.system.default_modes(),
+                        self.existing.statements.clone(),
+                    );
                     let view = self
                         .data
                         .describe(&Arc::new(Cluster { modes, nodes: vec![member], statements }), 0);
@@ -167,7 +172,7 @@ impl Search<'_> {
                 "no answer after {ANSWER:?}; it may be paused, require TLS, or be another product"
             )))
         };
-        let located = self.existing.system.setup().located.as_ref();
+        let located = self.existing.spec().site.located.as_ref();
         let asked = pending.into_iter().map(|(address, answer)| {
             let inside = located.and_then(|it| {
                 Some((it.ips.get(&address.name)?.clone(), *it.ports.get(&address.name)?))
@@ -220,7 +225,7 @@ impl Search<'_> {
     /// The longest time that a node, or a helper with its protocol, waits before it replaces a leader.
     fn failover(&self) -> Result<Option<Nanos>, LiveError> {
         let helpers =
-            self.existing.system.setup().helpers.iter().filter(|helper| helper.port.is_some());
+            self.existing.spec().site.helpers.iter().filter(|helper| helper.port.is_some());
         let helpers = self.ask(&helpers.map(Address::of_helper).collect::<Vec<_>>())?;
         Ok(self.asked.iter().chain(&helpers).filter_map(|asked| asked.view()?.failover).max())
     }
@@ -266,7 +271,7 @@ impl Search<'_> {
                 return Ok(());
             }
             new.truncate(BATCH);
-            if self.existing.system.setup().is_forwarded() {
+            if self.existing.spec().site.is_forwarded() {
                 // Outside their cluster, these addresses may be those of other hosts.
                 let unasked = |address| Asked {
                     address,

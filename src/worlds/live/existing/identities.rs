@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::shell::{output, shell, succeeds};
 use super::{COMMAND, test_data};
-use crate::databases::live::{ADDRESS, Address, Cluster, EXISTS, Existing, READY, SystemWithModes};
+use crate::databases::live::{ADDRESS, Address, Cluster, EXISTS, Existing, READY, RealCluster};
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::text::warn_once;
 use crate::worlds::live::background::Background;
@@ -24,8 +24,8 @@ const RETURN_MAX: Duration = Duration::from_secs(60);
 /// Checks that the commands know every node. The error says which they do not know.
 pub(crate) fn check_nodes_exist(existing: &Existing) -> Result<(), String> {
     let Some(command) = existing.commands.get(EXISTS) else { return Ok(()) };
-    let units = crate::databases::Server::units_of(existing.system);
-    let remedy = match existing.system.setup().location {
+    let units = existing.real.units();
+    let remedy = match existing.spec().site.location {
         None => "; expected the name of each container, pod or host in the URL, as in NAME=HOST",
         Some(_) => "",
     };
@@ -53,7 +53,7 @@ fn new_address(host: &str, known: IpAddr) -> Option<IpAddr> {
 
 #[derive(Debug)]
 pub(super) struct Identities {
-    choice: SystemWithModes,
+    real: RealCluster,
     cluster: Arc<Cluster>,
     /// The command that succeeds once a node is back.
     ready: Option<String>,
@@ -70,11 +70,8 @@ fn locked(nodes: &Mutex<NodeSet>) -> MutexGuard<'_, NodeSet> {
 }
 
 impl Identities {
-    pub(super) fn follow(
-        choice: SystemWithModes,
-        existing: &Existing,
-        cluster: &Arc<Cluster>,
-    ) -> Self {
+    pub(super) fn follow(existing: &Existing, cluster: &Arc<Cluster>) -> Self {
+        let real = existing.real.clone();
         let (sought, (stop, stopped)) = (Arc::new(Mutex::new(NodeSet::EMPTY)), channel());
         let ready = existing.commands.get(READY).cloned();
         let (existing, members, wanted) =
@@ -95,7 +92,7 @@ impl Identities {
             }
         });
         Self {
-            choice,
+            real,
             cluster: Arc::clone(cluster),
             ready,
             returning: BTreeMap::new(),
@@ -107,7 +104,7 @@ impl Identities {
     /// Begins to wait for a node that has been started. A port that is published accepts connections without a server, so
     /// the node has to describe itself.
     pub(super) fn await_return(&mut self, node: NodeId, requests: &Background, log: &Path) {
-        let (data, cluster) = (test_data(self.choice), Arc::clone(&self.cluster));
+        let (data, cluster) = (test_data(&self.real), Arc::clone(&self.cluster));
         let (ready, log) = (self.ready.clone(), log.to_owned());
         let answers = async move {
             let variables = [("NODE", cluster.node(node).name.clone())];

@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::{ExistingNodes, MAX_WAIT, test_data};
-use crate::databases::live::{AnyClient, Existing, SystemWithModes};
+use crate::databases::live::{AnyClient, Existing};
 use crate::model::client::{Action, Client as _, Operation, Request, Response};
 use crate::model::protocol::{NodeId, Object, Value};
 use crate::support::time::Nanos;
@@ -26,15 +26,15 @@ pub struct NodeLatencies {
 
 /// Measures the latencies of all nodes, one after the other, with this many operations of each kind. Calls `watch` before
 /// each node with the number of previous ones.
-pub fn measure(
-    choice: SystemWithModes,
+pub(crate) fn measure(
     existing: &Existing,
     place: &RunPaths,
     samples: u32,
     watch: &mut dyn FnMut(u64),
 ) -> Result<Vec<NodeLatencies>, LiveError> {
-    let nodes = ExistingNodes::start(choice, existing, place, LiveSettings::USUAL)?;
-    let (port, object) = (test_data(choice).port(), choice.system.facts().objects[0]);
+    let real = &existing.real;
+    let nodes = ExistingNodes::start(existing, place, LiveSettings::USUAL)?;
+    let (port, object) = (test_data(real).port(), real.system.facts().objects[0]);
     let mut all = Vec::new();
     for node in nodes.cluster.ids().take_while(|_| !place.cancel.is_requested()) {
         watch(node.into());

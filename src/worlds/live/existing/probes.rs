@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::shell::{shell, succeeds, variables};
 use super::{Target, test_data};
-use crate::databases::live::{Cluster, DELETE, SystemWithModes};
+use crate::databases::live::{Cluster, DELETE, RealCluster};
 use crate::model::client::{self, Action, Client as _, Operation, Response};
 use crate::model::protocol::NodeId;
 use crate::worlds::live::client_program::ClientFactory;
@@ -85,7 +85,7 @@ pub(super) struct Observed {
 /// The check of one fault.
 #[derive(Debug, Clone)]
 pub(super) struct Probe {
-    pub(super) choice: SystemWithModes,
+    pub(super) real: RealCluster,
     pub(super) cluster: Arc<Cluster>,
     pub(super) clients: ClientFactory,
     pub(super) verify: Option<String>,
@@ -115,7 +115,7 @@ impl Probe {
     pub(super) async fn before(self) -> Baseline {
         let (nodes, requests): (Vec<NodeId>, &[Request]) = match self.effect {
             Effect::Delete => return Baseline::default(),
-            Effect::Kill if self.cluster.setup().is_forwarded() => {
+            Effect::Kill if self.cluster.spec().site.is_forwarded() => {
                 (self.nodes(), &[Request::Health])
             }
             Effect::Kill => (self.nodes(), &[Request::Connect]),
@@ -223,18 +223,16 @@ impl Probe {
     ) -> Vec<((NodeId, Request), Option<(bool, Duration)>)> {
         let mut tasks = JoinSet::new();
         for ((node, request), max_wait) in requests {
-            let (choice, cluster) = (self.choice, Arc::clone(&self.cluster));
+            let (real, cluster) = (self.real.clone(), Arc::clone(&self.cluster));
             let clients = self.clients.clone();
             let answer = async move {
-                let (begun, data) = (Instant::now(), test_data(choice));
+                let (begun, data) = (Instant::now(), test_data(&real));
                 let is_ok = match request {
                     Request::Connect => {
                         TcpStream::connect(cluster.node(node).at(data.port())).await.is_ok()
                     }
-                    Request::Health => choice.system.health(&cluster, node).await.is_ok(),
-                    Request::Read if choice.system.setup().promised.is_some() => {
-                        read(&clients, node).await
-                    }
+                    Request::Health => real.system.db.health(&cluster, node).await.is_ok(),
+                    Request::Read if real.spec().promised.is_some() => read(&clients, node).await,
                     Request::Read => data.exists(&cluster, node).await.is_ok(),
                 };
                 (is_ok, begun.elapsed())
@@ -246,7 +244,7 @@ impl Probe {
 
     /// Whether `verify` succeeds for a link; `None` if there is no such command, or it does not end.
     async fn verify(&self, link: Target) -> Option<bool> {
-        let command = shell(self.verify.as_ref()?, &variables(self.choice, &self.cluster, link));
+        let command = shell(self.verify.as_ref()?, &variables(&self.real, &self.cluster, link));
         succeeds(command, &self.log, VERIFY).await
     }
 }

@@ -17,10 +17,8 @@ use super::identities::printed_address;
 use super::shell::Watchdog;
 use super::{CHANGE, MAX_WAIT, test_data};
 use crate::cluster::endpoint::{Access, TlsFiles};
-use crate::cluster::setup::Location;
-use crate::databases::live::{
-    Address, Cluster, Existing, Member, Modes, PASSWORD, Pending, SystemWithModes, TestData,
-};
+use crate::cluster::site::Location;
+use crate::databases::live::{Address, Cluster, Existing, Member, PASSWORD, Pending, TestData};
 use crate::model::protocol::NodeId;
 use crate::support::escape::shell_word;
 
@@ -34,15 +32,15 @@ const REPEAT: &str =
 
 /// Removes the registers of a killed run, through the members that answer. Returns what contained them; `None` if there
 /// are none.
-pub fn remove_registers(existing: &Existing) -> Result<Option<&'static str>, LiveError> {
+pub(crate) fn remove_registers(existing: &Existing) -> Result<Option<&'static str>, LiveError> {
     let existing = &discover(existing, Members::Answering)?;
-    let choice = SystemWithModes { system: existing.system, modes: usual_modes(existing) };
-    let (cluster, requests) = connect(choice, existing)?;
-    let has_any = exists_at_any(&requests, &cluster, test_data(choice))?;
+    let real = &existing.real;
+    let (cluster, requests) = connect(existing)?;
+    let has_any = exists_at_any(&requests, &cluster, test_data(real))?;
     if has_any {
-        repeat(CHANGE, || remove_from_all(&requests, &cluster, test_data(choice)))?;
+        repeat(CHANGE, || remove_from_all(&requests, &cluster, test_data(real)))?;
     }
-    Ok(has_any.then(|| test_data(choice).home()))
+    Ok(has_any.then(|| test_data(real).home()))
 }
 
 /// Starts the watchdog that removes the test data if the harness dies.
@@ -51,9 +49,9 @@ pub(super) fn start_cleaner(
     program: &Path,
     log: &Path,
 ) -> Result<Watchdog, LiveError> {
-    let setup = existing.system.setup();
+    let spec = existing.spec();
     let mut words: Vec<OsString> = vec![program.into(), "doctor".into(), "--connect".into()];
-    match (&setup.location, &setup.located) {
+    match (&spec.site.location, &spec.site.located) {
         // Forwarded ports end with the harness.
         (Some(Location::Kubernetes { pods, context: Some(context) }), Some(located)) => {
             let url = existing.url_with_ports(&located.ports);
@@ -79,8 +77,9 @@ pub(super) fn start_cleaner(
 
 /// The command that removes the test data of a killed run.
 pub(super) fn doctor_command(existing: &Existing) -> String {
-    let setup = existing.system.setup();
-    let Some((location, located)) = setup.location.as_ref().zip(setup.located.as_ref()) else {
+    let spec = existing.spec();
+    let Some((location, located)) = spec.site.location.as_ref().zip(spec.site.located.as_ref())
+    else {
         return format!("quorate doctor --connect {}", shell_word(&existing.url));
     };
     format!(
@@ -91,19 +90,14 @@ pub(super) fn doctor_command(existing: &Existing) -> String {
 
 /// The error for a cluster that has test data already.
 pub(super) fn occupied(existing: &Existing, home: &'static str) -> LiveError {
-    if existing.system.setup().location.is_none() {
+    if existing.spec().site.location.is_none() {
         return LiveError::Occupied { home, url: existing.url.clone() };
     }
     let problem = format!(
-        "the cluster already has {home}. Unless another run is in progress: {}",
+        "the cluster already has {home}. Unless another run is in progress, this deletes whatever has that name: {}",
         doctor_command(existing)
     );
     LiveError::SetUp { what: "the registers", error: io::Error::other(problem) }
-}
-
-pub(super) fn usual_modes(existing: &Existing) -> Modes {
-    let facts = existing.system.facts();
-    Modes { read: facts.reads[0].name, write: facts.writes[0].name, isolation: None }
 }
 
 pub(super) fn requests() -> Result<Background, LiveError> {
@@ -125,8 +119,8 @@ pub(super) fn member(existing: &Existing, address: &Address) -> Result<Member, L
         url.checks_hostname(),
     );
     let mut access = access.map_err(|error| LiveError::SetUp { what: "TLS", error })?;
-    (access.path, access.options, access.setup) =
-        (url.path, url.options, Some(existing.system.setup()));
+    (access.path, access.options, access.spec) =
+        (url.path, url.options, Some(Arc::clone(&existing.real.spec)));
     let ip = match ip {
         IpAddr::V4(ip) => ip,
         IpAddr::V6(ip) => {
@@ -144,18 +138,15 @@ pub(super) fn member(existing: &Existing, address: &Address) -> Result<Member, L
 }
 
 /// Resolves the names of all nodes, and connects to each once.
-pub(super) fn connect(
-    choice: SystemWithModes,
-    existing: &Existing,
-) -> Result<(Arc<Cluster>, Background), LiveError> {
-    let port = test_data(choice).port();
+pub(super) fn connect(existing: &Existing) -> Result<(Arc<Cluster>, Background), LiveError> {
+    let port = test_data(&existing.real).port();
     let nodes = existing
         .nodes
         .iter()
         .map(|address| member(existing, address))
         .collect::<Result<_, LiveError>>()?;
     let statements = existing.statements.clone();
-    let cluster = Arc::new(Cluster { modes: choice.modes, nodes, statements });
+    let cluster = Arc::new(Cluster { modes: existing.real.modes, nodes, statements });
     let (requests, begun) = (requests()?, Instant::now());
     for node in &cluster.nodes {
         let address = node.at(port);

@@ -14,30 +14,25 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use super::reach::resolve;
 use super::{MAX_WAIT, Target};
 use crate::compat::names;
-use crate::databases::Server;
-use crate::databases::live::{Cluster, PASSWORD, PASSWORD_FILE, SystemWithModes};
+use crate::databases::live::{Cluster, PASSWORD, PASSWORD_FILE, RealCluster};
 use crate::support::process::Process;
 use crate::worlds::live::LiveError;
 
 pub(super) type Variables = Vec<(&'static str, String)>;
 
 /// The variables of a command. Peers beyond the nodes of the cluster are its helpers.
-pub(super) fn variables(
-    choice: SystemWithModes,
-    cluster: &Cluster,
-    (node, peer): Target,
-) -> Variables {
+pub(super) fn variables(real: &RealCluster, cluster: &Cluster, (node, peer): Target) -> Variables {
     let member = cluster.node(node);
     let mut variables = vec![
         ("NODE", member.name.clone()),
         ("NODE_IP", member.address().to_string()),
-        ("SYSTEM", names::in_fault_commands(choice.system.facts().name).to_owned()),
-        ("UNITS", Server::units_of(choice.system)),
+        ("SYSTEM", names::in_fault_commands(real.system.facts().name).to_owned()),
+        ("UNITS", real.units()),
     ];
     let Some(peer) = peer.map(usize::from) else { return variables };
     let (name, ip) = cluster.nodes.get(peer).map_or_else(
         || {
-            let helper = &cluster.setup().helpers[peer - cluster.nodes.len()];
+            let helper = &cluster.spec().site.helpers[peer - cluster.nodes.len()];
             (&helper.name, resolve(&helper.host).ok())
         },
         |peer| (&peer.name, Some(peer.address())),

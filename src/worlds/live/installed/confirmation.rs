@@ -23,7 +23,7 @@ impl Flag {
 pub(super) enum Proof {
     Flag(Flag),
     /// These logs get a line with this text.
-    Logged(LogTail, &'static str),
+    Logged(LogTail, String),
 }
 
 /// The faults that need a proof.

@@ -50,7 +50,7 @@ fn is_like(name: &str, pattern: &str) -> bool {
 }
 
 /// Damages a file that matches one of the patterns. Says what was done; `None` if no such file has any data.
-pub(super) fn damage(dir: &Path, patterns: &[&str], damage: Damage) -> io::Result<Option<String>> {
+pub(super) fn damage(dir: &Path, patterns: &[&str], damage: &Damage) -> io::Result<Option<String>> {
     let rng = &mut Seed(damage.seed).fork("damage");
     let mut kinds: Vec<Vec<PathBuf>> =
         patterns.iter().map(|pattern| matching(dir, pattern)).collect();
@@ -145,8 +145,8 @@ mod tests {
             }
             let kind = if seed % 2 == 0 { DamageKind::FlipBits } else { DamageKind::Truncate };
             let drawn = Damage { kind, files: None, seed, is_shut_down: false };
-            assert_eq!(damage(dir.path(), &["empty*", "none"], drawn).unwrap(), None);
-            assert!(damage(dir.path(), &["*.log"], drawn).unwrap().unwrap().contains("a.log"));
+            assert_eq!(damage(dir.path(), &["empty*", "none"], &drawn).unwrap(), None);
+            assert!(damage(dir.path(), &["*.log"], &drawn).unwrap().unwrap().contains("a.log"));
             assert!(!fs::read(dir.path().join("a.log")).unwrap().starts_with(&data[..20]));
             assert_eq!(fs::read(dir.path().join("other")).unwrap(), data);
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::logs::LogTail;
 use super::{ASK_EVERY, Installed};
-use crate::databases::internals::Replica;
+use crate::databases::live::capabilities::Replica;
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::worlds::servers::{CorruptionReport, Servers};
 
@@ -18,11 +18,11 @@ impl Servers for Installed {
     }
 
     fn replica(&mut self, id: NodeId) -> Result<Option<Replica>, String> {
-        let Some(read) = self.internals.read_replica else { return Ok(None) };
+        let Some(replicas) = self.real.system.replicas else { return Ok(None) };
         if !self.members.ids().contains(id) {
             return Err("it is no member".to_owned());
         }
-        let request = read(&self.members.cluster(), self.members.position(id));
+        let request = replicas.read(&self.members.cluster(), self.members.position(id));
         let answer = self.health_checks.answer(request, READ_MAX);
         loop {
             match answer.recv_timeout(ASK_EVERY) {
@@ -34,7 +34,7 @@ impl Servers for Installed {
     }
 
     fn corruption_reports(&self) -> Vec<CorruptionReport> {
-        let texts = self.internals.corruption_reports;
+        let texts = self.real.system.internals.corruption_reports;
         let nodes = (0..).zip(&self.nodes).filter(|_| !texts.is_empty());
         // A node whose disk was tampered with is right to complain.
         let sound = nodes
@@ -42,7 +42,7 @@ impl Servers for Installed {
         sound
             .filter_map(|(node, state)| {
                 let (log, line) =
-                    LogTail::from_start(&state.logs).find_corruption(self.internals)?;
+                    LogTail::from_start(&state.logs).find_corruption(self.real.system.internals)?;
                 let log = log.strip_prefix(&self.dir).unwrap_or(&log).to_owned();
                 Some(CorruptionReport { node, log, line })
             })

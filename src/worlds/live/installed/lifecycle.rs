@@ -11,8 +11,7 @@ use super::confirmation::{Flag, Proof};
 use super::trigger::TimedKill;
 use super::{Installed, files};
 use crate::cluster::endpoint::Access;
-use crate::cluster::setup::Setup;
-use crate::databases::live::{Cluster, Role, configured};
+use crate::databases::live::{Cluster, Role};
 use crate::model::nemesis::{Damage, Trigger};
 use crate::model::protocol::NodeId;
 use crate::support::process::Process;
@@ -97,7 +96,7 @@ impl Installed {
             return false;
         }
         for process in &mut node.running {
-            process.signal_init(self.internals.stop_signal);
+            process.signal_init(self.real.system.internals.stop_signal);
         }
         node.lifecycle.shutdown =
             Some(Shutdown { deadline: Instant::now() + SHUTDOWN_MAX, restarts: false });
@@ -114,10 +113,11 @@ impl Installed {
 
     /// The cluster as a node sees it when it starts, with the release that it is to run.
     pub(super) fn cluster_to_start(&self, id: NodeId) -> Arc<Cluster> {
-        let (mut cluster, setup) = (self.members.cluster(), self.system.setup());
+        let mut cluster = self.members.cluster();
         if self.nodes[usize::from(id)].lifecycle.is_upgraded {
-            let next = Setup { release: setup.upgrade_to.clone(), program: None, ..setup.clone() };
-            let access = Arc::new(Access::of_setup(configured(self.system, next).setup()));
+            let mut next = self.real.spec().clone();
+            (next.programs.path, next.programs.release) = (None, next.programs.upgrade_to.clone());
+            let access = Arc::new(Access::of_cluster(Arc::new(next)));
             for member in &mut Arc::make_mut(&mut cluster).nodes {
                 member.access = Arc::clone(&access);
             }
@@ -156,8 +156,8 @@ impl Installed {
         let node = &mut self.nodes[usize::from(id)];
         for (damage, done) in std::mem::take(&mut node.lifecycle.damage) {
             let patterns =
-                damage.files.map_or(self.internals.checksummed_files.to_vec(), |own| vec![own]);
-            let Some(what) = files::damage(&self.cluster.node(id).dir, &patterns, damage)? else {
+                damage.files.as_deref().map_or(self.real.checksummed_files(), |own| vec![own]);
+            let Some(what) = files::damage(&self.cluster.node(id).dir, &patterns, &damage)? else {
                 continue;
             };
             node.lifecycle.disk.is_damaged = true;
@@ -234,7 +234,8 @@ impl Installed {
             && !node.reconfiguration.is_pending()
             && node.joining.as_ref().is_none_or(|joining| joining.refusal().is_none())
         {
-            let health = self.system.health(&self.members.cluster(), self.members.position(id));
+            let health =
+                self.real.system.db.health(&self.members.cluster(), self.members.position(id));
             returning.health = Some(self.health_checks.answer(health, answer_max));
         }
     }

@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn zookeeper_is_only_excused_while_it_catches_up_from_a_snapshot() {
-        let internals = Internals::of(crate::databases::live::named("zookeeper").unwrap());
+        let internals = crate::databases::live::named("zookeeper").unwrap().internals;
         let report = |lines: &[&str]| {
             let mut log = tempfile::NamedTempFile::new().unwrap();
             writeln!(log, "{}", lines.join("\n")).unwrap();

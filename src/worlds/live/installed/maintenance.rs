@@ -21,7 +21,7 @@ pub(super) struct Request {
 impl Installed {
     /// Begins to ask a node. False if it is no member, or if the system has no such maintenance.
     pub(super) fn maintain(&mut self, id: NodeId, what: Maintenance) -> bool {
-        let Some(send) = self.internals.request(what).filter(|_| self.members.ids().contains(id))
+        let Some(send) = self.real.maintenance(what).filter(|_| self.members.ids().contains(id))
         else {
             return false;
         };

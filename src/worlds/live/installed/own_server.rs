@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::confirmation::Flag;
 use super::{ASK_EVERY, CHANGE, Installed, files};
+use crate::databases::live::capabilities::MemberRequest;
 use crate::databases::own::create_test_data;
 use crate::model::protocol::NodeId;
 use crate::support::process::descendants;
@@ -38,9 +39,13 @@ impl Drop for Joining {
 }
 
 impl Installed {
+    pub(super) fn join_request(&self) -> Option<MemberRequest> {
+        self.real.system.admission?.join(&self.real.spec)
+    }
+
     /// Begins to ask the cluster to take in a node that has started with an empty disk, if the server needs that.
     pub(super) fn begin_to_join(&mut self, id: NodeId) {
-        let Some(join) = self.internals.join else { return };
+        let Some(join) = self.join_request() else { return };
         let (cluster, position) = (self.members.cluster(), self.members.position(id));
         let refusal = Arc::new(Mutex::new(Some("the command `join` has not ended".to_owned())));
         let joining = Joining { refusal: Arc::clone(&refusal), is_withdrawn: Flag::default() };
@@ -85,9 +90,9 @@ impl Installed {
 
     /// Checks the parts of the description without which faults would miss their aim.
     pub(super) fn check_description(&mut self) -> Result<(), LiveError> {
-        let Some(server) = &self.system.setup().server else { return Ok(()) };
+        let Some(server) = self.real.spec.server.clone() else { return Ok(()) };
         if server.has_leader() {
-            let why = match server.leader_log {
+            let why = match &server.leader_log {
                 Some(line) => format!("no node has logged \"{line}\", as `leader_log` expects"),
                 None => "the command `leader` succeeds for no node, or for all".to_owned(),
             };

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use super::confirmation::Flag;
 use super::{ASK_EVERY, CHANGE, Installed, MAX_WAIT};
-use crate::databases::Server;
 use crate::databases::live::Start;
 use crate::model::protocol::NodeId;
 use crate::worlds::live::LiveError;
@@ -73,7 +72,7 @@ impl Installed {
         let is_changing = self.nodes.iter().any(|node| {
             node.reconfiguration.is_pending() || node.is_wiped || node.join_refusal().is_some()
         });
-        if is_changing || self.internals.membership.is_none() {
+        if is_changing || self.real.members().is_none() {
             return false;
         }
         let confirmation = self.confirmations.expect_flag();
@@ -106,7 +105,7 @@ impl Installed {
                 Step::Join(start) => {
                     self.nodes[usize::from(id)].is_wiped = false;
                     self.launch(id, start)?;
-                    if start == Start::Wiped && self.internals.join.is_some() {
+                    if start == Start::Wiped && self.join_request().is_some() {
                         self.begin_to_join(id);
                         self.lifecycle(id).await_return();
                     }
@@ -170,14 +169,10 @@ impl Installed {
         self.nodes[usize::from(id)].joining = None;
         let (cluster, position) = (self.members.cluster(), self.members.position(id));
         let request = match step {
-            Step::Join(start) => self.system.admit(&cluster, position, start),
-            Step::Leave if self.system.setup().server.is_none() => {
-                Server::of(self.system)?.dismiss?(&cluster, position)
-            }
-            Step::Leave | Step::Decommission => {
-                (self.internals.membership?.remove)(&cluster, position)
-            }
-            Step::Recommission => (self.internals.membership?.add)(&cluster, position),
+            Step::Join(start) => self.real.system.admission?.admit(&cluster, position, start),
+            Step::Leave => self.real.system.admission?.dismiss(&cluster, position)?,
+            Step::Decommission => self.real.members()?.remove(&cluster, position),
+            Step::Recommission => self.real.members()?.add(&cluster, position),
         };
         let paced = async {
             let answer = request.await;
@@ -260,19 +255,13 @@ wait $!
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is ours");
         let file =
             File::parse("etcd.toml".as_ref(), "[system]\nname = \"etcd\"\n[cluster]\nnodes = 4\n");
-        let workload = file.expect("it is valid").resolve_to_run().expect("it is valid");
-        let (choice, place) =
-            (workload.system.expect("it has one"), RunPaths::new(program, dir.path().join("run")));
+        let workload = file.expect("it is valid").to_spec().expect("it is valid");
+        let (real, place) =
+            (workload.real().expect("it has one"), RunPaths::new(program, dir.path().join("run")));
         let (names, network) = (&workload.node_names, &workload.sim.network);
-        let etcd = &mut Installed::start(
-            choice,
-            &place,
-            names,
-            network,
-            workload.live,
-            Hazards::default(),
-        )
-        .expect("it starts");
+        let etcd =
+            &mut Installed::start(real, &place, names, network, workload.live, Hazards::default())
+                .expect("it starts");
         assert_eq!(listed(etcd, 0), ["n1", "n2", "n3", "n4"]);
 
         for id in [1, 3] {

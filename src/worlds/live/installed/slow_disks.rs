@@ -36,8 +36,10 @@ impl Installed {
             command.args(["-p", &process.to_string()]);
         }
         command.stdin(Stdio::null()).stdout(Stdio::null());
-        self.confirmations
-            .expect(Proof::Logged(LogTail::from_now(std::slice::from_ref(&log)), DELAYED));
+        self.confirmations.expect(Proof::Logged(
+            LogTail::from_now(std::slice::from_ref(&log)),
+            DELAYED.to_owned(),
+        ));
         node.sync_delayer = Process::start(command, &log)
             .inspect_err(|error| {
                 warn_once(&format!("cannot start {STRACE}, which slows disks down: {error}"));

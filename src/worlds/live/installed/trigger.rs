@@ -36,12 +36,12 @@ impl TimedKill {
         let mut has_happened: Box<dyn FnMut() -> bool + Send> = match trigger {
             Trigger::Log(text) => {
                 let mut tail = LogTail::from_now(logs);
-                Box::new(move || tail.find(&[text]).is_some())
+                Box::new(move || tail.find(&[&text]).is_some())
             }
             Trigger::File(pattern) => {
-                let (dir, mut known) = (dir.to_owned(), matching(dir, pattern));
+                let (dir, mut known) = (dir.to_owned(), matching(dir, &pattern));
                 Box::new(move || {
-                    let before = std::mem::replace(&mut known, matching(&dir, pattern));
+                    let before = std::mem::replace(&mut known, matching(&dir, &pattern));
                     known.iter().any(|file| before.binary_search(file).is_err())
                 })
             }

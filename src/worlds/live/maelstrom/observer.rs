@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc::Sender;
 
+use crate::compat::interned;
 use crate::model::nemesis::Link;
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::time::{Nanos, SECOND};
@@ -80,8 +81,7 @@ impl Observer {
             return Some(known);
         }
         (self.broadcasts.len() < KINDS_MAX).then(|| {
-            // The nemesis expects constants, as in the simulator. This leaks a few words per run.
-            let kind: &'static str = kind.to_owned().leak();
+            let kind = interned::text(kind);
             self.broadcasts.insert(kind, 0);
             let _ = self.events.send(Event::MessageKind(kind));
             kind

@@ -131,7 +131,7 @@ impl<'l> Dispatcher<'l> {
     }
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Carries out a batch. Returns how each of its operations has ended.
     pub(super) fn dispatch(
         &mut self,

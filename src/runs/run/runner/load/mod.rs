@@ -22,7 +22,7 @@ use crate::runs::record::Recorder;
 use crate::runs::run::Run;
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, SECOND};
-use crate::workloads::Workload;
+use crate::workloads::RunSpec;
 use crate::worlds::{Traffic, World};
 
 /// How often a key is written before the load at most, if that fails.
@@ -86,7 +86,7 @@ pub(crate) struct Observed {
 /// Runs a load with the clients, the faults and the final reads of a workload.
 pub(crate) fn offer(
     world: &mut dyn World,
-    workload: &Workload,
+    workload: &RunSpec,
     load: &Load,
     seed: Seed,
     watch: Watch<'_>,
@@ -130,7 +130,7 @@ fn cpu_times() -> [f64; 2] {
         .map(|time| time.tv_sec as f64 * SECOND as f64 + time.tv_nsec as f64)
 }
 
-impl<W: DerefMut<Target: World>> Runner<'_, '_, W> {
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Tries each shard at each node until all are served, and then uses every connection once.
     fn connect(
         &mut self,

@@ -1,7 +1,7 @@
 //! Whether the addresses that were asked lead to different nodes of one cluster.
 
 use super::{Asked, Search, refused};
-use crate::cluster::setup::{Peer, View};
+use crate::cluster::view::{Peer, View};
 use crate::worlds::live::LiveError;
 
 impl Search<'_> {

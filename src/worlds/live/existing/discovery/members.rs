@@ -1,8 +1,11 @@
 //! Merges the views of all nodes into one list of members, and chooses those to test.
 
+use std::sync::Arc;
+
 use super::{Asked, Members, Search, is_final, refused};
-use crate::cluster::setup::{Discovered, Peer, Setup, View};
-use crate::databases::live::{Address, Existing, MEMBERS, System, configured};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::{Discovered, Peer, View};
+use crate::databases::live::{Address, Existing, MEMBERS, RealCluster, System};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::model::topology::{Node, Origin, Role};
 use crate::support::time::Nanos;
@@ -220,15 +223,17 @@ impl Search<'_> {
             })
             .collect();
         let is_reported =
-            |variant: &&&dyn System| Some(variant.facts().name) == discovered.merged.variant;
+            |variant: &&System| Some(variant.facts().name) == discovered.merged.variant;
         let system =
-            url.system.test_data().and_then(|data| data.variants().iter().find(is_reported));
-        let system = system.copied().unwrap_or(url.system);
-        let mut setup =
-            Setup { nodes, discovered: Some(discovered), ..self.existing.system.setup().clone() };
-        setup.helpers.extend(electors.iter().map(|place| self.asked[*place].as_helper()));
+            url.system.test_data.and_then(|data| data.variants().into_iter().find(is_reported));
+        let system = system.unwrap_or(url.system);
+        let given = &self.existing.real;
+        let modes = if system == given.system { given.modes } else { system.default_modes() };
+        let mut spec =
+            ClusterSpec { nodes, discovered: Some(discovered), ..self.existing.spec().clone() };
+        spec.site.helpers.extend(electors.iter().map(|place| self.asked[*place].as_helper()));
         Ok(Existing {
-            system: configured(system, setup),
+            real: RealCluster { system, modes, spec: Arc::new(spec) },
             url: url.to_string(),
             nodes: url.nodes,
             ..self.existing.clone()

@@ -5,39 +5,39 @@ use std::net::Ipv4Addr;
 use super::recognise::Container;
 use super::{Found, ask};
 use crate::cluster::PublishedPorts;
-use crate::cluster::setup::{Discovered, Helper, Peer, Setup, View};
+use crate::cluster::site::Helper;
+use crate::cluster::view::{Discovered, Peer, View};
 use crate::cluster::{Impairment, Otherwise, Unknown};
-use crate::databases::live::{Address, Existing, configured};
+use crate::databases::live::{Address, Existing};
 use crate::model::topology::Role;
 use crate::worlds::live::existing::Members;
 
 impl Found {
     /// The cluster, with the helpers that speak its protocol among its nodes.
     pub(crate) fn with_helpers(&self) -> Existing {
-        let existing = self.existing.clone().with_helpers_as_nodes(&self.helpers);
-        let setup =
-            Setup { located: Some(self.located.clone()), ..existing.system.setup().clone() };
-        Existing { system: configured(existing.system, setup), ..existing }
+        let mut existing = self.existing.clone().with_helpers_as_nodes(&self.helpers);
+        existing.real.spec_mut().site.located = Some(self.located.clone());
+        existing
     }
 
     /// Discovers the cluster, with its stopped nodes and the members of its lock store.
     pub(crate) fn inspect(&self, has_url: bool) -> Result<Existing, String> {
         let store = self.lock_store.as_ref().map(|store| self.ask_lock_store(store)).transpose();
         let mut listed = self.with_helpers();
-        let mut setup = listed.system.setup().clone();
+
         let voters = store.iter().flatten().flat_map(|store| &store.members);
-        setup.helpers = voters
+        listed.real.spec_mut().site.helpers = voters
             .map(|peer| Helper { name: peer.node.name.clone(), host: String::new(), port: None })
             .collect();
-        listed.system = configured(listed.system, setup);
+
         // Discovery counts a silent node if the system has no list of members. Each needs an address of its own.
         for (name, ip) in self.stopped.nodes.iter().zip(Ipv4Addr::LOCALHOST.to_bits() + 1..) {
             let (name, host) = (name.clone(), Ipv4Addr::from_bits(ip).to_string());
             listed.nodes.push(Address { name, host, port: Some(PublishedPorts::CLOSED) });
         }
-        let existing = ask(&listed, Members::Answering)?;
-        let mut setup = existing.system.setup().clone();
-        if let Some(discovered) = &mut setup.discovered {
+        let mut existing = ask(&listed, Members::Answering)?;
+
+        if let Some(discovered) = &mut existing.real.spec_mut().discovered {
             self.doubt_silent_members(discovered);
             let view = &mut discovered.merged;
             match store {
@@ -51,7 +51,7 @@ impl Found {
                 name_url(view, &self.existing.url_with_ports(&self.located.ports));
             }
         }
-        Ok(Existing { system: configured(existing.system, setup), ..existing })
+        Ok(existing)
     }
 
     /// A cluster takes a while to notice that a container has stopped, and lists its member as up until then.
@@ -78,7 +78,8 @@ impl Found {
         if answer.is_err() && store.tls.is_some() {
             answer = ask(&Existing { tls: None, ..store.clone() }, Members::Answering);
         }
-        let view = answer?.system.setup().view().filter(|view| !view.is_partial);
+        let answer = answer?;
+        let view = answer.spec().view().filter(|view| !view.is_partial);
         let mut view = view.cloned().ok_or("no member that answers knows all")?;
         view.members.retain(|peer| !peer.node.is(Role::Learner));
         for peer in &mut view.members {

@@ -16,8 +16,8 @@ use self::recognise::{Recognised, Stopped};
 use super::{Members, discover};
 use crate::cluster::PublishedPorts;
 use crate::cluster::endpoint::TlsFiles;
-use crate::cluster::setup::{Helper, Located, Location, Setup};
-use crate::databases::live::{Existing, HOSTNAME, configured};
+use crate::cluster::site::{Helper, Located, Location};
+use crate::databases::live::{Existing, HOSTNAME};
 
 /// What the user has said about a cluster.
 #[derive(Debug, Clone, Copy)]
@@ -85,18 +85,16 @@ impl Found {
         Route { is_forwarded, published }: Route,
         started: impl Debug + Send + 'static,
     ) -> Result<Self, String> {
-        let Recognised { existing, helpers, ports, ips, lock_store, stopped, .. } = recognised;
+        let Recognised { mut existing, helpers, ports, ips, lock_store, stopped, .. } = recognised;
         let located = Located { ports, ips, commands: existing.commands.clone(), is_forwarded };
         let lock_store = lock_store.map(|store| {
-            let Recognised { existing, ports, ips, .. } = *store;
-            let located = Some(Located { ports, ips, ..located.clone() });
-            let system = configured(existing.system, Setup { located, ..Setup::default() });
-            search.secure(Existing { system, ..existing })
+            let Recognised { mut existing, ports, ips, .. } = *store;
+            existing.real.spec_mut().site.located = Some(Located { ports, ips, ..located.clone() });
+            search.secure(existing)
         });
-        let setup = Setup { published, ..existing.system.setup().clone() };
-        let system = configured(existing.system, setup);
+        existing.real.spec_mut().site.published = published;
         Ok(Self {
-            existing: search.secure(Existing { system, ..existing })?,
+            existing: search.secure(existing)?,
             lock_store: lock_store.transpose()?,
             helpers,
             located,

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::setup::Helper;
-use crate::databases::live::{Address, Existing, TestData};
-use crate::databases::{HelperKind, Server};
+use crate::cluster::site::Helper;
+use crate::databases::HelperKind;
+use crate::databases::live::{Address, Existing, System, TestData};
 use crate::support::wording::list;
 
 const WAY_OUT: &str =
@@ -64,7 +64,7 @@ pub(super) struct Stopped {
 }
 
 impl Stopped {
-    fn among(containers: &[Container], given: Option<&Existing>, server: Option<&Server>) -> Self {
+    fn among(containers: &[Container], given: Option<&Existing>, server: Option<&System>) -> Self {
         let all: Vec<Container> =
             containers.iter().filter(|one| !one.is_running).cloned().collect();
         let (mut nodes, mut helpers) = (BTreeSet::new(), BTreeSet::new());
@@ -102,11 +102,11 @@ fn has(container: &Container, word: &str) -> bool {
     container.words.iter().any(|other| other == word)
 }
 
-fn helper_kind(server: &Server, container: &Container) -> Option<&'static HelperKind> {
+fn helper_kind(server: &System, container: &Container) -> Option<&'static HelperKind> {
     server.helpers.iter().find(|kind| kind.words.iter().any(|word| has(container, word)))
 }
 
-fn is_node(server: &Server, container: &Container) -> bool {
+fn is_node(server: &System, container: &Container) -> bool {
     let runs_it = server.programs.iter().any(|word| has(container, word));
     // Redis shows its address as the title of its process, and a Sentinel adds a word to that.
     let has_server_too = |kind: &HelperKind| {
@@ -123,10 +123,10 @@ fn is_node(server: &Server, container: &Container) -> bool {
 }
 
 /// The only database whose containers are not just the helpers of another one.
-fn database(containers: &[Container]) -> Result<&'static Server, String> {
-    let found: Vec<&Server> =
-        Server::all().filter(|server| containers.iter().any(|it| is_node(server, it))).collect();
-    let only_helps = |server: &Server| {
+fn database(containers: &[Container]) -> Result<&'static System, String> {
+    let found: Vec<&System> =
+        System::all().filter(|server| containers.iter().any(|it| is_node(server, it))).collect();
+    let only_helps = |server: &System| {
         let own = containers.iter().filter(|it| is_node(server, it));
         found.iter().any(|other| {
             !std::ptr::eq(*other, server) && own.clone().all(|it| helper_kind(other, it).is_some())
@@ -136,8 +136,7 @@ fn database(containers: &[Container]) -> Result<&'static Server, String> {
         [only] => Ok(only),
         [] => Err(format!("no container runs a database that Quorate knows; {WAY_OUT}")),
         ref several => {
-            let names: Vec<&str> =
-                several.iter().map(|server| server.system.facts().name).collect();
+            let names: Vec<&str> = several.iter().map(|server| server.facts().name).collect();
             Err(format!("it has several databases ({}); {WAY_OUT}", names.join(", ")))
         }
     }
@@ -172,8 +171,8 @@ fn listed<'c>(
             containers.iter().filter(|container| container.is_running && container.is_called(node));
         let mut fitting: Vec<&Container> = fitting.collect();
         // A pod may also have a helper.
-        let server = Server::of(given.system);
-        if let Some(server) = server.filter(|server| fitting.iter().any(|it| is_node(server, it))) {
+        let server = given.real.system;
+        if fitting.iter().any(|container| is_node(server, container)) {
             fitting.retain(|it| is_node(server, it));
         }
         let before = all.len();
@@ -197,10 +196,10 @@ fn listed<'c>(
 }
 
 /// The cluster that the helpers of a database form, if they run another database.
-fn lock_store(server: &Server, containers: &[Container]) -> Option<Recognised> {
+fn lock_store(server: &System, containers: &[Container]) -> Option<Recognised> {
     let kind = server.helpers.iter().find(|kind| !kind.is_same_program)?;
-    let store = Server::all().find(|store| store.programs == kind.words)?;
-    let usual = store.system.test_data()?.port();
+    let store = System::all().find(|store| store.programs == kind.words)?;
+    let usual = store.test_data?.port();
     let address = |container: &Container| Address {
         name: container.name.clone(),
         host: container.name.clone(),
@@ -208,7 +207,7 @@ fn lock_store(server: &Server, containers: &[Container]) -> Option<Recognised> {
         port: is_node(server, container).then_some(usual),
     };
     let members = containers.iter().filter(|container| is_node(store, container));
-    let plain = Existing::parse(&format!("{}://node", store.system.facts().name)).ok()?;
+    let plain = Existing::parse(&format!("{}://node", store.facts().name)).ok()?;
     // The password in the environment is that of the database.
     let url = Existing { nodes: members.map(address).collect(), login: None, ..plain };
     recognise(containers, Some(&url), false).ok()
@@ -225,9 +224,9 @@ pub(super) fn recognise(
     } else {
         let server = database(containers)?;
         let nodes = containers.iter().filter(|it| is_node(server, it)).map(|it| (it, None));
-        (Existing::parse(&format!("{}://node", server.system.facts().name))?, nodes.collect())
+        (Existing::parse(&format!("{}://node", server.facts().name))?, nodes.collect())
     };
-    let usual = existing.system.test_data().map_or(0, TestData::port);
+    let usual = existing.real.system.test_data.map_or(0, TestData::port);
     nodes.dedup_by_key(|(container, _)| &container.name);
     let nodes: Vec<(&Container, u16)> = nodes
         .into_iter()
@@ -240,7 +239,7 @@ pub(super) fn recognise(
     existing.nodes = nodes.iter().map(address).collect();
     existing.url = existing.parsed().to_string();
     let helpers = containers.iter().filter_map(|container| {
-        let kind = helper_kind(Server::of(existing.system)?, container)?;
+        let kind = helper_kind(existing.real.system, container)?;
         let (host, port) =
             outside(container, kind.port.map_or(0, |usual| inside(container, usual)));
         Some(Helper { name: container.name.clone(), host, port: kind.port.map(|_| port) })
@@ -249,10 +248,11 @@ pub(super) fn recognise(
     let ips =
         nodes.iter().map(|(container, _)| (container.name.clone(), container.ip.clone())).collect();
     let ids = nodes.iter().map(|(node, _)| (node.name.clone(), node.id.clone())).collect();
-    let stopped = Stopped::among(containers, given, Server::of(existing.system));
-    let lock_store = match Server::of(existing.system) {
-        Some(server) if is_inspection => lock_store(server, containers).map(Box::new),
-        _ => None,
+    let stopped = Stopped::among(containers, given, Some(existing.real.system));
+    let lock_store = if is_inspection {
+        lock_store(existing.real.system, containers).map(Box::new)
+    } else {
+        None
     };
     let helpers = helpers.collect();
     Ok(Recognised { existing, helpers, ports, ips, ids, lock_store, stopped })

@@ -48,6 +48,8 @@ pub(super) struct Inspected {
     pub(super) resources: Vec<Resource>,
     /// The mount points whose files vanish when it stops.
     tmpfs: Vec<String>,
+    /// The ids or names of the containers whose namespaces it has joined.
+    hosts: Vec<String>,
 }
 
 fn run(words: &[&str], more: &[&str]) -> Result<String, String> {
@@ -174,9 +176,12 @@ impl Inspected {
             .filter(|(_, name)| !name.is_empty());
         let tmpfs = json["HostConfig"]["Tmpfs"].as_object().into_iter().flatten();
         let tmpfs = tmpfs.map(|(path, _)| path.clone());
+        let host =
+            |mode| Some(json["HostConfig"][mode].as_str()?.strip_prefix("container:")?.to_owned());
         Self {
             container,
             pid,
+            hosts: ["NetworkMode", "PidMode", "IpcMode"].into_iter().filter_map(host).collect(),
             files: config_files(labels),
             is_one_off: labels["com.docker.compose.oneoff"] == "True",
             has_ephemeral_port,
@@ -188,6 +193,12 @@ impl Inspected {
     /// Its files, for a message.
     pub(super) fn origin(&self) -> String {
         self.files.iter().map(|file| file.to_string_lossy()).collect::<Vec<_>>().join(" and ")
+    }
+
+    /// Whether it runs in a namespace of the other container. A restart gives that container new namespaces.
+    pub(super) fn is_sidecar_of(&self, other: &Container) -> bool {
+        self.container.is_running
+            && self.hosts.iter().any(|host| [&other.id, &other.name].contains(&host))
     }
 
     pub(super) fn has_pod(&self) -> bool {

@@ -43,9 +43,12 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
     announce(&containers, search);
     let all = plain(&containers.own);
     let mut found = recognise(&all, search.url, search.is_inspection)?;
-    let mut nodes = containers.own;
+    let mut nodes = containers.own.clone();
     nodes.retain(|inspected| found.ports.contains_key(&inspected.container.name));
     nodes.iter().try_for_each(|node| check_faults(engine, node, &found, search))?;
+    if search.faults.contains(&"kill") {
+        nodes.iter().try_for_each(|node| refuse_sidecars(&node.container, &containers))?;
+    }
     let needs_pod = nodes.iter().any(Inspected::has_pod);
     let helper = search.helper_image.map(|image| commands::HelperContainers { image, needs_pod });
     found.existing.commands = commands::commands(engine.name, helper, &all, &found);
@@ -91,7 +94,7 @@ fn check_faults(
             .to_owned());
     }
     if search.faults.contains(&"kill") {
-        match node.tmpfs_with(engine, Database::data_files_of(cluster.existing.system)) {
+        match node.tmpfs_with(engine, Database::data_files_of(cluster.existing.real.system)) {
             Ok(None) => {}
             Ok(Some(mount)) => {
                 return Err(format!(
@@ -105,6 +108,20 @@ fn check_faults(
         }
     }
     Ok(())
+}
+
+fn refuse_sidecars(
+    node: &Container,
+    Containers { own, others }: &Containers,
+) -> Result<(), String> {
+    let Some(sidecar) = own.iter().chain(others).find(|other| other.is_sidecar_of(node)) else {
+        return Ok(());
+    };
+    let (node, sidecar) = (&node.name, &sidecar.container.name);
+    Err(format!(
+        "a kill of {node} would also break {sidecar}, which shares a namespace with it; expected {sidecar} to be \
+         stopped, or other faults than kill"
+    ))
 }
 
 /// Waits until two looks in a row find the same cluster, and all its nodes answer. Containers may first run scripts.
@@ -138,6 +155,6 @@ fn await_cluster(project: &Project, search: Search<'_>) -> Result<(), String> {
 
 fn all_answer(existing: &Existing) -> Result<(), String> {
     let found = ask(existing, Members::Listed)?;
-    let down = found.system.setup().nodes.iter().find(|node| node.is_down);
+    let down = found.spec().nodes.iter().find(|node| node.is_down);
     down.map_or(Ok(()), |node| Err(format!("{} is down", node.name)))
 }

@@ -48,9 +48,12 @@ impl Started {
 
     /// Containers that exist may have the user's data, so they are not removed.
     fn restart(project: &Project, own: &[Inspected]) -> Result<Self, String> {
-        warn_once("starting the containers of the project; they are stopped again at the end");
         let started = Self::undone_by(for_all(project, "stop", own).into_iter())?;
         let services: BTreeSet<&str> = own.iter().map(|one| &*one.container.service).collect();
+        let names = Vec::from_iter(services.clone()).join(", ");
+        warn_once(&format!(
+            "starting the containers of the project ({names}); they are stopped again at the end"
+        ));
         project.compose(&["start"].into_iter().chain(services).collect::<Vec<_>>())?;
         Ok(started)
     }

@@ -90,7 +90,7 @@ pub(super) fn find(
             storage::check(
                 &helpers,
                 (pod, &found.ids[pod.name()]),
-                Database::data_files_of(found.existing.system),
+                Database::data_files_of(found.existing.real.system),
                 search.faults,
             )?;
         }

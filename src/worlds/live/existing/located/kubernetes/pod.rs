@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use super::super::recognise::{Container, is_about_roles, word};
-use crate::databases::Server;
+use crate::databases::live::System;
 
 #[derive(Debug, Clone)]
 pub(super) struct Pod(pub(super) Json);
@@ -148,9 +148,9 @@ fn words(spec: &Json) -> Vec<String> {
         items(&spec["env"]).map(|it| format!("{}={}", text(&it["name"]), text(&it["value"])));
     words.extend(variables.filter(|variable| is_about_roles(variable)));
     let has_port = |port: u16| items(&spec["ports"]).any(|it| it["containerPort"] == port);
-    for server in Server::all() {
-        if names.contains(&server.system.facts().name)
-            || server.system.test_data().is_some_and(|it| has_port(it.port()))
+    for server in System::all() {
+        if names.contains(&server.facts().name)
+            || server.test_data.is_some_and(|it| has_port(it.port()))
         {
             words.extend(server.programs.first().map(ToString::to_string));
         }

@@ -1,4 +1,4 @@
-//! The fields of the table `system` that make up the setup of a real system.
+//! The fields of the table `system` that make up a [`ClusterSpec`].
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -6,9 +6,8 @@ use std::path::PathBuf;
 use super::file::{Field, File, Place};
 use super::{WorkloadError, servers};
 use crate::cluster::Replication;
-use crate::cluster::setup::Setup;
-use crate::databases::internals::Internals;
-use crate::databases::live::{Existing, Release, Setting, System, named};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::{Existing, RealCluster, Release, Setting, System, named};
 use crate::databases::settings::table::same;
 use crate::databases::{Access, ModeNames, settings_of};
 use crate::model::protocol::Configuration;
@@ -21,7 +20,7 @@ use crate::support::wording::list;
 pub(super) const FIELDS: [&str; 5] = ["program", "rf", "node", "settings", "delay_links"];
 
 /// A system, and the release to run instead of the usual one.
-pub(super) type Selected = (&'static dyn System, Option<String>);
+pub(super) type Selected = (&'static System, Option<String>);
 
 /// The system with a name such as `etcd`, `etcd@3.7` or `valkey@9`, and its release if the name selects one.
 pub(super) fn release(name: &str) -> Result<Option<Selected>, String> {
@@ -48,9 +47,9 @@ pub(super) fn release(name: &str) -> Result<Option<Selected>, String> {
 }
 
 /// The name that [`release`] takes.
-pub(super) fn name(system: &dyn System) -> String {
-    let name = system.facts().name;
-    match &system.setup().release {
+pub(super) fn name(real: &RealCluster) -> String {
+    let name = real.system.facts().name;
+    match &real.spec.programs.release {
         Some(release) if name.ends_with("-cluster") => {
             let (product, version) = release.split_at(release.find('@').unwrap_or(release.len()));
             format!("{product}-cluster{version}")
@@ -59,21 +58,21 @@ pub(super) fn name(system: &dyn System) -> String {
     }
 }
 
-fn setting(system: &dyn System, name: &str) -> Option<&'static Setting> {
+fn setting(system: &System, name: &str) -> Option<&'static Setting> {
     let by_option = settings_of(system).and_then(|vendor| vendor.setting(name));
     let is_called = |own: &str| same(own, name) || by_option.is_some_and(|one| one.name() == own);
-    system.settings().iter().find(|setting| is_called(setting.name))
+    system.db.settings().iter().find(|setting| is_called(setting.name))
 }
 
 /// Whether a setting selects the mode of reads or writes, instead of being part of the setup.
-fn is_of_mode(system: &dyn System, access: Access, name: &str) -> bool {
+fn is_of_mode(system: &System, access: Access, name: &str) -> bool {
     let is_part = ModeNames::of(system, access).is_some_and(|names| names.is_chosen_by(name));
     // Kafka's `unclean.leader.election.enable` is part of the setup under this name, and a mode as `unclean`.
     is_part && setting(system, name).is_none_or(|setting| !same(setting.name, name))
 }
 
 /// Whether a workload can give a real system the setting with this name.
-pub(crate) fn can_set(system: &dyn System, name: &str) -> bool {
+pub(crate) fn can_set(system: &System, name: &str) -> bool {
     setting(system, name).is_some()
         || Access::BOTH.iter().any(|access| is_of_mode(system, *access, name))
 }
@@ -96,7 +95,7 @@ fn flattened(prefix: &str, table: &toml::Table) -> Vec<(String, String)> {
 /// The settings that select the mode of reads or writes.
 pub(super) fn of_modes(
     file: &File,
-    system: &dyn System,
+    system: &System,
     access: Access,
 ) -> Result<Vec<(String, String)>, WorkloadError> {
     let mut settings = settings(file)?;
@@ -107,9 +106,9 @@ pub(super) fn of_modes(
 /// Adds the fields to a setup.
 pub(super) fn read(
     file: &File,
-    system: &dyn System,
+    system: &System,
     existing: Option<&Existing>,
-    setup: &mut Setup,
+    spec: &mut ClusterSpec,
 ) -> Result<(), WorkloadError> {
     let (source, name) = (&file.source, system.facts().name);
     if let Some((field, place)) = file
@@ -128,7 +127,7 @@ pub(super) fn read(
         }
     }
     if let Some(Field { value, place }) = file.get::<PathBuf>("system.program")? {
-        if let Some(release) = &setup.release {
+        if let Some(release) = &spec.programs.release {
             return Err(source.error(
                 &place,
                 "system.program",
@@ -136,28 +135,28 @@ pub(super) fn read(
             ));
         }
         // The workload is stored with the run, and may be repeated from another folder.
-        setup.program = Some(std::path::absolute(&value).unwrap_or(value));
+        spec.programs.path = Some(std::path::absolute(&value).unwrap_or(value));
     }
-    setup.delays_links = file.get_or("system.delay_links", false)?;
+    spec.delays_links = file.get_or("system.delay_links", false)?;
     if let Some(Field { value, place }) = file.get::<toml::Value>("system.rf")? {
         let replicas: Result<Replication, String> = text(&value).parse();
         let replicas = replicas.map_err(|problem| source.error(&place, "system.rf", problem))?;
-        setup.replicas = match replicas.centres() {
+        spec.replicas = match replicas.centres() {
             [] => vec![(String::new(), replicas.total())],
             centres => centres.to_vec(),
         };
-        setup.replicas.sort();
+        spec.replicas.sort();
     }
-    read_settings(file, system, existing, setup)?;
-    servers::read(file, system, setup)
+    read_settings(file, system, existing, spec)?;
+    servers::read(file, system, spec)
 }
 
 /// Adds the settings of the file and of the URL to a setup.
 fn read_settings(
     file: &File,
-    system: &dyn System,
+    system: &System,
     existing: Option<&Existing>,
-    setup: &mut Setup,
+    spec: &mut ClusterSpec,
 ) -> Result<(), WorkloadError> {
     let (source, name) = (&file.source, system.facts().name);
     let in_url = existing.into_iter().flat_map(Existing::settings);
@@ -193,13 +192,13 @@ fn read_settings(
                     key.escape_debug()
                 )));
             }
-            setup.server_settings.insert(name.to_owned(), value);
+            spec.server_settings.insert(name.to_owned(), value);
             continue;
         }
         let Some(setting) = setting(system, &key).filter(|setting| !setting.has_option()) else {
-            let names = system.settings().iter().filter(|setting| !setting.has_option());
+            let names = system.db.settings().iter().filter(|setting| !setting.has_option());
             let mut names: Vec<&str> = names.map(|setting| setting.name).collect();
-            if let Some(known) = Internals::of(system).settings.filter(|_| existing.is_none()) {
+            if let Some(known) = system.internals.settings.filter(|_| existing.is_none()) {
                 if names.is_empty() {
                     names.extend(["--read", "--write"]);
                 }
@@ -211,7 +210,7 @@ fn read_settings(
                 if names.is_empty() { "only --read and --write".to_owned() } else { list(&names) };
             return Err(wrong(format!("`{key}` cannot be set for {name}; expected {expected}")));
         };
-        setup.settings.insert(setting.name.to_owned(), setting.parse(&value).map_err(wrong)?);
+        spec.settings.insert(setting.name.to_owned(), setting.parse(&value).map_err(wrong)?);
     }
     Ok(())
 }
@@ -221,46 +220,60 @@ pub(super) fn text(value: &toml::Value) -> String {
 }
 
 /// The number of nodes that the replicas of a cluster to start need, if they are given.
-pub(super) fn node_count(setup: &Setup) -> Option<usize> {
-    (!setup.replicas.is_empty())
-        .then(|| setup.replicas.iter().map(|(_, count)| usize::from(*count)).sum())
+pub(super) fn node_count(spec: &ClusterSpec) -> Option<usize> {
+    (!spec.replicas.is_empty())
+        .then(|| spec.replicas.iter().map(|(_, count)| usize::from(*count)).sum())
 }
 
-/// Gives the nodes of a cluster to start their regions and roles.
-pub(super) fn place_nodes(
-    file: &File,
-    system: &dyn System,
-    names: &[String],
-    setup: &mut Setup,
-) -> Result<(), WorkloadError> {
-    let has_regions = setup.replicas.iter().any(|(region, _)| !region.is_empty());
-    let described = file.get::<Vec<String>>("system.node")?;
-    if let Some((count, place)) = node_count(setup).zip(file.place("system.rf"))
+/// Gives a cluster to start these nodes, each in its region. A node that the cluster already has keeps its roles.
+pub(super) fn place_nodes(real: &mut RealCluster, names: &[String]) -> Result<(), String> {
+    let has_roles = setting(real.system, Setting::NODE).is_some();
+    let spec = real.spec_mut();
+    let has_regions = spec.replicas.iter().any(|(region, _)| !region.is_empty());
+    if let Some(count) = node_count(spec)
         && (count > names.len() || has_regions && count < names.len())
     {
-        let problem = format!(
+        return Err(format!(
             "needs {count} nodes, but there are {}; expected no number of nodes",
             names.len()
-        );
-        return Err(file.source.error(place, "system.rf", problem));
+        ));
+    }
+    let is_left_out =
+        |node: &&Node| node.roles != Node::new("").roles && !names.contains(&node.name);
+    if let Some(node) = spec.nodes.iter().find(is_left_out) {
+        return Err(format!("{} has a role, but is none of the nodes", node.name));
     }
     // Where nodes can have roles, the guarantee depends on them even if none has one.
-    if has_regions || setting(system, Setting::NODE).is_some() {
-        setup.nodes = names.iter().map(Node::new).collect();
+    if has_regions || has_roles {
+        let known = |name: &String| spec.nodes.iter().find(|node| node.name == *name).cloned();
+        spec.nodes =
+            names.iter().map(|name| known(name).unwrap_or_else(|| Node::new(name))).collect();
     }
-    let regions =
-        setup.replicas.iter().flat_map(|(region, count)| (0..*count).map(move |_| region));
-    for (node, region) in setup.nodes.iter_mut().zip(regions) {
+    let regions = spec.replicas.iter().flat_map(|(region, count)| (0..*count).map(move |_| region));
+    for (node, region) in spec.nodes.iter_mut().zip(regions) {
         node.region.clone_from(region);
     }
-    let Some(Field { value, place }) = described else { return Ok(()) };
+    Ok(())
+}
+
+/// Gives the nodes of a cluster to start the regions and roles that the workload names.
+pub(super) fn read_nodes(
+    file: &File,
+    real: &mut RealCluster,
+    names: &[String],
+) -> Result<(), WorkloadError> {
+    place_nodes(real, names).map_err(|problem| file.error("system.rf", problem))?;
+    let Some(Field { value, place }) = file.get::<Vec<String>>("system.node")? else {
+        return Ok(());
+    };
+    let spec = real.spec_mut();
     for text in value {
         let wrong = |problem: String| {
             file.source.error(&place, "system.node", format!("{text}: {problem}"))
         };
         let (name, role) =
             text.split_once(":role=").ok_or_else(|| wrong("expected NAME:role=ROLE".to_owned()))?;
-        let node = setup.nodes.iter_mut().find(|node| node.name == name);
+        let node = spec.nodes.iter_mut().find(|node| node.name == name);
         let node = node.ok_or_else(|| wrong(format!("no such node; expected {}", list(names))))?;
         node.set("role", role).map_err(wrong)?;
     }
@@ -268,9 +281,9 @@ pub(super) fn place_nodes(
 }
 
 /// Makes the regions of the nodes the data centres of a configuration, if there are several.
-pub(super) fn add_regions(setup: &Setup, config: &mut Configuration) {
+pub(super) fn add_regions(spec: &ClusterSpec, config: &mut Configuration) {
     let mut regions: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (place, node) in setup.nodes.iter().enumerate() {
+    for (place, node) in spec.nodes.iter().enumerate() {
         regions.entry(&node.region).or_default().push(place);
     }
     if regions.len() > 1 && !regions.contains_key("") {
@@ -283,31 +296,31 @@ pub(super) fn add_regions(setup: &Setup, config: &mut Configuration) {
 }
 
 /// Writes the fields.
-pub(super) fn write(system: &dyn System, is_started: bool, out: &mut String) {
-    let setup = system.setup();
-    out.optional_field("program", setup.program.as_ref().map(|path| path.to_string_lossy()));
-    if !setup.replicas.is_empty() {
+pub(super) fn write(real: &RealCluster, is_started: bool, out: &mut String) {
+    let spec = real.spec();
+    out.optional_field("program", spec.programs.path.as_ref().map(|path| path.to_string_lossy()));
+    if !spec.replicas.is_empty() {
         let one = |(region, count): &(String, u16)| {
             format!("{region}={count}").trim_start_matches('=').to_owned()
         };
-        out.field("rf", setup.replicas.iter().map(one).collect::<Vec<_>>().join(","));
+        out.field("rf", spec.replicas.iter().map(one).collect::<Vec<_>>().join(","));
     }
     let roles =
         |node: &Node| node.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join("+");
     let described =
-        setup.nodes.iter().filter(|node| is_started && node.roles != Node::new("").roles);
+        spec.nodes.iter().filter(|node| is_started && node.roles != Node::new("").roles);
     let described: Vec<String> =
         described.map(|node| format!("{}:role={}", node.name, roles(node))).collect();
     if !described.is_empty() {
         out.field("node", described);
     }
-    if setup.delays_links {
+    if spec.delays_links {
         out.field("delay_links", true);
     }
-    let mut settings = servers::server_settings(system);
-    settings.extend(setup.settings.clone());
+    let mut settings = servers::server_settings(real);
+    settings.extend(spec.settings.clone());
     if !settings.is_empty() {
         out.field("settings", &settings);
     }
-    servers::write(setup, out);
+    servers::write(spec, out);
 }

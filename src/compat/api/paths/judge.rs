@@ -1,0 +1,36 @@
+//! The headline of a run, and its evidence.
+
+pub use crate::runs::judge::*;
+
+use crate::compat::api::workload::Workload;
+use crate::runs::judge as inner;
+
+use quorate_checker::Budget;
+
+use crate::runs::run::Run;
+
+renamed! {
+    type Glance = Summary;
+    type Ladder = Hierarchy;
+    type More = WeakerModels;
+}
+
+renamed! {
+    fn glance(workload: &Workload, run: Run, budget: Budget) -> Summary = summarize;
+}
+
+/// Checks a run and judges it. `on_key` is called after each object.
+pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()) -> Judged {
+    inner::judge(&workload.to_spec(), run, budget, on_key)
+}
+
+/// Checks a run and judges it.
+pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
+    inner::summarize(&workload.to_spec(), run, budget)
+}
+
+/// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while
+/// recording. `None` if it was not checked, unless no operation succeeded.
+pub fn streamed(workload: &Workload, run: &Run) -> Option<Headline> {
+    inner::streamed(&workload.to_spec(), run)
+}

@@ -1,0 +1,75 @@
+//! Repeats the final reads that have failed. A node that can no longer read some keys leaves a linearizable history, as
+//! long as another node reads them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::DerefMut;
+
+use super::{Runner, Watch};
+use crate::model::client::{Action, Operation};
+use crate::model::protocol::{Key, NodeId, NodeSet};
+use crate::runs::run::RunError;
+use crate::worlds::World;
+
+/// The number of keys whose readers are remembered.
+const KEYS_MAX: usize = 1000;
+/// Each key that is read again may cost a timeout.
+const RETRIES_PER_NODE: usize = 4;
+
+/// Which nodes have served the reads of a run.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ReadPaths {
+    /// The nodes through which each key was read before the first fault.
+    readers: BTreeMap<Key, NodeSet>,
+    /// By node, the keys whose last final read has failed.
+    failed: BTreeMap<NodeId, BTreeSet<Key>>,
+}
+
+impl ReadPaths {
+    pub(super) fn add_before_faults(&mut self, node: NodeId, key: Key) {
+        if self.readers.len() < KEYS_MAX {
+            self.readers.entry(key).or_default().insert(node);
+        }
+    }
+
+    pub(super) fn add_final(&mut self, node: NodeId, key: Key, has_failed: bool) {
+        let failed = self.failed.entry(node).or_default();
+        if has_failed {
+            failed.insert(key);
+        } else {
+            failed.remove(&key);
+        }
+    }
+
+    /// The reads that must succeed. There are none unless all nodes have served the same key, since followers and the
+    /// nodes of other shards are right to refuse.
+    fn required(self, nodes: u16) -> Vec<(NodeId, Key)> {
+        if !self.readers.values().any(|readers| readers.len() == nodes) {
+            return Vec::new();
+        }
+        let of_node = |(node, keys): (NodeId, BTreeSet<Key>)| {
+            keys.into_iter().take(RETRIES_PER_NODE).map(move |key| (node, key))
+        };
+        self.failed.into_iter().flat_map(of_node).collect()
+    }
+}
+
+impl<W: DerefMut<Target: World>> Runner<'_, W> {
+    /// The nodes have as long as replicas have to converge.
+    pub(super) fn repeat_failed_reads(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
+        let Some(paths) = self.read_paths.take() else { return Ok(()) };
+        let (begun, limit) = (self.world.now(), self.longest_wait());
+        for (node, key) in paths.required(self.workload.config.n) {
+            while let Some(error) =
+                self.invoke_unrecorded(node, Operation { key, action: Action::Read })?
+            {
+                let waited = self.world.now() - begun;
+                if waited >= limit || !watch(self.progress()) {
+                    self.timing.service.store.unreadable = Some((node, key, error));
+                    return Ok(());
+                }
+                self.back_off((waited, limit), "every node to serve reads again")?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,96 @@
+//! The workloads in the file of a saved finding: the run that failed, and the search that found it.
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::RunSpec;
+use super::file::{File, Place};
+use super::resolve::Resolved;
+use crate::worlds::Target;
+
+/// The tables of a workload file that say what is tested. The others say how.
+pub(crate) const CLUSTER_TABLES: [&str; 6] =
+    ["cluster", "system", "server", "sql", "maelstrom", "http"];
+
+/// Where a file has the tables of a workload.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Part {
+    Whole,
+    /// In `finding.search`.
+    Search,
+}
+
+impl Part {
+    pub(super) fn parse<T: DeserializeOwned>(self, text: &str) -> Result<T, toml::de::Error> {
+        #[derive(Deserialize)]
+        struct Saved<T> {
+            finding: Finding<T>,
+        }
+        #[derive(Deserialize)]
+        struct Finding<T> {
+            search: T,
+        }
+        match self {
+            Self::Whole => toml::from_str(text),
+            Self::Search => Ok(toml::from_str::<Saved<T>>(text)?.finding.search),
+        }
+    }
+}
+
+fn is_of_cluster(field: &str) -> bool {
+    field.split_once('.').is_some_and(|(table, _)| CLUSTER_TABLES.contains(&table))
+}
+
+impl File {
+    /// Its cluster, with the clients, the network and the faults of its table `finding.search`.
+    pub(crate) fn search(&self) -> Resolved<Self> {
+        let mut search = Self::parse_part(&self.source.path, &self.source.text, Part::Search)?;
+        search
+            .fields
+            .extend(self.fields.clone().into_iter().filter(|(name, _)| is_of_cluster(name)));
+        Ok(search)
+    }
+
+    pub(crate) fn without_script(&self) -> Self {
+        let mut file = self.clone();
+        file.fields.remove("script");
+        file
+    }
+
+    /// Lets its script skip the steps that a fix has made impossible.
+    pub(crate) fn make_script_lenient(&mut self) {
+        if let Some(field) = self.fields.get_mut("script")
+            && let toml::Value::String(script) = &mut field.value
+        {
+            script.push_str("\nlenient");
+        }
+    }
+
+    pub(crate) fn set_name_and_expectation(&mut self, name: &str, expect: &str) {
+        self.set("name", Place::Default, Some(name));
+        self.set("expect", Place::Default, Some(expect));
+    }
+
+    /// Whether it has the same kind of nodes as a run.
+    pub(crate) fn has_nodes_like(&self, other: &RunSpec) -> bool {
+        let table = match &other.target {
+            Target::Simulated => None,
+            Target::Program(program) => Some(program.interface.name()),
+            _ if other.own_server().is_some() => Some("server"),
+            Target::Installed(_) | Target::Existing(_) => Some("system"),
+        };
+        let mut tables = self.given().filter_map(|(field, _)| Some(field.split_once('.')?.0));
+        table == tables.find(|name| ["system", "server", "maelstrom", "http"].contains(name))
+    }
+
+    /// Its load and its faults, on the cluster of another run.
+    pub(crate) fn on_cluster_of(&self, other: &RunSpec) -> Resolved<RunSpec> {
+        let mut file = self.clone();
+        file.fields.retain(|name, _| !is_of_cluster(name));
+        let RunSpec { target, config, node_names, like, varied, expect, .. } = other.clone();
+        let mut run = file.with_cluster(target, config, node_names)?;
+        run.check().map_err(|conflict| self.source.problem(conflict.to_string()))?;
+        run.live.start_timeout = other.live.start_timeout;
+        Ok(RunSpec { like, varied, expect, ..run })
+    }
+}
