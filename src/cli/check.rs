@@ -23,6 +23,7 @@ use super::interrupt::{Interrupt, while_reading};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::reading::ReadingArgs;
+use super::recorded_run::RecordedRun;
 use super::source::{Loaded, load};
 use super::stream;
 use crate::output::report::{
@@ -100,6 +101,15 @@ pub(super) struct CheckArgs {
 }
 
 impl CheckArgs {
+    /// The headline of the run in this directory, if it has failed. It does not answer a question about another model.
+    fn failure_of_run(&self, path: &Path) -> Option<Headline> {
+        if path.is_dir() && self.condition.is_linearizable() {
+            RecordedRun::of(path).failure()
+        } else {
+            None
+        }
+    }
+
     /// Whether to check other conditions than linearizability.
     pub(super) fn asks_for_more(&self) -> bool {
         !self.condition.is_linearizable()
@@ -166,7 +176,15 @@ pub(super) fn check(args: &CheckArgs) -> Result<Exit> {
         // `rest` is gone by now, so nothing is copied.
         let results = Arc::make_mut(&mut results);
         match checked {
-            Ok(checked) => results.add(checked),
+            Ok(mut checked) => {
+                if checked.headline.met().is_none()
+                    && let Some(failure) = args.failure_of_run(path)
+                {
+                    results.failed_run.get_or_insert_with(|| failure.clone());
+                    checked.headline = failure;
+                }
+                results.add(checked);
+            }
             Err(error) if args.files.len() == 1 || super::is_broken_pipe(&error) => {
                 return Err(error);
             }
@@ -212,6 +230,8 @@ pub(super) fn check_run(run: &RunDir) -> Result<Checked> {
 struct Results {
     /// The last one.
     headline: Option<Headline>,
+    /// The first run that has failed in a way which its values do not show.
+    failed_run: Option<Headline>,
     grounds: Vec<(CheckedProperty, Assessment)>,
     texts: String,
     documents: Vec<Value>,
@@ -231,7 +251,7 @@ impl Results {
         let unreadable = args.files.len() - self.grounds.len();
         let headline = match args.files.len() {
             1 => self.headline,
-            _ => of_files(&self.grounds, unreadable, over),
+            _ => self.failed_run.or_else(|| of_files(&self.grounds, unreadable, over)),
         };
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.grounds.len() > 1

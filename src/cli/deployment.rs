@@ -16,8 +16,9 @@ use crate::cluster::Deployment;
 use crate::databases::settings::DatabaseConfig;
 use crate::explain::{Asked, Lint, Question, Review, Unmet};
 use crate::output::report::{
-    Drawn, Explained, measured_requirements, required, result_junit, unmet_in_simulation,
+    Document, Drawn, Explained, measured_requirements, required, skipped_junit, unmet_in_simulation,
 };
+use crate::workloads::Caveats;
 
 /// The questions about a database beyond what holds.
 #[derive(Debug, Clone, Args)]
@@ -235,14 +236,14 @@ impl QuestionArgs {
             append_file(path, &explained.markdown())?;
         }
         if let Some(path) = &self.junit {
-            write_file(
-                path,
-                &result_junit(
-                    ("explain", &deployment.system),
-                    explained.verdict().as_ref(),
-                    &explained.text(),
-                ),
-            )?;
+            let name = ("explain", deployment.system.as_str());
+            let junit = match explained.verdict() {
+                Some(headline) => {
+                    Document::new(&headline, Caveats::NONE).with_body(&explained.text()).junit(name)
+                }
+                None => skipped_junit(name),
+            };
+            write_file(path, &junit)?;
         }
         self.draw(&explained, &question, circumstances.svg)?;
         let text = || if is_page { explained.markdown() } else { explained.text() + &figures };

@@ -1,4 +1,5 @@
-//! The report of a real run that has failed without a stored verdict: one of a campaign, or one that a node has ended.
+//! The report of a real run that has failed. If a node has ended it, or a campaign of an earlier release has stored it, its
+//! history has yet to be checked.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,13 +7,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use quorate_checker::{Budget, Format, HistoryOptions};
 
-use super::report::{of_history, save_page};
+use super::report::{of_history, of_run, save_page};
 use super::workloads::load;
 use crate::campaigns::nightly::FINDINGS;
-use crate::campaigns::torture::live::FAILURE;
 use crate::model::promise::Condition;
 use crate::output::report::{Subject, VerdictFile};
 use crate::runs::judge::{Headline, read_as};
+use crate::runs::store::{FAILURE, RunDir};
 use crate::support::escape::shell_path;
 
 /// Where an archive has the report of a finding.
@@ -24,8 +25,12 @@ pub(super) fn is_failure(dir: &Path) -> bool {
     dir.join(FAILURE).is_file()
 }
 
-/// Checks the history again for the counterexamples. The headline stays that of the run, which knew more.
+/// Without a certificate, checks the history for the counterexamples. The headline stays that of the run, which knew more.
 pub(super) fn subject(dir: &Path) -> Result<Subject> {
+    if dir.join("certificate.json").is_file() {
+        return of_run(&RunDir::open(dir)?);
+    }
+    let stored = VerdictFile::read(&dir.join("verdict.json")).ok();
     let file = dir.join("workload.toml");
     let (workload, failure) = (load(&file)?.to_spec()?, fs::read_to_string(dir.join(FAILURE))?);
     let object = workload.clients.registers.object;
@@ -43,11 +48,15 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
     // A weaker guarantee may allow the counterexamples of this check.
     let is_shown =
         workload.promise().condition == Condition::Linearizable && !result.violations.is_empty();
-    if !is_shown || headline.starts_with("BUG: node") {
+    let has_node_failed = stored.as_ref().map_or_else(
+        || crate::compat::run::is_node_failure(&failure),
+        |stored| stored.verdict.is_none(),
+    );
+    if !is_shown || has_node_failed {
         result.add_evidence(evidence);
     }
     result.headline = Headline::violated(headline.trim(), false);
-    result.caveats = workload.caveats(None);
+    result.caveats = stored.map_or_else(|| workload.caveats(None), |stored| stored.caveats);
     result.workload.clone_from(&workload.name);
     subject.title = workload.name;
     subject.origin.retain(|(name, _)| *name != "reproduce");

@@ -325,7 +325,7 @@ fn print(text: &str) -> io::Result<()> {
 }
 
 fn print_json(value: &impl Serialize) -> io::Result<()> {
-    print(&escape::json(&crate::output::report::earlier::json::to_json(value)?))
+    print(&escape::json(&compat::json::to_json(value)?))
 }
 
 /// Prints a line on standard error, with hidden characters spelled out.

@@ -128,7 +128,7 @@ impl Outcome {
             place: None,
             is_interrupted: interrupt.pressed(),
         };
-        let result = crate::output::report::earlier::json::to_json(&reported.json())?;
+        let result = crate::compat::json::to_json(&reported.json())?;
         let Outcome { store, unsaved, .. } = &mut reported.outcome;
         unsaved.note(store.save("result.json", &result));
         // A campaign that was interrupted or not saved has no summary, so that it is continued, or concluded by the

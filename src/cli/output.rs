@@ -9,9 +9,10 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{print, print_json};
-use crate::output::report::{result_junit, result_markdown};
+use crate::output::report::Document;
 use crate::runs::judge::Headline;
 use crate::runs::store::replace;
+use crate::workloads::Caveats;
 
 /// What is printed on standard output.
 #[derive(Debug, Clone, Copy, Args)]
@@ -69,7 +70,8 @@ impl CiArgs {
             return Ok(());
         }
         let text = text();
-        self.write(&result_junit(name, Some(headline), &text), &result_markdown(headline, &text))
+        let document = Document::new(headline, Caveats::NONE).with_body(&text);
+        self.write(&document.junit(name), &document.markdown())
     }
 
     pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {

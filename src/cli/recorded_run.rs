@@ -7,10 +7,10 @@ use std::path::Path;
 use quorate_checker::{Gap, Verdict};
 
 use super::input::run_of;
-use crate::campaigns::torture::live::FAILURE;
-use crate::output::report::{VerdictFile, entry, fit, gaps_of_run};
+use crate::output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
 use crate::runs::judge::Headline;
 use crate::runs::record::gaps_beside;
+use crate::runs::store::FAILURE;
 use crate::workloads::{Caveats, Expectation};
 
 const HISTORY: &str = "history.jsonl";
@@ -20,6 +20,8 @@ const HISTORY: &str = "history.jsonl";
 pub(super) struct RecordedRun {
     pub(super) gaps: Vec<Gap>,
     headline: Option<Headline>,
+    /// Whether the cluster has failed the run. An expected anomaly that did not occur is no such failure.
+    has_failed: bool,
     pub(super) caveats: Caveats,
 }
 
@@ -32,20 +34,30 @@ impl RecordedRun {
         if !history.ends_with(HISTORY) {
             return run;
         }
-        let mut has_failed = false;
-        if let Ok(failure) = fs::read_to_string(history.with_file_name(FAILURE)) {
-            has_failed = true;
+        let mut is_in_history = false;
+        if let Ok(result) = VerdictFile::read(&history.with_file_name("verdict.json")) {
+            (run.has_failed, is_in_history) =
+                (has_failed(&result), result.verdict == Some(Verdict::Invalid));
+            (run.headline, run.caveats) = (Some(result.headline), result.caveats);
+        } else if let Ok(failure) = fs::read_to_string(history.with_file_name(FAILURE)) {
+            run.has_failed = true;
             run.headline =
                 Some(Headline::violated(failure.lines().next().unwrap_or_default(), false));
-        } else if let Ok(result) = VerdictFile::read(&history.with_file_name("verdict.json")) {
-            has_failed = has_failed_with_valid_history(&result);
-            (run.headline, run.caveats) = (Some(result.headline), result.caveats);
         }
-        if has_failed && let Some(Headline { text, .. }) = &run.headline {
+        if run.has_failed
+            && !is_in_history
+            && let Some(Headline { text, .. }) = &run.headline
+        {
             let why = format!("the run that recorded this history has failed: {}", fit(text));
             run.gaps.insert(0, Gap::Untested(why));
         }
         run
+    }
+
+    /// Its headline, if the cluster has failed.
+    pub(super) fn failure(self) -> Option<Headline> {
+        let headline = self.headline?;
+        self.has_failed.then(|| Headline { text: fit(&headline.text), ..headline })
     }
 
     /// Its result and caveats, as entries of a text.
@@ -53,16 +65,14 @@ impl RecordedRun {
         let Some(headline) = &self.headline else { return String::new() };
         let mut out = "\n".to_owned();
         entry(&mut out, "the run", &fit(&headline.to_string()));
-        out + &self.caveats.text()
+        out + &Document::new(headline, &self.caveats).details()
     }
 }
 
-/// Whether the cluster has failed in another way, as by not recovering. An expected anomaly that did not occur is no
-/// failure of the cluster.
-fn has_failed_with_valid_history(result: &VerdictFile) -> bool {
-    let is_expected = |expect: Expectation| result.expected.as_deref() == Some(expect.name());
+fn has_failed(result: &VerdictFile) -> bool {
+    let is_expected =
+        |expect: Expectation| result.expected.as_ref().is_none_or(|name| name == expect.name());
     result.headline.exit_code() == 1
-        && result.verdict == Some(Verdict::Valid)
         && [Expectation::Linearizable, Expectation::Promise, Expectation::DURABLE]
             .into_iter()
             .any(is_expected)

@@ -22,9 +22,9 @@ use super::writable::try_file;
 use super::{Exit, failure_page, print};
 use crate::campaigns::nightly::{FINDINGS, Trend, has_nights};
 use crate::output::report::{
-    Contexts, ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile, behind,
-    conditions, diagram_count, fit, href, isolation_levels, junit, markdown, one_line, page_with,
-    plots, runs_junit, runs_page, trend_page,
+    Contexts, Document, ListedRun, NightReport, SpaceTimePicture, Subject, Trace, VerdictFile,
+    behind, conditions, diagram_count, fit, href, isolation_levels, junit, markdown, one_line,
+    page_with, plots, runs_junit, runs_page, trend_page,
 };
 use crate::runs::judge::{CheckedProperty, Headline, Until, combined, examine};
 use crate::runs::store::{RunDir, RunInfo, replace};
@@ -155,7 +155,12 @@ fn of_nights(args: &ReportArgs, dirs: &[&Path], path: &Path) -> Result<Exit> {
     let folder = folders.rev().find(has_all).unwrap_or_default();
     let report = NightReport { night, saved: &trend.saved, folder: &folder };
     args.ci.write(&report.junit(), &report.markdown())?;
-    print(&format!("{}: {}\n", path.display(), fit(&night.headline.to_string())))?;
+    print(&format!(
+        "{}: {}\n{}",
+        path.display(),
+        fit(&night.headline.to_string()),
+        report.caveats()
+    ))?;
     Ok(Exit::AsExpected)
 }
 
@@ -244,7 +249,12 @@ fn of_one(args: &ReportArgs, source: &Path, path: &Path, beside: &Path) -> Resul
     }
     let Subject { title, result, .. } = &subject;
     args.ci.write(&junit(title, result), &markdown(title, result))?;
-    print(&format!("{}: {}\n{}", path.display(), one_line(result), result.caveats.text()))?;
+    print(&format!(
+        "{}: {}\n{}",
+        path.display(),
+        one_line(result),
+        Document::from(result).details()
+    ))?;
     Ok(Exit::AsExpected)
 }
 
@@ -299,7 +309,7 @@ pub(super) fn write_into(
 }
 
 /// The report of a run, from the files in its directory alone.
-fn of_run(dir: &RunDir) -> Result<Subject> {
+pub(super) fn of_run(dir: &RunDir) -> Result<Subject> {
     dir.info()?;
     let path = dir.path().display();
     let verdict = dir.file("verdict.json");

@@ -8,7 +8,8 @@ use clap::Args;
 use super::output::{OutputArgs, append_file, write_file};
 use super::{Exit, print};
 use crate::explain::{Accepted, Checkout, Lint};
-use crate::output::report::{Linted, required, result_junit};
+use crate::output::report::{Document, Linted, required};
+use crate::workloads::Caveats;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct RepositoryArgs {
@@ -91,7 +92,9 @@ impl RepositoryArgs {
         if let Some(path) = shown.junit {
             write_file(
                 path,
-                &result_junit(("explain", "repository"), Some(&linted.verdict()), &linted.text()),
+                &Document::new(&linted.verdict(), Caveats::NONE)
+                    .with_body(&linted.text())
+                    .junit(("explain", "repository")),
             )?;
         }
         if let Some(path) = &self.sarif {

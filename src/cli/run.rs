@@ -1,49 +1,38 @@
 //! `quorate run`.
 
-use std::path::PathBuf;
-use std::sync::mpsc::{Sender, channel};
-use std::time::{Duration, Instant};
+mod ended;
+mod watch;
 
-use anyhow::{Context, Error, Result};
+use std::path::PathBuf;
+use std::sync::mpsc::channel;
+
+use anyhow::{Context, Result};
 use clap::Args;
-use quorate_checker::{Budget, Cancel, Event, Gap, Verdict};
+use quorate_checker::Budget;
 use rand::TryRng as _;
 
+use self::ended::Ended;
+use self::watch::Watch;
+use super::Exit;
 use super::budget::BudgetArgs;
 use super::database::Modelled;
 use super::interrupt::Interrupt;
 use super::number::number;
 use super::output::{CiArgs, OutputArgs};
-use super::progress::Progress;
 use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, enter_namespace_of_user, reject_unsupported, world_of};
-use super::{Exit, failure_page, print};
-use crate::campaigns::torture::live::{FAILURE, failure_of_node};
-use crate::model::nemesis::FaultKind;
-use crate::model::promise::Condition;
-use crate::model::protocol::Object;
-use crate::output::report::{
-    Contexts, RunText, TraceBuilder, VerdictFile, caveats_of_run, counted, entry,
-    judged_with_timing, junit, last_faults, markdown, save_gaps, wrap,
-};
-use crate::runs::judge::{
-    Grounds, Headline, Judged, Mark, checked_as, gaps_of_streamed, judge_with_grounds, streamed,
-};
-use crate::runs::record::Recorder;
-use crate::runs::run::{
-    self, Bounds, Cut, GRACE, Run, RunError, Stage, run_live_with_notices, simulate_with,
-};
-use crate::runs::store::{HistoryFile, RunDir, RunInfo, Status, workload_file};
-use crate::runs::timing::Timing;
+use crate::output::report::{TraceBuilder, VerdictFile, junit, markdown};
+use crate::runs::life::{Life, Options, Outcome};
+use crate::runs::run::Bounds;
+use crate::runs::store::{RunDir, RunInfo};
 use crate::support::escape::{shell_path, shell_word};
 use crate::support::memory::{Limit, Memory};
 use crate::support::rng::Seed;
-use crate::support::time::{Nanos, parse_duration, show_duration};
-use crate::workloads::{Caveats, Overrides, RunSpec};
-use crate::worlds::live::{LiveError, RemoteSettings, RunPaths, enter_own_mounts};
-use crate::worlds::sim::Detail;
-use crate::worlds::{Target, Traffic, WorldError, WorldKind};
+use crate::support::time::{Nanos, parse_duration};
+use crate::workloads::{Overrides, RunSpec};
+use crate::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
+use crate::worlds::{Target, WorldKind};
 
 /// More operations than any run has time for.
 const OPS_UNLIMITED: i64 = 1_000_000_000;
@@ -145,21 +134,6 @@ struct Keep {
     record_only: bool,
 }
 
-impl Keep {
-    /// `observer` gets the events that are kept.
-    fn recorder<'f>(
-        self,
-        file: &'f mut HistoryFile,
-        observer: &'f mut dyn FnMut(&Event),
-    ) -> Recorder<'f> {
-        let mut recorder = Recorder::new(Some(file));
-        if self.until_violation {
-            recorder = recorder.checking();
-        }
-        if self.record_only { recorder.only_to_file() } else { recorder.observed_by(observer) }
-    }
-}
-
 impl RunArgs {
     /// The hosts of remote nodes, if any.
     fn remote(&self) -> Option<RemoteSettings> {
@@ -169,6 +143,18 @@ impl RunArgs {
 
     fn time_limit(&self) -> Option<Nanos> {
         self.time_limit.or(self.duration)
+    }
+
+    fn bounds<'w>(&self, workload: &'w RunSpec) -> Bounds<'w> {
+        let room =
+            if self.keep.record_only { None } else { Memory::now().tightest().map(Limit::room) };
+        let bounds = Bounds::new(workload, room, self.time_limit());
+        if bounds.forbids_settling() {
+            tracing::warn!(
+                "`clients.settle` is longer than --time-limit allows, so this run cannot pass"
+            );
+        }
+        bounds
     }
 
     /// Writes the files that were asked for, besides those in the directory of the run.
@@ -210,75 +196,40 @@ pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     }
     prepare_machine(args, &workload, seed, world)?;
     let interrupt = Interrupt::listen()?;
-    let mut info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
-    let dir = create_dir(args, &workload, &info)?;
-
-    let mut trace = TraceBuilder::new();
-    let recorded =
-        record(args, &workload, &dir, &mut info, interrupt, &mut |event| trace.push(event));
-    let (run, cut) = match recorded {
-        Ok(recorded) => recorded,
-        Err(error) => return failed(args, &workload, (&dir, info), error),
+    let info = RunInfo { hosts: args.hosts.clone(), ..RunInfo::begin(world, seed) };
+    let dir = RunDir::create(&args.store, &workload.name, &info)?;
+    let paths = RunPaths {
+        remote: args.remote(),
+        cancel: interrupt.cancel(),
+        ..RunPaths::new(this_program(), dir.path().to_owned())
     };
-    if args.keep.record_only {
-        return recorded_only(&dir, &workload, &run, cut, args.output.hides_progress());
+    let (mut trace, (sender, notices)) = (TraceBuilder::new(), channel());
+    let options = Options {
+        until_violation: args.keep.until_violation,
+        record_only: args.keep.record_only,
+        bounds: Some(args.bounds(&workload)),
+        database: modelled.as_ref().map(|Modelled(database)| database),
+        // Only these runs take their length from the cluster, so the user cannot know it.
+        notices: workload.target.is_existing().then_some(sender),
+        on_event: Some(&mut |event| trace.push(event)),
+    };
+    let mut watch = Watch::begin(args, (&workload, world), interrupt, notices);
+    let outcome =
+        Life { workload: &workload, dir: &dir, info: info.clone(), paths, options }.run(&mut watch);
+    let was_interrupted = watch.end();
+    let ended = Ended {
+        args,
+        workload: &workload,
+        dir: &dir,
+        info: &info,
+        modelled: modelled.as_ref(),
+        was_interrupted,
+    };
+    match outcome? {
+        Outcome::Checked(checked) => ended.print(&checked, trace),
+        Outcome::Unchecked { run, headline } => ended.print_unchecked(&run, headline),
+        Outcome::NodeFailed { error, verdict } => ended.print_node_failure(error, &verdict),
     }
-    let checked = CheckedRun::check(args, &workload, &info, run, cut, interrupt);
-    let (verdict, contexts) = checked.save(&dir, modelled.as_ref(), trace)?;
-    args.output.print(
-        || &verdict,
-        || checked.text(args, &dir, modelled.as_ref(), &verdict.caveats, &contexts),
-    )?;
-    args.write_files(&dir, &workload, &verdict)?;
-    Ok(Exit::of_headline(&checked.result.headline))
-}
-
-/// Reports a run that ended with an error. A node that failed while clients were at work gets a page. For a server of the
-/// user, that is a violation; for other nodes, scripts rely on the exit code of the error.
-fn failed(
-    args: &RunArgs,
-    workload: &RunSpec,
-    (dir, mut info): (&RunDir, RunInfo),
-    error: Error,
-) -> Result<Exit> {
-    let has_begun = dir.file("history.jsonl").metadata().is_ok_and(|history| history.len() > 0);
-    let failure = match error.downcast_ref() {
-        Some(RunError::World(WorldError::Live(node @ LiveError::Node { .. })))
-            if has_begun && !workload.target.is_existing() && !args.keep.record_only =>
-        {
-            failure_of_node(node)
-        }
-        _ => return Err(error),
-    };
-    dir.replace(FAILURE, |out| out.write_all(failure.as_bytes()))?;
-    let result = failure_page::try_to_write(dir.path(), &workload.name);
-    let Some(result) = result.filter(|_| workload.own_server().is_some()) else {
-        return Err(error);
-    };
-    info.status = Status::Interrupted;
-    dir.save_info(&info)?;
-    let text = || {
-        let (path, again) = (dir.path().display(), again(dir, &info));
-        let log = failure.split_once("\n\n").map_or("", |(_, log)| log);
-        let headline = wrap(&result.headline.to_string(), 0, 2);
-        let mut more = last_faults(dir.path());
-        if let Some(title) = result
-            .first_violation()
-            .filter(|_| workload.promise().condition == Condition::Linearizable)
-        {
-            entry(
-                &mut more,
-                "also",
-                &format!("the history until then is not linearizable: {title}"),
-            );
-        }
-        format!(
-            "{headline}\n{log}\n{more}run          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
-        )
-    };
-    args.output.print(|| &result, text)?;
-    args.write_files(dir, workload, &result)?;
-    Ok(Exit::of_headline(&result.headline))
 }
 
 /// A seed of 32 bits, which are easier to type than 64.
@@ -310,239 +261,6 @@ fn prepare_machine(args: &RunArgs, workload: &RunSpec, seed: Seed, world: WorldK
     Ok(())
 }
 
-/// Creates the directory of a run. It counts as unfinished until its result replaces that gap.
-fn create_dir(args: &RunArgs, workload: &RunSpec, info: &RunInfo) -> Result<RunDir> {
-    let dir = RunDir::create(&args.store, &workload.name, info)?;
-    dir.replace("workload.toml", |out| {
-        out.write_all(workload_file::text(&workload, None).as_bytes())
-    })?;
-    save_gaps(&dir, &[Gap::Unfinished])?;
-    dir.save_info(info)?;
-    tracing::info!(dir = %dir.path().display(), "run started");
-    Ok(dir)
-}
-
-/// A run whose history has been checked.
-struct CheckedRun<'a> {
-    workload: &'a RunSpec,
-    info: &'a RunInfo,
-    duration: Nanos,
-    traffic: Traffic,
-    timing: Timing,
-    /// Whether it stopped early, for any reason.
-    was_stopped: bool,
-    /// Whether the user has asked it to stop.
-    was_interrupted: bool,
-    /// The limit that stopped it, if one did.
-    cut: Option<Cut>,
-    result: Judged,
-    grounds: Grounds,
-}
-
-impl<'a> CheckedRun<'a> {
-    /// Checks the history until it is decided, the time is up, or the user interrupts once more.
-    fn check(
-        args: &RunArgs,
-        workload: &'a RunSpec,
-        info: &'a RunInfo,
-        run: Run,
-        cut: Option<Cut>,
-        interrupt: Interrupt,
-    ) -> Self {
-        let (duration, traffic, timing) = (run.duration, run.traffic, run.timing.clone());
-        let (was_stopped, was_interrupted) = (run.stopped_at.is_some(), interrupt.take());
-        let mut progress =
-            Progress::begin("checking", run.key_count() as u64, args.output.hides_progress());
-        let mut checked = 0;
-        // Virtual time says nothing about how long the user wants to wait.
-        let real_time = args.time_limit().filter(|_| info.world != WorldKind::Sim);
-        let limit = interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
-        let (mut result, grounds) =
-            judge_with_grounds(workload, run, args.budget.within(limit.cancel()), || {
-                checked += 1;
-                progress.set(checked);
-            });
-        limit.end();
-        if let Some(cut) = cut.filter(|_| result.headline.mark == Mark::Inconclusive) {
-            result.headline = Headline::inconclusive(why_cut(cut));
-        }
-        Self {
-            workload,
-            info,
-            duration,
-            traffic,
-            timing,
-            was_stopped,
-            was_interrupted,
-            cut,
-            result,
-            grounds,
-        }
-    }
-
-    /// Writes the verdict, the certificate and the report into the directory of the run.
-    fn save(
-        &self,
-        dir: &RunDir,
-        modelled: Option<&Modelled>,
-        trace: TraceBuilder,
-    ) -> Result<(VerdictFile, Contexts)> {
-        let Self { result, grounds, .. } = self;
-        let verdict = VerdictFile::of_judged(
-            self.workload,
-            self.info.seed,
-            self.duration,
-            self.traffic,
-            &self.timing,
-            self.was_stopped,
-            result,
-        );
-        let mut verdict = verdict.with_grounds(grounds);
-        let database = modelled.map(|Modelled(database)| database);
-        verdict.caveats =
-            caveats_of_run((self.workload, database), &self.timing, result, Some(grounds));
-        save_gaps(dir, &with_cut(&grounds.gaps_of_history, self.cut))?;
-        verdict.save(dir)?;
-        dir.replace("certificate.json", |mut out| result.certificate.write(&mut out))?;
-        let contexts = super::report::write_into(
-            dir,
-            verdict.clone(),
-            result.certificate.clone(),
-            trace.finish(),
-        )?;
-        Ok((verdict, contexts))
-    }
-
-    /// The result for the terminal, with the command that repeats the run.
-    fn text(
-        &self,
-        args: &RunArgs,
-        dir: &RunDir,
-        modelled: Option<&Modelled>,
-        caveats: &Caveats,
-        contexts: &Contexts,
-    ) -> String {
-        let Self { workload, info, timing, .. } = self;
-        let measured = (self.duration, self.traffic, timing);
-        let choice = modelled.and_then(|it| it.0.choice().ok());
-        let levels = &choice.map(|it| it.levels_in_words()).unwrap_or_default();
-        let shown = RunText {
-            caveats,
-            levels,
-            grounds: Some(&self.grounds),
-            world: Some(info.world),
-            is_detailed: args.details,
-        };
-        let mut text = judged_with_timing(workload, info.seed, measured, &self.result, shown);
-        text += &contexts.text();
-        if let Some(cut) = self.cut {
-            text += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
-        } else if self.was_stopped {
-            let by =
-                if self.was_interrupted { "interrupted" } else { "stopped at the first violation" };
-            text += &format!("\nThe run was {by}; the result covers everything up to then.\n");
-        }
-        if info.world != WorldKind::Sim && !timing.text().is_empty() {
-            text.push('\n');
-            entry(&mut text, "took", &format!("{}.", timing.text()));
-            if timing.quantiles().any(|(_, it)| it.p99 > 2 * workload.sim.timeout) {
-                entry(
-                    &mut text,
-                    "",
-                    "These times include the wait for a free client, when the cluster fell behind the rate.",
-                );
-            }
-        }
-        let (path, mut again) = (dir.path().display(), again(dir, info));
-        if workload.target.is_existing() {
-            again = again.replace(" --world processes", "");
-        }
-        text.push('\n');
-        if args.ops.is_none()
-            && !self.was_stopped
-            && args.time_limit.is_some_and(|limit| self.duration < limit / 2)
-        {
-            entry(
-                &mut text,
-                "note",
-                "The operations of the workload were done long before --time-limit; --duration runs for a given time.",
-            );
-        }
-        text + &format!(
-            "run          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
-        )
-    }
-}
-
-/// Why a run was cut short, as a clause.
-fn why_cut(cut: Cut) -> String {
-    let doing = match cut {
-        Cut::Memory { ops } => {
-            return format!("memory ran short after {}", counted(ops, "operation"));
-        }
-        Cut::Time(Stage::Faults) => "while clients waited for responses",
-        Cut::Time(Stage::Restart) => "while waiting for all nodes to respond",
-        Cut::Time(Stage::FinalReads) => "before the final reads were done",
-    };
-    format!("the time limit was reached {doing}")
-}
-
-fn what_helps(cut: Cut) -> String {
-    let helps = match cut {
-        Cut::Memory { .. } => "--record-only, and then `quorate check --stream`",
-        Cut::Time(_) => {
-            "a longer --time-limit, or a shorter timeout, restart_timeout, settle or recovery in the workload"
-        }
-    };
-    format!(
-        "The run was stopped early; the result covers everything up to then. What helps: {helps}."
-    )
-}
-
-/// The gaps of a run, with the reason why it was stopped.
-fn with_cut(gaps: &[Gap], cut: Option<Cut>) -> Vec<Gap> {
-    let is_stopped = gaps.iter().any(|gap| matches!(gap, Gap::Stopped { .. }));
-    let why = cut.filter(|_| is_stopped).map(|cut| Gap::Untested(why_cut(cut)));
-    why.into_iter().chain(gaps.iter().cloned()).collect()
-}
-
-/// Prints the result of a run whose history is not in memory.
-fn recorded_only(
-    dir: &RunDir,
-    workload: &RunSpec,
-    run: &Run,
-    cut: Option<Cut>,
-    quiet: bool,
-) -> Result<Exit> {
-    save_gaps(dir, &with_cut(&gaps_of_streamed(workload, run), cut))?;
-    let headline = match (streamed(workload, run), cut) {
-        (Some(headline), _) if headline.mark == Mark::Violated => Some(headline),
-        (_, Some(cut)) => Some(Headline::inconclusive(why_cut(cut))),
-        (headline, None) => headline,
-    };
-    let mut text = String::new();
-    if let Some(headline) = &headline {
-        text = wrap(&headline.to_string(), 0, 2) + "\n";
-    }
-    let events = counted(run.history.event_count.into(), "event");
-    entry(&mut text, "recorded", &format!("{events} in {}.", show_duration(run.duration)));
-    entry(&mut text, "took", &format!("{}.", run.timing.text()));
-    if let Some(verdict) = run.verdict {
-        entry(&mut text, "verdict", &format!("{verdict}, checked during the run"));
-    }
-    let path = dir.path().display();
-    let how = match workload.clients.registers.object {
-        Object::Register => "--stream".to_owned(),
-        other => format!("--model {}", checked_as(other).name()),
-    };
-    let history = shell_path(dir.file("history.jsonl"));
-    text += &format!("\nrun          {path}\ncheck        quorate check {history} {how}\n");
-    if !quiet {
-        print(&text)?;
-    }
-    Ok(headline.map_or(Exit::AsExpected, |headline| Exit::of_headline(&headline)))
-}
-
 /// The command that repeats a run: with the same history if it was simulated, else with the same operations and
 /// faults.
 pub(super) fn again(dir: &RunDir, info: &RunInfo) -> String {
@@ -560,118 +278,7 @@ pub(super) fn again(dir: &RunDir, info: &RunInfo) -> String {
     }
 }
 
-/// Operations per second of real time, and the active faults.
-fn pace_and_faults(now: run::Progress, passed: Duration) -> String {
-    let pace = now.ops as f64 / passed.as_secs_f64().max(1e-3);
-    let on = FaultKind::KINDS.iter().zip(now.faults).filter(|(_, count)| *count > 0);
-    let faults = on.map(|(kind, count)| match count {
-        1 => kind.name.to_owned(),
-        _ => format!("{count} {}", kind.name),
-    });
-    std::iter::once(format!("{pace:.0} ops/s")).chain(faults).collect::<Vec<_>>().join(", ")
-}
-
-/// Runs the workload, and records its history on disk. Also returns why it was cut short, if it was.
-fn record(
-    args: &RunArgs,
-    workload: &RunSpec,
-    dir: &RunDir,
-    info: &mut RunInfo,
-    interrupt: Interrupt,
-    observer: &mut dyn FnMut(&Event),
-) -> Result<(Run, Option<Cut>)> {
-    let room = Memory::now().tightest().filter(|_| !args.keep.record_only).map(Limit::room);
-    let (mut bounds, mut cut) = (Bounds::new(workload, room, args.time_limit()), None);
-    if bounds.forbids_settling() {
-        tracing::warn!(
-            "`clients.settle` is longer than --time-limit allows, so this run cannot pass"
-        );
-    }
-    let mut file = dir.history()?;
-    let mut progress = Progress::begin("running", 1000, args.output.hides_progress());
-    let begun = Instant::now();
-    let mut healed = begun;
-    let recorder = args.keep.recorder(&mut file, observer);
-    let (sender, notices) = channel::<String>();
-    let run = go(args, workload, (dir, info), recorder, interrupt.cancel(), sender, &mut |now| {
-        for notice in notices.try_iter() {
-            progress.note(&notice);
-        }
-        progress.rename(match (now.stage, now.verdict) {
-            (Stage::Restart, _) => "waiting for all nodes to respond",
-            (Stage::FinalReads, _) => "reading everything",
-            (Stage::Faults, None) => "running",
-            (Stage::Faults, Some(Verdict::Valid)) => "running, valid so far",
-            (Stage::Faults, Some(Verdict::Unknown)) => "running, undecided so far",
-            (Stage::Faults, Some(Verdict::Invalid)) => "running, violated",
-        });
-        if now.stage == Stage::Faults {
-            progress.set(now.permille(&workload.clients));
-            healed = Instant::now();
-        } else {
-            progress.wait(healed);
-        }
-        progress.describe(|| pace_and_faults(now, begun.elapsed()));
-        cut = cut.or_else(|| bounds.cut(now));
-        cut.is_none() && !interrupt.pressed()
-    });
-    drop(progress);
-    let run =
-        run.with_context(|| format!("the history recorded so far is in {}", dir.path().display()))?;
-    info.digest = file.finish().context("cannot write the history")?;
-    info.events = run.history.event_count;
-    info.stopped_at = run.stopped_at;
-    info.status = if run.stopped_at.is_some() { Status::Interrupted } else { Status::Finished };
-    if let Some(traffic_timeline) = &run.traffic_timeline {
-        dir.replace("traffic.json", |out| Ok(serde_json::to_writer(out, traffic_timeline)?))?;
-    }
-    dir.save_info(info)?;
-    Ok((run, cut))
-}
-
 /// The executable of node processes.
 pub(super) fn this_program() -> PathBuf {
     std::env::current_exe().unwrap_or_else(|_| PathBuf::from("quorate"))
-}
-
-/// Runs the workload in its world.
-fn go(
-    args: &RunArgs,
-    workload: &RunSpec,
-    (dir, info): (&RunDir, &RunInfo),
-    recorder: Recorder<'_>,
-    cancel: Cancel,
-    notices: Sender<String>,
-    watch: &mut dyn FnMut(run::Progress) -> bool,
-) -> Result<Run, RunError> {
-    let RunInfo { world, seed, .. } = *info;
-    if world == WorldKind::Sim {
-        return simulate_with(workload, seed, recorder, Detail::TrafficTimeline, watch);
-    }
-    let remote = args.remote();
-    let place = RunPaths { remote, cancel, ..RunPaths::new(this_program(), dir.path().to_owned()) };
-    // Only these runs take their length from the cluster, so the user cannot know it.
-    let notices = workload.target.is_existing().then_some(notices);
-    run_live_with_notices(&place, world, recorder, workload, seed, notices, watch)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn progress_names_what_is_broken() {
-        let mut now = run::Progress {
-            ops: 500,
-            now: 0,
-            faults: Default::default(),
-            verdict: None,
-            stage: Stage::Faults,
-        };
-        let told = |now| pace_and_faults(now, Duration::from_secs(2));
-        assert_eq!(told(now), "250 ops/s");
-        now.faults[0] = 1;
-        now.faults[1] = 2;
-        assert_eq!(told(now), "250 ops/s, partition, 2 crash");
-    }
 }

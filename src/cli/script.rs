@@ -26,7 +26,7 @@ pub(super) struct Saved {
 
 /// Saves a workload with a script, and a picture of the violation next to it.
 pub(super) fn save(workload: &RunSpec, path: PathBuf) -> Result<Saved> {
-    replace_file(&path, &workload_file::text(&workload, None))?;
+    replace_file(&path, &workload_file::text(workload, None))?;
     let Some(svg) = script_picture(workload) else { return Ok(Saved { path, picture: None }) };
     let picture = path.with_extension("svg");
     replace_file(&picture, &svg)?;

@@ -71,8 +71,8 @@ pub(super) fn systems(args: &SystemsArgs) -> Result<Exit> {
     if chosen.is_empty() {
         return Err(unknown(args.system.as_deref().unwrap_or_default()));
     }
-    let texts = || chosen.iter().map(|system| as_text(*system, args.errors)).collect::<Vec<_>>();
-    let json = || chosen.iter().map(|system| as_json(*system)).collect::<Vec<_>>();
+    let texts = || chosen.iter().map(|system| as_text(system, args.errors)).collect::<Vec<_>>();
+    let json = || chosen.iter().map(|system| as_json(system)).collect::<Vec<_>>();
     let is_whole = args.system.is_some() || args.errors || args.details;
     args.output.print(json, || if is_whole { texts().join("\n") } else { overview(&chosen) })?;
     Ok(Exit::AsExpected)

@@ -6,6 +6,7 @@
 pub mod api;
 pub(crate) mod database;
 pub(crate) mod interned;
+pub(crate) mod json;
 pub(crate) mod names;
 pub(crate) mod release;
 pub(crate) mod run;

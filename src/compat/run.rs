@@ -52,3 +52,8 @@ pub(crate) fn simulator_of(dir: &Path) -> Option<u64> {
     }
     info["simulator"].as_u64()
 }
+
+/// Whether this `failure.txt` is about a node that failed. Up to a3ca010, such a run had no other record of that.
+pub(crate) fn is_node_failure(failure: &str) -> bool {
+    failure.starts_with("BUG: node")
+}

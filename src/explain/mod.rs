@@ -44,7 +44,9 @@ pub(crate) use facts::Fact;
 pub use file::is_deployment;
 pub(crate) use gate::{Conclusion, Outcome};
 pub use options::Options;
-pub(crate) use repository::{Accepted, Checkout, Examined, Finding, Level, Lint, Report, State};
+pub(crate) use repository::{
+    Accepted, Checkout, Examined, Finding, Gate, Level, Lint, Report, State,
+};
 pub use requirements::{Requirement, Requirements, Unmet};
 pub use restart::Restart;
 pub use review::{Group, Review};

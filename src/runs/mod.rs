@@ -1,7 +1,9 @@
 //! One run: executing it, recording its history, judging it and storing it.
 
 pub(crate) mod judge;
+pub(crate) mod life;
 pub mod record;
 pub(crate) mod run;
 pub mod store;
 pub mod timing;
+pub(crate) mod verdict;

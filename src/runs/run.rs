@@ -14,8 +14,7 @@ pub use assignment::NodeAssignment;
 pub(crate) use bounds::{Bounds, Cut, Extent, GRACE};
 pub use faults::FaultWindow;
 pub(crate) use faults::{COUNTED_KINDS, Faults};
-pub(crate) use runner::SimulatedRun;
-pub(crate) use runner::{Ended, Load, Observed, Routing, Served, offer};
+pub(crate) use runner::{Ended, Load, Observed, Routing, Served, SimulatedRun, offer};
 pub use runner::{FinalReads, Recovery};
 
 use std::io::Write;
@@ -211,21 +210,20 @@ pub(crate) fn run_live(
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
-    run_live_with_notices(place, kind, recorder, workload, seed, None, watch)
+    let mut world = start_world(place, kind, workload, seed).map_err(WorldError::from)?;
+    run_with_notices(&mut *world, recorder, workload, seed, None, watch)
 }
 
-/// Like [`run_live`], but sends sentences for the user to `notices`: how long the run takes, and what it waits for.
-pub(crate) fn run_live_with_notices(
-    place: &RunPaths,
-    kind: WorldKind,
+/// Like [`run_in`], but sends sentences for the user to `notices`.
+pub(crate) fn run_with_notices(
+    world: &mut dyn World,
     recorder: Recorder<'_>,
     workload: &RunSpec,
     seed: Seed,
     notices: Option<Sender<String>>,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
-    let mut world = start_world(place, kind, workload, seed).map_err(WorldError::from)?;
-    Runner::new(workload, seed, &mut *world, recorder).with_notices(notices).run(watch)
+    Runner::new(workload, seed, world, recorder).with_notices(notices).run(watch)
 }
 
 /// The stores that tests put in the place of live clusters.

@@ -15,6 +15,7 @@ use std::rc::Rc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
+use quorate_checker::{Gap, StoredGaps};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -31,6 +32,9 @@ const FORMAT: Format =
     Format { name: "the description of a run", version: VERSION, earlier: compat::run::EARLIER };
 /// Maximum number of bytes of history that are buffered in this process.
 const UNFLUSHED_BYTES_MAX: usize = 64 << 10;
+
+/// The headline of a real run that failed, and after an empty line its evidence.
+pub(crate) const FAILURE: &str = "failure.txt";
 
 /// The directory of a run.
 #[derive(Debug, Clone)]
@@ -167,6 +171,33 @@ impl RunDir {
         unreachable!("some number is free")
     }
 
+    /// Creates the directory at this path. It replaces a run that was there.
+    pub(crate) fn create_at(path: &Path) -> Result<Self> {
+        fs::create_dir_all(path).with_context(|| format!("cannot create {}", path.display()))?;
+        let dir = Self { path: path.to_owned() };
+        dir.remove_results();
+        Ok(dir)
+    }
+
+    /// Removes the history and all that describes it. The workload stays.
+    pub(crate) fn remove_results(&self) {
+        for name in [
+            "run.json",
+            "verdict.json",
+            "certificate.json",
+            "traffic.json",
+            "history.jsonl",
+            StoredGaps::FILE,
+            FAILURE,
+        ] {
+            let _ = fs::remove_file(self.file(name));
+        }
+    }
+
+    pub(crate) fn save_failure(&self, headline: &str, evidence: &str) -> Result<()> {
+        self.replace(FAILURE, |out| writeln!(out, "{headline}\n\n{evidence}"))
+    }
+
     /// Opens an existing run directory. Fails if it has no `run.json`.
     pub fn open(path: &Path) -> Result<Self> {
         let dir = Self { path: path.to_owned() };
@@ -212,6 +243,11 @@ impl RunDir {
             serde_json::to_writer_pretty(&mut *out, value)?;
             out.write_all(b"\n")
         })
+    }
+
+    /// Stores the gaps in the evidence of the run, the most important first.
+    pub(crate) fn save_gaps(&self, gaps: &[Gap]) -> Result<()> {
+        self.replace_json(StoredGaps::FILE, &StoredGaps::new(gaps.to_vec()))
     }
 
     /// Writes `run.json` for a run of this build.

@@ -2,6 +2,7 @@
 
 pub mod escape;
 pub mod feature;
+pub(crate) mod fit;
 pub(crate) mod format;
 pub mod leftovers;
 pub(crate) mod machine;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::RunSpec;
-use crate::databases::live::Existing;
+use crate::databases::live::{Existing, RealCluster};
 use crate::databases::settings::{Assumption, DatabaseConfig};
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Hazards, promise};
@@ -30,6 +30,20 @@ pub(crate) struct Caveats {
     pub(crate) assumes: Vec<String>,
 }
 
+impl Caveats {
+    pub(crate) const NONE: &Self = &Self {
+        found: Vec::new(),
+        failures: Vec::new(),
+        not_tested: Vec::new(),
+        assumes: Vec::new(),
+    };
+
+    pub(crate) fn lists_mut(&mut self) -> [&mut Vec<String>; 4] {
+        let Self { found, failures, not_tested, assumes } = self;
+        [found, failures, not_tested, assumes]
+    }
+}
+
 impl RunSpec {
     /// The caveats that all runs of this workload have. `database` is what its cluster simulates, if that is known.
     pub(crate) fn caveats(&self, database: Option<&DatabaseConfig>) -> Caveats {
@@ -38,7 +52,7 @@ impl RunSpec {
             not_tested.push(UNSYNCED_WRITES.to_owned());
         }
         if self.nemesis.iter().any(|fault| *fault.kind == FaultKind::PARTITION)
-            && let Some(electors) = self.real().and_then(|real| real.unreached_electors())
+            && let Some(electors) = self.real().and_then(RealCluster::unreached_electors)
         {
             not_tested.push(format!("partitions from {electors}, which were out of reach"));
         }

@@ -79,7 +79,7 @@ pub(super) fn fault(
         _ => time("interval", usual_interval)?,
     };
     let duration = time("duration", usual_duration)?;
-    Ok(FaultSchedule { kind, directions, targets, value, interval, duration, at_message })
+    Ok(FaultSchedule { kind, targets, value, interval, duration, at_message, directions })
 }
 
 fn kind(source: &Source, raw: &RawFault, traits: &NodeTraits) -> Resolved<&'static FaultKind> {

@@ -67,7 +67,7 @@ impl RunSpec {
             return Err("the protocol of an external program is unknown".to_owned());
         };
         let name = system.facts().name;
-        let terms = config_in_modes(&real, self.config.n).ok_or_else(|| {
+        let terms = config_in_modes(real, self.config.n).ok_or_else(|| {
             format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
         })?;
         let mut file = File::default();

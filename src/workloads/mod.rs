@@ -19,7 +19,7 @@ mod levels;
 mod like;
 mod like_table;
 mod modes;
-mod name;
+pub(crate) mod name;
 mod objects;
 mod own_server;
 mod program;

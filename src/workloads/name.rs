@@ -2,7 +2,8 @@
 
 use super::file::File;
 use crate::databases::live::RealCluster;
-use crate::model::protocol::{Configuration, Protocol, Setting};
+use crate::model::protocol::{Configuration, Levels, Protocol, Setting};
+use crate::model::quorum::Zone;
 pub use crate::support::escape::file_name as slug;
 use crate::worlds::program::Program;
 
@@ -36,6 +37,31 @@ pub(super) fn of_cluster(config: &Configuration) -> String {
             format!("{} N={n} R={r} W={w}", protocol.name())
         }
         None => format!("{} N={n}", protocol.name()),
+    }
+}
+
+/// A configuration in one line, such as `abd with N = 3, R = 2, W = 2`.
+pub fn configuration(config: &Configuration) -> String {
+    let mut name = config.protocol.name().to_owned();
+    if let Some(mutant) = config.mutant {
+        name += &format!(" (mutant {})", mutant.name());
+    }
+    let has = |setting| config.protocol.has(setting);
+    if let Some(Levels { read, write }) = config.levels {
+        let count = |zone: &Zone| format!("{} in {}", zone.nodes.len(), zone.name);
+        let replicas: Vec<String> = config.data_centres.iter().map(count).collect();
+        let (replicas, read, write) = (replicas.join(", "), read.name(), write.name());
+        return format!("{name} with replicas {replicas}, reads at {read}, writes at {write}");
+    }
+    match &config.system {
+        None if has(Setting::R) => {
+            format!("{name} with N = {}, R = {}, W = {}", config.n, config.r, config.w)
+        }
+        None if has(Setting::READS) => {
+            format!("{name} with N = {}, reads = {}", config.n, config.reads.name())
+        }
+        None => format!("{name} with N = {}", config.n),
+        Some(system) => format!("{name} with {system}"),
     }
 }
 

@@ -208,6 +208,24 @@ fn only_its_folder_and_its_row_know_a_database() {
 }
 
 #[test]
+fn a_run_is_described_by_a_value() {
+    let src = root().join("src");
+    let writers = ["workloads/write.rs", "runs/store/workload_file.rs"];
+    for (path, text) in files(&src) {
+        if path.starts_with(src.join(COMPAT)) || path.ends_with("tests.rs") {
+            continue;
+        }
+        let mut forbidden = vec!["leak(", ".setup()"];
+        if !writers.iter().any(|writer| path.ends_with(writer)) {
+            forbidden.extend([".to_toml()", ".to_toml_with_seed("]);
+        }
+        let code = without_tests(&text);
+        forbidden.retain(|call| code.contains(call));
+        assert!(forbidden.is_empty(), "{} has {forbidden:?}", path.display());
+    }
+}
+
+#[test]
 fn protocols_perform_no_io() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let code = code(&src, "model/protocol");

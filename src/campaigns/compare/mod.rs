@@ -18,6 +18,7 @@ mod results;
 mod rounds;
 mod sample;
 mod sweep;
+pub(crate) mod verdict;
 
 pub use advice::Advice;
 pub(crate) use advice::{Demands, Placed};

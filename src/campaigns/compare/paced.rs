@@ -9,13 +9,14 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use super::missed::missed;
 use super::plan::Trial;
-use super::sample::{Group, Sample, check};
+use super::sample::{Group, Sample};
 use super::{Backend, Benchmark, Point, Times};
 use crate::compat::release::Release;
 use crate::model::generator::Pace;
 use crate::model::protocol::NodeId;
 use crate::model::quorum::Zone;
 use crate::runs::judge::Judgement;
+use crate::runs::life::conclude_benchmark;
 use crate::runs::record::{RecordError, Recorder};
 use crate::runs::run::{Run, RunError, run_live, simulate_with};
 use crate::runs::store::workload_file;
@@ -128,7 +129,7 @@ fn run_once(
     };
     let dir = tempfile::tempdir_in(scratch).map_err(RecordError::from)?;
     let place = RunPaths { cancel, ..RunPaths::new(program.clone(), dir.path().to_owned()) };
-    workload_file::write(&place.workload, &workload).map_err(RecordError::from)?;
+    workload_file::write(&place.workload, workload).map_err(RecordError::from)?;
     run_live(&place, WorldKind::Processes, recorder, workload, seed, goes_on)
 }
 
@@ -146,7 +147,7 @@ fn sample(workload: &RunSpec, zones: &[Zone], run: Run, cancel: Cancel) -> Optio
     let of_each = |sum: u64| sum as f64 / all.sent.max(1) as f64;
     let traffic = Some([run.traffic.messages, run.traffic.bytes].map(of_each));
     let duration = run.duration;
-    let (summary, assessment, history) = check(workload, run, cancel)?;
+    let (summary, assessment, history) = conclude_benchmark(workload, run, cancel)?;
     Some(Sample {
         throughput: all.ok as f64 / (duration as f64 / SECOND as f64),
         all,

@@ -2,9 +2,9 @@
 
 use quorate_checker::Conclusion;
 
-use super::sample::Recorded;
 use super::{Benchmark, ClientStats, Measurements, NodeModel, Row, Scenario};
 use crate::model::promise::Condition;
+use crate::runs::life::Recorded;
 use crate::runs::run::RunError;
 use crate::support::time::{Nanos, SECOND};
 

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use quorate_checker::{Anomaly, Assessment, Budget, Cancel, Conclusion, Event, Gap, History};
+use quorate_checker::{Anomaly, Assessment, Cancel};
 
 use super::missed::missed;
 use super::plan::Trial;
 use super::{Scenario, Times};
 use crate::model::generator::Arrivals;
 use crate::model::protocol::{NodeId, Object};
-use crate::runs::judge::{Judgement, Summary, summarize_with_grounds};
+use crate::runs::judge::Judgement;
+use crate::runs::life::{Recorded, conclude_benchmark};
 use crate::runs::run::{Ended, Load, Observed, Run, Served};
 use crate::support::machine::State;
 use crate::support::statistics::Estimate;
@@ -43,9 +44,6 @@ pub(crate) struct Group {
     pub(crate) writes: Times,
     pub(super) ages: Times,
 }
-
-/// The history of a run: of registers, and of other objects.
-pub(crate) type Recorded = (History, Vec<Event>, Vec<Gap>);
 
 /// The measurements of one run.
 #[derive(Debug)]
@@ -129,7 +127,7 @@ impl Sample {
         }
         let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
         let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
-        let (summary, assessment, history) = check(workload, run, cancel)?;
+        let (summary, assessment, history) = conclude_benchmark(workload, run, cancel)?;
         Some(Self {
             zones: zones.collect(),
             duration: observed.window.end.saturating_sub(observed.window.start),
@@ -156,24 +154,6 @@ impl Sample {
             self.bottleneck = Some(Bottleneck::Client);
         }
     }
-}
-
-/// Checks a run against its guarantee, and keeps its history if that was violated. `None` if the check was cancelled
-/// before it found a violation.
-pub(super) fn check(
-    workload: &RunSpec,
-    run: Run,
-    cancel: Cancel,
-) -> Option<(Summary, Assessment, Option<Recorded>)> {
-    let (history, events) = (run.history.clone(), run.events.clone());
-    let (summary, grounds, _) =
-        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
-    let is_broken = grounds.guarantee.conclusion() == Conclusion::Violation;
-    // A run without final reads may end during a partition, which loses no data.
-    let assessment =
-        grounds.guarantee.excusing(|gap| matches!(gap.innermost(), Gap::NoReadAfterFaults(_)));
-    let history = is_broken.then_some((history, events, grounds.gaps_of_history));
-    (is_broken || !cancel.is_requested()).then_some((summary, assessment, history))
 }
 
 /// The measured reads whose staleness can be determined, and the most writes that one of them has missed.

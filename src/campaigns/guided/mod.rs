@@ -114,7 +114,7 @@ impl<'w> GuidedSearch<'w> {
 
     /// Runs `length` steps, and then the branches that new coverage and near misses earn. Returns the first run that
     /// is not known to be linearizable.
-    fn explore<'v>(
+    fn explore(
         &mut self,
         mut run: SimulatedRun<'static>,
         mut length: u32,

@@ -171,9 +171,13 @@ impl Campaign {
                 ),
             }
         };
+        let mut about = About::of(&self.dir)?;
+        for (workload, reach) in self.workloads.iter().zip(&self.tally.reach) {
+            reach.caveats.add_to(about.caveats.entry(workload.name.clone()).or_default());
+        }
         let mut night = Night {
             version: FORMAT.version,
-            about: About::of(&self.dir)?,
+            about,
             headline: self.tally.result(&self.workloads, self.missing.as_deref()),
             missing: self.missing.clone(),
             was_killed: false,

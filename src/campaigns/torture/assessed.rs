@@ -11,7 +11,7 @@ use super::trial::is_zero;
 use super::{Row, UNAVAILABLE};
 use crate::runs::judge::{Grounds, Judgement, Summary};
 use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
+use crate::workloads::{Caveats, RunSpec};
 
 /// A line of the store. The words of its [`Row`] are for people and other programs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -37,6 +37,9 @@ pub(super) struct Circumstances {
     /// How often its cluster did not start, and was started again.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) failed_starts: u64,
+    /// Only real runs have their own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) caveats: Option<Caveats>,
 }
 
 impl Deref for AssessedRow {
@@ -92,7 +95,8 @@ impl AssessedRow {
             new: Vec::new(),
         };
         let (faults, lost_writes) = (grounds.faults.clone(), grounds.durability.lost_writes);
-        let circumstances = Some(Circumstances { faults, lost_writes, failed_starts: 0 });
+        let circumstances =
+            Some(Circumstances { faults, lost_writes, failed_starts: 0, caveats: None });
         Self { circumstances, ..row.into() }.assessed(grounds.expectation.clone())
     }
 

@@ -65,7 +65,7 @@ impl CampaignManifest {
     pub(crate) fn of_plan(plan: &Plan) -> Self {
         let listed = |workload: &RunSpec| Listed {
             name: workload.name.clone(),
-            digest: hex(workload_file::text(&workload, None)),
+            digest: hex(workload_file::text(workload, None)),
             software: software(workload),
         };
         Self {
@@ -98,7 +98,7 @@ impl CampaignManifest {
     pub(super) fn with_digests(&self, workloads: &[RunSpec]) -> Self {
         let mut manifest = self.clone();
         for (listed, workload) in manifest.workloads.iter_mut().zip(workloads) {
-            listed.digest = hex(workload_file::text(&workload, None));
+            listed.digest = hex(workload_file::text(workload, None));
         }
         manifest
     }

@@ -4,6 +4,7 @@
 //! on which trials have finished. Only the order of the lines in the store depends on timing.
 
 mod assessed;
+mod caveats;
 mod findings;
 mod headline;
 pub(crate) mod live;
@@ -34,17 +35,15 @@ pub(crate) use plan::Plan;
 pub use plan::Shard;
 pub(crate) use reach::Reach;
 pub(crate) use rows::StoredRows;
-pub(crate) use store::merge_salvaged;
-pub(crate) use store::read_workloads;
 pub use store::{CampaignStore, merge, read_manifest, read_rows};
+pub(crate) use store::{merge_salvaged, read_workloads};
 pub use swarm::Search;
 pub(crate) use swarm::draw;
 pub(crate) use trial::reproduction;
 pub(in crate::campaigns) use trial::run as run_trial;
-pub(crate) use trial::trial;
-pub(crate) use trial::wants_violation;
 pub use trial::{FLOOD, Row, UNAVAILABLE, UNDECIDED};
 pub(in crate::campaigns) use trial::{evidence, evidence_of, failures_with, messages_most};
+pub(crate) use trial::{trial, wants_violation};
 
 use trial::Trial;
 

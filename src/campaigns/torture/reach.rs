@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_checker::{Anomaly, Assessment, Conclusion, Gap};
 
 use super::AssessedRow;
+use super::caveats::CaveatsOfRuns;
 use super::headline::shown;
 use crate::model::nemesis::FaultKind;
 use crate::runs::judge::{Judgement, NO_FAULTS};
@@ -30,6 +31,7 @@ pub(crate) struct Reach {
     with_losses: u64,
     with_anomalies: u64,
     failed_starts: u64,
+    pub(crate) caveats: CaveatsOfRuns,
 }
 
 impl Reach {
@@ -40,6 +42,9 @@ impl Reach {
         let mut faults = known.map_or_else(BTreeSet::new, |known| known.faults.clone());
         let has_unrecorded = known.is_none() && may_have_faults && workload.is_real();
         self.failed_starts += known.map_or(0, |known| known.failed_starts);
+        if let Some(caveats) = known.and_then(|known| known.caveats.clone()) {
+            self.caveats.add(row, caveats);
+        }
         if row.is_failure()
             || matches!(assessment.conclusion(), Conclusion::Pass(_) | Conclusion::Violation)
         {

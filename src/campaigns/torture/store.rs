@@ -96,10 +96,10 @@ impl CampaignStore {
         for workload in workloads.iter().filter(|_| is_written_alike) {
             let path = own.join(format!("{}.toml", slug(&workload.name)));
             if !fs::read_to_string(&path)
-                .is_ok_and(|text| text == workload_file::text(&workload, None))
+                .is_ok_and(|text| text == workload_file::text(workload, None))
             {
                 replace(&path, |out| {
-                    out.write_all(workload_file::text(&workload, None).as_bytes())
+                    out.write_all(workload_file::text(workload, None).as_bytes())
                 })?;
             }
         }

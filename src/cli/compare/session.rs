@@ -8,15 +8,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 
 use super::CompareArgs;
+use crate::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
 use crate::campaigns::compare::{Benchmark, Gate, Results, Step};
 use crate::cli::failure::without_passwords;
 use crate::cli::interrupt::Interrupt;
 use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
-use crate::output::report::{
-    Baseline, Compared, HDR_HEADER, Provenance, Regressions, command_entry, entry, hdr_lines,
-};
+use crate::output::report::{HDR_HEADER, command_entry, entry, hdr_lines};
 use crate::runs::record::save_gaps_beside;
 use crate::runs::store;
 use crate::support::{escape, machine};

@@ -11,7 +11,8 @@ use crate::model::client::{Action, KnownError, Operation, Response, stored_value
 use crate::model::nemesis::Change;
 use crate::model::protocol::{Key, NodeId, NodeSet};
 use crate::support::time::{Nanos, SECOND};
-use crate::worlds::{Completion, Traffic, World};
+use crate::worlds::live::LiveError;
+use crate::worlds::{Completion, Traffic, World, WorldError};
 
 const TEST: &str = "cli::matrix::faults::bad_news_reaches_every_headline";
 
@@ -35,6 +36,8 @@ enum Design {
     OnlyLeaderServes,
     /// After its restart, one node cannot read every third key.
     OneLosesKeys,
+    /// A node exits a while after its restart.
+    Exits,
     /// The nodes ignore every pause, so no run tests that fault.
     CannotBePaused,
 }
@@ -64,8 +67,8 @@ pub(super) struct Flawed {
 
 impl Flawed {
     pub(super) fn named(name: &str) -> Option<Self> {
-        let (design, ..) =
-            RESULTS.into_iter().find(|(design, ..)| format!("{design:?}") == name)?;
+        let mut designs = RESULTS.into_iter().map(|(design, ..)| design).chain([Design::Exits]);
+        let design = designs.find(|design| format!("{design:?}") == name)?;
         let store = Store::new(DESIGNS[0], None);
         Some(Self {
             design,
@@ -87,7 +90,9 @@ impl Flawed {
             Design::AllTurnReadOnly => self.restarted.len() == 3,
             Design::OneTurnsReadOnly => node == 1 && self.restarted.contains(node),
             Design::ShardTurnsReadOnly => key % 3 == 1 && self.last_restart.is_some(),
-            Design::Corrupts | Design::CannotBePaused | Design::OneLosesKeys => false,
+            Design::Corrupts | Design::CannotBePaused | Design::OneLosesKeys | Design::Exits => {
+                false
+            }
         }
     }
 
@@ -141,6 +146,13 @@ impl World for Flawed {
             _ => response,
         };
         Some((at, Completion { process, response }))
+    }
+
+    fn failure(&mut self) -> Option<WorldError> {
+        let [node, problem, log] =
+            ["n1", "exited unexpectedly", "its log is empty"].map(str::to_owned);
+        (self.design == Design::Exits && self.last_restart.is_some())
+            .then(|| LiveError::Node { node, problem, log }.into())
     }
 
     fn poll_interval(&self) -> Option<Nanos> {

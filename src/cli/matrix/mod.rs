@@ -5,6 +5,7 @@
 //! one; with `all`, all pairs; and with the name of a design, such as `AllLag`, all pairs of that.
 
 mod child;
+mod endings;
 mod faults;
 mod objects;
 mod stores;
@@ -209,7 +210,7 @@ impl Pair<'_> {
             level.map_or(("convergence", Property::Converges), |level| (promise, level));
         let right = match (design.has(property), ending) {
             // `check` only examines the values, but knows what the run has found.
-            _ if self.guarantee.has_wrong_versions(design) => INCONCLUSIVE,
+            _ if self.guarantee.has_wrong_versions(design) => NO_PASS,
             // `check` does not examine the order across keys, and replicas may be behind.
             (true, Ending::Normal) if property == Property::Sequential || level.is_none() => {
                 NO_ACCUSATION

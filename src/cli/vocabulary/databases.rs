@@ -123,7 +123,7 @@ fn is_alike(one: &str, other: &str) -> bool {
 /// The name of a setting that only the real servers of a database have.
 fn of_servers(database: Option<&'static System>, name: &str) -> Option<&'static str> {
     let is_meant = |system: &&&live::System| {
-        database.is_none_or(|it| settings_of(**system).is_some_and(|own| own.name == it.name))
+        database.is_none_or(|it| settings_of(system).is_some_and(|own| own.name == it.name))
     };
     let names = SERVER_SYSTEMS.iter().filter(is_meant).flat_map(|system| {
         let own = system.db.settings().iter().filter(|it| !it.has_option()).map(|it| it.name);

@@ -131,7 +131,29 @@ impl Lint<'_> {
     }
 }
 
+/// Whether a repository passes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Gate<'r> {
+    Failed { first: &'r Finding, count: usize },
+    Unknown(&'r Finding),
+    NoCluster,
+    Passed { clusters: usize },
+}
+
 impl Report {
+    pub(crate) fn gate(&self) -> Gate<'_> {
+        if let Some(first) = self.open(Level::Error).next() {
+            return Gate::Failed { first, count: self.open(Level::Error).count() };
+        }
+        if let Some(first) = self.open(Level::Unknown).next() {
+            return Gate::Unknown(first);
+        }
+        match self.clusters.iter().filter(|cluster| !cluster.system.is_empty()).count() {
+            0 => Gate::NoCluster,
+            clusters => Gate::Passed { clusters },
+        }
+    }
+
     /// Joins the findings that only differ in their datasets, and gives all paths as the user would type them.
     fn tidy(&mut self, checkout: &Checkout) {
         self.findings.sort();

@@ -2,12 +2,13 @@
 
 use serde_json::{Value as Json, json};
 
-use super::ci::{suite, test_case};
-use super::tested::Tested;
+use super::Document;
+use super::ci::suite;
 use super::text::{command_entry, counted, entry, subject, wrap};
 use crate::campaigns::torture::live::{NearMisses, Scope};
 use crate::campaigns::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped};
 use crate::runs::judge::{Headline, Mark};
+use crate::runs::verdict::Tested;
 use crate::support::escape;
 use crate::support::time::show_duration;
 use crate::workloads::RunSpec;
@@ -120,14 +121,17 @@ pub(crate) fn campaign_junit(
     tally: &Tally,
     missing: Option<&str>,
 ) -> String {
-    let cases = workloads.iter().enumerate().map(|(workload_index, workload)| {
-        let headline = tally.workload_headline(workloads, workload_index, missing);
-        let failures: Vec<String> = (tally.groups.iter())
-            .filter(|group| group.workload_index == workload_index && group.is_failure)
-            .map(|group| reproduction(workloads, group))
-            .collect();
-        test_case(("torture", &workload.name), 0.0, &headline, &headline.text, &failures.join("\n"))
-    });
+    let cases =
+        workloads.iter().enumerate().map(|(workload_index, workload)| {
+            let headline = tally.workload_headline(workloads, workload_index, missing);
+            let failures: Vec<String> = (tally.groups.iter())
+                .filter(|group| group.workload_index == workload_index && group.is_failure)
+                .map(|group| reproduction(workloads, group))
+                .collect();
+            Document::new(&headline, &workload.caveats(None))
+                .with_body(&failures.join("\n"))
+                .test_case(("torture", &workload.name), 0.0, &headline.text)
+        });
     suite("torture", &cases.collect::<Vec<_>>())
 }
 

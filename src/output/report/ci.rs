@@ -2,11 +2,11 @@
 
 use maud::{Markup, PreEscaped, html};
 
-use super::trace::{fit, fit_lines};
-use super::verdict::{Counterexample, VerdictFile};
+use super::Document;
 use crate::compat::release::before_0_2;
-use crate::runs::judge::Headline;
+use crate::runs::verdict::{Counterexample, VerdictFile};
 use crate::support::escape;
+use crate::support::fit::{fit, fit_lines};
 
 /// A summary shows at most this many counterexamples.
 const COUNTEREXAMPLES_MAX: usize = 3;
@@ -25,10 +25,15 @@ pub(super) struct TestCase {
 }
 
 /// The class and the name of a test.
-type Name<'a> = (&'a str, &'a str);
+pub(super) type Name<'a> = (&'a str, &'a str);
 
 impl TestCase {
-    fn new((class, name): Name, seconds: f64, exit_code: Option<u8>, result: &Markup) -> Self {
+    pub(super) fn new(
+        (class, name): Name,
+        seconds: f64,
+        exit_code: Option<u8>,
+        result: &Markup,
+    ) -> Self {
         // CI servers keep the history of a test by its class and its name.
         let class = (!before_0_2()).then(|| format!("quorate.{}", fit(class)));
         let markup = html! {
@@ -41,26 +46,6 @@ impl TestCase {
     pub(super) fn skipped(name: Name, seconds: f64, why: &str) -> Self {
         Self::new(name, seconds, None, &html! { skipped message=(fit(why)) {} })
     }
-}
-
-/// A test that passes or fails with its headline. An inconclusive result is an error.
-pub(super) fn test_case(
-    name: Name,
-    seconds: f64,
-    headline: &Headline,
-    message: &str,
-    details: &str,
-) -> TestCase {
-    let exit_code = headline.exit_code();
-    let result = html! {
-        @match exit_code {
-            0 if details.is_empty() => {}
-            0 => system-out { (fit_lines(details)) }
-            1 => failure message=(fit(message)) { (fit_lines(details)) }
-            _ => error message=(fit(message)) { (fit_lines(details)) }
-        }
-    };
-    TestCase::new(name, seconds, Some(exit_code), &result)
 }
 
 /// A suite of tests as JUnit XML. <https://github.com/testmoapp/junitxml>
@@ -79,18 +64,12 @@ pub(super) fn suite(name: &str, cases: &[TestCase]) -> String {
     suite.into_string() + "\n"
 }
 
-/// Any result as JUnit XML, with one test. Without a headline, nothing was judged, and the test is skipped.
-pub(crate) fn result_junit(name: Name, headline: Option<&Headline>, text: &str) -> String {
-    let case = match headline {
-        Some(headline) => test_case(name, 0.0, headline, &headline.to_string(), text),
-        None => TestCase::skipped(name, 0.0, "nothing was required; --failures 1 is a requirement"),
-    };
-    suite(name.0, &[case])
-}
-
-/// Any result as Markdown, with the text of the terminal.
-pub(crate) fn result_markdown(headline: &Headline, text: &str) -> String {
-    format!("### {}\n\n{}", escape::markdown(&fit(&headline.to_string())), block(text))
+/// JUnit XML with one test, which is skipped since nothing was judged.
+pub(crate) fn skipped_junit(name: Name) -> String {
+    suite(
+        name.0,
+        &[TestCase::skipped(name, 0.0, "nothing was required; --failures 1 is a requirement")],
+    )
 }
 
 /// The result as JUnit XML, with one test.
@@ -101,20 +80,24 @@ pub fn junit(title: &str, result: &VerdictFile) -> String {
 /// The test of a run, whose time is virtual if it was simulated.
 pub(super) fn run_case(title: &str, result: &VerdictFile) -> TestCase {
     let counterexample = result.counterexamples().next().map(|first| text(first) + "\n");
-    let details = counterexample.unwrap_or_default() + &result.caveats.text();
+    let details = counterexample.unwrap_or_default();
     let name = result.expected.as_ref().map(|expected| format!("expected {expected}"));
     let (name, seconds) = (name.as_deref().unwrap_or("valid"), result.duration_ns as f64 / 1e9);
-    test_case((title, name), seconds, &result.headline, &result.headline.to_string(), &details)
+    Document::from(result).with_body(&details).test_case(
+        (title, name),
+        seconds,
+        &result.headline.to_string(),
+    )
 }
 
 /// The result as Markdown. Texts from a history are put in code blocks, where markup has no effect.
 pub fn markdown(title: &str, result: &VerdictFile) -> String {
-    let mut out = format!("### {}\n\n{}", escape::markdown(&one_line(result)), block(&fit(title)));
+    let mut body = fit(title) + "\n";
     if let Some(promise) = &result.promise {
         let (condition, because, reason) = (&promise.condition, &promise.because, &promise.reason);
-        out += &block(&format!("guaranteed {condition}: {because}\n{reason}"));
+        body += &format!("guaranteed {condition}: {because}\n{reason}\n");
     }
-    out += &block_unless_empty(&result.caveats.text());
+    let mut out = Document::from(result).with_body(&body).markdown();
     out += "| operation | succeeded | failed | unknown outcome |\n|---|---|---|---|\n";
     for (function, outcomes) in &result.evidence.outcomes {
         let name: String =
@@ -137,15 +120,12 @@ pub(super) fn block(text: &str) -> String {
     escape::markdown_block(&fit_lines(text))
 }
 
-pub(super) fn block_unless_empty(text: &str) -> String {
-    if text.is_empty() { String::new() } else { block(text) }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::runs::judge::Headline;
 
     fn result(headline: &Headline) -> VerdictFile {
         let json = json!({

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_checker::{Datum, Event};
 
-use super::trace::fit;
+use crate::support::fit::fit;
 
 #[derive(Debug, Default)]
 pub(super) struct Clocks {

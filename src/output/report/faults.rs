@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use quorate_checker::{Datum, Event, EventKind};
 
 use super::chart::{Colour, places};
-use super::trace::{fit, fit_line, shown};
+use super::trace::shown;
 use crate::model::nemesis::{FaultKind, targets_in_words};
+use crate::support::fit::{fit, fit_line};
 
 /// A fault, from its injection to its end.
 #[derive(Debug, Clone, PartialEq, Eq)]

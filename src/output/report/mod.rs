@@ -2,7 +2,7 @@
 
 mod calibration;
 mod campaign;
-mod caveats;
+
 mod chart;
 mod ci;
 mod clocks;
@@ -24,6 +24,7 @@ mod quorum;
 mod quorum_svg;
 mod recommend;
 mod repository;
+mod result;
 mod run_gaps;
 mod runs;
 mod spacetime;
@@ -31,26 +32,21 @@ mod staleness;
 mod tested;
 mod text;
 mod trace;
-mod verdict;
 
+pub use crate::runs::verdict::{
+    ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
+};
+pub use crate::support::fit::fit;
+pub use crate::workloads::name::configuration;
 pub(crate) use calibration::calibrated;
 pub use calibration::{calibrated_json, detection_power};
-pub(crate) use campaign::campaign_junit;
-pub(crate) use campaign::campaign_markdown;
-pub(crate) use campaign::campaign_text;
-pub(crate) use campaign::scope_text;
 pub use campaign::{campaign_json, near_misses_text};
-pub(crate) use caveats::caveats_of_run;
+pub(crate) use campaign::{campaign_junit, campaign_markdown, campaign_text, scope_text};
+pub(crate) use ci::skipped_junit;
 pub use ci::{junit, markdown, one_line};
-pub(crate) use ci::{result_junit, result_markdown};
-pub(crate) use compare::comparison_csv;
-pub(crate) use compare::comparison_headline;
-pub(crate) use compare::comparison_json;
-pub(crate) use compare::comparison_page;
-pub(crate) use compare::comparison_picture;
-pub(crate) use compare::comparison_table;
 pub(crate) use compare::{
-    Answer as PageAnswer, Baseline, Compared, HDR_HEADER, Provenance, Regressions, hdr_lines,
+    Answer as PageAnswer, HDR_HEADER, comparison_csv, comparison_headline, comparison_json,
+    comparison_page, comparison_picture, comparison_table, hdr_lines,
 };
 pub(crate) use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
@@ -67,32 +63,24 @@ pub(crate) use nights::{
     trend_policy,
 };
 pub use plots::{AxisUnit, Plot, Series, plots};
-pub(crate) use promise::guarantee_json;
-pub(crate) use promise::guarantee_text;
-pub(crate) use promise::survival;
+pub(crate) use promise::{guarantee_json, guarantee_text, survival};
 pub(crate) use quorum::quorum_headline;
 pub use quorum::{explained, explained_json};
 pub use quorum_svg::drawing;
-pub(crate) use recommend::Recommendation;
-pub(crate) use recommend::{Background, measured_requirements, unmet_in_simulation};
+pub(crate) use recommend::{
+    Background, Recommendation, measured_requirements, unmet_in_simulation,
+};
 pub(crate) use repository::Linted;
-pub(crate) use run_gaps::{gaps_of_run, save_gaps};
+pub(crate) use result::Document;
+pub(crate) use run_gaps::gaps_of_run;
 pub(crate) use runs::{ListedRun, href, runs_junit, runs_page};
 pub use spacetime::Diagram;
-pub(crate) use spacetime::behind;
-pub(crate) use spacetime::script_picture;
+pub(crate) use spacetime::{behind, script_picture};
 pub use staleness::staleness;
-pub(crate) use text::judged;
-pub(crate) use text::title;
-pub(crate) use text::{RunText, judged_with_timing};
-pub use text::{
-    configuration, counted, explanation, hierarchy, isolation, not_linearizable_either,
-};
+pub(crate) use text::{RunText, judged, judged_with_timing, title};
+pub use text::{counted, explanation, hierarchy, isolation, not_linearizable_either};
 pub(crate) use trace::Builder as TraceBuilder;
-pub use trace::{Operation, Trace, fit};
-pub use verdict::{
-    ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
-};
+pub use trace::{Operation, Trace};
 
 /// The style sheet that all pages share.
 pub const STYLE: &str = concat!(include_str!("style/theme.css"), include_str!("style/base.css"));

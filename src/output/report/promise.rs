@@ -4,9 +4,10 @@ use serde_json::{Value, json};
 
 use super::data_centres::{data_centres_json, guaranteed};
 use super::quorum::explained_json;
-use super::text::{configuration, entry, guarantee};
+use super::text::{entry, guarantee};
 use crate::model::promise::{Condition, Promise, keeps_acknowledged};
 use crate::model::quorum::Explanation;
+use crate::workloads::name::configuration;
 use crate::workloads::{Remedy, RunSpec};
 
 /// The guarantee as plain text: its reason, its source, how to strengthen it, and caveats (`remarks`).

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 
 use super::{entry, wrap};
-use crate::explain::{Examined, Finding, Level, Report, State};
+use crate::explain::{Examined, Finding, Gate, Level, Report, State};
 use crate::runs::judge::Headline;
 use crate::support::escape;
 use crate::support::wording::{abridged, capitalised, counted};
@@ -61,23 +61,22 @@ impl Linted<'_> {
     #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
     pub(crate) fn verdict(&self) -> Headline {
         let report = self.report;
-        let count = |level| report.open(level).count() as u64;
-        if let Some(first) = report.open(Level::Error).next() {
-            let (errors, new) = (count(Level::Error), if report.has_base { "new " } else { "" });
-            let noun = if errors == 1 { "weakness, at" } else { "weaknesses, the first at" };
-            return Headline::violated(format!("{errors} {new}{noun} {}", place(first)), false);
-        }
-        if let Some(first) = report.open(Level::Unknown).next() {
-            return Headline::inconclusive(format!("{}: {}", place(first), first.text));
-        }
-        let judged =
-            report.clusters.iter().filter(|cluster| !cluster.system.is_empty()).count() as u64;
-        if judged == 0 {
-            return Headline::inconclusive(
-                "no cluster was found that Quorate reads; docs/repositories.md lists those",
-            );
-        }
-        let clusters = counted(judged, "cluster");
+        let clusters = match report.gate() {
+            Gate::Failed { first, count } => {
+                let new = if report.has_base { "new " } else { "" };
+                let noun = if count == 1 { "weakness, at" } else { "weaknesses, the first at" };
+                return Headline::violated(format!("{count} {new}{noun} {}", place(first)), false);
+            }
+            Gate::Unknown(first) => {
+                return Headline::inconclusive(format!("{}: {}", place(first), first.text));
+            }
+            Gate::NoCluster => {
+                return Headline::inconclusive(
+                    "no cluster was found that Quorate reads; docs/repositories.md lists those",
+                );
+            }
+            Gate::Passed { clusters } => counted(clusters as u64, "cluster"),
+        };
         let is_accepted =
             |it: &&Finding| it.level != Level::Advice && matches!(it.state, State::Accepted(_));
         let accepted = match report.findings.iter().filter(is_accepted).count() as u64 {

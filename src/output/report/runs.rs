@@ -7,7 +7,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::ci::{run_case, suite};
 use super::nights::{document, tone};
-use super::{VerdictFile, fit, one_line};
+use super::{Document, VerdictFile, fit, one_line};
 
 /// What is escaped in the path of a link.
 const IN_PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
@@ -54,7 +54,7 @@ pub(crate) fn runs_page(runs: &[ListedRun]) -> String {
                 } }
                 td { (fit(&result.cluster())) }
                 td { @if *is_simulated { "simulated" } @else { "real" } }
-                td class={ "result " (tone(&result.headline)) } { (one_line(result)) dl.note { (result.caveats.markup()) } }
+                td class={ "result " (tone(&result.headline)) } { (one_line(result)) dl.note { (Document::from(result).markup()) } }
             } } }
         } } }
     };

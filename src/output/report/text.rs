@@ -5,27 +5,28 @@ use std::fmt::Write;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
 
-use super::caveats::{self, caveats_of_run, symptom};
+use super::Document;
 use super::data_centres::held;
 pub(super) use super::layout::{command_entry, entry, items, wrap};
 use super::staleness::{in_detail, stale_reads};
-use super::tested::Tested;
 use crate::databases::live::Existing;
 use crate::model::client::Action;
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::{Condition, Promise};
-use crate::model::protocol::{Configuration, Levels, Object, Setting};
-use crate::model::quorum::Zone;
+use crate::model::protocol::Object;
 use crate::runs::judge::{
     DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Mark,
     Outcomes,
 };
 use crate::runs::run::{FinalReads, Recovery};
 use crate::runs::timing::{ReplicaComparison, StoreEvidence, Timing};
+use crate::runs::verdict::Tested;
+use crate::runs::verdict::{caveats_of_run, symptom};
 use crate::support::rng::Seed;
 use crate::support::time::{Nanos, show_duration};
 pub use crate::support::wording::counted;
 use crate::support::wording::plural;
+use crate::workloads::name::configuration;
 use crate::workloads::{Caveats, DurabilityPromise, Expectation, RunSpec, Symptom};
 use crate::worlds::program::Interface;
 use crate::worlds::{Failovers, Target, Traffic, WorldKind};
@@ -79,7 +80,7 @@ pub(crate) fn judged_with_timing(
     result: &Judged,
     RunText { caveats, grounds, world, levels, is_detailed }: RunText<'_>,
 ) -> String {
-    let mut out = wrap(&result.headline.to_string(), 0, 2);
+    let mut out = String::new();
     let place = if world == Some(WorldKind::Sim) { "; simulated" } else { "" };
     let _ = write!(
         out,
@@ -140,13 +141,7 @@ pub(crate) fn judged_with_timing(
     real_system(&mut out, workload, timing);
     error_counts(&mut out, "failures", &timing.service.frequent_failures());
     unknown_errors(&mut out, workload, timing);
-    // After a violation, it no longer matters what else could break the guarantee.
-    if is_detailed || result.headline.mark != Mark::Violated {
-        items(&mut out, "not tested", &caveats.not_tested);
-        items(&mut out, "assumes", &caveats.assumes);
-    } else if workload.is_real() {
-        items(&mut out, "not tested", &caveats.not_tested);
-    }
+    let mut out = Document::new(&result.headline, caveats).with_body(&out).text();
     if workload.own_server().is_some() && result.symptoms.count(Symptom::UnwrittenValue) > 0 {
         entry(&mut out, "note", ERROR_AS_VALUE);
     }
@@ -248,7 +243,7 @@ fn servers(out: &mut String, workload: &RunSpec, store: &StoreEvidence) {
         if !writes.is_complete {
             text += &format!(", although clients tried for {}", show_duration(writes.waited));
         } else if !refusals.is_empty() {
-            text += &format!("; writes failed through {refusals}");
+            text += &format!("; final writes failed through {refusals}");
         }
         entry(out, "final writes", &text);
     }
@@ -263,7 +258,7 @@ fn servers(out: &mut String, workload: &RunSpec, store: &StoreEvidence) {
 }
 
 fn error_counts(out: &mut String, label: &str, errors: &[(&str, u64)]) {
-    for (place, line) in caveats::error_counts(errors).iter().enumerate() {
+    for (place, line) in crate::runs::verdict::error_counts(errors).iter().enumerate() {
         entry(out, if place == 0 { label } else { "" }, line);
     }
 }
@@ -283,11 +278,11 @@ fn unknown_errors(out: &mut String, workload: &RunSpec, timing: &Timing) {
         Some(Interface::Http) => "the node should respond with 409 or 421",
         Some(Interface::Maelstrom(_)) => "the node should respond with a definite code, such as 11",
         None => {
-            return entry(out, "", "A write with such an error counts as one of unknown outcome.");
+            return entry(out, "", "If a write gets such an error, its outcome is unknown.");
         }
     };
     let text = format!(
-        "A write with such an error counts as one of unknown outcome. If an error means that the write never takes effect, {advice}."
+        "If a write gets such an error, its outcome is unknown. If an error means that the write never takes effect, {advice}."
     );
     entry(out, "", &text);
 }
@@ -343,31 +338,6 @@ pub(super) fn subject(workload: &RunSpec) -> String {
         Target::Installed(system) | Target::Existing(Existing { real: system, .. }) => {
             format!("{system} with N = {}", workload.config.n)
         }
-    }
-}
-
-/// A configuration in one line, such as `abd with N = 3, R = 2, W = 2`.
-pub fn configuration(config: &Configuration) -> String {
-    let mut name = config.protocol.name().to_owned();
-    if let Some(mutant) = config.mutant {
-        name += &format!(" (mutant {})", mutant.name());
-    }
-    let has = |setting| config.protocol.has(setting);
-    if let Some(Levels { read, write }) = config.levels {
-        let count = |zone: &Zone| format!("{} in {}", zone.nodes.len(), zone.name);
-        let replicas: Vec<String> = config.data_centres.iter().map(count).collect();
-        let (replicas, read, write) = (replicas.join(", "), read.name(), write.name());
-        return format!("{name} with replicas {replicas}, reads at {read}, writes at {write}");
-    }
-    match &config.system {
-        None if has(Setting::R) => {
-            format!("{name} with N = {}, R = {}, W = {}", config.n, config.r, config.w)
-        }
-        None if has(Setting::READS) => {
-            format!("{name} with N = {}, reads = {}", config.n, config.reads.name())
-        }
-        None => format!("{name} with N = {}", config.n),
-        Some(system) => format!("{name} with {system}"),
     }
 }
 

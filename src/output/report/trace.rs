@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use quorate_checker::{Datum, Event, EventKind, Outcome, Process, ReadError, Value};
+use quorate_checker::{
+    Datum, Event, EventKind, KeyResult, Outcome, Process, ReadError, Value, Verdict,
+};
 use rustc_hash::FxHashMap;
 
 use super::clocks::Clocks;
 use super::faults::{FaultSpan, Faults};
 use crate::model::protocol::NODE_COUNT_MAX;
-use crate::support::escape::{is_hidden, spelled_out};
+use crate::runs::judge::{Evidence, Headline, OverallStaleness};
+use crate::runs::verdict::{ConditionResult, VerdictFile};
+use crate::support::fit::fit;
 
 /// Stands for a missing text or value.
 pub(super) const NONE: u32 = u32::MAX;
-/// Longer texts are truncated.
-const TEXT_CHARS_MAX: usize = 160;
-const LINE_CHARS_MAX: usize = 600;
-/// Longer multi-line texts are truncated.
-const LINES_CHARS_MAX: usize = 4000;
 
 /// One operation. Texts, processes and functions are indices into the lists of the [`Trace`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -304,42 +303,21 @@ pub(super) fn shown_value(value: &Value) -> String {
     fit(&value.to_string())
 }
 
-/// A text made safe for display: control, invisible and bidirectional characters are escaped, and a long text is
-/// truncated, followed by its length.
-pub fn fit(text: &str) -> String {
-    fit_to(text, TEXT_CHARS_MAX, is_hidden)
-}
-
-/// Like [`fit`], for a line of a log.
-pub(super) fn fit_line(text: &str) -> String {
-    fit_to(&text.replace('\t', "    "), LINE_CHARS_MAX, is_hidden)
-}
-
-/// Like [`fit`], for long texts with several lines.
-pub(super) fn fit_lines(text: &str) -> String {
-    fit_to(text, LINES_CHARS_MAX, |c| c != '\n' && is_hidden(c))
-}
-
-fn fit_to(text: &str, chars_max: usize, is_spelled_out: impl Fn(char) -> bool) -> String {
-    match text.char_indices().nth(chars_max) {
-        None => spelled_out(text, is_spelled_out).into_owned(),
-        Some((end, _)) => {
-            format!("{}… ({} bytes)", spelled_out(&text[..end], is_spelled_out), text.len())
+impl VerdictFile {
+    /// The result of checking a history that no run made.
+    pub fn of_history(
+        headline: Headline,
+        verdict: Verdict,
+        results: &[KeyResult],
+        trace: &Trace,
+        conditions: Vec<ConditionResult>,
+        staleness: &OverallStaleness,
+    ) -> Self {
+        let mut evidence = Evidence { keys: results.len() as u64, ..Evidence::default() };
+        for operation in &trace.operations {
+            let function = trace.functions[operation.function as usize].clone();
+            evidence.outcomes.entry(function.into()).or_default().count(operation.outcome);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn texts_are_fit_to_be_looked_at() {
-        assert_eq!(fit("plain ü 世 <b>"), "plain ü 世 <b>");
-        assert_eq!(fit("a\0b\n\u{202e}c"), "a\\u{0}b\\u{a}\\u{202e}c");
-        let long = "é".repeat(1 << 20);
-        let cut = fit(&long);
-        assert_eq!(cut, format!("{}… (2097152 bytes)", "é".repeat(TEXT_CHARS_MAX)));
-        assert_eq!(fit(&long[..2 * TEXT_CHARS_MAX]), long[..2 * TEXT_CHARS_MAX]);
+        Self::of_checked(headline, verdict, results, evidence, conditions, staleness)
     }
 }

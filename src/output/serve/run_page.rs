@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::index::{Entry, RunState};
 use super::page::{Page, badge, headline, way_back};
 use super::{address_of, compare, encoded};
-use crate::output::report::fit;
+use crate::output::report::{Document, fit};
 use crate::support::escape::shell_path;
 use crate::worlds::WorldKind;
 
@@ -51,7 +51,7 @@ fn origin(entry: &Entry) -> Markup {
     let directory = entry.dir.path().display().to_string();
     html! {
         dl.facts {
-            @if let Some(result) = entry.result() { (result.caveats.markup()) }
+            @if let Some(result) = entry.result() { (Document::from(result).markup()) }
             dt { "directory" } dd { code { (fit(&directory)) } }
             @if let Some(info) = &entry.info {
                 dt { "started" } dd { (fit(&info.started)) }

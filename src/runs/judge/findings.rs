@@ -22,6 +22,8 @@ use crate::workloads::{DurabilityPromise, Expectation, RunSpec, Symptoms};
 pub(crate) struct Grounds {
     /// Whether the guarantee was tested, and held.
     pub(crate) guarantee: Assessment,
+    /// One violation for each anomaly, the most relevant first.
+    pub(crate) findings: Vec<Violation>,
     /// Whether the run was as its workload expects. Campaigns store this. A run that is to show an anomaly passes if it
     /// could have, since not every run has to.
     pub(crate) expectation: Assessment,
@@ -211,6 +213,7 @@ impl Findings<'_> {
             .iter()
             .filter(|gap| self.verdict != Verdict::Valid && !gaps.contains(gap));
         let grounds = Grounds {
+            findings: Vec::new(),
             gaps_of_history: guarantee.gaps().iter().chain(behind).cloned().collect(),
             guarantee,
             expectation: case.of_expectation(),

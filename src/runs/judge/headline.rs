@@ -62,7 +62,7 @@ impl Headline {
     /// Adds to an accusation that it may be the effect of settings of the servers which the guarantee does not consider.
     pub(crate) fn qualified_for(mut self, workloads: &[RunSpec]) -> Self {
         let systems = workloads.iter().filter_map(|workload| workload.real());
-        let mut names: BTreeSet<String> = systems.flat_map(|it| unknown_settings(it)).collect();
+        let mut names: BTreeSet<String> = systems.flat_map(unknown_settings).collect();
         // A driver that retries, or reads in another mode, breaks the guarantee of a correct system.
         if workloads.iter().any(|it| it.client_program().is_some() && !it.has_declared_guarantee())
         {

@@ -65,9 +65,7 @@ pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes};
 pub use summary::Summary;
-pub(crate) use summary::streamed;
-pub(crate) use summary::summarize;
-pub(crate) use summary::{gaps_of_streamed, summarize_with_grounds};
+pub(crate) use summary::{gaps_of_streamed, streamed, summarize, summarize_with_grounds};
 pub use symptoms::symptoms;
 
 pub use crate::support::statistics::quantile;
@@ -169,8 +167,27 @@ pub(crate) fn judge(workload: &RunSpec, run: Run, budget: Budget, on_key: impl F
     judge_with_grounds(workload, run, budget, on_key).0
 }
 
+/// How much a judge finds out. The headline is the same.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    /// All consistency models, the staleness and the certificate, on all cores.
+    Report,
+    /// Only what the headline needs, on one core.
+    Headline,
+}
+
 /// Like [`judge`], but also returns what the headline follows from.
 pub(crate) fn judge_with_grounds(
+    workload: &RunSpec,
+    run: Run,
+    budget: Budget,
+    on_key: impl FnMut(),
+) -> (Judged, Grounds) {
+    judge_in(Depth::Report, workload, run, budget, on_key)
+}
+
+fn judge_in(
+    depth: Depth,
     workload: &RunSpec,
     run: Run,
     budget: Budget,
@@ -190,14 +207,19 @@ pub(crate) fn judge_with_grounds(
         recovery,
         recorded,
         end,
-    } = Prechecked::at(workload, run, budget, true);
+    } = Prechecked::at(workload, run, budget, depth == Depth::Report);
     let promise = workload.promise();
     let mut certificate = recorded.certificate();
     let mut verdict = Verdict::Valid;
     let mut violations = Vec::new();
     let mut engines = BTreeMap::new();
     let (mut hierarchy, mut staleness) = (Hierarchy::default(), OverallStaleness::default());
-    for Examined { result, more } in examine(&recorded, budget, until(workload), true, on_key) {
+    let mut checked = guarantee::checked(workload, promise.condition);
+    let examined = match depth {
+        Depth::Report => examine(&recorded, budget, until(workload), true, on_key),
+        Depth::Headline => summary::examine_quickly(workload, &recorded, budget),
+    };
+    for (number, Examined { result, more }) in examined.into_iter().enumerate() {
         let key = result.key.as_ref().map(ToString::to_string).unwrap_or_default();
         if let Some(mut more) = more {
             final_values.complete(&key, &mut more.consistencies);
@@ -206,10 +228,16 @@ pub(crate) fn judge_with_grounds(
             if object == Object::Register {
                 staleness.add(more.staleness);
             }
+        } else if depth == Depth::Headline && summary::needs_hierarchy(&checked, result.verdict()) {
+            let mut consistencies = recorded.hierarchy_among(&checked, number, &result, budget);
+            end.ending.decide_convergence(&key, &mut consistencies);
+            hierarchy.add(consistencies);
         }
         verdict = verdict.max(result.verdict());
         *engines.entry(result.engine.name()).or_default() += 1;
-        certificate.keys.push(result.certificate());
+        if depth == Depth::Report {
+            certificate.keys.push(result.certificate());
+        }
         if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
             violations.push(end.ending.named(object, Violation { key, anomaly, explanation }));
         }
@@ -218,7 +246,7 @@ pub(crate) fn judge_with_grounds(
     beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let hierarchy = hierarchy.of(object);
-    let (headline, judgement, grounds) = Findings {
+    let (headline, judgement, mut grounds) = Findings {
         expect,
         gaps: &gaps,
         verdict,
@@ -231,7 +259,9 @@ pub(crate) fn judge_with_grounds(
         recovery: recovery.as_ref(),
     }
     .judge(workload, &promise, &mut evidence);
-    let mut checked = guarantee::checked(workload, promise.condition);
+    grounds.findings =
+        summary::one_of_each(&violations, promised.as_ref(), &grounds, (expect, object));
+    grounds.findings.iter_mut().for_each(|found| nodes.add_to(&mut found.explanation));
     checked.retain(|model| *model != Consistency::Convergence || judgement == Judgement::Broken);
     let loss = grounds.loss.clone();
     data_centres::tell_first(&mut violations, &in_data_centres);

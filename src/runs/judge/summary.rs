@@ -1,15 +1,14 @@
 //! A faster judgement for campaigns: single-threaded, without the details of a full report.
 
-use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Finding, Gap, Verdict};
+use quorate_checker::{Anomaly, Budget, Consistency, Explanation, Gap, LoadedHistory, Verdict};
 
 use super::beyond_values::BeyondValues;
 use super::evidence::{Evidence, Outcomes};
 use super::examine::examine_alone;
 use super::guarantee::{Guarantee, OUT_OF_BUDGET, checked, in_words, named};
-use super::nodes::NodeNames;
 use super::{
-    End, Findings, Grounds, Headline, Hierarchy, Judgement, Prechecked, Violation, Witnesses,
-    at_promised_level, is_stuck, most_telling, until,
+    Depth, End, Examined, Findings, Grounds, Headline, Hierarchy, Judged, Judgement, Violation,
+    Witnesses, is_stuck, judge_in, until,
 };
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
@@ -51,84 +50,58 @@ pub(crate) fn summarize_with_grounds(
     run: Run,
     budget: Budget,
 ) -> (Summary, Grounds, Vec<Explanation>) {
-    let object = workload.clients.registers.object;
-    let promise = workload.promise();
-    let condition = promise.condition;
-    let models = checked(workload, condition);
-    let (beyond_values, nodes) = (BeyondValues::of(workload, &run), NodeNames::of(workload, &run));
-    let Prechecked {
-        mut evidence,
-        gaps,
-        expect,
-        symptoms,
-        in_data_centres: within,
-        recovery,
-        recorded,
-        end,
-        ..
-    } = Prechecked::at(workload, run, budget, false);
-    let mut hierarchy = Hierarchy::default();
-    let mut verdict = Verdict::Valid;
-    let mut found: Vec<Violation> = Vec::new();
-    let results = examine_alone(&recorded, least(object, budget), until(workload));
-    for (number, result) in results.into_iter().enumerate() {
-        verdict = verdict.max(result.verdict());
-        let key = || result.key.as_ref().map(ToString::to_string).unwrap_or_default();
-        if needs_hierarchy(&models, result.verdict()) {
-            let mut consistencies = recorded.hierarchy_among(&models, number, &result, budget);
-            end.ending.decide_convergence(&key(), &mut consistencies);
-            hierarchy.add(consistencies);
-        }
-        if result.verdict() == Verdict::Invalid {
-            let key = key();
-            if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
-                found.push(end.ending.named(object, Violation { key, anomaly, explanation }));
-            }
+    let (judged, grounds) = judge_in(Depth::Headline, workload, run, budget, || {});
+    let explanations = grounds.findings.iter().map(|found| found.explanation.clone()).collect();
+    (Summary::of(workload, judged, &grounds), grounds, explanations)
+}
+
+impl Summary {
+    pub(crate) fn of(workload: &RunSpec, judged: Judged, grounds: &Grounds) -> Self {
+        let Judged { headline, verdict, judgement, recovery, symptoms, evidence, .. } = judged;
+        Self {
+            as_expected: headline.met(),
+            headline,
+            verdict,
+            judgement,
+            anomalies: grounds.findings.iter().map(|found| found.anomaly).collect(),
+            symptoms,
+            key: grounds.findings.first().map(|found| found.key.clone()),
+            is_stuck: recovery.is_some_and(|recovery| is_stuck(workload, &recovery)),
+            evidence,
         }
     }
-    found.sort_by_key(|found| most_telling(workload.expect, found.anomaly));
-    beyond_values.add_to(workload, &mut found, &mut verdict, &mut hierarchy);
-    let recovery = recovery.as_ref();
-    let promised = at_promised_level(&recorded, condition, budget);
-    let (headline, judgement, grounds) = Findings {
-        expect,
-        gaps: &gaps,
-        verdict,
-        promised: promised.as_ref(),
-        violations: &found,
-        symptoms: &symptoms,
-        hierarchy: &hierarchy,
-        in_data_centres: &within,
-        recovery,
-        end: &end,
-    }
-    .judge(workload, &promise, &mut evidence);
+}
+
+pub(super) fn examine_quickly(
+    workload: &RunSpec,
+    recorded: &LoadedHistory,
+    budget: Budget,
+) -> Vec<Examined> {
+    let results =
+        examine_alone(recorded, least(workload.clients.registers.object, budget), until(workload));
+    results.into_iter().map(|result| Examined { result, more: None }).collect()
+}
+
+/// One of these sorted violations for each anomaly. `promised` is the result at the isolation level of transactions.
+pub(super) fn one_of_each(
+    violations: &[Violation],
+    promised: Option<&(Verdict, Option<Violation>)>,
+    grounds: &Grounds,
+    (expect, object): (Expectation, Object),
+) -> Vec<Violation> {
+    let mut found: Vec<&Violation> = violations.iter().collect();
     // The first cycle among transactions may be one that their isolation level allows, and then explains nothing.
-    if let Some((_, Some(breach))) = promised.filter(|_| expect.is_of_guarantee())
-        && let Some(first) = found.first_mut().filter(|first| first.anomaly != Anomaly::LostWrite)
+    if let Some((_, Some(breach))) = promised
+        && expect.is_of_guarantee()
+        && let Some(first) = found.first_mut()
+        && first.anomaly != Anomaly::LostWrite
     {
         *first = breach;
     }
     found.dedup_by_key(|found| found.anomaly);
-    add_loss(&mut found, &grounds, object);
-    let anomalies: Vec<Anomaly> = found.iter().map(|found| found.anomaly).collect();
-    for violation in &mut found {
-        nodes.add_to(&mut violation.explanation);
-    }
-    let (keys, explanations): (Vec<_>, _) =
-        found.into_iter().map(|found| (found.key, found.explanation)).unzip();
-    let summary = Summary {
-        as_expected: headline.met(),
-        headline,
-        verdict,
-        judgement,
-        key: keys.into_iter().next(),
-        is_stuck: recovery.is_some_and(|recovery| is_stuck(workload, recovery)),
-        anomalies,
-        symptoms,
-        evidence,
-    };
-    (summary, grounds, explanations)
+    let mut found = found.into_iter().cloned().collect();
+    add_loss(&mut found, grounds, object);
+    found
 }
 
 /// Adds the loss of a write, unless a violation is one already.
@@ -239,7 +212,7 @@ fn least(object: Object, budget: Budget) -> Budget {
 }
 
 /// Whether the anomalies found do not suffice to decide the guarantee.
-fn needs_hierarchy(models: &[Consistency], verdict: Verdict) -> bool {
+pub(super) fn needs_hierarchy(models: &[Consistency], verdict: Verdict) -> bool {
     let is_implied = |consistency: &Consistency| consistency.is_implied_by_linearizability();
     models != [Consistency::Linearizable]
         && !(verdict == Verdict::Valid && models.iter().all(is_implied))

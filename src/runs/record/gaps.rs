@@ -10,7 +10,7 @@ use quorate_checker::{Gap, StoredGaps};
 pub(crate) fn save_gaps_beside(history: &Path, gaps: &[Gap]) -> io::Result<()> {
     let file = file_beside(history);
     if gaps.is_empty() {
-        // A campaign uses one directory for all runs that shrink a finding.
+        // An earlier history of the same name may have had some.
         return fs::remove_file(file).or_else(|error| match error.kind() {
             io::ErrorKind::NotFound => Ok(()),
             _ => Err(error),
@@ -24,7 +24,7 @@ pub(crate) fn gaps_beside(history: &Path) -> Vec<Gap> {
     fs::read(file_beside(history)).map(|content| StoredGaps::parse(&content)).unwrap_or_default()
 }
 
-/// `evidence.json` for a run of a campaign, which has its own directory; otherwise `NAME.evidence.json`.
+/// `evidence.json` for a run in the campaign of an earlier release, which has its own directory; otherwise `NAME.evidence.json`.
 fn file_beside(history: &Path) -> PathBuf {
     if history.ends_with("history.jsonl") && history.with_file_name("workload.toml").is_file() {
         history.with_file_name(StoredGaps::FILE)

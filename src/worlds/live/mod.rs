@@ -43,10 +43,10 @@ use std::time::{Duration, Instant};
 
 pub use clients::Clients;
 pub use error::LiveError;
-pub(crate) use existing::discover;
-pub(crate) use existing::measure;
-pub(crate) use existing::remove_registers;
-pub(crate) use existing::{Found, PodFault, Search, check_nodes_exist, current_context};
+pub(crate) use existing::{
+    Found, PodFault, Search, check_nodes_exist, current_context, discover, measure,
+    remove_registers,
+};
 pub use existing::{Members, NodeLatencies};
 pub use external_store::ExternalStore;
 pub(crate) use hosts::LOGS;

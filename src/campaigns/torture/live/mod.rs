@@ -1,10 +1,11 @@
 //! Campaigns of real systems and external programs. Each run starts a new cluster, and takes real time.
 //!
 //! A seed does not determine such a run, so the store keeps more than its row: `runs/SEED/` has the variant of the
-//! workload and its near misses and, unless all was well, the history and the logs of the nodes.
+//! workload and its near misses and, unless all was well, all other files of a run.
 
 mod election;
 mod near;
+mod run;
 mod scenarios;
 mod scope;
 mod shrink;
@@ -12,13 +13,12 @@ mod swarm;
 mod variant;
 
 use std::fs;
-use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use std::thread;
 
 use anyhow::{Context, Result};
-use quorate_checker::{Assessment, Budget, Cancel, Gap, Verdict};
+use quorate_checker::Cancel;
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
@@ -26,19 +26,16 @@ pub(in crate::campaigns) use election::Election;
 pub use near::NearMisses;
 pub(crate) use scope::Scope;
 
-use super::trial::{SEPARATOR, evidence, evidence_of, note_expected, overlaps};
+use super::trial::{SEPARATOR, evidence_of};
 use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
-use crate::runs::judge::summarize_with_grounds;
-use crate::runs::record::{Recorder, save_gaps_beside};
-use crate::runs::run::{RunError, run_in, start_world};
-use crate::runs::store::workload_file;
+use crate::runs::store::{RunDir, workload_file};
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
 use crate::workloads::{Aspect, File, RunSpec};
+use crate::worlds::Target;
 use crate::worlds::live::{
-    LOGS, LiveError, MERGED_LOG, MESSAGE_LOG, RunPaths, can_slow_disks, has_own_mounts,
+    LOGS, LiveError, MERGED_LOG, MESSAGE_LOG, can_slow_disks, has_own_mounts,
 };
-use crate::worlds::{Target, WorldError, WorldKind};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
 pub const NODE_FAILURE: &str = "node-failure";
@@ -46,9 +43,6 @@ pub const NODE_FAILURE: &str = "node-failure";
 const STEER_EVERY: u64 = 5;
 
 const WORKLOAD: &str = "workload.toml";
-const HISTORY: &str = "history.jsonl";
-/// The headline of a run that failed, and after an empty line its evidence.
-pub(crate) const FAILURE: &str = "failure.txt";
 const NEAR_MISSES: &str = "near-misses.json";
 
 /// How to carry out real runs.
@@ -256,81 +250,6 @@ impl LiveCampaign {
         Ok(election.pace(variant::draw(&plan.workloads[place], turn, seed)))
     }
 
-    /// Runs a workload in `dir`, and judges it; `None` if it was cancelled.
-    pub(in crate::campaigns) fn run(
-        &self,
-        workload: &RunSpec,
-        seed: Seed,
-        dir: &Path,
-    ) -> Result<Option<Finished>> {
-        let in_dir = || format!("the run in {} failed", dir.display());
-        let cancel = self.cancel;
-        fs::create_dir_all(dir).with_context(in_dir)?;
-        workload_file::write(&dir.join(WORKLOAD), &workload).with_context(in_dir)?;
-        let mut file = BufWriter::new(fs::File::create(dir.join(HISTORY)).with_context(in_dir)?);
-        save_gaps_beside(&dir.join(HISTORY), &[Gap::Unfinished]).with_context(in_dir)?;
-        // A run goes on after a violation, or a bug that shows early would hide all others.
-        let mut recorder = Recorder::new(Some(&mut file));
-        if crate::workloads::earlier::stops_at_violation(workload) {
-            recorder = recorder.checking();
-        }
-        let paths = RunPaths { cancel, ..RunPaths::new(self.program.clone(), dir.to_owned()) };
-        let mut world = match start_world(&paths, WorldKind::Processes, workload, seed) {
-            Err(LiveError::Interrupted) => return Ok(None),
-            world => near::Measured::new(world.with_context(in_dir)?, workload.config.n),
-        };
-        let run = run_in(&mut world, recorder, workload, seed, &mut |_| !cancel.is_requested());
-        let misses = serde_json::to_string(&world.finish())?;
-        file.flush()
-            .and_then(|()| fs::write(dir.join(NEAR_MISSES), misses))
-            .with_context(in_dir)?;
-        let run = match run {
-            // In a cluster that already runs, this error is about the commands of the user.
-            Err(RunError::World(WorldError::Live(error @ LiveError::Node { .. })))
-                if !workload.target.is_existing() =>
-            {
-                fs::write(dir.join("error.txt"), format!("{error}\n")).with_context(in_dir)?;
-                fs::write(dir.join(FAILURE), failure_of_node(&error)).with_context(in_dir)?;
-                return Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }));
-            }
-            run => run.with_context(in_dir)?,
-        };
-        let (covered, ops) = (overlaps(&run), run.op_count() as u64);
-        // A run that was cut short is checked too: it cannot be repeated, and a violation outranks an interruption.
-        let was_stopped = run.stopped_at.is_some();
-        let unknown_error = run.timing.service.frequent_errors().first().map(|(text, _)| *text);
-        let failure = run.timing.service.frequent_failures().first().copied();
-        let (summary, grounds, explanations) =
-            summarize_with_grounds(workload, run, Budget::GENEROUS);
-        save_gaps_beside(&dir.join(HISTORY), &grounds.gaps_of_history).with_context(in_dir)?;
-        let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
-        note_expected(&mut row.row, workload, &summary);
-        let of_servers = grounds.corruption.iter().map(|found| found.explanation.clone());
-        let evidence = evidence(&summary, &of_servers.chain(explanations).collect::<Vec<_>>());
-        if row.is_failure() {
-            fs::write(dir.join(FAILURE), format!("{}\n\n{evidence}\n", summary.headline.text))
-                .with_context(in_dir)?;
-        } else if let Some(text) = unknown_error.filter(|_| {
-            row.inconclusive.is_some() && !was_stopped && workload.has_declared_guarantee()
-        }) {
-            warn_once(&format!(
-                "an inconclusive run had the unknown error `{text}`; `quorate run` says how to classify it"
-            ));
-        } else if row.inconclusive.is_some()
-            && !was_stopped
-            && let Some((text, _)) = failure
-        {
-            warn_once(&format!("in an inconclusive run, the most frequent error was `{text}`"));
-        }
-        let is_violated = (summary.verdict == Verdict::Invalid || !grounds.corruption.is_empty())
-            && row.is_failure();
-        Ok((is_violated || !was_stopped && !cancel.is_requested()).then_some(Finished {
-            row,
-            covered,
-            evidence,
-        }))
-    }
-
     /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
     /// workload that had the same finding. Does nothing if that was done before.
     ///
@@ -396,38 +315,6 @@ pub(in crate::campaigns) fn draw_turn(
     drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(base, turn, seed)))
 }
 
-/// The contents of [`FAILURE`] for a node that has failed.
-pub(crate) fn failure_of_node(error: &LiveError) -> String {
-    match error {
-        LiveError::Node { node, problem, log } => {
-            format!("BUG: node {node} {problem}\n\nThe failure of {node}\n{log}\n")
-        }
-        other => format!("BUG: {other}\n"),
-    }
-}
-
-fn node_failure(seed: Seed) -> Finished {
-    let row = Row {
-        trial: 0,
-        seed,
-        workload: 0,
-        ops: 0,
-        branches: 0,
-        judgement: None,
-        found: vec![NODE_FAILURE.to_owned()],
-        expected: Some(false),
-        inconclusive: None,
-        new: Vec::new(),
-    };
-    let mut failed = Assessment::default();
-    failed.add_keys(0, 1);
-    Finished {
-        row: AssessedRow::from(row).assessed(failed),
-        covered: FxHashSet::default(),
-        evidence: String::new(),
-    }
-}
-
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.
 fn keep(
     store: &mut CampaignStore,
@@ -443,7 +330,8 @@ fn keep(
     } else if row.inconclusive.is_none() {
         // A night of these would fill the disk.
         let dir = run_dir(store, row.seed);
-        let _ = [HISTORY, MERGED_LOG, MESSAGE_LOG].map(|name| fs::remove_file(dir.join(name)));
+        RunDir::open(&dir)?.remove_results();
+        let _ = [MERGED_LOG, MESSAGE_LOG].map(|name| fs::remove_file(dir.join(name)));
         let _ = fs::remove_dir_all(dir.join(LOGS));
     }
     store.append(row)
@@ -522,7 +410,7 @@ mod tests {
             fs::create_dir_all(&dir).unwrap();
             fs::write(dir.join(WORKLOAD), variant.to_toml()).unwrap();
             fs::write(dir.join(NEAR_MISSES), serde_json::to_string(&misses).unwrap()).unwrap();
-            rows.push(Row { trial, found: Vec::new(), ..node_failure(Seed(trial)).row.row });
+            rows.push(Row { trial, found: Vec::new(), ..run::node_failure(Seed(trial)).row.row });
         }
         let is_varied = |trial, is_steered| {
             let (program, cancel) = (PathBuf::new(), Cancel::NEVER);

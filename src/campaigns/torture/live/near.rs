@@ -1,7 +1,9 @@
 //! Near misses: how close the responses of a cluster came to a violation. They steer a campaign, and never decide a
 //! verdict.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use quorate_checker::EventKind;
 use serde::{Deserialize, Serialize};
@@ -114,16 +116,19 @@ pub(super) struct Measured {
     /// The operation of each process, with its node and beginning.
     pending: BTreeMap<u32, (Operation, NodeId, Nanos)>,
     meter: Meter,
+    /// Gets the nearest misses when the world ends.
+    result: Rc<Cell<NearMisses>>,
+}
+
+impl Drop for Measured {
+    fn drop(&mut self) {
+        self.result.set(self.meter.nearest);
+    }
 }
 
 impl Measured {
-    pub(super) fn new(world: Box<dyn World>, n: u16) -> Self {
-        Self { world, n, pending: BTreeMap::new(), meter: Meter::default() }
-    }
-
-    /// Drops the world.
-    pub(super) fn finish(self) -> NearMisses {
-        self.meter.nearest
+    pub(super) fn new(world: Box<dyn World>, n: u16, result: Rc<Cell<NearMisses>>) -> Self {
+        Self { world, n, pending: BTreeMap::new(), meter: Meter::default(), result }
     }
 
     fn complete(&mut self, to: Nanos, completion: &Completion) {

@@ -135,7 +135,7 @@ impl<'w, 'f> SimulatedRun<'w, 'f> {
 
     /// Continues with other faults, operations, delays and message orders.
     pub fn branch(&mut self, seed: u32) {
-        self.0.branch(seed)
+        self.0.branch(seed);
     }
 
     /// Runs to the end, heals all faults, and runs the phases after them.

@@ -177,7 +177,7 @@ impl Url {
         let scheme =
             scheme.trim_start_matches("jdbc:").split('+').next().unwrap_or_default().to_owned();
         let found =
-            dialects().find(|(system, dialect)| schemes(*system, dialect).any(|one| one == scheme));
+            dialects().find(|(system, dialect)| schemes(system, dialect).any(|one| one == scheme));
         let (system, _) = found.ok_or_else(|| format!("found \"{scheme}://\"; {}", expected()))?;
         let (login, rest) = rest.rsplit_once('@').unwrap_or(("", &rest));
         if login.contains(['@', '/']) {

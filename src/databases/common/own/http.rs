@@ -214,7 +214,7 @@ mod tests {
         let workload = File::parse("w.toml".as_ref(), &text).unwrap().to_spec().unwrap();
         let spec = workload.real().unwrap().spec();
         let ServerInterface::Http(api) = &spec.server.as_ref().unwrap().interface else { panic!() };
-        meaning(&api, spec, Operation { key: 7, action }, status, body)
+        meaning(api, spec, Operation { key: 7, action }, status, body)
     }
 
     #[test]

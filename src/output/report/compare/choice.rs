@@ -1,8 +1,7 @@
 //! Which row is recommended and why, and why each other row lost.
 
-use super::answer::{Of, READS, WRITES};
-use super::names::database;
-use super::{Compared, millis_in_table, percent_in_table, rate};
+use super::{millis_in_table, percent_in_table, rate};
+use crate::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
 use crate::campaigns::compare::{Placed, Point, Scenario};
 use crate::campaigns::ranking::{Entry, Loss};
 use crate::campaigns::recommend::Missed;
@@ -14,19 +13,6 @@ use crate::support::wording::percent_as_option;
 /// The share of errors that a recommendation mentions.
 const ERRORS_LEAST: f64 = 0.01;
 
-/// The rows in the order of their rank.
-#[derive(Debug, Clone)]
-pub(super) struct Choice<'c> {
-    compared: Compared<'c>,
-    ranking: Vec<Placed>,
-}
-
-impl<'c> Compared<'c> {
-    pub(super) fn choice(&self) -> Choice<'c> {
-        Choice { compared: *self, ranking: self.results.ranking(self.plan) }
-    }
-}
-
 /// A condition as the beginning of a sentence.
 fn during(scenario: Scenario) -> &'static str {
     match scenario {
@@ -37,58 +23,7 @@ fn during(scenario: Scenario) -> &'static str {
     }
 }
 
-fn reasons(placed: &Placed) -> String {
-    placed.reasons.iter().map(|(_, why)| why.as_str()).collect::<Vec<_>>().join(", and ")
-}
-
 impl Choice<'_> {
-    /// The first row, unless it is the only one, or not worth recommending.
-    fn best(&self) -> Option<&Placed> {
-        let (plan, first) =
-            (self.compared.plan, self.ranking.first().filter(|_| self.ranking.len() > 1)?);
-        let row = &plan.rows[first.row];
-        let is_accepted =
-            plan.demands.stated.contains(&Missed::Consistency) || database(row).is_some();
-        let is_too_slow = first.entry.missed.contains(&Missed::Latency);
-        (self.unmet().is_none()
-            && !is_too_slow
-            && (is_accepted || row.is_strong(first.entry.safety.condition)))
-        .then_some(first)
-    }
-
-    pub(super) fn row(&self) -> Option<usize> {
-        self.best().map(|best| best.row)
-    }
-
-    /// The recommended row, with the requirements that it misses.
-    pub(super) fn name(&self) -> String {
-        let Some(best) = self.best() else { return String::new() };
-        let name = self.compared.title(best.row);
-        if best.reasons.is_empty() { name } else { format!("{name}, although {}", reasons(best)) }
-    }
-
-    pub(super) fn of(&self, row: usize) -> Option<&Placed> {
-        self.ranking.iter().find(|it| it.row == row)
-    }
-
-    /// If no row meets the requirements that the user has stated, a sentence on the nearest.
-    pub(super) fn unmet(&self) -> Option<String> {
-        let stated = &self.compared.plan.demands.stated;
-        let misses = |placed: &Placed| placed.entry.missed.iter().any(|it| stated.contains(it));
-        let first = self.ranking.first().filter(|_| self.ranking.iter().all(misses))?;
-        let why: Vec<&str> = first
-            .reasons
-            .iter()
-            .filter(|(it, _)| stated.contains(it))
-            .map(|(_, why)| why.as_str())
-            .collect();
-        Some(format!(
-            "No settings meet the requirements. The nearest is {}, but {}",
-            self.compared.title(first.row),
-            why.join(", and ")
-        ))
-    }
-
     /// Why the first row won and what was required, each with a label.
     pub(super) fn entries(&self) -> Vec<(&'static str, String)> {
         let plan = self.compared.plan;

@@ -2,7 +2,7 @@
 
 use super::Compared;
 use super::json::{bottleneck, verdict};
-use super::names::{full_name, row_name};
+use crate::campaigns::compare::verdict::{full_name, row_name};
 use crate::campaigns::compare::{Benchmark, ClientStats, Point, Row, stale_bound};
 use crate::campaigns::statistics::Estimate;
 use crate::compat::release::{Release, before_0_2};

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::Compared;
-use super::names::Group;
+use crate::campaigns::compare::verdict::Group;
 use crate::campaigns::compare::{Point, Scenario};
 use crate::model::protocol::Configuration;
 use crate::output::report::chart::Xy;

@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::Compared;
-use super::names::{database, full_name, row_name};
+use crate::campaigns::compare::verdict::{Regressions, database, full_name, row_name};
 use crate::campaigns::compare::{
     Bottleneck, Capacity, ClientStats, Placed, Point, Row, Scenario, Standing, Times, stale_bound,
 };
@@ -24,14 +24,14 @@ impl Compared<'_> {
             .iter()
             .flat_map(|scenario| (0..plan.rows.len()).map(|row| (*scenario, row)));
         json!({
-            "version": super::baseline::FORMAT.version,
+            "version": crate::campaigns::compare::verdict::FORMAT.version,
             "quorate": env!("CARGO_PKG_VERSION"),
             "date": self.provenance.map(|it| &it.date),
             "command": self.provenance.map(|it| &it.command),
             "machine": self.provenance.map(|it| &it.machine),
             "machine_load": results.machine_load(),
             "ranking": self.ranking(),
-            "gate": self.regressions.map(super::Regressions::json),
+            "gate": self.regressions.map(Regressions::json),
             "headline": self.headline(),
             "recommendation": results.advice(plan).map(|advice| json!({
                 "configuration": configuration(&plan.rows[advice.choice]),

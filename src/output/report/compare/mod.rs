@@ -1,10 +1,11 @@
 //! A comparison of configurations as a table, CSV, JSON, SVG, HTML and HdrHistogram logs.
 
 mod answer;
-mod baseline;
+
 mod chart;
 mod choice;
 mod csv;
+mod gate;
 mod hdr;
 mod heat;
 mod history;
@@ -14,66 +15,18 @@ mod overview;
 mod page;
 mod picture;
 mod plots;
-mod regressions;
 mod table;
 
-pub(crate) use baseline::Baseline;
 pub(crate) use hdr::{HDR_HEADER, hdr_lines};
 pub(crate) use page::Answer;
-pub(crate) use regressions::Regressions;
 
 use serde_json::Value as Json;
 
-use crate::campaigns::compare::{Benchmark, Comparison, ComparisonPlan, Point, Results, Row};
+use crate::campaigns::compare::verdict::{Compared, rate};
+use crate::campaigns::compare::{Comparison, ComparisonPlan};
 use crate::campaigns::statistics::Estimate;
 use crate::runs::judge::Headline;
 use crate::support::wording::{millis_in_table, percent_in_table, percentile};
-
-/// A benchmark with its results.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Compared<'c> {
-    pub(crate) plan: &'c Benchmark,
-    pub(crate) results: &'c Results,
-    /// What has become worse since a baseline, if there is one.
-    pub(crate) regressions: Option<&'c Regressions>,
-    pub(crate) provenance: Option<&'c Provenance>,
-}
-
-/// When, how and where a comparison was made.
-#[derive(Debug, Clone)]
-pub(crate) struct Provenance {
-    pub(crate) date: String,
-    /// Without passwords.
-    pub(crate) command: String,
-    pub(crate) machine: String,
-}
-
-impl Compared<'_> {
-    /// Calls `report` with a comparison of the library.
-    pub(crate) fn with<T>(
-        question: &ComparisonPlan,
-        comparison: &Comparison,
-        report: impl FnOnce(Compared<'_>) -> T,
-    ) -> T {
-        let plan = Benchmark::from(question);
-        report(Compared {
-            plan: &plan,
-            results: &comparison.results(&plan),
-            regressions: None,
-            provenance: None,
-        })
-    }
-
-    /// The points of these whose times are those of their settings.
-    fn timed<'p>(&self, mut points: Vec<&'p Point>) -> Vec<&'p Point> {
-        points.retain(|point| self.row(point).untimed.is_none());
-        points
-    }
-
-    fn row(&self, point: &Point) -> &Row {
-        self.plan.row(point.row)
-    }
-}
 
 /// Whether every configuration kept its guarantee.
 pub(crate) fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
@@ -108,11 +61,6 @@ pub(crate) fn comparison_page(
 ) -> String {
     let answer = result.map(|text| Answer::of_text(text, None));
     Compared::with(question, comparison, |compared| compared.page(answer))
-}
-
-/// A rate, without the unit.
-fn rate(per_second: f64) -> String {
-    if per_second < 9.95 { format!("{per_second:.1}") } else { format!("{per_second:.0}") }
 }
 
 /// A figure, or a dash if there is none.

@@ -1,118 +1,15 @@
 //! What the rows of a comparison are called, and how it was measured, in words.
 
 use super::{Compared, millis_in_table, percent_in_table, rate};
+use crate::campaigns::compare::verdict::{database, row_name};
 use crate::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
-use crate::databases::settings::System;
-use crate::model::generator::Mix;
-use crate::model::protocol::{Configuration, Object, Setting};
-use crate::output::report::tested::Tested;
-use crate::output::report::{configuration, counted};
+use crate::databases::live::RealCluster;
+use crate::model::protocol::Object;
+use crate::output::report::counted;
+use crate::runs::verdict::Tested;
 use crate::support::time::{Nanos, SECOND, show_duration};
 
-/// Configurations that differ only in their settings.
-pub(super) struct Group {
-    /// The system or protocol, and its size.
-    pub(super) name: String,
-    /// Whether its quorums are given by R and W.
-    pub(super) is_counted: bool,
-    /// Indices of the rows.
-    pub(super) rows: Vec<usize>,
-}
-
-/// Whether quorums are any R and any W nodes.
-fn is_counted(config: &Configuration) -> bool {
-    config.system.is_none() && config.protocol.has(Setting::R)
-}
-
-/// The name of the database of a row; `None` for a protocol.
-pub(super) fn database(row: &Row) -> Option<String> {
-    let name = match (row.workload.real(), &row.workload.like) {
-        (Some(real), _) => real.system.facts().name,
-        (None, Some(_)) => &row.workload.name,
-        (None, None) => return None,
-    };
-    Some(System::named(name).map_or(name, |system| system.title).to_owned())
-}
-
-/// The name of a configuration within its group, such as `R = 1, W = 2`, `reads = log` or `QUORUM/ONE`.
-pub(super) fn row_name(row: &Row) -> String {
-    let config = &row.workload.config;
-    let like = row.workload.like.as_ref().map(|like| like.settings.clone());
-    match (row.label.clone().or(like), &config.system) {
-        (Some(settings), _) if settings.is_empty() => "default settings".to_owned(),
-        (Some(settings), _) => settings,
-        (None, Some(system)) => system.to_string(),
-        (None, None) if is_counted(config) => format!("R = {}, W = {}", config.r, config.w),
-        (None, None) => format!("reads = {}", config.reads.name()),
-    }
-}
-
-fn group_name(row: &Row) -> String {
-    let config = &row.workload.config;
-    let count = match row.workload.real() {
-        Some(_) => counted(config.n.into(), "node"),
-        // The model may have other nodes than the database has replicas.
-        None => row.size.clone().unwrap_or_else(|| format!("N = {}", config.n)),
-    };
-    format!(
-        "{}, {count}",
-        row.build
-            .clone()
-            .or_else(|| database(row))
-            .unwrap_or_else(|| config.protocol.name().to_owned())
-    )
-}
-
-/// The name of a configuration among all, and in a baseline.
-pub(super) fn full_name(row: &Row) -> String {
-    match database(row) {
-        None => configuration(&row.workload.config),
-        Some(_) => format!("{}, {}", group_name(row), row_name(row)),
-    }
-}
-
 impl Compared<'_> {
-    pub(super) fn groups(&self) -> Vec<Group> {
-        let mut groups: Vec<Group> = Vec::new();
-        for (place, row) in self.plan.rows.iter().enumerate() {
-            let name = group_name(row);
-            match groups.iter_mut().find(|group| group.name == name) {
-                Some(group) => group.rows.push(place),
-                None => {
-                    let is_counted = is_counted(&row.workload.config) && database(row).is_none();
-                    groups.push(Group { name, is_counted, rows: vec![place] });
-                }
-            }
-        }
-        groups
-    }
-
-    /// The shortest name that tells a configuration from the others.
-    pub(crate) fn name(&self, place: usize) -> String {
-        let row = self.plan.row(place);
-        // Thousands of rows ask this of each other, so no name is built for it.
-        let is_alike = |other: &Row| {
-            let (own, others) = (&row.workload, &other.workload);
-            (&row.build, &row.size, own.like.is_some())
-                == (&other.build, &other.size, others.like.is_some())
-                && (row.size.is_some() || own.config.n == others.config.n)
-                && (own.like.is_some()
-                    || own.real().is_some()
-                    || own.config.protocol == others.config.protocol)
-        };
-        if self.plan.rows.iter().all(is_alike) {
-            row_name(row)
-        } else {
-            format!("{}, {}", group_name(row), row_name(row))
-        }
-    }
-
-    /// The name of a configuration in a sentence.
-    pub(super) fn title(&self, place: usize) -> String {
-        let row = self.plan.row(place);
-        if database(row).is_some() { self.name(place) } else { full_name(row) }
-    }
-
     /// A condition and what it means.
     pub(super) fn condition(&self, scenario: Scenario) -> String {
         let victims = self.results.victims.iter().filter(|(other, _)| *other == scenario);
@@ -141,7 +38,7 @@ impl Compared<'_> {
         facts.extend(
             row.clients_in.as_ref().map(|zone| ("clients", format!("only in {}", zone.name))),
         );
-        let spec = row.workload.real().map(|real| real.spec());
+        let spec = row.workload.real().map(RealCluster::spec);
         if let Some(discovered) = spec.and_then(|spec| spec.discovered.as_ref()) {
             facts.push(("members", row.workload.node_names.join(", ")));
             let settings =
@@ -211,28 +108,6 @@ impl Compared<'_> {
         builds.into_iter().map(named).reduce(|one, other| format!("{one} and {other}"))
     }
 
-    /// The operations, apart from their rate.
-    pub(super) fn load(&self, row: &Row) -> String {
-        let (settings, shape) = (row.workload.clients.registers, self.plan.shape);
-        let Mix { read, write, cas } = settings.mix;
-        let writes = if shape.reads_before_writes { "read-modify-writes" } else { "writes" };
-        let parts = [(read, "reads"), (write, writes), (cas, "compare-and-sets")].into_iter();
-        let parts = parts.filter(|(weight, _)| *weight > 0).map(|(weight, name)| {
-            format!(
-                "{} % {name}",
-                (f64::from(weight) * 1000.0 / f64::from(read + write + cas)).round() / 10.0
-            )
-        });
-        let size = row.workload.real().map_or(0, |real| real.spec().clients.value_size);
-        format!(
-            "{} on {} ({}){}",
-            parts.collect::<Vec<_>>().join(", "),
-            counted(settings.keys.into(), "key"),
-            shape.distribution.name(),
-            if size > 0 { format!(", values of {size} bytes") } else { String::new() }
-        )
-    }
-
     fn method(&self) -> String {
         let rounds = counted(self.results.rounds.into(), "round");
         let length =
@@ -291,24 +166,6 @@ impl Compared<'_> {
             };
         }
         text + if row.loses_writes() { "; a failover can lose writes" } else { "" }
-    }
-
-    /// The standing of a configuration, given its points under one condition. An overloaded cluster may do too little for
-    /// a test, so such points only count if there are no others.
-    pub(super) fn standing(&self, points: &[&Point]) -> Standing {
-        let has_others = points.iter().any(|point| point.measured.bottleneck().is_none());
-        let standings =
-            points.iter().map(|point| (point.standing(self.plan), point.measured.bottleneck()));
-        let counted = standings.filter(|(standing, bottleneck)| {
-            *standing == Standing::Violated || bottleneck.is_none() || !has_others
-        });
-        let severity = |standing: &Standing| match standing {
-            Standing::Unavailable => 0,
-            Standing::NothingGuaranteed | Standing::Kept => 1,
-            Standing::Inconclusive(_) => 2,
-            Standing::Violated => 3,
-        };
-        counted.map(|(standing, _)| standing).max_by_key(severity).unwrap_or(Standing::Unavailable)
     }
 }
 

@@ -2,11 +2,10 @@
 
 use maud::{Markup, html};
 
-use super::answer::Of;
 use super::chart::{bar_across, dot, inked};
-use super::choice::Choice;
 use super::plots::{FUNCTIONS, in_millis, quantile};
 use super::{Compared, percent_in_table, shown};
+use crate::campaigns::compare::verdict::{Choice, Of};
 use crate::campaigns::compare::{Point, Scenario};
 use crate::campaigns::ranking::Safety;
 use crate::output::report::chart::svg::{Picture, cross, rect, text};

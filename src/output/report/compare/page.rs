@@ -5,12 +5,10 @@ use maud::{Markup, html};
 
 use super::chart::inked;
 use super::heat::{LEGEND, METRICS};
-use super::names::{row_name, troubles};
+use super::names::troubles;
 use super::overview::Loss;
-use super::regressions::Gated;
-use super::{
-    Compared, Provenance, Regressions, margin, millis_in_table, percent_in_table, rate, shown,
-};
+use super::{Compared, margin, millis_in_table, percent_in_table, rate, shown};
+use crate::campaigns::compare::verdict::{Gated, Provenance, Regressions, row_name};
 use crate::campaigns::compare::{ClientStats, Point, Scenario};
 use crate::campaigns::recommend::{Candidate, Missed, Ranked};
 use crate::campaigns::statistics::Estimate;

@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 
-use super::answer::{Of, READS, WRITES};
 use super::chart::{Chart, bar_across, dot};
 use super::{Compared, percentile};
+use crate::campaigns::compare::verdict::{Of, READS, WRITES};
 use crate::campaigns::compare::{ClientStats, Point, Scenario, Times};
 use crate::campaigns::statistics::Estimate;
 use crate::output::report::chart::svg::circle;

@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
-use super::names::{row_name, troubles};
+use super::names::troubles;
 use super::{Compared, margin, millis_in_table, percent_in_table, percentile, rate, shown};
+use crate::campaigns::compare::verdict::row_name;
 use crate::campaigns::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
 use crate::campaigns::statistics::Estimate;
 use crate::output::report::{counted, entry, entry_at, items, wrap};

@@ -20,9 +20,10 @@ use self::select::{Frequencies, Selection};
 use super::html::place_of_key;
 use super::spacetime::{letter, of_logged_messages};
 use super::text::{entry, wrap};
-use super::trace::{NONE, Trace, fit};
-use super::verdict::VerdictFile;
+use super::trace::{NONE, Trace};
 use crate::runs::judge::Mark;
+use crate::runs::verdict::VerdictFile;
+use crate::support::fit::fit;
 use crate::support::text::without_middle;
 use crate::support::time::{Nanos, SECOND};
 use crate::worlds::live::{

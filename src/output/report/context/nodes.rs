@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use super::Contexts;
-use crate::output::report::trace::fit;
 use crate::runs::store::RunDir;
+use crate::support::fit::fit;
 use crate::worlds::WorldKind;
 use crate::worlds::live::MERGED_LOG;
 

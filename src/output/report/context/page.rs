@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{Context, Contexts, labelled, seconds};
 use crate::model::nemesis::FaultKind;
-use crate::output::report::trace::{fit, fit_line};
+use crate::support::fit::{fit, fit_line};
 use crate::support::time::Nanos;
 use crate::support::wording::counted;
 use crate::worlds::live::{LEADER, MERGED_LOG, NEMESIS};

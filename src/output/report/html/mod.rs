@@ -20,9 +20,10 @@ use sha2::{Digest, Sha256};
 
 use super::faults::{FaultSpan, kinds};
 use super::plots::{epoch, plots};
-use super::trace::{NONE, Operation, Trace, fit, fit_lines};
-use super::verdict::VerdictFile;
-use super::{Contexts, Head};
+use super::trace::{NONE, Operation, Trace};
+use super::{Contexts, Document, Head};
+use crate::runs::verdict::VerdictFile;
+use crate::support::fit::{fit, fit_lines};
 use crate::worlds::{TrafficTimeline, WorldKind};
 use column::column;
 use proofs::{Proofs, cited};
@@ -179,6 +180,7 @@ fn document(subject: &Subject, limit: usize) -> Json {
         "title": fit(title),
         "origin": origin.iter().map(|(name, text)| json!([name, fit(text)])).collect::<Vec<_>>(),
         "cluster": result.cluster(),
+        "caveats": Document::from(result).entries(),
         "result": shown_result(result, certificate),
         "object": certificate.reading.model,
         "clock": if trace.has_times { "ns" } else { "events" },

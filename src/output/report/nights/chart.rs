@@ -8,7 +8,7 @@ use super::page::tone;
 use super::{runs, sighting};
 use crate::campaigns::nightly::{Night, Status};
 use crate::campaigns::torture::grouped;
-use crate::output::report::trace::fit;
+use crate::support::fit::fit;
 
 /// The picture has the latest nights, and the first findings.
 const NIGHTS_MAX: usize = 90;

@@ -11,12 +11,13 @@ pub(super) use page::{document, tone};
 pub(crate) use page::{trend_page, trend_policy};
 pub(crate) use regressions::{regressions_junit, regressions_markdown, regressions_text};
 
-use super::ci::{TestCase, block, block_unless_empty, suite, test_case};
+use super::Document;
+use super::ci::{TestCase, block, suite};
 use super::text::{counted, entry, wrap};
-use super::trace::fit;
 use crate::campaigns::nightly::{Finding, Night, OfWorkload, Regression, Saved, Status};
 use crate::campaigns::torture::grouped;
 use crate::support::escape;
+use crate::support::fit::fit;
 use crate::support::toml_text::TomlText as _;
 use crate::support::wording;
 use crate::workloads::Caveats;
@@ -99,23 +100,29 @@ fn tested(workload: &OfWorkload) -> impl Iterator<Item = (&'static str, String)>
 }
 
 impl NightReport<'_> {
-    /// What was tested and assumed, as entries of a text.
+    /// What was tested, found and assumed, as entries of a text.
     pub(crate) fn caveats(&self) -> String {
+        self.of_each_workload(|document| document.details())
+    }
+
+    fn of_each_workload(&self, write: fn(Document<'_>) -> String) -> String {
         let mut out = String::new();
         for workload in self.night.workloads.iter().filter(|workload| workload.runs > 0) {
+            let mut body = String::new();
             if self.night.workloads.len() > 1 {
-                entry(&mut out, "workload", &fit(&workload.name));
+                entry(&mut body, "workload", &fit(&workload.name));
             }
-            out += &self.caveats_of(workload);
+            tested(workload).for_each(|(label, text)| entry(&mut body, label, &text));
+            out += &write(self.document(workload).with_body(&body));
         }
         out
     }
 
-    fn caveats_of(&self, workload: &OfWorkload) -> String {
-        let mut out = String::new();
-        tested(workload).for_each(|(label, text)| entry(&mut out, label, &text));
-        out.extend(self.night.about.caveats.get(&workload.name).map(Caveats::text));
-        out
+    fn document<'d>(&'d self, workload: &'d OfWorkload) -> Document<'d> {
+        Document::new(
+            &workload.headline,
+            self.night.about.caveats.get(&workload.name).unwrap_or(Caveats::NONE),
+        )
     }
 
     fn command(&self, finding: &Finding) -> Option<String> {
@@ -271,7 +278,11 @@ impl NightReport<'_> {
 
     /// The caveats and the counterexamples, as Markdown.
     pub(crate) fn details(&self) -> String {
-        format!("\n{}{}", block_unless_empty(&self.caveats()), self.counterexamples())
+        format!(
+            "\n{}{}",
+            self.of_each_workload(|document| document.markdown_details()),
+            self.counterexamples()
+        )
     }
 
     /// The counterexamples of the findings that fail the night, as Markdown.
@@ -311,17 +322,15 @@ impl NightReport<'_> {
         for workload in workloads {
             let own = failing()
                 .filter(|it| it.signature.as_ref().is_some_and(|it| it.workload == workload.name));
-            let details =
-                own.map(details).collect::<Vec<_>>().join("\n") + &self.caveats_of(workload);
+            let mut body = own.map(details).collect::<Vec<_>>().join("\n");
+            tested(workload).for_each(|(label, text)| entry(&mut body, label, &text));
             // Workloads take turns, and are not timed one by one.
             let seconds = seconds * workload.runs as f64 / self.night.runs().max(1) as f64;
-            let headline = &workload.headline;
-            cases.push(test_case(
+            let document = self.document(workload).with_body(&body);
+            cases.push(document.test_case(
                 ("torture", &workload.name),
                 seconds,
-                headline,
-                &headline.text,
-                &details,
+                &workload.headline.text,
             ));
         }
         for test @ Regression { id, headline, seconds, is_required, .. } in regressions {

@@ -10,9 +10,9 @@ use super::chart::chart;
 use super::{acceptance, known_entry, runs, sighting, tested};
 use crate::campaigns::nightly::{Finding, Night, Saved, Sightings, Status, Trend, sightings};
 use crate::campaigns::torture::grouped;
-use crate::output::report::trace::{fit, fit_line, fit_lines};
-use crate::output::report::{Head, fingerprint, script_picture};
+use crate::output::report::{Document, Head, fingerprint, script_picture};
 use crate::runs::judge::Headline;
+use crate::support::fit::{fit, fit_line, fit_lines};
 use crate::support::time::{SECOND, show_duration};
 use crate::workloads::File;
 
@@ -160,7 +160,7 @@ fn header(night: &Night, source: &str, allowed: &BTreeMap<String, u64>) -> Marku
                         ": " (runs(workload.runs)) ", " (grouped(workload.inconclusive)) " inconclusive"
                     }
                     @for (label, text) in tested(workload) { dt { (label) } dd { (text) } }
-                    @if let Some(caveats) = about.caveats.get(&workload.name) { (caveats.markup()) }
+                    @if let Some(caveats) = about.caveats.get(&workload.name) { (Document::new(&workload.headline, caveats).markup()) }
                 }
                 @if !allowed.is_empty() { dt { "found" } dd { (anomalies(allowed)) ". The guarantee allows these anomalies." } }
                 dt { "coverage" } dd { (grouped(*covered)) " behaviours" }

@@ -1,12 +1,14 @@
 //! The results of regression tests as text, Markdown and JUnit XML.
 
 use crate::campaigns::nightly::Regression;
-use crate::output::report::ci::{TestCase, block, suite, test_case};
+use crate::output::report::Document;
+use crate::output::report::ci::{TestCase, block, suite};
 use crate::output::report::text::wrap;
-use crate::output::report::trace::{fit, fit_lines};
 use crate::runs::judge::{Headline, Mark};
 use crate::support::escape;
+use crate::support::fit::{fit, fit_lines};
 use crate::support::wording::percent;
+use crate::workloads::Caveats;
 
 const CONFIDENCE: f64 = 0.95;
 
@@ -23,7 +25,11 @@ fn line(test: &Regression) -> String {
 
 pub(super) fn case(test: &Regression) -> TestCase {
     let Regression { id, headline, seconds, counterexample, .. } = test;
-    test_case(("regressions", id), *seconds, headline, &headline.text, counterexample)
+    Document::new(headline, Caveats::NONE).with_body(counterexample).test_case(
+        ("regressions", id),
+        *seconds,
+        &headline.text,
+    )
 }
 
 pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> String {

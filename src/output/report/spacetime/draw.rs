@@ -12,7 +12,7 @@ use crate::model::client::{Action, classify};
 use crate::model::protocol::{NodeId, Value};
 use crate::output::report::chart::Xy;
 use crate::output::report::chart::svg::{Picture, cross, line, moved, rect, text};
-use crate::output::report::trace::{fit, fit_line};
+use crate::support::fit::{fit, fit_line};
 use crate::support::time::Nanos;
 use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 

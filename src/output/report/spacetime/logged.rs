@@ -11,7 +11,7 @@ use crate::compat::interned;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::protocol::NodeId;
 use crate::output::report::context::Cited;
-use crate::output::report::trace::fit;
+use crate::support::fit::fit;
 use crate::support::time::Nanos;
 use crate::worlds::live::{Fate, LoggedMessage};
 use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};

@@ -9,8 +9,7 @@ mod line;
 mod logged;
 mod scene;
 
-pub(crate) use behind::behind;
-pub(crate) use behind::script_picture;
+pub(crate) use behind::{behind, script_picture};
 pub(super) use logged::of_logged_messages;
 
 use crate::model::client::{Action, Response};

@@ -14,7 +14,6 @@ pub(super) struct Isolation {
 impl Isolation {
     /// `None` unless the workload has that fault.
     pub(super) fn new(workload: &RunSpec) -> Option<Self> {
-        let system = workload.real()?.system;
         workload.nemesis.iter().find(|fault| *fault.kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT)?;
         Some(Self { needed: workload.real()?.snapshot_transfer()?.0, missed: None })
     }

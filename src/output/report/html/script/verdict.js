@@ -73,10 +73,7 @@ function facts(report) {
     : "";
   const over = report.clock === "ns" ? ` in ${showDuration(report.end)}` : "";
   facts.push(["Evidence", `${counted(operations.total, "operation")} on ${counted(evidence.keys, "key")}${over}.`, ...faultSentences(evidence), ...(sample ? [sample] : [])]);
-  const labels = { found: "Found", failures: "Failures", not_tested: "Not tested", assumes: "Assumes" };
-  for (const [field, label] of Object.entries(labels)) {
-    if (result.caveats[field].length) facts.push([label, ...result.caveats[field]]);
-  }
+  for (const [label, texts] of report.caveats) facts.push([label[0].toUpperCase() + label.slice(1), ...texts]);
   return facts;
 }
 

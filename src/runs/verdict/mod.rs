@@ -1,5 +1,12 @@
 //! The result of a run: `verdict.json`, from which all reports are made. `docs/run-files.md` describes it.
 
+mod caveats;
+mod earlier;
+mod tested;
+
+pub(crate) use caveats::{caveats_of_run, error_counts, symptom};
+pub(crate) use tested::{Member, Tested};
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -9,13 +16,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::caveats::caveats_of_run;
-use super::tested::Tested;
-use super::trace::Trace;
+use crate::compat::json::in_verdict;
 use crate::databases::MODELLED_SYSTEMS;
 use crate::databases::live::Existing;
 use crate::model::protocol::{Object, Setting};
-use crate::output::report::earlier::json::in_verdict;
 use crate::runs::judge::{
     DurabilityResult, Evidence, FaultCost, Grounds, Headline, Hierarchy, Judged, Judgement,
     OverallStaleness, Row,
@@ -31,18 +35,15 @@ use crate::worlds::{Failovers, Target, Traffic};
 
 /// The version of `verdict.json`.
 const VERSION: u32 = 2;
-const FORMAT: Format = Format {
-    name: "the verdict of a run",
-    version: VERSION,
-    earlier: crate::output::report::earlier::verdict::EARLIER,
-};
+const FORMAT: Format =
+    Format { name: "the verdict of a run", version: VERSION, earlier: earlier::EARLIER };
 
 /// The contents of `verdict.json`. Of a history that no run made, fields that only runs have are empty. Fields of type
 /// `Json` are for other programs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct VerdictFile {
-    #[serde(serialize_with = "crate::output::report::earlier::json::verdict_version")]
+    #[serde(serialize_with = "crate::compat::json::verdict_version")]
     version: u32,
     pub(crate) workload: String,
     seed: Option<Seed>,
@@ -68,7 +69,7 @@ pub struct VerdictFile {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) durability: Option<DurabilityResult>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) fault_costs: Vec<FaultCost>,
+    pub(crate) fault_costs: Vec<FaultCost>,
     #[serde(skip_serializing_if = "Option::is_none")]
     leader: Option<Failovers>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -80,7 +81,7 @@ pub struct VerdictFile {
     pub(crate) violations: Vec<Violation>,
     /// The number of violations before a page left out some; only in pages.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) violation_count: Option<usize>,
+    pub(crate) violation_count: Option<usize>,
     symptoms: Json,
     pub(crate) duration_ns: Nanos,
     #[serde(serialize_with = "in_verdict")]
@@ -129,8 +130,8 @@ pub(crate) struct Guarantee {
     pub(crate) condition: String,
     /// The condition in words.
     name: String,
-    pub(super) because: String,
-    pub(super) reason: String,
+    pub(crate) because: String,
+    pub(crate) reason: String,
     remedy: String,
     source: String,
 }
@@ -138,21 +139,21 @@ pub(crate) struct Guarantee {
 /// An object that violates its specification.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Violation {
-    pub(super) key: String,
+    pub(crate) key: String,
     pub(crate) anomaly: Anomaly,
     #[serde(flatten)]
-    pub(super) counterexample: Counterexample,
+    pub(crate) counterexample: Counterexample,
     /// The index of its proof in the document of a page; only in pages.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) proof: Option<usize>,
+    pub(crate) proof: Option<usize>,
 }
 
 /// The operations that contradict a guarantee, and why.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Counterexample {
-    pub(super) title: String,
-    pub(super) story: Vec<String>,
-    pub(super) timeline: String,
+    pub(crate) title: String,
+    pub(crate) story: Vec<String>,
+    pub(crate) timeline: String,
 }
 
 /// The result for a consistency model or isolation level.
@@ -206,6 +207,58 @@ struct Visibility {
 }
 
 impl VerdictFile {
+    /// The result of a run that the failure of a node has ended. Its history is not checked.
+    pub(crate) fn of_node_failure(
+        workload: &RunSpec,
+        seed: Seed,
+        headline: Headline,
+        evidence: &str,
+    ) -> Self {
+        let mut result = Self {
+            version: VERSION,
+            workload: workload.name.clone(),
+            seed: Some(seed),
+            subject: Some(Subject::of(workload)),
+            as_expected: headline.met(),
+            headline,
+            caveats: workload.caveats(None),
+            interrupted: true,
+            ..Self::default()
+        };
+        result.add_evidence(evidence);
+        result
+    }
+
+    /// The result of checking a history that no run made.
+    pub(crate) fn of_checked(
+        headline: Headline,
+        verdict: Verdict,
+        results: &[KeyResult],
+        evidence: Evidence,
+        conditions: Vec<ConditionResult>,
+        staleness: &OverallStaleness,
+    ) -> Self {
+        let violation = |result: &KeyResult| {
+            let Finding::Invalid { anomaly, explanation, .. } = &result.finding else {
+                return None;
+            };
+            let key = result.key.as_ref().map(ToString::to_string).unwrap_or_default();
+            let counterexample = explanation.into();
+            Some(Violation { key, anomaly: *anomaly, counterexample, proof: None })
+        };
+        Self {
+            version: VERSION,
+            headline,
+            verdict: Some(verdict),
+            evidence,
+            engines: counted(results.iter().map(|result| (result.engine.name(), 1))),
+            conditions: Some(conditions),
+            staleness: Some(staleness.into()),
+            violations: results.iter().filter_map(violation).collect(),
+            ..Self::default()
+        }
+    }
+
     /// Reads the `verdict.json` of any release.
     pub fn read(path: &Path) -> Result<Self> {
         let read: Self = FORMAT.read(path)?;
@@ -215,7 +268,7 @@ impl VerdictFile {
 
     /// Writes it into the directory of its run.
     pub fn save(&self, dir: &RunDir) -> Result<()> {
-        let text = crate::output::report::earlier::json::to_json(self)?;
+        let text = crate::compat::json::to_json(self)?;
         dir.replace("verdict.json", |out| out.write_all(text.as_bytes()))
     }
 
@@ -280,44 +333,9 @@ impl VerdictFile {
         Self { durability: Some(grounds.durability), fault_costs: grounds.costs.clone(), ..self }
     }
 
-    /// The result of checking a history that no run made.
-    pub fn of_history(
-        headline: Headline,
-        verdict: Verdict,
-        results: &[KeyResult],
-        trace: &Trace,
-        conditions: Vec<ConditionResult>,
-        staleness: &OverallStaleness,
-    ) -> Self {
-        let mut evidence = Evidence { keys: results.len() as u64, ..Evidence::default() };
-        for operation in &trace.operations {
-            let function = trace.functions[operation.function as usize].clone();
-            evidence.outcomes.entry(function.into()).or_default().count(operation.outcome);
-        }
-        let violation = |result: &KeyResult| {
-            let Finding::Invalid { anomaly, explanation, .. } = &result.finding else {
-                return None;
-            };
-            let key = result.key.as_ref().map(ToString::to_string).unwrap_or_default();
-            let counterexample = explanation.into();
-            Some(Violation { key, anomaly: *anomaly, counterexample, proof: None })
-        };
-        Self {
-            version: VERSION,
-            headline,
-            verdict: Some(verdict),
-            evidence,
-            engines: counted(results.iter().map(|result| (result.engine.name(), 1))),
-            conditions: Some(conditions),
-            staleness: Some(staleness.into()),
-            violations: results.iter().filter_map(violation).collect(),
-            ..Self::default()
-        }
-    }
-
     /// The cluster and the seed, such as `abd, N = 3, R = 2, W = 2, seed 7`, or the version of a real system; otherwise
     /// empty.
-    pub(super) fn cluster(&self) -> String {
+    pub(crate) fn cluster(&self) -> String {
         if let Some(Subject::System { tested, .. }) = &self.subject {
             return tested.title().unwrap_or_default();
         }
@@ -365,7 +383,7 @@ impl VerdictFile {
     }
 
     /// All counterexamples, that to the guarantee first.
-    pub(super) fn counterexamples(&self) -> impl Iterator<Item = &Counterexample> {
+    pub(crate) fn counterexamples(&self) -> impl Iterator<Item = &Counterexample> {
         let violations = self.violations.iter().map(|violation| &violation.counterexample);
         self.breach.iter().chain(violations)
     }

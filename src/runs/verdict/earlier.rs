@@ -5,7 +5,7 @@ use quorate_checker::Verdict;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::json;
+use crate::compat::json;
 use crate::compat::names;
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;

@@ -1,17 +1,14 @@
-//! What the gate of a comparison has found, in words and as JSON.
-
-use std::fmt::Write as _;
+//! Holds a comparison against its baseline, or against its first build.
 
 use serde::Serialize;
-use serde_json::{Value as Json, json};
 
 use super::names::full_name;
 use super::{Baseline, Compared, millis_in_table, percent_in_table, rate};
 use crate::campaigns::compare::{
     Capacity, Check, Figure, Gate, Outcome, P99_OPERATIONS, Point, Rates, Scenario,
 };
-use crate::output::report::{counted, wrap};
 use crate::support::machine;
+use crate::support::wording::counted;
 use crate::support::wording::percent_as_option;
 
 /// If others used so much more or less of the machine than for the baseline, that may be the cause of a change, or hide one.
@@ -19,40 +16,40 @@ const LOAD_DIFFERENCE: f64 = 0.15;
 
 /// A figure that has become worse.
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct Regression {
-    name: String,
-    condition: &'static str,
-    offered_rate: Option<f64>,
-    figure: &'static str,
-    before: String,
-    now: String,
+pub(crate) struct Regression {
+    pub(crate) name: String,
+    pub(crate) condition: &'static str,
+    pub(crate) offered_rate: Option<f64>,
+    pub(crate) figure: &'static str,
+    pub(crate) before: String,
+    pub(crate) now: String,
 }
 
 /// The checks of one point.
 #[derive(Debug, Clone)]
-pub(super) struct Gated {
-    name: String,
-    condition: &'static str,
-    rate: f64,
-    checks: Vec<Check>,
+pub(crate) struct Gated {
+    pub(crate) name: String,
+    pub(crate) condition: &'static str,
+    pub(crate) rate: f64,
+    pub(crate) checks: Vec<Check>,
 }
 
 /// The differences from a baseline, or from the first build.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Regressions {
-    pub(super) found: Vec<Regression>,
+    pub(crate) found: Vec<Regression>,
     /// Why it neither passes nor fails, as a clause.
-    pub(super) undecided: Option<String>,
-    pub(super) points: Vec<Gated>,
+    pub(crate) undecided: Option<String>,
+    pub(crate) points: Vec<Gated>,
     /// What the rows were held against.
-    against: String,
-    tolerance: f64,
-    pub(super) notes: Vec<String>,
+    pub(crate) against: String,
+    pub(crate) tolerance: f64,
+    pub(crate) notes: Vec<String>,
     /// Whether the baseline has rows that were not measured.
     pub(crate) lacks_rows: bool,
 }
 
-fn value(figure: Figure, value: f64) -> String {
+pub(crate) fn value(figure: Figure, value: f64) -> String {
     match figure.is_latency() {
         _ if value.is_nan() => "none".to_owned(),
         true => format!("{} ms", millis_in_table(value)),
@@ -61,7 +58,7 @@ fn value(figure: Figure, value: f64) -> String {
 }
 
 /// A change in percent for a latency, and in percentage points for a share.
-fn change(figure: Figure, change: f64) -> String {
+pub(crate) fn change(figure: Figure, change: f64) -> String {
     match change * 100.0 {
         percent if !percent.is_finite() => "?".to_owned(),
         1000.0.. => ">+999%".to_owned(),
@@ -97,32 +94,6 @@ fn undecided(points: &[Gated], has_baseline: bool) -> Option<String> {
     };
     let [before, now] = [check.old, check.new].map(|it| value(check.figure, it));
     Some(format!("{} went from {before} to {now} with {name}, but {why}", check.figure.name()))
-}
-
-impl Gated {
-    pub(super) const COLUMNS: [&str; 7] = ["", "old", "new", "change", "bounds", "detectable", ""];
-
-    pub(super) fn title(&self) -> String {
-        format!("{}, {}, {}/s", self.name, self.condition, rate(self.rate))
-    }
-
-    pub(super) fn rows(&self) -> impl Iterator<Item = [String; 7]> {
-        self.checks.iter().map(
-            |&Check { figure, old, new, change: by, detectable, outcome, .. }| {
-                let outcome = ["not gated", "passed", "undecided", "FAILED"][outcome as usize];
-                let bounds = format!("{} to {}", change(figure, by.low), change(figure, by.high));
-                [
-                    figure.name().to_owned(),
-                    value(figure, old),
-                    value(figure, new),
-                    change(figure, by.value),
-                    bounds,
-                    change(figure, detectable),
-                    outcome.to_owned(),
-                ]
-            },
-        )
-    }
 }
 
 impl Regressions {
@@ -319,8 +290,16 @@ impl Regressions {
         }
     }
 
+    pub(crate) fn outcome(&self) -> Outcome {
+        match (self.found.is_empty(), &self.undecided) {
+            (false, _) => Outcome::Failed,
+            (true, Some(_)) => Outcome::Undecided,
+            (true, None) => Outcome::Passed,
+        }
+    }
+
     /// The headline, if anything has regressed.
-    pub(super) fn headline(&self) -> Option<String> {
+    pub(crate) fn headline(&self) -> Option<String> {
         let more = match self.found.len().checked_sub(1)? {
             0 => String::new(),
             more => format!(", and {more} more"),
@@ -329,7 +308,7 @@ impl Regressions {
     }
 
     /// The result as a clause.
-    pub(super) fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let found = match (self.found.len(), &self.undecided) {
             (0, None) => "no regression".to_owned(),
             (0, Some(_)) => "no answer".to_owned(),
@@ -347,59 +326,10 @@ impl Regressions {
             self.against
         )
     }
-
-    /// The regressions that the table of figures lacks, and notes on it.
-    pub(super) fn remarks(&self) -> Vec<String> {
-        let of_rates =
-            self.found.iter().filter(|it| ["throughput", "highest rate"].contains(&it.figure));
-        let legend = "Old and new are those of a typical round, so they differ from figures over all rounds. \
-                      A figure passes if its upper bound is within the tolerance, and fails if its lower bound is beyond it. \
-                      Detectable is the smallest change that would have failed. Shares change by percentage points.";
-        of_rates
-            .map(|it| format!("The {}.", it.clause()))
-            .chain(self.notes.iter().cloned())
-            .chain([legend.to_owned()])
-            .collect()
-    }
-
-    pub(super) fn text(&self) -> String {
-        let line = |[figure, old, new, change, bounds, detectable, outcome]: [&str; 7]| {
-            format!(
-                "  {figure:<13}{old:>10}{new:>10}{change:>7} {bounds:>15}{detectable:>11}  {outcome}"
-            )
-            .trim_end()
-            .to_owned()
-        };
-        let mut out = wrap(&format!("Gate: {}.", self.summary()), 0, 2);
-        let _ = writeln!(out, "{}", line(Gated::COLUMNS));
-        for point in &self.points {
-            out += &wrap(&point.title(), 0, 4);
-            out.extend(point.rows().map(|row| line(row.each_ref().map(String::as_str)) + "\n"));
-        }
-        out + &wrap(&self.remarks().join(" "), 0, 0)
-    }
-
-    pub(super) fn json(&self) -> Json {
-        let of_point = |point: &Gated| {
-            let check = |it: &Check| {
-                json!({
-                    "name": point.name, "condition": point.condition, "offered_rate": point.rate, "figure": it.figure.name(),
-                    "old": it.old, "new": it.new, "change": it.change, "detectable": it.detectable, "outcome": it.outcome,
-                })
-            };
-            point.checks.iter().map(check).collect::<Vec<_>>()
-        };
-        let outcome = match (self.found.is_empty(), &self.undecided) {
-            (false, _) => Outcome::Failed,
-            (true, Some(_)) => Outcome::Undecided,
-            (true, None) => Outcome::Passed,
-        };
-        json!({ "outcome": outcome, "tolerance": self.tolerance, "figures": self.points.iter().flat_map(of_point).collect::<Vec<_>>() })
-    }
 }
 
 impl Regression {
-    fn clause(&self) -> String {
+    pub(crate) fn clause(&self) -> String {
         format!("{} went from {} to {} with {}", self.figure, self.before, self.now, self.name)
     }
 }

@@ -13,7 +13,7 @@ use crate::support::format::Format;
 use crate::support::statistics::student_quantile;
 
 /// Version 3 has the figures of each round.
-pub(super) const FORMAT: Format = Format {
+pub(crate) const FORMAT: Format = Format {
     name: "a file that `quorate compare --save` has written",
     version: 3,
     earlier: &[(2, add_rounds)],

@@ -1,17 +1,16 @@
-//! What a run found, assumed and left untested: collected once, and shown alike in texts and pages.
+//! What a run found, assumed and left untested.
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use quorate_checker::Anomaly;
 
-use super::layout::items;
-use super::tested::Tested;
-use super::trace::{fit, fit_line};
 use crate::databases::settings::DatabaseConfig;
 use crate::model::client::Action;
 use crate::model::protocol::Object;
 use crate::runs::judge::{Grounds, Judged};
 use crate::runs::timing::Timing;
+use crate::runs::verdict::Tested;
+use crate::support::fit::fit;
 use crate::support::wording::counted;
 use crate::workloads::{Caveats, Expectation, RunSpec, Symptom};
 
@@ -26,10 +25,12 @@ pub(crate) fn caveats_of_run(
     grounds: Option<&Grounds>,
 ) -> Caveats {
     let (mut caveats, service) = (workload.caveats(database), &timing.service);
-    let anomalies: BTreeSet<&str> =
-        result.violations.iter().map(|found| found.anomaly.name()).collect();
+    let anomalies: BTreeSet<Anomaly> =
+        result.violations.iter().map(|found| found.anomaly).collect();
     if !anomalies.is_empty() {
-        caveats.found.push(Vec::from_iter(anomalies).join(", "));
+        caveats
+            .found
+            .push(anomalies.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "));
     }
     let losses = grounds.map(|grounds| grounds.durability).filter(|found| found.lost_writes > 0);
     caveats.found.extend(losses.map(|found| found.loss()));
@@ -40,7 +41,7 @@ pub(crate) fn caveats_of_run(
     let refusals =
         service.store.final_writes.as_ref().map(|writes| writes.refusals(&workload.node_names));
     if let Some(refusals) = refusals.filter(|refusals| !refusals.is_empty()) {
-        caveats.failures.push(format!("the final writes through {refusals}"));
+        caveats.failures.push(format!("final writes failed through {refusals}"));
     }
     for (kind, count) in &service.unconfirmed {
         let faults = counted(*count, "unconfirmed fault");
@@ -83,41 +84,14 @@ fn unchecked(workload: &RunSpec, Judged { evidence, object, .. }: &Judged) -> Ve
     all
 }
 
-pub(super) fn symptom((symptom, times): (Symptom, u64)) -> String {
+pub(crate) fn symptom((symptom, times): (Symptom, u64)) -> String {
     format!("{}, {}: {}", symptom.name(), counted(times, "time"), symptom.meaning())
 }
 
 /// A line for each of the first errors.
-pub(super) fn error_counts(errors: &[(&str, u64)]) -> Vec<String> {
+pub(crate) fn error_counts(errors: &[(&str, u64)]) -> Vec<String> {
     let (listed, others) = errors.split_at(errors.len().min(ERRORS_MAX));
     let others = (!others.is_empty())
         .then(|| format!("and {}", counted(others.len() as u64, "other error")));
     listed.iter().map(|(text, count)| format!("{count} × {}", fit(text))).chain(others).collect()
-}
-
-impl Caveats {
-    /// The lists that are not empty, with their labels. Their texts may come from a file.
-    fn lists(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
-        let Self { found, failures, not_tested, assumes } = self;
-        let all = [
-            ("found", found),
-            ("failures", failures),
-            ("not tested", not_tested),
-            ("assumes", assumes),
-        ];
-        let filled = all.into_iter().filter(|(_, texts)| !texts.is_empty());
-        filled.map(|(label, texts)| (label, texts.iter().map(|text| fit_line(text)).collect()))
-    }
-
-    /// Entries for a terminal.
-    pub(crate) fn text(&self) -> String {
-        let mut out = String::new();
-        self.lists().for_each(|(label, texts)| items(&mut out, label, &texts));
-        out
-    }
-
-    /// Entries for a description list.
-    pub(crate) fn markup(&self) -> Markup {
-        html! { @for (label, texts) in self.lists() { dt { (label) } dd { @for text in texts { p { (text) } } } } }
-    }
 }

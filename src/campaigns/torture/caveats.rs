@@ -1,0 +1,73 @@
+//! The caveats of many runs, in a few lines.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::Row;
+use crate::support::rng::Seed;
+use crate::support::text::without_numbers;
+use crate::support::wording::counted;
+use crate::workloads::Caveats;
+
+/// The most lines of one kind.
+const LINES_MAX: usize = 8;
+
+/// The caveats of the runs of one workload. The order in which the runs are added does not matter.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CaveatsOfRuns {
+    runs: u64,
+    /// For each list of caveats, its lines without their numbers.
+    lists: [BTreeMap<String, Alike>; 4],
+}
+
+/// Lines that differ only in their numbers.
+#[derive(Debug, Clone)]
+struct Alike {
+    runs: u64,
+    /// The first run that had such lines.
+    trial: u64,
+    seed: Seed,
+    examples: Vec<String>,
+}
+
+impl CaveatsOfRuns {
+    pub(super) fn add(&mut self, &Row { trial, seed, .. }: &Row, mut caveats: Caveats) {
+        self.runs += 1;
+        for (known, lines) in self.lists.iter_mut().zip(caveats.lists_mut()) {
+            let mut own = BTreeMap::<String, Vec<String>>::new();
+            for line in lines.drain(..) {
+                own.entry(without_numbers(&line)).or_default().push(line);
+            }
+            for (key, examples) in own {
+                let new = Alike { runs: 0, trial, seed, examples };
+                let alike = known.entry(key).or_insert_with(|| new.clone());
+                if trial < alike.trial {
+                    *alike = Alike { runs: alike.runs, ..new };
+                }
+                alike.runs += 1;
+            }
+        }
+    }
+
+    /// Adds them to the caveats of their workload.
+    pub(crate) fn add_to(&self, caveats: &mut Caveats) {
+        for (known, lines) in self.lists.iter().zip(caveats.lists_mut()) {
+            let mut all: Vec<(&String, &Alike)> = known
+                .values()
+                .flat_map(|alike| alike.examples.iter().map(move |line| (line, alike)))
+                .collect();
+            all.retain(|(line, _)| !lines.contains(line));
+            all.sort_by_key(|(_, alike)| Reverse(alike.runs));
+            if self.runs == 1 {
+                lines.extend(all.into_iter().map(|(line, _)| line.clone()));
+                continue;
+            }
+            for (line, Alike { runs, seed, .. }) in all.iter().take(LINES_MAX) {
+                lines.push(format!("in {runs} of {} runs, such as seed {seed}: {line}", self.runs));
+            }
+            if let rest @ 1.. = all.len().saturating_sub(LINES_MAX) {
+                lines.push(format!("rows.jsonl has {}", counted(rest as u64, "more kind")));
+            }
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! One real run of a campaign or a regression test, as a row.
+
+use std::cell::Cell;
+use std::fs;
+use std::path::Path;
+use std::rc::Rc;
+
+use anyhow::{Context, Result};
+use quorate_checker::{Assessment, Budget, Cancel, Verdict};
+use rustc_hash::FxHashSet;
+
+use super::near::Measured;
+use super::{Finished, LiveCampaign, NEAR_MISSES, NODE_FAILURE, NearMisses};
+use crate::campaigns::torture::trial::{evidence, note_expected, overlaps};
+use crate::campaigns::torture::{AssessedRow, Row};
+use crate::runs::judge::Summary;
+use crate::runs::life::{Checked, Life, Observer, Options, Outcome};
+use crate::runs::run::{Progress, Run};
+use crate::runs::store::{RunDir, RunInfo};
+use crate::support::rng::Seed;
+use crate::support::text::warn_once;
+use crate::workloads::{RunSpec, earlier};
+use crate::worlds::live::{LiveError, RunPaths};
+use crate::worlds::{Target, World, WorldKind};
+
+/// What a campaign learns from a run besides its result.
+struct Feedback {
+    cancel: Cancel,
+    nodes: u16,
+    misses: Rc<Cell<NearMisses>>,
+    covered: FxHashSet<u64>,
+    ops: u64,
+}
+
+impl Observer for Feedback {
+    fn started(&mut self, world: Box<dyn World>) -> Box<dyn World> {
+        Box::new(Measured::new(world, self.nodes, Rc::clone(&self.misses)))
+    }
+
+    fn goes_on(&mut self, _: Progress) -> bool {
+        !self.cancel.is_requested()
+    }
+
+    fn begin_check(&mut self, run: &Run) -> Budget {
+        (self.covered, self.ops) = (overlaps(run), run.op_count() as u64);
+        Budget::GENEROUS
+    }
+}
+
+impl LiveCampaign {
+    /// Runs a workload in the directory `path`; `None` if it was cancelled.
+    pub(in crate::campaigns) fn run(
+        &self,
+        workload: &RunSpec,
+        seed: Seed,
+        path: &Path,
+    ) -> Result<Option<Finished>> {
+        let in_dir = || format!("the run in {} failed", path.display());
+        let (dir, cancel) = (RunDir::create_at(path)?, self.cancel);
+        let world = if matches!(workload.target, Target::Installed(_)) {
+            WorldKind::Netns
+        } else {
+            WorldKind::Processes
+        };
+        let life = Life {
+            workload,
+            dir: &dir,
+            info: RunInfo::begin(world, seed),
+            paths: RunPaths { cancel, ..RunPaths::new(self.program.clone(), path.to_owned()) },
+            // A run usually goes on after a violation, or a bug that shows early would hide all others.
+            options: Options {
+                until_violation: earlier::stops_at_violation(workload),
+                ..Options::default()
+            },
+        };
+        let mut feedback = Feedback {
+            cancel,
+            nodes: workload.config.n,
+            misses: Rc::default(),
+            covered: FxHashSet::default(),
+            ops: 0,
+        };
+        let outcome = match life.run(&mut feedback) {
+            Err(error) if matches!(error.downcast_ref(), Some(LiveError::Interrupted)) => {
+                return Ok(None);
+            }
+            outcome => outcome.with_context(in_dir)?,
+        };
+        fs::write(dir.file(NEAR_MISSES), serde_json::to_string(&feedback.misses.get())?)
+            .with_context(in_dir)?;
+        match outcome {
+            Outcome::Checked(checked) => finished((workload, seed), &dir, *checked, feedback),
+            Outcome::NodeFailed { error, .. } => {
+                fs::write(dir.file("error.txt"), format!("{error}\n")).with_context(in_dir)?;
+                Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }))
+            }
+            Outcome::Unchecked { .. } => unreachable!("a campaign keeps its histories in memory"),
+        }
+    }
+}
+
+/// `None` if the run was cancelled before it showed a violation.
+fn finished(
+    (workload, seed): (&RunSpec, Seed),
+    dir: &RunDir,
+    checked: Checked,
+    Feedback { cancel, covered, ops, .. }: Feedback,
+) -> Result<Option<Finished>> {
+    let Checked { verdict, judged, grounds, timing, was_stopped, .. } = checked;
+    let summary = Summary::of(workload, judged, &grounds);
+    let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
+    row.circumstances.get_or_insert_default().caveats = Some(verdict.caveats);
+    note_expected(&mut row.row, workload, &summary);
+    let of_servers = grounds.corruption.iter().map(|found| &found.explanation);
+    let explanations = of_servers.chain(grounds.findings.iter().map(|found| &found.explanation));
+    let evidence = evidence(&summary, &explanations.cloned().collect::<Vec<_>>());
+    if row.is_failure() {
+        dir.save_failure(&summary.headline.text, &evidence)?;
+    } else if row.inconclusive.is_some()
+        && !was_stopped
+        && workload.has_declared_guarantee()
+        && let Some((text, _)) = timing.service.frequent_errors().first()
+    {
+        warn_once(&format!(
+            "an inconclusive run had the unknown error `{text}`; `quorate run` says how to classify it"
+        ));
+    }
+    let is_violated =
+        row.is_failure() && (summary.verdict == Verdict::Invalid || !grounds.corruption.is_empty());
+    let is_complete = !was_stopped && !cancel.is_requested();
+    Ok((is_violated || is_complete).then_some(Finished { row, covered, evidence }))
+}
+
+pub(super) fn node_failure(seed: Seed) -> Finished {
+    let row = Row {
+        trial: 0,
+        seed,
+        workload: 0,
+        ops: 0,
+        branches: 0,
+        judgement: None,
+        found: vec![NODE_FAILURE.to_owned()],
+        expected: Some(false),
+        inconclusive: None,
+        new: Vec::new(),
+    };
+    let mut failed = Assessment::default();
+    failed.add_keys(0, 1);
+    Finished {
+        row: AssessedRow::from(row).assessed(failed),
+        covered: FxHashSet::default(),
+        evidence: String::new(),
+    }
+}

@@ -1,0 +1,181 @@
+//! Prints the outcome of `quorate run`, and writes its page.
+
+use anyhow::{Context, Result};
+
+use super::{RunArgs, again};
+use crate::cli::database::Modelled;
+use crate::cli::{Exit, failure_page, print, report};
+use crate::model::promise::Condition;
+use crate::model::protocol::Object;
+use crate::output::report::{
+    Contexts, Document, RunText, TraceBuilder, VerdictFile, counted, entry, judged_with_timing,
+    last_faults, wrap,
+};
+use crate::runs::judge::{Headline, checked_as};
+use crate::runs::life::Checked;
+use crate::runs::run::{Cut, Run};
+use crate::runs::store::{RunDir, RunInfo};
+use crate::support::escape::shell_path;
+use crate::support::time::show_duration;
+use crate::workloads::RunSpec;
+use crate::worlds::WorldKind;
+use crate::worlds::live::LiveError;
+
+pub(super) struct Ended<'a> {
+    pub(super) args: &'a RunArgs,
+    pub(super) workload: &'a RunSpec,
+    pub(super) dir: &'a RunDir,
+    pub(super) info: &'a RunInfo,
+    pub(super) modelled: Option<&'a Modelled>,
+    /// Whether the user has asked the run to stop.
+    pub(super) was_interrupted: bool,
+}
+
+impl Ended<'_> {
+    pub(super) fn print(&self, checked: &Checked, trace: TraceBuilder) -> Result<Exit> {
+        let Checked { verdict, judged, .. } = checked;
+        let contexts = report::write_into(
+            self.dir,
+            verdict.clone(),
+            judged.certificate.clone(),
+            trace.finish(),
+        )?;
+        self.args.output.print(|| verdict, || self.text(checked, &contexts))?;
+        self.args.write_files(self.dir, self.workload, verdict)?;
+        Ok(Exit::of_headline(&verdict.headline))
+    }
+
+    /// The failure of a user's server has the exit code of a violation. For other nodes, scripts rely on the code of an error.
+    pub(super) fn print_node_failure(
+        &self,
+        error: LiveError,
+        stored: &VerdictFile,
+    ) -> Result<Exit> {
+        let Self { args, workload, dir, info, .. } = *self;
+        let path = dir.path().display();
+        let of_page = if args.keep.record_only {
+            None
+        } else {
+            failure_page::try_to_write(dir.path(), &workload.name)
+        };
+        if args.keep.record_only || workload.own_server().is_none() {
+            return Err(error).with_context(|| format!("the history recorded so far is in {path}"));
+        }
+        let result = of_page.as_ref().unwrap_or(stored);
+        let mut body = String::new();
+        body.extend(
+            stored
+                .breach
+                .iter()
+                .map(|failure| format!("\n{}\n{}\n\n", failure.title, failure.timeline)),
+        );
+        body += &last_faults(dir.path());
+        if let Some(title) = result.first_violation()
+            && workload.promise().condition == Condition::Linearizable
+        {
+            entry(
+                &mut body,
+                "also",
+                &format!("the history until then is not linearizable: {title}"),
+            );
+        }
+        let (text, again) = (Document::from(result).with_body(&body).text(), again(dir, info));
+        let files =
+            format!("run          {path}\nreport       {path}/report.html\nreproduce    {again}\n");
+        args.output.print(|| result, || text + &files)?;
+        args.write_files(dir, workload, result)?;
+        Ok(Exit::of_headline(&result.headline))
+    }
+
+    /// Prints the result of a run whose history is not in memory.
+    pub(super) fn print_unchecked(&self, run: &Run, headline: Option<Headline>) -> Result<Exit> {
+        let Self { workload, dir, .. } = *self;
+        let mut text = String::new();
+        if let Some(headline) = &headline {
+            text = wrap(&headline.to_string(), 0, 2) + "\n";
+        }
+        let events = counted(run.history.event_count.into(), "event");
+        entry(&mut text, "recorded", &format!("{events} in {}.", show_duration(run.duration)));
+        entry(&mut text, "took", &format!("{}.", run.timing.text()));
+        if let Some(verdict) = run.verdict {
+            entry(&mut text, "verdict", &format!("{verdict}, checked during the run"));
+        }
+        let path = dir.path().display();
+        let how = match workload.clients.registers.object {
+            Object::Register => "--stream".to_owned(),
+            other => format!("--model {}", checked_as(other).name()),
+        };
+        let history = shell_path(dir.file("history.jsonl"));
+        text += &format!("\nrun          {path}\ncheck        quorate check {history} {how}\n");
+        if !self.args.output.hides_progress() {
+            print(&text)?;
+        }
+        Ok(headline.map_or(Exit::AsExpected, |headline| Exit::of_headline(&headline)))
+    }
+
+    /// The result for the terminal, with the command that repeats the run.
+    fn text(&self, checked: &Checked, contexts: &Contexts) -> String {
+        let Self { args, workload, dir, info, modelled, .. } = *self;
+        let (timing, caveats) = (&checked.timing, &checked.verdict.caveats);
+        let measured = (checked.duration, checked.traffic, timing);
+        let choice = modelled.and_then(|Modelled(database)| database.choice().ok());
+        let levels = &choice.map(|choice| choice.levels_in_words()).unwrap_or_default();
+        let shown = RunText {
+            caveats,
+            levels,
+            grounds: Some(&checked.grounds),
+            world: Some(info.world),
+            is_detailed: args.details,
+        };
+        let mut text = judged_with_timing(workload, info.seed, measured, &checked.judged, shown);
+        text += &contexts.text();
+        if let Some(cut) = checked.cut {
+            text += &format!("\n{}", wrap(&what_helps(cut), 0, 0));
+        } else if checked.was_stopped {
+            let by =
+                if self.was_interrupted { "interrupted" } else { "stopped at the first violation" };
+            text += &format!("\nThe run was {by}; the result covers everything up to then.\n");
+        }
+        if info.world != WorldKind::Sim && !timing.text().is_empty() {
+            text.push('\n');
+            entry(&mut text, "took", &format!("{}.", timing.text()));
+            if timing.quantiles().any(|(_, times)| times.p99 > 2 * workload.sim.timeout) {
+                entry(
+                    &mut text,
+                    "",
+                    "These times include the wait for a free client, when the cluster fell behind the rate.",
+                );
+            }
+        }
+        let (path, mut again) = (dir.path().display(), again(dir, info));
+        if workload.target.is_existing() {
+            again = again.replace(" --world processes", "");
+        }
+        text.push('\n');
+        if args.ops.is_none()
+            && !checked.was_stopped
+            && args.time_limit.is_some_and(|limit| checked.duration < limit / 2)
+        {
+            entry(
+                &mut text,
+                "note",
+                "The operations of the workload were done long before --time-limit; --duration runs for a given time.",
+            );
+        }
+        text + &format!(
+            "run          {path}\nreport       {path}/report.html\nreproduce    {again}\n"
+        )
+    }
+}
+
+fn what_helps(cut: Cut) -> String {
+    let helps = match cut {
+        Cut::Memory { .. } => "--record-only, and then `quorate check --stream`",
+        Cut::Time(_) => {
+            "a longer --time-limit, or a shorter timeout, restart_timeout, settle or recovery in the workload"
+        }
+    };
+    format!(
+        "The run was stopped early; the result covers everything up to then. What helps: {helps}."
+    )
+}

@@ -1,0 +1,143 @@
+//! Shows the progress of `quorate run`, and stops it on Ctrl-C.
+
+use std::sync::mpsc::Receiver;
+use std::time::{Duration, Instant};
+
+use quorate_checker::{Budget, Verdict};
+
+use super::RunArgs;
+use crate::cli::interrupt::{Interrupt, TimeLimit};
+use crate::cli::progress::Progress;
+use crate::model::nemesis::FaultKind;
+use crate::runs::life::Observer;
+use crate::runs::run::{self, GRACE, Run, Stage};
+use crate::workloads::RunSpec;
+use crate::worlds::WorldKind;
+
+pub(super) struct Watch<'a> {
+    args: &'a RunArgs,
+    workload: &'a RunSpec,
+    world: WorldKind,
+    interrupt: Interrupt,
+    notices: Receiver<String>,
+    bar: Option<Progress>,
+    begun: Instant,
+    /// When the last fault ended.
+    healed: Instant,
+    checked_keys: u64,
+    /// The time limit of the check, once that has begun.
+    limit: Option<TimeLimit>,
+    was_interrupted: bool,
+}
+
+impl<'a> Watch<'a> {
+    pub(super) fn begin(
+        args: &'a RunArgs,
+        (workload, world): (&'a RunSpec, WorldKind),
+        interrupt: Interrupt,
+        notices: Receiver<String>,
+    ) -> Self {
+        let (bar, begun) =
+            (Some(Progress::begin("running", 1000, args.output.hides_progress())), Instant::now());
+        Self {
+            args,
+            workload,
+            world,
+            interrupt,
+            notices,
+            bar,
+            begun,
+            healed: begun,
+            checked_keys: 0,
+            limit: None,
+            was_interrupted: false,
+        }
+    }
+
+    /// Returns whether the user has stopped the run.
+    pub(super) fn end(self) -> bool {
+        if let Some(limit) = self.limit {
+            limit.end();
+        }
+        self.was_interrupted
+    }
+}
+
+impl Observer for Watch<'_> {
+    fn goes_on(&mut self, now: run::Progress) -> bool {
+        if let Some(bar) = &mut self.bar {
+            self.notices.try_iter().for_each(|notice| bar.note(&notice));
+            bar.rename(match (now.stage, now.verdict) {
+                (Stage::Restart, _) => "waiting for all nodes to respond",
+                (Stage::FinalReads, _) => "reading everything",
+                (Stage::Faults, None) => "running",
+                (Stage::Faults, Some(Verdict::Valid)) => "running, valid so far",
+                (Stage::Faults, Some(Verdict::Unknown)) => "running, undecided so far",
+                (Stage::Faults, Some(Verdict::Invalid)) => "running, violated",
+            });
+            if now.stage == Stage::Faults {
+                bar.set(now.permille(&self.workload.clients));
+                self.healed = Instant::now();
+            } else {
+                bar.wait(self.healed);
+            }
+            bar.describe(|| pace_and_faults(now, self.begun.elapsed()));
+        }
+        !self.interrupt.pressed()
+    }
+
+    /// The check goes on until it has decided, the time is up, or the user interrupts once more.
+    fn begin_check(&mut self, run: &Run) -> Budget {
+        self.was_interrupted = self.interrupt.take();
+        // The old bar must clear its line first.
+        self.bar = None;
+        self.bar = Some(Progress::begin(
+            "checking",
+            run.key_count() as u64,
+            self.args.output.hides_progress(),
+        ));
+        // Virtual time says nothing about how long the user wants to wait.
+        let real_time = if self.world == WorldKind::Sim { None } else { self.args.time_limit() };
+        let limit = self.interrupt.limit(real_time.map(|time| Duration::from_nanos(time + GRACE)));
+        self.args.budget.within(self.limit.insert(limit).cancel())
+    }
+
+    fn checked_key(&mut self) {
+        self.checked_keys += 1;
+        if let Some(bar) = &mut self.bar {
+            bar.set(self.checked_keys);
+        }
+    }
+}
+
+/// Operations per second of real time, and the active faults.
+fn pace_and_faults(now: run::Progress, passed: Duration) -> String {
+    let pace = now.ops as f64 / passed.as_secs_f64().max(1e-3);
+    let on = FaultKind::KINDS.iter().zip(now.faults).filter(|(_, count)| *count > 0);
+    let faults = on.map(|(kind, count)| match count {
+        1 => kind.name.to_owned(),
+        _ => format!("{count} {}", kind.name),
+    });
+    std::iter::once(format!("{pace:.0} ops/s")).chain(faults).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_names_what_is_broken() {
+        let mut now = run::Progress {
+            ops: 500,
+            now: 0,
+            faults: Default::default(),
+            verdict: None,
+            stage: Stage::Faults,
+        };
+        let told = |now| pace_and_faults(now, Duration::from_secs(2));
+        assert_eq!(told(now), "250 ops/s");
+        now.faults[0] = 1;
+        now.faults[1] = 2;
+        assert_eq!(told(now), "250 ops/s, partition, 2 crash");
+    }
+}
