@@ -15,7 +15,7 @@ use crate::worlds::program::Interface;
 /// Their names in the table `system`.
 pub(super) const FIELDS: [&str; 2] = ["client", "promise"];
 
-/// Adds the fields of a table to a setup. Options are in the table `system`, and take precedence.
+/// Adds the fields of a table to a spec. Options are in the table `system`, and take precedence.
 pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved<()> {
     let field = |name: &str| -> Resolved<Option<(String, Field<String>)>> {
         let names = ["system", table].map(|table| format!("{table}.{name}"));

@@ -64,10 +64,10 @@ fn setting(system: &System, name: &str) -> Option<&'static Setting> {
     system.db.settings().iter().find(|setting| is_called(setting.name))
 }
 
-/// Whether a setting selects the mode of reads or writes, instead of being part of the setup.
+/// Whether a setting selects the mode of reads or writes, instead of being part of the spec.
 fn is_of_mode(system: &System, access: Access, name: &str) -> bool {
     let is_part = ModeNames::of(system, access).is_some_and(|names| names.is_chosen_by(name));
-    // Kafka's `unclean.leader.election.enable` is part of the setup under this name, and a mode as `unclean`.
+    // Kafka's `unclean.leader.election.enable` is part of the spec under this name, and a mode as `unclean`.
     is_part && setting(system, name).is_none_or(|setting| !same(setting.name, name))
 }
 
@@ -103,7 +103,7 @@ pub(super) fn of_modes(
     Ok(settings)
 }
 
-/// Adds the fields to a setup.
+/// Adds the fields to a spec.
 pub(super) fn read(
     file: &File,
     system: &System,
@@ -151,7 +151,7 @@ pub(super) fn read(
     servers::read(file, system, spec)
 }
 
-/// Adds the settings of the file and of the URL to a setup.
+/// Adds the settings of the file and of the URL to a spec.
 fn read_settings(
     file: &File,
     system: &System,
@@ -177,7 +177,7 @@ fn read_settings(
                     "`{key}` is a setting of the servers, which already run"
                 )));
             }
-            // Clients or the setup would override it, and the run would pass without having tested it.
+            // Clients or the spec would override it, and the run would pass without having tested it.
             let is_own = setting(system, name).is_some()
                 || Access::BOTH.iter().any(|access| is_of_mode(system, *access, name));
             if is_own && key != name {

@@ -134,7 +134,7 @@ fn listed(helpers: &[Helper]) -> Option<String> {
         .then(|| helpers.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))
 }
 
-/// Adds the fields to a setup.
+/// Adds the fields to a spec.
 pub(super) fn read(
     file: &File,
     existing: Option<&Existing>,

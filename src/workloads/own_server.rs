@@ -90,7 +90,7 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     let system = own::system(&server);
     let [read, write] = Access::BOTH.map(|access| mode(file, access, access.modes(system.facts())));
     let modes = Modes { read: read?, write: write?, isolation: None };
-    // These are written from the setup and the modes, since options may have changed them.
+    // These are written from the spec and the modes, since options may have changed them.
     server.fields.retain(|name, _| !["client", "promise", "read", "write", "vary"].contains(&name));
 
     let upgrades = file.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));

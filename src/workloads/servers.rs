@@ -52,7 +52,7 @@ pub(crate) fn unknown_settings_caveat(real: &RealCluster) -> Option<String> {
     })
 }
 
-/// Adds the fields to a setup.
+/// Adds the fields to a spec.
 pub(super) fn read(file: &File, system: &System, spec: &mut ClusterSpec) -> Resolved<()> {
     let (source, internals, name) = (&file.source, system.internals, system.facts().name);
     let size = |field: &str, is_supported: bool, most: usize| match file.get::<i64>(field)? {

@@ -33,7 +33,7 @@ impl Tally {
         with_reservations(self.result_of(workloads, place, missing), &self.reach[place..=place])
     }
 
-    /// Like [`Self::headline`], for a caller that adds clauses of its own before [the reservations](with_reservations).
+    /// Like [`Self::overall_headline`], for a caller that adds clauses of its own before [the reservations](with_reservations).
     pub(in crate::campaigns) fn result(
         &self,
         workloads: &[RunSpec],

@@ -82,7 +82,8 @@ fn assert_agreement((store, clients, ending, code): (&str, &str, Ending, i32)) -
         texts.extend(shown);
         texts.extend(call(Ending::Normal, &format!("report {stored}")).1);
     }
-    for text in &texts {
+    // A test that passes has no message in JUnit.
+    for text in texts.iter().filter(|text| code != 0 || !text.starts_with("<?xml")) {
         assert!(
             text.replace('\\', "").contains(headline.text.trim_start_matches("BUG: ")),
             "no `{headline}` in {text}"

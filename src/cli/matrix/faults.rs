@@ -34,7 +34,7 @@ enum Design {
     ShardTurnsReadOnly,
     /// Correct: only the leader serves reads and writes.
     OnlyLeaderServes,
-    /// After its restart, one node cannot read every third key.
+    /// After its restart, one node cannot read every second key.
     OneLosesKeys,
     /// A node exits a while after its restart.
     Exits,
@@ -99,7 +99,7 @@ impl Flawed {
     fn refuses_reads(&self, node: NodeId, key: Key) -> bool {
         match self.design {
             Design::OnlyLeaderServes => self.refuses_writes(node, key),
-            Design::OneLosesKeys => node == 1 && key % 3 == 1 && self.restarted.contains(node),
+            Design::OneLosesKeys => node == 1 && key % 2 == 1 && self.restarted.contains(node),
             _ => false,
         }
     }
@@ -144,6 +144,13 @@ impl World for Flawed {
                 Response::Value(Some(stored_value(format!("{value}\0\0"))))
             }
             _ => response,
+        };
+        // With versions, the comparison of the nodes would already miss their answers.
+        let has_versions = ![Design::OnlyLeaderServes, Design::OneLosesKeys].contains(&self.design);
+        let response = match response {
+            Response::ValueAt(value, _) if !has_versions => Response::Value(value),
+            Response::WrittenAt(_) if !has_versions => Response::Written,
+            other => other,
         };
         Some((at, Completion { process, response }))
     }

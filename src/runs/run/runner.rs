@@ -673,8 +673,9 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
         {
             if self.stage == Stage::FinalReads {
                 paths.add_final(node, operation.key, !is_ok && !response.is_of_another_shard());
-            } else if is_ok && self.faults.is_none() {
-                paths.add_before_faults(node, operation.key);
+            }
+            if is_ok {
+                paths.add(node, operation.key, self.workload.config.n);
             }
         }
         if let Some(once) = &mut self.written_once {
@@ -741,6 +742,7 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
             }
         }
         tracing::debug!(at = now, fault = fault.name(), changed, "fault");
+        self.read_paths.iter_mut().for_each(ReadPaths::note_fault);
         self.isolation.iter_mut().for_each(|isolation| isolation.note_fault(fault));
         if fault.is_end {
             self.pacing.iter_mut().for_each(|pacing| pacing.heal(now));

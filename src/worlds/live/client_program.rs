@@ -38,7 +38,7 @@ static FAILED: KnownError = KnownError::fail("", "failed", "the client program s
 pub(super) static BUSY: KnownError =
     KnownError::fail("", "client-busy", "the client program has not answered an earlier request");
 
-/// Makes the clients of a cluster: the user's program if the setup has one, and otherwise those of the system.
+/// Makes the clients of a cluster: the user's program if the spec has one, and otherwise those of the system.
 #[derive(Debug, Clone)]
 pub(super) struct ClientFactory {
     system: &'static System,

@@ -117,7 +117,7 @@ impl LiveCampaign {
         )
     }
 
-    /// Like [`Self::torture`], with the tally of these rows. Further trials only begin while `goes_on` says so.
+    /// Like [`Self::run_plan`], with the tally of these rows. Further trials only begin while `goes_on` says so.
     pub(crate) fn continue_from(
         &self,
         mut tally: Tally,

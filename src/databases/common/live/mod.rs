@@ -163,14 +163,14 @@ impl Cluster {
         self.nodes.first().and_then(|node| node.access.spec.as_ref()).unwrap_or(&DEFAULT)
     }
 
-    /// The program to run in place of a usual one of this system, which is the same unless the setup selects a build.
+    /// The program to run in place of a usual one of this system, which is the same unless the spec selects a build.
     pub(crate) fn program(&self, facts: &SystemInfo, usual: impl AsRef<Path>) -> PathBuf {
         let build = Build::of(facts, self.spec()).ok().flatten();
         let own = build.and_then(|build| build.program(facts.name, usual.as_ref()));
         own.unwrap_or_else(|| usual.as_ref().to_owned())
     }
 
-    /// The folder with the programs or archives of the build that the setup selects; `None` for the usual ones.
+    /// The folder with the programs or archives of the build that the spec selects; `None` for the usual ones.
     pub(crate) fn build(&self, facts: &SystemInfo) -> Option<PathBuf> {
         Some(Build::of(facts, self.spec()).ok()??.folder().to_owned())
     }

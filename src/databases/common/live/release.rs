@@ -242,7 +242,7 @@ fn version_of(archive: &Path, prefix: &str) -> Option<String> {
 }
 
 impl Build {
-    /// The build that a setup selects; `None` for the usual programs.
+    /// The build that a spec selects; `None` for the usual programs.
     pub(crate) fn of(facts: &SystemInfo, spec: &ClusterSpec) -> Result<Option<Self>, BuildError> {
         if let Some(release) = &spec.programs.release {
             return Release::parse(release).map_err(BuildError::Unknown)?.build().map(Some);
@@ -350,7 +350,7 @@ impl Build {
 }
 
 impl RealCluster {
-    /// Checks that the programs of its setup are there, and returns their version.
+    /// Checks that the programs of its spec are there, and returns their version.
     pub(crate) fn find(&self) -> Result<Found, BuildError> {
         let facts = self.system.facts();
         if self.spec().server.is_some() {

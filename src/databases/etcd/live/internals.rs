@@ -130,7 +130,7 @@ impl Replicas for Etcd {
     }
 }
 
-/// The flags for the settings of a setup. Some began as experimental ones, so the program is asked what it calls them.
+/// The flags for the settings of a spec. Some began as experimental ones, so the program is asked what it calls them.
 pub(super) fn flags(program: &Path, spec: &ClusterSpec) -> io::Result<Vec<String>> {
     if spec.server_settings.is_empty() {
         return Ok(Vec::new());

@@ -39,7 +39,7 @@ impl Replication {
         Self::new(cluster.modes, cluster.spec(), cluster.nodes.len())
     }
 
-    /// The same before there is a cluster. Only the setup of one that already runs is sure to have its nodes.
+    /// The same before there is a cluster. Only the spec of one that already runs is sure to have its nodes.
     fn planned(modes: Modes, spec: &ClusterSpec) -> Self {
         Self::new(modes, spec, if spec.nodes.is_empty() { usize::MAX } else { spec.nodes.len() })
     }

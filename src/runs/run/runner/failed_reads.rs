@@ -18,17 +18,32 @@ const RETRIES_PER_NODE: usize = 4;
 /// Which nodes have served the reads of a run.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReadPaths {
-    /// The nodes through which each key was read before the first fault.
-    readers: BTreeMap<Key, NodeSet>,
+    /// For each key since the last fault began or ended: the nodes that have read it in this round, and whether all nodes
+    /// have done so before.
+    readers: BTreeMap<Key, (NodeSet, bool)>,
+    /// Whether every node serves reads. Otherwise followers, or the nodes of other shards, are right to refuse them.
+    do_all_serve: bool,
     /// By node, the keys whose last final read has failed.
     failed: BTreeMap<NodeId, BTreeSet<Key>>,
 }
 
 impl ReadPaths {
-    pub(super) fn add_before_faults(&mut self, node: NodeId, key: Key) {
-        if self.readers.len() < KEYS_MAX {
-            self.readers.entry(key).or_default().insert(node);
+    /// Notes a successful read. A few elections can move a key through all `nodes` once, but hardly twice.
+    pub(super) fn add(&mut self, node: NodeId, key: Key, nodes: u16) {
+        if self.do_all_serve || self.readers.len() >= KEYS_MAX {
+            return;
         }
+        let (readers, has_full_round) = self.readers.entry(key).or_default();
+        readers.insert(node);
+        if readers.len() == nodes {
+            self.do_all_serve = *has_full_round;
+            (*readers, *has_full_round) = (NodeSet::EMPTY, true);
+        }
+    }
+
+    /// A fault may move the leader.
+    pub(super) fn note_fault(&mut self) {
+        self.readers.clear();
     }
 
     pub(super) fn add_final(&mut self, node: NodeId, key: Key, has_failed: bool) {
@@ -40,10 +55,9 @@ impl ReadPaths {
         }
     }
 
-    /// The reads that must succeed. There are none unless all nodes have served the same key, since followers and the
-    /// nodes of other shards are right to refuse.
-    fn required(self, nodes: u16) -> Vec<(NodeId, Key)> {
-        if !self.readers.values().any(|readers| readers.len() == nodes) {
+    /// The reads that must succeed.
+    fn required(self) -> Vec<(NodeId, Key)> {
+        if !self.do_all_serve {
             return Vec::new();
         }
         let of_node = |(node, keys): (NodeId, BTreeSet<Key>)| {
@@ -58,7 +72,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
     pub(super) fn repeat_failed_reads(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
         let Some(paths) = self.read_paths.take() else { return Ok(()) };
         let (begun, limit) = (self.world.now(), self.longest_wait());
-        for (node, key) in paths.required(self.workload.config.n) {
+        for (node, key) in paths.required() {
             while let Some(error) =
                 self.invoke_unrecorded(node, Operation { key, action: Action::Read })?
             {

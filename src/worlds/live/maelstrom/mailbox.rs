@@ -100,9 +100,9 @@ impl Mailboxes {
         id: NodeId,
         process: u32,
         input: mpsc::Sender<String>,
-        spec: Option<&Message>,
+        setup: Option<&Message>,
     ) {
-        let waiting = Some(spec.into_iter().map(Message::line).collect());
+        let waiting = Some(setup.into_iter().map(Message::line).collect());
         self.nodes()[usize::from(id)] = Some(Mailbox { process, input, waiting });
     }
 

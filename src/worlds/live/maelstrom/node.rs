@@ -43,8 +43,8 @@ pub(super) fn start(
     let thread = |what: &str| thread::Builder::new().name(format!("{what} {name}"));
     // The threads are not joined: a child of the node may hold the pipes open after the node has exited.
     thread("writes to").spawn(move || write(stdin, &lines))?;
-    let spec = workload.spec(name, mailboxes.names());
-    mailboxes.open(id, process.id(), input, spec.as_ref());
+    let setup = workload.setup(name, mailboxes.names());
+    mailboxes.open(id, process.id(), input, setup.as_ref());
     let reader = StdoutReader {
         id,
         process: process.id(),

@@ -140,7 +140,7 @@ impl MaelstromWorkload {
     }
 
     /// The message that a node receives after `init`.
-    pub fn spec(self, node: &str, all: &[String]) -> Option<Message> {
+    pub fn setup(self, node: &str, all: &[String]) -> Option<Message> {
         (self == Self::Broadcast).then(|| {
             let body = json!({ "type": "topology", "msg_id": 2, "topology": grid(all) });
             Message { src: HARNESS.to_owned(), dest: node.to_owned(), body: fields(body) }

@@ -121,12 +121,12 @@ fn every_workload_has_requests_and_responses_of_its_own() {
 #[test]
 fn a_topology_is_a_grid() {
     let all: Vec<String> = (1..=5).map(|number| format!("n{number}")).collect();
-    let message = MaelstromWorkload::Broadcast.spec("n1", &all).expect("there is one");
+    let message = MaelstromWorkload::Broadcast.setup("n1", &all).expect("there is one");
     let expected = json!({
         "n1": ["n2", "n4"], "n2": ["n1", "n3", "n5"], "n3": ["n2"], "n4": ["n5", "n1"], "n5": ["n4", "n2"]
     });
     assert_eq!(message.body["topology"], expected);
-    assert!(MaelstromWorkload::GSet.spec("n1", &all).is_none());
+    assert!(MaelstromWorkload::GSet.setup("n1", &all).is_none());
 }
 
 /// Reads key 2, and appends 5 to key 1.
