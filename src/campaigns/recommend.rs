@@ -17,7 +17,7 @@ use crate::explain::{self, Answer, Options, Question, Requirement};
 use crate::model::promise::{Condition, Hazards, Promise, Survived};
 use crate::model::protocol::{Configuration, Durability};
 use crate::model::topology::Domain;
-use crate::runs::judge::Judgement;
+use crate::runs::judge::{Headline, Judgement};
 use crate::support::statistics::Estimate;
 use crate::support::time::Nanos;
 
@@ -352,4 +352,52 @@ fn clients<'c>(plan: &ComparisonPlan, cell: &'c Cell, zone: Option<&str>) -> &'c
     let zones = &plan.zones[cell.candidate];
     let place = zones.iter().position(|one| Some(one.name.as_str()) == zone);
     place.and_then(|place| cell.measured.zones.get(place)).unwrap_or(&cell.measured.all)
+}
+
+/// A recommendation and its evidence.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Recommendation<'r> {
+    /// The name of the system.
+    pub(crate) system: &'r str,
+    /// What was required.
+    pub(crate) requirements: &'r Requirements,
+    /// The settings that were simulated.
+    pub(crate) candidates: &'r [Candidate],
+    /// The number of settings that miss more requirements, or were slower in a first simulation.
+    pub(crate) others: usize,
+    /// The candidates in order of preference.
+    pub(crate) ranked: &'r [Ranked],
+    /// What was simulated.
+    pub(crate) plan: &'r ComparisonPlan,
+    /// The result of the simulation.
+    pub(crate) comparison: &'r Comparison,
+}
+
+impl Recommendation<'_> {
+    /// The best candidate, if it meets all requirements.
+    pub(crate) fn best(&self) -> Option<(&Candidate, &Ranked)> {
+        let is_best = |first: &&Ranked| first.missed.is_empty() && first.mean.is_some();
+        let first = self.ranked.first().filter(is_best)?;
+        Some((&self.candidates[first.candidate], first))
+    }
+
+    /// The recommended settings, or that there are none.
+    #[expect(clippy::disallowed_methods, reason = "a recommendation is no test")]
+    pub(crate) fn headline(&self) -> Headline {
+        if self.comparison.is_interrupted || self.comparison.rounds == 0 {
+            return Headline::inconclusive("stopped before the simulation was complete");
+        }
+        match self.best() {
+            Some((best, _)) => Headline::holds(format!("Recommended: {}", named(best))),
+            None => {
+                let text = format!("No settings of {} meet all requirements", self.system);
+                Headline::violated(text, false)
+            }
+        }
+    }
+}
+
+/// The settings, or that there is nothing to set.
+pub(crate) fn named(candidate: &Candidate) -> &str {
+    if candidate.settings.is_empty() { "the default settings" } else { &candidate.settings }
 }

@@ -251,7 +251,10 @@ impl Results {
         let unreadable = args.files.len() - self.grounds.len();
         let headline = match args.files.len() {
             1 => self.headline,
-            _ => self.failed_run.or_else(|| of_files(&self.grounds, unreadable, over)),
+            _ => match of_files(&self.grounds, unreadable, over) {
+                Some(violation) if violation.exit_code() == 1 => Some(violation),
+                other => self.failed_run.or(other),
+            },
         };
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.grounds.len() > 1

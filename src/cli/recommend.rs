@@ -12,10 +12,12 @@ use super::output::{CiArgs, OutputArgs, write_file};
 use super::requirements::{RequirementArgs, share, simulate};
 use crate::campaigns::compare::verdict::Compared;
 use crate::campaigns::compare::{Comparison, ComparisonPlan, FaultScenario};
-use crate::campaigns::recommend::{Candidate, Ranked, Requirements, candidates_of, rank};
+use crate::campaigns::recommend::{
+    Candidate, Ranked, Recommendation, Requirements, candidates_of, rank,
+};
 use crate::model::promise::Condition;
 use crate::model::topology::Domain;
-use crate::output::report::{Background, PageAnswer, Recommendation};
+use crate::output::report::{Background, PageAnswer};
 
 const EXAMPLES: &str = "Examples:
   quorate recommend cassandra --rf 3 --consistency weakly-regular

@@ -75,6 +75,8 @@ pub(crate) struct Observed {
     pub(crate) version: OnceLock<String>,
     /// How the test data is replicated.
     pub(crate) replication: OnceLock<String>,
+    /// The read mode that was asked for, if its version lacks that.
+    pub(crate) missing_read_mode: OnceLock<&'static str>,
 }
 
 /// Clusters are equal if they were given and discovered alike, however they are reached and whatever their runs have shown.

@@ -3,9 +3,10 @@
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::RunSpec;
 use super::file::{File, Place};
 use super::resolve::Resolved;
+use super::{Aspect, RunSpec, system};
+use crate::model::nemesis::FaultKind;
 use crate::worlds::Target;
 
 /// The tables of a workload file that say what is tested. The others say how.
@@ -89,8 +90,44 @@ impl File {
         file.fields.retain(|name, _| !is_of_cluster(name));
         let RunSpec { target, config, node_names, like, varied, expect, .. } = other.clone();
         let mut run = file.with_cluster(target, config, node_names)?;
+        let has_upgrade = run.has_fault(&FaultKind::UPGRADE);
+        let has_transactions = run.clients.registers.object.has_transactions();
+        if let Some(real) = run.target.real_mut() {
+            // These parts of a cluster belong to its load and its faults.
+            if !has_upgrade {
+                real.spec_mut().programs.upgrade_to = None;
+            }
+            if !has_transactions {
+                real.modes.isolation = None;
+            } else if real.modes.isolation.is_none() || varied.contains(&Aspect::Isolation) {
+                real.modes.isolation = system::isolation(self, real.system)?;
+            }
+        }
         run.check().map_err(|conflict| self.source.problem(conflict.to_string()))?;
         run.live.start_timeout = other.live.start_timeout;
         Ok(RunSpec { like, varied, expect, ..run })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_saved_run_on_another_cluster_can_be_stored_and_has_an_isolation_level() {
+        let parse = |text: &str| File::parse("w.toml".as_ref(), text).unwrap();
+        let files = [
+            "",
+            "[clients]\nobject = 'rw-register'",
+            "isolation = 'serializable'\n[clients]\nobject = 'rw-register'",
+            "upgrade_to = '18'\n[[nemesis]]\nfault = 'upgrade'",
+        ]
+        .map(|fields| parse(&format!("[system]\nname = 'postgresql'\n{fields}")));
+        for (saved, today) in
+            files[..3].iter().flat_map(|saved| files.iter().map(move |today| (saved, today)))
+        {
+            let run = saved.on_cluster_of(&today.to_spec().unwrap()).unwrap();
+            assert_eq!(parse(&run.to_toml()).to_spec().unwrap(), run);
+        }
     }
 }

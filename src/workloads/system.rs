@@ -70,7 +70,7 @@ pub(super) fn choice(
 }
 
 /// The selected isolation level, or the default, if clients use transactions.
-fn isolation(
+pub(super) fn isolation(
     file: &File,
     system: &System,
 ) -> Result<Option<&'static IsolationMode>, WorkloadError> {

@@ -265,8 +265,8 @@ def test_explain_knows_after_which_failures_writes_go_on(host: Patroni, mode: st
         called = host.quorate("explain", *COMPOSE, *options)
         assert called.code in (0, 1), called
         host.run(["docker", "kill", *names])
-        # A primary without etcd goes on until it has retried.
-        host.run(["sleep", "20" if down == [3, 4] else "3"])
+        # A primary without etcd goes on until it has retried, and then needs time to stop. Its lock lasts 20 s.
+        host.run(["sleep", "35" if down == [3, 4] else "3"])
         works = host.writes_within(40)
         host.run(["docker", "start", *names])
         assert works == (called.code == 0), (names, roles, called)

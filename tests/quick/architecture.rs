@@ -294,7 +294,7 @@ fn tags_are_told_from_other_angle_brackets() {
 fn only_maud_writes_markup() {
     let src = root().join("src");
     // These insert the program's own style sheets and scripts, its diagrams, escaped JSON, and the XML declaration.
-    let trusted = ["report/ci.rs", "report/document.rs", "report/html/mod.rs", "serve/page.rs"];
+    let trusted = ["report/ci.rs", "report/frame.rs", "report/html/mod.rs", "serve/page.rs"];
     // These write the XML settings of Logback, Hadoop and Maven, which nobody views.
     let settings = ["cassandra/live/node.rs", "common/live/hadoop.rs", "common/live/install.rs"];
     let (mut found, mut writers) = (Vec::new(), 0);

@@ -74,9 +74,12 @@ impl Existing {
         self.in_modes(SystemWithModes { system, modes: row_of(system).default_modes() })
     }
 
-    /// A program may have discovered the cluster after it has chosen the modes, so the system is that of `self`.
+    /// Both have a system. If a program has only discovered the cluster of `self`, that system knows more.
     pub(super) fn in_modes(self, choice: SystemWithModes) -> inner::Existing {
         let Self { system, url, login, tls, nodes, statements, commands } = self;
+        let is_newer =
+            system.setup().discovered.is_some() && choice.system.setup().discovered.is_none();
+        let system = if is_newer { system } else { choice.system };
         inner::Existing {
             real: SystemWithModes { system, ..choice }.to_inner(),
             url,

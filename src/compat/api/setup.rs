@@ -121,7 +121,7 @@ impl Setup {
     /// The cluster that it shows. Both then have what either has learnt in a run.
     pub(super) fn to_spec(&self) -> Arc<ClusterSpec> {
         if let Some((_, spec)) = kept().iter().rfind(|(setup, _)| std::ptr::eq(*setup, self)) {
-            let Observed { version, replication } = &spec.observed;
+            let Observed { version, replication, .. } = &spec.observed;
             for (own, other) in [(&self.version, version), (&self.replication, replication)] {
                 if let Some(known) = own.get().or(other.get()) {
                     own.get_or_init(|| known.clone());
@@ -145,7 +145,7 @@ impl Setup {
             ..
         } = self.clone();
         (rest.programs.path, rest.programs.release) = (program, release);
-        let observed = Observed { version, replication };
+        let observed = Observed { version, replication, ..Observed::default() };
         Arc::new(ClusterSpec {
             nodes,
             replicas,

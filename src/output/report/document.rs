@@ -1,45 +1,120 @@
-//! The frame of every HTML page.
+//! One document for each result. The terminal, Markdown, JUnit and the head of a page are all written from it, and each
+//! of them gets every caveat.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 
-/// What a page says about itself.
+use super::ci::{Name, TestCase, suite};
+use super::layout::{items, wrap};
+use crate::runs::judge::Headline;
+use crate::runs::verdict::VerdictFile;
+use crate::support::escape;
+use crate::support::fit::{fit, fit_line, fit_lines};
+use crate::workloads::Caveats;
+
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Head<'a> {
-    pub(crate) title: &'a str,
-    /// A style sheet of this program, which is not escaped.
-    pub(crate) style: &'a str,
-    /// The content security policy, unless a server sends it.
-    pub(crate) policy: Option<&'a str>,
+pub(crate) struct Document<'d> {
+    headline: &'d Headline,
+    /// Plain text that explains the headline. It may state caveats in their context, and those are not repeated.
+    body: &'d str,
+    caveats: &'d Caveats,
 }
 
-impl Head<'_> {
-    /// The whole page with this body.
-    pub(crate) fn page(self, body: &Markup) -> String {
-        let page = html! {
-            (DOCTYPE) "\n"
-            html lang="en" {
-                head {
-                    meta charset="utf-8";
-                    @if let Some(policy) = self.policy {
-                        meta http-equiv="Content-Security-Policy" content=(policy);
-                    }
-                    meta name="viewport" content="width=device-width, initial-scale=1";
-                    meta name="color-scheme" content="light dark";
-                    title { (self.title) }
-                    style { (PreEscaped(self.style)) }
-                }
-                "\n"
-                body { (body) }
+/// A text without its line breaks and indentation.
+fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+impl<'d> Document<'d> {
+    pub(crate) fn new(headline: &'d Headline, caveats: &'d Caveats) -> Self {
+        Self { headline, body: "", caveats }
+    }
+
+    pub(crate) fn with_body(self, body: &'d str) -> Self {
+        Self { body, ..self }
+    }
+
+    /// The caveats that the body does not state, with their labels. Their texts may come from a file.
+    pub(super) fn entries(&self) -> Vec<(&'static str, Vec<String>)> {
+        let (Caveats { found, failures, not_tested, assumes }, body) =
+            (self.caveats, unwrapped(self.body));
+        let mut entries = Vec::new();
+        for (label, texts) in [
+            ("found", found),
+            ("failures", failures),
+            ("not tested", not_tested),
+            ("assumes", assumes),
+        ] {
+            let missing = texts.iter().filter(|text| !body.contains(&unwrapped(text)));
+            entries.push((label, missing.map(|text| fit_line(text)).collect::<Vec<_>>()));
+        }
+        entries.retain(|(_, texts)| !texts.is_empty());
+        entries
+    }
+
+    /// For a terminal.
+    pub(crate) fn text(&self) -> String {
+        wrap(&self.headline.to_string(), 0, 2) + &self.details()
+    }
+
+    /// The text below the headline.
+    pub(crate) fn details(&self) -> String {
+        let mut out = self.body.to_owned();
+        self.entries().iter().for_each(|(label, texts)| items(&mut out, label, texts));
+        out
+    }
+
+    /// The details for a CI server, which limits their size. Only the body is ever cut.
+    fn short_details(&self) -> String {
+        let mut body = fit_lines(self.body);
+        if !body.is_empty() && !body.ends_with('\n') {
+            body.push('\n');
+        }
+        Document { body: &body, ..*self }.details()
+    }
+
+    /// Texts from a history are in a code block, where markup has no effect.
+    pub(crate) fn markdown(&self) -> String {
+        format!(
+            "### {}\n\n{}",
+            escape::markdown(&fit(&self.headline.to_string())),
+            self.markdown_details()
+        )
+    }
+
+    pub(super) fn markdown_details(&self) -> String {
+        let details = self.short_details();
+        if details.is_empty() { details } else { escape::markdown_block(&details) }
+    }
+
+    /// A test that passes or fails with the headline. An inconclusive result is an error.
+    pub(super) fn test_case(&self, name: Name<'_>, seconds: f64, message: &str) -> TestCase {
+        let (exit_code, details) = (self.headline.exit_code(), self.short_details());
+        let result = html! {
+            @match exit_code {
+                0 if details.is_empty() => {}
+                0 => system-out { (details) }
+                1 => failure message=(fit(message)) { (details) }
+                _ => error message=(fit(message)) { (details) }
             }
-            "\n"
         };
-        page.into_string()
+        TestCase::new(name, seconds, Some(exit_code), &result)
+    }
+
+    /// JUnit XML with one test.
+    pub(crate) fn junit(&self, name: Name<'_>) -> String {
+        suite(name.0, &[self.test_case(name, 0.0, &self.headline.to_string())])
+    }
+
+    /// The caveats, as entries of a description list.
+    pub(crate) fn markup(&self) -> Markup {
+        html! { @for (label, texts) in self.entries() { dt { (label) } dd { @for text in texts { p { (text) } } } } }
     }
 }
 
-/// A script of this program, which is not escaped.
-pub(super) fn script(code: &'static str) -> Markup {
-    html! { script { (PreEscaped(code)) } }
+impl<'d> From<&'d VerdictFile> for Document<'d> {
+    fn from(result: &'d VerdictFile) -> Self {
+        Self::new(&result.headline, &result.caveats)
+    }
 }
 
 #[cfg(test)]
@@ -47,13 +122,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_title_is_escaped_but_style_and_policy_stay_as_they_are() {
-        // The policy names the style by its hash, and `serve` recognises a report by its policy.
-        let head = Head { title: "<b>", style: "a > b {}", policy: Some("style-src 'sha256-+/='") };
-        let page = head.page(&html! { p {} });
-        for part in ["<title>&lt;b&gt;<", ">a > b {}<", "\"style-src 'sha256-+/='\"", "<body><p>"] {
-            assert!(page.contains(part), "{part} is not in {page}");
+    fn every_format_has_every_caveat_once_however_long_the_body_is() {
+        let mut caveats = Caveats::default();
+        let lines = ["one loss", "two timeouts", "a failover", "clocks agree"];
+        caveats
+            .lists_mut()
+            .into_iter()
+            .zip(lines)
+            .for_each(|(list, line)| list.push(line.to_owned()));
+        for headline in [
+            Headline::violated("no", true),
+            Headline::violated("no", false),
+            Headline::inconclusive("why"),
+        ] {
+            for (length, stated) in
+                [0, 10, 1_000_000].into_iter().flat_map(|length| lines.map(|line| (length, line)))
+            {
+                let body = format!("{}\n{stated}\n", "x".repeat(length));
+                let (page, document) = (
+                    Document::new(&headline, &caveats),
+                    Document::new(&headline, &caveats).with_body(&body),
+                );
+                for text in [
+                    document.text(),
+                    document.markdown(),
+                    document.junit(("a", "b")),
+                    page.markup().into_string(),
+                ] {
+                    assert_eq!(lines.map(|line| text.matches(line).count()), [1; 4]);
+                }
+            }
         }
-        assert!(!Head { policy: None, ..head }.page(&html! {}).contains("Policy"));
     }
 }

@@ -4,37 +4,16 @@ use serde_json::{Value as Json, json};
 
 use super::text::guarantee;
 use super::{assumed, entry, required, wrap};
-use crate::campaigns::compare::{Comparison, ComparisonPlan};
-use crate::campaigns::recommend::{Candidate, Missed, Ranked, Requirements};
+use crate::campaigns::recommend::{Candidate, Missed, Ranked, Recommendation, Requirements, named};
 use crate::databases::settings::{Assumption, is_assumption};
 use crate::explain::{self, Requirement, Unmet};
 use crate::model::topology::Domain;
-use crate::runs::judge::Headline;
 use crate::support::escape::shell_word;
 use crate::support::time::{Nanos, show_duration};
 use crate::support::wording::{millis, percent_as_option, percent_in_table, percentile};
 
 /// The width of the column with settings.
 const NAME: usize = 31;
-
-/// A recommendation and its evidence.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Recommendation<'r> {
-    /// The name of the system.
-    pub(crate) system: &'r str,
-    /// What was required.
-    pub(crate) requirements: &'r Requirements,
-    /// The settings that were simulated.
-    pub(crate) candidates: &'r [Candidate],
-    /// The number of settings that miss more requirements, or were slower in a first simulation.
-    pub(crate) others: usize,
-    /// The candidates in order of preference.
-    pub(crate) ranked: &'r [Ranked],
-    /// What was simulated.
-    pub(crate) plan: &'r ComparisonPlan,
-    /// The result of the simulation.
-    pub(crate) comparison: &'r Comparison,
-}
 
 /// What a recommendation is for, beyond its requirements.
 #[derive(Debug, Clone, Default)]
@@ -85,28 +64,6 @@ pub(crate) fn unmet_in_simulation(
 }
 
 impl Recommendation<'_> {
-    /// The best candidate, if it meets all requirements.
-    fn best(&self) -> Option<(&Candidate, &Ranked)> {
-        let is_best = |first: &&Ranked| first.missed.is_empty() && first.mean.is_some();
-        let first = self.ranked.first().filter(is_best)?;
-        Some((&self.candidates[first.candidate], first))
-    }
-
-    /// The recommended settings, or that there are none.
-    #[expect(clippy::disallowed_methods, reason = "a recommendation is no test")]
-    pub(crate) fn headline(&self) -> Headline {
-        if self.comparison.is_interrupted || self.comparison.rounds == 0 {
-            return Headline::inconclusive("stopped before the simulation was complete");
-        }
-        match self.best() {
-            Some((best, _)) => Headline::holds(format!("Recommended: {}", named(best))),
-            None => {
-                let text = format!("No settings of {} meet all requirements", self.system);
-                Headline::violated(text, false)
-            }
-        }
-    }
-
     /// The recommendation as text.
     pub(crate) fn text(&self) -> String {
         self.text_with(&Background::default())
@@ -287,11 +244,6 @@ impl Recommendation<'_> {
             "settings": self.ranked.iter().map(candidate).collect::<Vec<_>>(),
         })
     }
-}
-
-/// The settings, or that there is nothing to set.
-fn named(candidate: &Candidate) -> &str {
-    if candidate.settings.is_empty() { "the default settings" } else { &candidate.settings }
 }
 
 /// What settings give instead of a requirement that they miss.

@@ -8,7 +8,6 @@ use std::time::Duration;
 use quorate_checker::Cancel;
 
 use crate::databases::live::NotFound;
-use crate::databases::live::capabilities::MissingReadMode;
 use crate::support::process::Process;
 
 /// Why a live world cannot continue.
@@ -110,11 +109,6 @@ pub enum LiveError {
 }
 
 impl LiveError {
-    pub(crate) fn missing_read_mode(&self) -> Option<&MissingReadMode> {
-        let Self::SetUp { error, .. } = self else { return None };
-        error.get_ref()?.downcast_ref()
-    }
-
     /// An error of a node with this process.
     pub(super) fn node(node: &str, problem: String, process: Option<&Process>) -> Self {
         let log = process.map_or_else(|| "it is down".to_owned(), Process::log_end);

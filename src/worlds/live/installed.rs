@@ -338,7 +338,15 @@ impl Installed {
     /// Sets up the cluster. On a busy machine, that can take as long as the start of a node.
     fn prepare(&self) -> Result<(), LiveError> {
         let (system, max_wait) = (self.real.system.facts().name, self.max_wait.max(CHANGE));
-        let request = self.starter().prepare(&self.members.cluster());
+        let (starter, cluster) = (self.starter(), self.members.cluster());
+        let preparation = starter.prepare(&cluster);
+        let request = async move {
+            preparation.await?;
+            starter.check_read_mode(&cluster).await.map_err(|missing| {
+                let _ = cluster.spec().observed.missing_read_mode.set(missing.mode);
+                missing.to_string()
+            })
+        };
         let answer = self.health_checks.answer(request, max_wait);
         let prepared = loop {
             match answer.recv_timeout(ASK_EVERY) {
@@ -349,13 +357,7 @@ impl Installed {
                 }
             }
         };
-        prepared.map_err(|why| LiveError::Unprepared { system, why })?;
-        let check = self.starter().check_read_mode(&self.members.cluster());
-        let checked = self.health_checks.answer(check, max_wait).recv().unwrap_or(Ok(()));
-        checked.map_err(|missing| LiveError::SetUp {
-            what: "the clients",
-            error: io::Error::other(missing),
-        })
+        prepared.map_err(|why| LiveError::Unprepared { system, why })
     }
 
     /// Sends a request to the cluster, and waits for the response.

@@ -193,10 +193,11 @@ impl LiveCampaign {
         let (place, seed) = plan.trial(trial);
         let base = &plan.workloads[place];
         let mut run = self.run(&variant, seed, dir);
+        let lacks_read_mode =
+            variant.real().is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());
         match run.as_ref().err().and_then(|error| error.downcast_ref()) {
-            Some(why)
-                if LiveError::missing_read_mode(why).is_some()
-                    && base.varied.contains(&Aspect::Read) =>
+            Some(LiveError::Unprepared { why, .. })
+                if lacks_read_mode && base.varied.contains(&Aspect::Read) =>
             {
                 warn_once(&format!("runs go without a mode: {why}"));
                 let mut fixed = base.clone();

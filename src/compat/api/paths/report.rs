@@ -224,8 +224,16 @@ impl Recommendation<'_> {
     fn with_plan<'p>(
         &'p self,
         plan: &'p crate::campaigns::compare::ComparisonPlan,
-    ) -> inner::Recommendation<'p> {
+    ) -> crate::campaigns::recommend::Recommendation<'p> {
         let Self { system, requirements, candidates, others, ranked, comparison, .. } = *self;
-        inner::Recommendation { system, requirements, candidates, others, ranked, plan, comparison }
+        crate::campaigns::recommend::Recommendation {
+            system,
+            requirements,
+            candidates,
+            others,
+            ranked,
+            plan,
+            comparison,
+        }
     }
 }

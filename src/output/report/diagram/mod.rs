@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::chart::svg::{Picture, moved, text};
 use super::chart::{LETTER, THEME};
-use super::document::{self, Head};
+use super::frame::{self, Head};
 use super::nights::tone;
 use super::{Explained, fingerprint};
 use crate::explain::{Diagram, Group, Ruled};
@@ -170,7 +170,7 @@ impl Drawn<'_> {
                 }
                 section { h2 { "In full" } pre { (Explained { is_detailed: false, ..self.explained.clone() }.text()) } }
             }
-            (document::script(SCRIPT))
+            (frame::script(SCRIPT))
         };
         Head { title: &self.explained.headline(), style: &style, policy: Some(&policy) }.page(&body)
     }
