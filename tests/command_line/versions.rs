@@ -114,7 +114,7 @@ fn a_stored_run_passes_later_checks_only_if_its_revisions_agreed() {
         let anomaly = verdict["violations"][0]["anomaly"].as_str();
         assert_eq!(anomaly, (miscount > 0).then_some("version-order"));
         let run = shell.only_run();
-        shell.quorate(&format!("check {run}")).ends(of_checks);
+        shell.quorate(&format!("check {run}")).ends(of_run);
         shell.quorate(&format!("check {run}/history.jsonl --stream")).ends(of_checks);
         let verified = shell.quorate(&format!("verify {run} --json")).ends(of_checks).json();
         assert_eq!(verified["accepted"], true);

@@ -31,7 +31,10 @@ fn fails_with(script: &str, options: &str) -> String {
     assert!(shell.path(&format!("{run}/log/n1.log")).exists());
     assert!(shell.path(&format!("{run}/history.jsonl")).exists());
     assert!(!shell.path(&format!("{run}/disks")).exists(), "disks are left");
-    assert_eq!(shell.json(&format!("{run}/run.json"))["status"], "running");
+    // A node that fails after its start ends the run with a result.
+    let has_result = shell.path(&format!("{run}/verdict.json")).exists();
+    let status = if has_result { "interrupted" } else { "running" };
+    assert_eq!(shell.json(&format!("{run}/run.json"))["status"], status);
     assert_nothing_runs_in(&shell.path(""));
     err
 }
