@@ -153,7 +153,10 @@ impl Witnesses<'_> {
                 all: reads.keys,
                 object: workload.clients.registers.object.noun().to_owned(),
             });
-        [silent, unread, left, refused_writes(workload, run)].into_iter().flatten().collect()
+        [silent, unread, left, refused_writes(workload, run), refused_reads(workload, run)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Whether the nodes of a program took part, and talked to each other.
