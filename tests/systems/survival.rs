@@ -91,6 +91,6 @@ fn a_node_that_exits_unexpectedly_stops_the_run_and_shows_its_log() {
     assert_eq!(checked[0]["verdict"], "unknown");
     assert_eq!(
         shell::read_json(&fs::read(shell.path(&format!("{run}/run.json"))).expect("it is there"))["status"],
-        "running"
+        "interrupted"
     );
 }
