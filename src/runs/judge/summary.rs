@@ -16,7 +16,7 @@ use crate::runs::run::Run;
 use crate::support::time::Nanos;
 use crate::workloads::{Expectation, RunSpec, Symptoms};
 
-/// The summary of a run. It agrees with the result of [`judge`](super::judge).
+/// The summary of a run. It agrees with the result of `judge`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
     /// The headline.

@@ -50,7 +50,7 @@ const NEAR_MISSES: &str = "near-misses.json";
 pub struct LiveCampaign {
     /// This program, which supervises the nodes.
     pub program: PathBuf,
-    /// Number of parallel runs; see [`can_run_in_parallel`].
+    /// Number of parallel runs; see `can_run_in_parallel`.
     pub jobs: usize,
     /// Whether near misses steer later runs. If not, runs are independent of each other.
     pub is_steered: bool,
