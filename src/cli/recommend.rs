@@ -171,7 +171,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         loses_rack: theory.zones.contains(&Domain::Rack),
     };
     if let Some(path) = &args.html {
-        let advice = recommendation.text_with(&background);
+        let advice = recommendation.text(&background);
         let advice = advice.split("\n\n").take(2).collect::<Vec<_>>().join("\n\n");
         let chosen =
             ranked.first().filter(|best| best.missed.is_empty()).map(|best| best.candidate);
@@ -184,11 +184,8 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
             }),
         )?;
     }
-    args.output.print(
-        || recommendation.json_with(&background),
-        || recommendation.text_with(&background),
-    )?;
-    let (headline, text) = (recommendation.headline(), || recommendation.text_with(&background));
+    args.output.print(|| recommendation.json(&background), || recommendation.text(&background))?;
+    let (headline, text) = (recommendation.headline(), || recommendation.text(&background));
     args.ci.write_result(("recommend", &deployment.system), &headline, text)?;
     Ok(Exit::of_headline(&headline))
 }

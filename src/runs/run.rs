@@ -214,7 +214,7 @@ pub(crate) fn run_live(
     run_with_notices(&mut *world, recorder, workload, seed, None, watch)
 }
 
-/// Like [`run_in`], but sends sentences for the user to `notices`.
+/// Runs a workload without a script in any world, and sends sentences for the user to `notices`.
 pub(crate) fn run_with_notices(
     world: &mut dyn World,
     recorder: Recorder<'_>,
@@ -254,15 +254,4 @@ pub(crate) fn start_live(
     seed: Seed,
 ) -> Result<Live, LiveError> {
     Live::launch(place, workload.for_world(kind), seed)
-}
-
-/// Runs a workload without a script in any world.
-pub(crate) fn run_in(
-    world: &mut impl World,
-    recorder: Recorder<'_>,
-    workload: &RunSpec,
-    seed: Seed,
-    watch: &mut dyn FnMut(Progress) -> bool,
-) -> Result<Run, RunError> {
-    Runner::new(workload, seed, world, recorder).run(watch)
 }

@@ -169,22 +169,11 @@ impl Comparison {
         let points = self.cells.iter().map(point).collect();
         Results { points, rounds, is_tight, is_interrupted, ..Results::default() }
     }
-
-    /// The fastest of the configurations that come nearest to the default requirements of `recommend`; `None` if fewer than two are eligible.
-    pub(crate) fn advice_for(&self, question: &ComparisonPlan) -> Option<Advice> {
-        let plan = Benchmark::from(question);
-        self.results(&plan).advice(&plan)
-    }
 }
 
 /// The theoretical upper bound of the fraction of stale reads: 0 if fresh reads are guaranteed, otherwise that of
 /// random quorums without propagation beyond the write quorum (Bailis et al. 2012). `None` if there is no bound, as
 /// with unequal links: quorums of nearby nodes miss each other more often than random ones.
-pub(crate) fn stale_at_most(workload: &RunSpec, condition: FaultScenario) -> Option<f64> {
-    stale_bound(workload, condition.into())
-}
-
-/// Like [`stale_at_most`], under any condition.
 pub(crate) fn stale_bound(workload: &RunSpec, scenario: Scenario) -> Option<f64> {
     let workload = &scenario.impose(workload);
     if workload.promise().condition.forbids(Anomaly::StaleRead) {

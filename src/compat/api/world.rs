@@ -89,11 +89,12 @@ pub fn run_in(
     seed: Seed,
     watch: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Run, RunError> {
-    run::run_in(
+    run::run_with_notices(
         &mut Adapter { world, passed_on: Vec::new(), applied: 0 },
         recorder,
         &workload.to_spec(),
         seed,
+        None,
         watch,
     )
 }

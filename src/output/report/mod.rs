@@ -44,10 +44,7 @@ pub use campaign::{campaign_json, near_misses_text};
 pub(crate) use campaign::{campaign_junit, campaign_markdown, campaign_text, scope_text};
 pub(crate) use ci::skipped_junit;
 pub use ci::{junit, markdown, one_line};
-pub(crate) use compare::{
-    Answer as PageAnswer, HDR_HEADER, comparison_csv, comparison_headline, comparison_json,
-    comparison_page, comparison_picture, comparison_table, hdr_lines,
-};
+pub(crate) use compare::{Answer as PageAnswer, HDR_HEADER, hdr_lines};
 pub(crate) use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
 pub(crate) use deployment::{Explained, assumed, required};

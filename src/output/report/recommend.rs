@@ -64,12 +64,7 @@ pub(crate) fn unmet_in_simulation(
 }
 
 impl Recommendation<'_> {
-    /// The recommendation as text.
-    pub(crate) fn text(&self) -> String {
-        self.text_with(&Background::default())
-    }
-
-    pub(crate) fn text_with(&self, background: &Background) -> String {
+    pub(crate) fn text(&self, background: &Background) -> String {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
         entry(&mut out, "required", &self.required(background));
         if let Some((best, _)) = self.best() {
@@ -199,12 +194,8 @@ impl Recommendation<'_> {
                the noise, the safer row comes first.\n"
     }
 
-    /// The recommendation as JSON. Times are in nanoseconds.
-    pub(crate) fn json(&self) -> Json {
-        self.json_with(&Background::default())
-    }
-
-    pub(crate) fn json_with(&self, background: &Background) -> Json {
+    /// Times are in nanoseconds.
+    pub(crate) fn json(&self, background: &Background) -> Json {
         let requirements = self.requirements;
         let candidate = |one: &Ranked| {
             let candidate = &self.candidates[one.candidate];

@@ -23,6 +23,7 @@ mod separate;
 mod staleness;
 mod summary;
 mod symptoms;
+mod totals;
 mod vanished;
 mod versions;
 
@@ -34,6 +35,7 @@ use quorate_checker::{
 };
 use serde::{Deserialize, Serialize};
 
+use self::totals::{Keys, Totals};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
 use crate::runs::run::{FinalReads, Recovery, Run};
@@ -65,7 +67,7 @@ pub use history::{CheckedProperty, HistoryResult, untested};
 pub use objects::{checked_as, read_as};
 pub use staleness::{OverallStaleness, OverallTimes};
 pub use summary::Summary;
-pub(crate) use summary::{gaps_of_streamed, streamed, summarize, summarize_with_grounds};
+pub(crate) use summary::{gaps_of_streamed, streamed, summarize_with_grounds};
 pub use symptoms::symptoms;
 
 pub use crate::support::statistics::quantile;
@@ -209,39 +211,21 @@ fn judge_in(
         end,
     } = Prechecked::at(workload, run, budget, depth == Depth::Report);
     let promise = workload.promise();
-    let mut certificate = recorded.certificate();
-    let mut verdict = Verdict::Valid;
-    let mut violations = Vec::new();
-    let mut engines = BTreeMap::new();
-    let (mut hierarchy, mut staleness) = (Hierarchy::default(), OverallStaleness::default());
     let mut checked = guarantee::checked(workload, promise.condition);
     let examined = match depth {
         Depth::Report => examine(&recorded, budget, until(workload), true, on_key),
         Depth::Headline => summary::examine_quickly(workload, &recorded, budget),
     };
-    for (number, Examined { result, more }) in examined.into_iter().enumerate() {
-        let key = result.key.as_ref().map(ToString::to_string).unwrap_or_default();
-        if let Some(mut more) = more {
-            final_values.complete(&key, &mut more.consistencies);
-            end.ending.decide_convergence(&key, &mut more.consistencies);
-            hierarchy.add(more.consistencies);
-            if object == Object::Register {
-                staleness.add(more.staleness);
-            }
-        } else if depth == Depth::Headline && summary::needs_hierarchy(&checked, result.verdict()) {
-            let mut consistencies = recorded.hierarchy_among(&checked, number, &result, budget);
-            end.ending.decide_convergence(&key, &mut consistencies);
-            hierarchy.add(consistencies);
-        }
-        verdict = verdict.max(result.verdict());
-        *engines.entry(result.engine.name()).or_default() += 1;
-        if depth == Depth::Report {
-            certificate.keys.push(result.certificate());
-        }
-        if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
-            violations.push(end.ending.named(object, Violation { key, anomaly, explanation }));
-        }
-    }
+    let keys = Keys {
+        depth,
+        object,
+        recorded: &recorded,
+        ending: &end.ending,
+        final_values: &final_values,
+        models: &checked,
+    };
+    let Totals { mut verdict, mut violations, mut hierarchy, staleness, engines, certificate } =
+        keys.add_up(examined, budget);
     violations.sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
     beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);

@@ -39,12 +39,7 @@ pub struct Summary {
     pub evidence: Evidence,
 }
 
-/// Checks a run and judges it.
-pub(crate) fn summarize(workload: &RunSpec, run: Run, budget: Budget) -> Summary {
-    summarize_with_grounds(workload, run, budget).0
-}
-
-/// Like [`summarize`], but also returns what the headline follows from, and the explanation of each anomaly.
+/// Checks a run and judges it. Also returns what the headline follows from, and the explanation of each anomaly.
 pub(crate) fn summarize_with_grounds(
     workload: &RunSpec,
     run: Run,

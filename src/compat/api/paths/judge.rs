@@ -26,7 +26,7 @@ pub fn judge(workload: &Workload, run: Run, budget: Budget, on_key: impl FnMut()
 
 /// Checks a run and judges it.
 pub fn summarize(workload: &Workload, run: Run, budget: Budget) -> Summary {
-    inner::summarize(&workload.to_spec(), run, budget)
+    summarize_with_grounds(&workload.to_spec(), run, budget).0
 }
 
 /// The headline of a run whose history was streamed to a file instead of kept in memory, and optionally checked while

@@ -3,12 +3,14 @@
 pub use crate::output::report::*;
 
 use crate::campaigns::compare::Comparison;
+use crate::campaigns::compare::verdict::Compared;
 use crate::campaigns::recommend::{Candidate, Ranked, Requirements};
 use crate::campaigns::torture::Tally;
 use crate::compat::api::paths::campaign::compare::ComparisonPlan;
 use crate::compat::api::workload::{Workload, to_specs};
 use crate::output::report as inner;
 use crate::runs::timing::Timing;
+use crate::support::escape::csv_cell;
 use crate::support::rng::Seed;
 use crate::support::time::Nanos;
 use crate::worlds::Traffic;
@@ -139,27 +141,27 @@ pub fn title(workload: &Workload) -> String {
 
 /// Whether every configuration kept its guarantee.
 pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -> Headline {
-    inner::comparison_headline(&question.to_inner(), comparison)
+    Compared::with(&question.to_inner(), comparison, |compared| compared.headline())
 }
 
 /// The headline, a table for each condition, and the recommendation.
 pub fn comparison_table(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    inner::comparison_table(&question.to_inner(), comparison)
+    Compared::with(&question.to_inner(), comparison, |compared| compared.table())
 }
 
 /// A comparison as JSON. Times are in nanoseconds; estimates have 95 % confidence intervals.
 pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Json {
-    inner::comparison_json(&question.to_inner(), comparison)
+    Compared::with(&question.to_inner(), comparison, |compared| compared.json())
 }
 
 /// A comparison as CSV, with a confidence interval beside each estimate.
 pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    inner::comparison_csv(&question.to_inner(), comparison)
+    Compared::with(&question.to_inner(), comparison, |compared| compared.csv(csv_cell))
 }
 
 /// A row of heat maps for each protocol, N and condition; for the settings of a database, their latencies.
 pub fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    inner::comparison_picture(&question.to_inner(), comparison)
+    Compared::with(&question.to_inner(), comparison, |compared| compared.picture())
 }
 
 /// A comparison as an HTML page. `result` replaces its headline and its recommendation.
@@ -168,7 +170,8 @@ pub fn comparison_page(
     comparison: &Comparison,
     result: Option<&str>,
 ) -> String {
-    inner::comparison_page(&question.to_inner(), comparison, result)
+    let answer = result.map(|text| PageAnswer::of_text(text, None));
+    Compared::with(&question.to_inner(), comparison, |compared| compared.page(answer))
 }
 
 impl VerdictFile {
@@ -213,12 +216,12 @@ impl Recommendation<'_> {
 
     /// The recommendation as text.
     pub fn text(&self) -> String {
-        self.with_plan(&self.plan.to_inner()).text()
+        self.with_plan(&self.plan.to_inner()).text(&Background::default())
     }
 
     /// The recommendation as JSON. Times are in nanoseconds.
     pub fn json(&self) -> Json {
-        self.with_plan(&self.plan.to_inner()).json()
+        self.with_plan(&self.plan.to_inner()).json(&Background::default())
     }
 
     fn with_plan<'p>(

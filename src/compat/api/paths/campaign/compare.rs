@@ -70,7 +70,7 @@ pub fn compare(
 /// random quorums without propagation beyond the write quorum (Bailis et al. 2012). `None` if there is no bound, as
 /// with unequal links: quorums of nearby nodes miss each other more often than random ones.
 pub fn stale_at_most(workload: &Workload, condition: FaultScenario) -> Option<f64> {
-    inner::stale_at_most(&workload.to_spec(), condition)
+    stale_bound(&workload.to_spec(), condition.into())
 }
 
 /// What a configuration guarantees under a condition.
@@ -81,6 +81,7 @@ pub fn promised(workload: &Workload, condition: FaultScenario) -> Promise {
 impl Comparison {
     /// The fastest of the configurations that come nearest to the default requirements of `recommend`; `None` if fewer than two are eligible.
     pub fn advice(&self, question: &ComparisonPlan) -> Option<Advice> {
-        self.advice_for(&question.to_inner())
+        let plan = Benchmark::from(&question.to_inner());
+        self.results(&plan).advice(&plan)
     }
 }

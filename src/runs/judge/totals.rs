@@ -1,0 +1,71 @@
+//! Adds up the results of the keys of a run.
+
+use std::collections::BTreeMap;
+
+use quorate_checker::{Budget, Certificate, Consistency, Finding, LoadedHistory, Verdict};
+
+use super::ending::Ending;
+use super::final_values::FinalValues;
+use super::summary::needs_hierarchy;
+use super::{Depth, Examined, Hierarchy, OverallStaleness, Violation};
+use crate::model::protocol::Object;
+
+/// The keys of a run, and what the end of the run says about them.
+pub(super) struct Keys<'k> {
+    pub(super) depth: Depth,
+    pub(super) object: Object,
+    pub(super) recorded: &'k LoadedHistory,
+    pub(super) ending: &'k Ending,
+    pub(super) final_values: &'k FinalValues,
+    /// The consistency models that the headline needs.
+    pub(super) models: &'k [Consistency],
+}
+
+pub(super) struct Totals {
+    pub(super) verdict: Verdict,
+    pub(super) violations: Vec<Violation>,
+    pub(super) hierarchy: Hierarchy,
+    pub(super) staleness: OverallStaleness,
+    pub(super) engines: BTreeMap<&'static str, u64>,
+    pub(super) certificate: Certificate,
+}
+
+impl Keys<'_> {
+    pub(super) fn add_up(self, examined: Vec<Examined>, budget: Budget) -> Totals {
+        let Self { depth, object, recorded, ending, final_values, models } = self;
+        let mut totals = Totals {
+            verdict: Verdict::Valid,
+            violations: Vec::new(),
+            hierarchy: Hierarchy::default(),
+            staleness: OverallStaleness::default(),
+            engines: BTreeMap::new(),
+            certificate: recorded.certificate(),
+        };
+        for (number, Examined { result, more }) in examined.into_iter().enumerate() {
+            let key = result.key.as_ref().map(ToString::to_string).unwrap_or_default();
+            if let Some(mut more) = more {
+                final_values.complete(&key, &mut more.consistencies);
+                ending.decide_convergence(&key, &mut more.consistencies);
+                totals.hierarchy.add(more.consistencies);
+                if object == Object::Register {
+                    totals.staleness.add(more.staleness);
+                }
+            } else if depth == Depth::Headline && needs_hierarchy(models, result.verdict()) {
+                let mut consistencies = recorded.hierarchy_among(models, number, &result, budget);
+                ending.decide_convergence(&key, &mut consistencies);
+                totals.hierarchy.add(consistencies);
+            }
+            totals.verdict = totals.verdict.max(result.verdict());
+            *totals.engines.entry(result.engine.name()).or_default() += 1;
+            if depth == Depth::Report {
+                totals.certificate.keys.push(result.certificate());
+            }
+            if let Finding::Invalid { anomaly, explanation, .. } = result.finding {
+                totals
+                    .violations
+                    .push(ending.named(object, Violation { key, anomaly, explanation }));
+            }
+        }
+        totals
+    }
+}
