@@ -22,7 +22,7 @@ pub(crate) const EARLIER: &[(u32, Migration)] = &[(1, add_parts), (4, unchanged)
 
 /// The migrations of `regressions.json` and `summary.json`.
 pub(crate) const EARLIER_REGRESSIONS: &[(u32, Migration)] =
-    &[(1, |file, _| assess_tests(&mut file["tests"]))];
+    &[(1, |file, _| assess_tests(&mut file["tests"])), (2, unchanged)];
 pub(crate) const EARLIER_SUMMARIES: &[(u32, Migration)] =
     &[(1, |file, _| assess_tests(&mut file["regressions"])), (2, unchanged)];
 

@@ -18,13 +18,13 @@ use super::saved::{Failure, Saved};
 use super::{remove, write_json};
 use crate::campaigns::listed;
 use crate::campaigns::torture::live::{LiveCampaign, draw_turn};
-use crate::campaigns::torture::{AssessedRow, Row, Search, reproduction, run_trial};
+use crate::campaigns::torture::{AssessedRow, CaveatsOfRuns, Row, Search, reproduction, run_trial};
 use crate::runs::judge::Headline;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
 use crate::support::statistics::{at_least_once, cautious_rate, trials_for_99_percent};
 use crate::support::wording::counted;
-use crate::workloads::{Expectation, File, RunSpec};
+use crate::workloads::{Caveats, Expectation, File, RunSpec};
 
 /// The fewest runs of real nodes.
 const REAL_RUNS_MIN: u64 = 3;
@@ -39,7 +39,7 @@ const REAL_ATTEMPTS: u64 = 2;
 const FILE: &str = "regressions.json";
 const FORMAT: Format = Format {
     name: "the results of regression tests",
-    version: 2,
+    version: 3,
     earlier: crate::campaigns::earlier::EARLIER_REGRESSIONS,
 };
 
@@ -85,6 +85,9 @@ pub(crate) struct Regression {
     /// The directory with the history and the logs of the real run that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) run: Option<PathBuf>,
+    /// What its runs found, assumed and left untested.
+    #[serde(default)]
+    pub(crate) caveats: Caveats,
 }
 
 /// The results of the regression tests with which a campaign has started.
@@ -123,6 +126,7 @@ struct Runs {
     /// The gap of the last one that tested nothing.
     untested: Option<Gap>,
     failure: Option<Observed>,
+    caveats: CaveatsOfRuns,
 }
 
 impl Runs {
@@ -320,7 +324,11 @@ impl RegressionTest {
                     .collect()
             });
             for (result, ((workload, seed), dir)) in results.into_iter().zip(planned) {
-                match result? {
+                let run = result?;
+                if let Some(run) = &run {
+                    done.caveats.add(&run.row);
+                }
+                match run {
                     Some(run) if self.fails(&run.row) && done.failure.is_none() => {
                         let observed = self
                             .observed(&run.row, Failure { workload, seed, evidence: run.evidence });
@@ -399,6 +407,8 @@ impl Regressions {
             None => test.simulate(runs, cancel, watch),
         };
         let assessment = all.assessment(needed, cancel.is_requested() || runs < needed);
+        let mut caveats = test.workload.caveats(None);
+        all.caveats.add_to(&mut caveats);
         let (done, mut failure) = (all.passed + u64::from(all.failure.is_some()), all.failure);
         let own = test.saved.as_ref().map(|saved| &saved.finding.signature);
         let chance =
@@ -448,6 +458,7 @@ impl Regressions {
             is_required: true,
             counterexample,
             run,
+            caveats,
         });
         Ok(self.tests.last_mut().expect("it was just added"))
     }

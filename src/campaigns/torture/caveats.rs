@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::Row;
+use super::{AssessedRow, Row};
 use crate::support::rng::Seed;
 use crate::support::text::without_numbers;
 use crate::support::wording::counted;
@@ -31,7 +31,13 @@ struct Alike {
 }
 
 impl CaveatsOfRuns {
-    pub(super) fn add(&mut self, &Row { trial, seed, .. }: &Row, mut caveats: Caveats) {
+    /// Simulated runs have no caveats of their own, and are not counted.
+    pub(crate) fn add(&mut self, run: &AssessedRow) {
+        let Some(mut caveats) = run.circumstances.as_ref().and_then(|known| known.caveats.clone())
+        else {
+            return;
+        };
+        let Row { trial, seed, .. } = run.row;
         self.runs += 1;
         for (known, lines) in self.lists.iter_mut().zip(caveats.lists_mut()) {
             let mut own = BTreeMap::<String, Vec<String>>::new();
@@ -66,7 +72,7 @@ impl CaveatsOfRuns {
                 lines.push(format!("in {runs} of {} runs, such as seed {seed}: {line}", self.runs));
             }
             if let rest @ 1.. = all.len().saturating_sub(LINES_MAX) {
-                lines.push(format!("rows.jsonl has {}", counted(rest as u64, "more kind")));
+                lines.push(format!("and {}", counted(rest as u64, "rarer kind")));
             }
         }
     }

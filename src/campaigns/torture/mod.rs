@@ -25,6 +25,7 @@ use anyhow::Result;
 use quorate_checker::Cancel;
 
 pub(crate) use assessed::{AssessedRow, failures, plain};
+pub(crate) use caveats::CaveatsOfRuns;
 pub use findings::{Group, Inconclusive, PLATEAU, Tally};
 pub use headline::grouped;
 pub(in crate::campaigns) use headline::with_reservations;

@@ -42,9 +42,7 @@ impl Reach {
         let mut faults = known.map_or_else(BTreeSet::new, |known| known.faults.clone());
         let has_unrecorded = known.is_none() && may_have_faults && workload.is_real();
         self.failed_starts += known.map_or(0, |known| known.failed_starts);
-        if let Some(caveats) = known.and_then(|known| known.caveats.clone()) {
-            self.caveats.add(row, caveats);
-        }
+        self.caveats.add(row);
         if row.is_failure()
             || matches!(assessment.conclusion(), Conclusion::Pass(_) | Conclusion::Violation)
         {

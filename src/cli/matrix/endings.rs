@@ -1,4 +1,4 @@
-//! However a run ends, `run`, a campaign of that one run, `check` and `report` have the same conclusion and caveats.
+//! However a run ends, `run`, a campaign of that one run, `check`, `report` and `regress` have the same conclusion and caveats.
 
 use std::fs;
 use std::path::Path;
@@ -10,15 +10,36 @@ use crate::runs::verdict::VerdictFile;
 
 const TEST: &str = "cli::matrix::endings::all_commands_agree_on_every_ending";
 
-/// A store, further fields for its clients, how its run is stopped, and the exit code of its headline.
-const ENDINGS: [(&str, &str, Ending, i32); 7] = [
-    ("HasLeader", "", Ending::Normal, 0),
-    ("Corrupts", "", Ending::Normal, 1),
-    ("AllTurnReadOnly", "recovery = \"5s\"", Ending::Normal, 1),
-    ("Exits", "", Ending::Normal, 1),
-    ("OneTurnsReadOnly", "", Ending::Normal, 2),
-    ("OneLosesKeys", "", Ending::Normal, 2),
-    ("0", "", Ending::CtrlC, 2),
+#[derive(Debug, Clone, Copy)]
+struct Case {
+    /// The name of a store of `faults`, or the number of a design of `stores`.
+    store: &'static str,
+    promise: &'static str,
+    /// Further fields for its clients.
+    clients: &'static str,
+    ending: Ending,
+    /// The exit code of its headline.
+    code: i32,
+}
+
+const LINEARIZABLE: &str = "linearizable";
+
+const fn case(store: &'static str, code: i32) -> Case {
+    Case { store, promise: LINEARIZABLE, clients: "", ending: Ending::Normal, code }
+}
+
+const ENDINGS: [Case; 10] = [
+    case("HasLeader", 0),
+    case("Corrupts", 1),
+    Case { clients: "recovery = \"5s\"", ..case("AllTurnReadOnly", 1) },
+    case("Exits", 1),
+    case("OneTurnsReadOnly", 2),
+    case("OneLosesKeys", 2),
+    Case { ending: Ending::CtrlC, ..case("0", 2) },
+    Case { ending: Ending::TimeLimit, clients: "settle = \"1h\"", ..case("0", 2) },
+    // All replicas of this store lag.
+    Case { promise: "eventual", ..case("4", 0) },
+    Case { promise: "regular", ..case("4", 1) },
 ];
 
 fn only_entry(dir: &Path) -> String {
@@ -28,10 +49,11 @@ fn only_entry(dir: &Path) -> String {
 }
 
 /// Returns the number of caveats.
-fn assert_agreement((store, clients, ending, code): (&str, &str, Ending, i32)) -> usize {
+fn assert_agreement(Case { store, promise, clients, ending, code }: Case) -> usize {
     let dir = tempfile::tempdir().unwrap();
     let workload = format!(
-        "about = \"{store}\"\n[http]\nstart = \"store\"\n[clients]\ncount = 6\nkeys = 2\nops = 600\n{clients}\n\
+        "about = \"{store}\"\n[http]\nstart = \"store\"\npromise = \"{promise}\"\n\
+         [clients]\ncount = 6\nkeys = 2\nops = 600\n{clients}\n\
          [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"500ms\"\nduration = \"100ms\"\n"
     );
     fs::write(dir.path().join("w.toml"), workload).unwrap();
@@ -62,7 +84,12 @@ fn assert_agreement((store, clients, ending, code): (&str, &str, Ending, i32)) -
         call(ending, "torture w.toml --runs 1 --seed-from 1 --shrink-runs 0 --store night");
     // These stores are deterministic, so this repeats the run of the campaign.
     let of_campaign = only_entry(&dir.path().join("night/runs"));
-    let run = call(ending, &format!("run {of_campaign}/workload.toml --seed 1 --store one"));
+    let command = format!("run {of_campaign}/workload.toml --seed 1 --store one");
+    let run = match ending {
+        // The time limit of `run` counts the time of the store.
+        Ending::TimeLimit => call(Ending::Normal, &format!("{command} --time-limit 1m")),
+        _ => call(ending, &command),
+    };
     let of_run = only_entry(&dir.path().join("one"));
     let VerdictFile { headline, mut caveats, .. } =
         VerdictFile::read(&Path::new(&of_run).join("verdict.json")).unwrap();
@@ -75,10 +102,15 @@ fn assert_agreement((store, clients, ending, code): (&str, &str, Ending, i32)) -
     assert_eq!(run.0, if store == "Exits" { 254 } else { code }, "{run:?}");
 
     let mut texts = run.1;
-    // A campaign keeps no history of a run that has passed.
-    for stored in if code == 0 { vec![of_run] } else { vec![of_run, of_campaign] } {
+    let mut dirs = vec![of_run];
+    // A campaign keeps no history of a run that has passed, and its time limit ends a run at another point.
+    if code != 0 && ending != Ending::TimeLimit {
+        dirs.push(of_campaign);
+    }
+    for stored in dirs {
         let (checked, shown) = call(Ending::Normal, &format!("check {stored}"));
-        assert_eq!(checked, code, "{store}: {shown:?}");
+        // `check` asks for linearizability, whatever the run has promised. It also shows the run's result.
+        assert_eq!(checked, if promise == LINEARIZABLE { code } else { 1 }, "{store}: {shown:?}");
         texts.extend(shown);
         texts.extend(call(Ending::Normal, &format!("report {stored}")).1);
     }
@@ -93,6 +125,11 @@ fn assert_agreement((store, clients, ending, code): (&str, &str, Ending, i32)) -
     if ending == Ending::Normal {
         texts.extend(campaign.1);
         texts.extend(call(Ending::Normal, "report night").1);
+    }
+    if code == 1 {
+        let (repeated, shown) = call(Ending::Normal, "regress night");
+        assert_eq!(repeated, code, "{store}: {shown:?}");
+        texts.extend(shown);
     }
     let caveats = caveats.lists_mut().map(std::mem::take).concat();
     for (text, caveat) in

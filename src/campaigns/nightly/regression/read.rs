@@ -14,7 +14,7 @@ use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::runs::judge::Headline;
 use crate::support::rng::Seed;
 use crate::support::text::warn_once;
-use crate::workloads::{Aspect, Expectation, File, RunSpec, slug};
+use crate::workloads::{Aspect, Caveats, Expectation, File, RunSpec, slug};
 
 /// What a user can do about a damaged test, besides restoring it.
 const WAY_OUT: &str = "delete it to stop testing it";
@@ -58,6 +58,7 @@ impl Regressions {
             is_required: true,
             counterexample: String::new(),
             run: None,
+            caveats: Caveats::default(),
         });
     }
 }

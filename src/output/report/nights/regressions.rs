@@ -2,13 +2,12 @@
 
 use crate::campaigns::nightly::Regression;
 use crate::output::report::Document;
-use crate::output::report::ci::{TestCase, block, suite};
+use crate::output::report::ci::{TestCase, suite};
 use crate::output::report::text::wrap;
 use crate::runs::judge::{Headline, Mark};
 use crate::support::escape;
 use crate::support::fit::{fit, fit_lines};
 use crate::support::wording::percent;
-use crate::workloads::Caveats;
 
 const CONFIDENCE: f64 = 0.95;
 
@@ -23,13 +22,12 @@ fn line(test: &Regression) -> String {
     format!("{} {}: {}{}", headline.mark.sign(), fit(id), fit(text), limit.unwrap_or_default())
 }
 
+fn document(test: &Regression) -> Document<'_> {
+    Document::new(&test.headline, &test.caveats).with_body(&test.counterexample)
+}
+
 pub(super) fn case(test: &Regression) -> TestCase {
-    let Regression { id, headline, seconds, counterexample, .. } = test;
-    Document::new(headline, Caveats::NONE).with_body(counterexample).test_case(
-        ("regressions", id),
-        *seconds,
-        &headline.text,
-    )
+    document(test).test_case(("regressions", &test.id), test.seconds, &test.headline.text)
 }
 
 pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> String {
@@ -40,6 +38,7 @@ pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> Str
             out += format!("  {line}").trim_end();
             out.push('\n');
         }
+        out += &document(test).with_body("").details();
         out.extend(
             test.run.as_ref().map(|run| format!("  history, logs and report: {}\n", run.display())),
         );
@@ -51,7 +50,7 @@ pub(crate) fn regressions_markdown(headline: &Headline, tests: &[Regression]) ->
     let mut out = format!("### {}\n\n", escape::markdown(&fit(&headline.to_string())));
     for test in tests {
         out += &format!("{}\n\n", escape::markdown(&line(test)));
-        out.extend((!test.counterexample.is_empty()).then(|| block(&test.counterexample)));
+        out += &document(test).markdown_details();
     }
     out
 }
