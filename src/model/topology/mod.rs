@@ -4,6 +4,7 @@
 //! number of nodes and partitions.
 
 mod layout;
+mod layout_index;
 mod node;
 mod origin;
 mod placement;

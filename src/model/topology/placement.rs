@@ -51,8 +51,8 @@ impl ReplicaSet {
 
 /// The nodes that may get the replicas of one region, in the order in which they are tried.
 pub(super) struct Candidates {
-    /// Each with the number of its rack. Those that are down come first.
-    nodes: [Vec<(usize, usize)>; 2],
+    /// Each with the number of its rack.
+    nodes: Vec<(usize, usize)>,
     racks: usize,
     replicas: usize,
     /// The least number of racks that these use, and the most in one.
@@ -61,13 +61,19 @@ pub(super) struct Candidates {
 
 impl Candidates {
     /// Possible replicas with as many nodes that are down as any, and then with as many preferred ones.
-    pub(super) fn worst(&self, is_preferred: impl Fn(usize) -> bool) -> Vec<usize> {
+    pub(super) fn worst(
+        &self,
+        is_down: &[bool],
+        is_preferred: impl Fn(usize) -> bool,
+    ) -> Vec<usize> {
         let (is_preferred, (racks, most)) = (&is_preferred, self.limits);
-        let in_order = self.nodes.iter().flat_map(|nodes| {
-            [true, false].into_iter().flat_map(move |wanted| {
-                nodes.iter().filter(move |(node, _)| is_preferred(*node) == wanted)
-            })
-        });
+        let in_order = [(true, true), (true, false), (false, true), (false, false)]
+            .into_iter()
+            .flat_map(|(down, preferred)| {
+                self.nodes.iter().filter(move |(node, _)| {
+                    is_down[*node] == down && is_preferred(*node) == preferred
+                })
+            });
         // Sets within these limits form a matroid, so the greedy choice is the best.
         let (mut repeats, mut used) = (self.replicas - racks, vec![0; self.racks]);
         let chosen = in_order.filter(|(_, rack)| {
@@ -87,7 +93,6 @@ impl Spread {
         self,
         topology: &Topology,
         (region, count): &(String, u16),
-        is_down: &[bool],
     ) -> Candidates {
         let mut racks: FxHashMap<(&str, &str), Vec<usize>> = FxHashMap::default();
         for node in topology.members(region) {
@@ -104,9 +109,9 @@ impl Spread {
             .iter()
             .enumerate()
             .flat_map(|(rack, nodes)| nodes.iter().map(move |node| (*node, rack)));
-        let nodes: (Vec<_>, Vec<_>) = all.partition(|(node, _)| is_down[*node]);
+
         Candidates {
-            nodes: nodes.into(),
+            nodes: all.collect(),
             racks: sizes.len(),
             replicas,
             limits: self.limits(replicas, &sizes),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::layout_index::LayoutIndex;
 use super::{Layout, Placement, ReplicaSet, Rules, Spread, Topology};
 
 /// With more kinds of replica sets, none are listed.
@@ -85,8 +86,9 @@ impl Layout<'_> {
                 (classes, sets.into_iter().map(|replicas| ReplicaSet::new("", replicas)).collect())
             }
         };
+        let index = LayoutIndex::new(*self);
         let of_region = |region: String| {
-            let rules = self.rules(&sets, &region);
+            let rules = index.rules(&sets, &region);
             (region, rules)
         };
         Some(AllRules {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::layout_index::LayoutIndex;
 use super::{Domain, Layout, Placement, Rules, Zones};
 use crate::model::quorum::Formula;
 
@@ -142,7 +143,7 @@ impl Tolerance {
 
 /// The rules that decide for the clients of a region.
 struct Audience<'a> {
-    layout: Layout<'a>,
+    index: &'a LayoutIndex<'a>,
     region: String,
     rules: Vec<Rules>,
 }
@@ -150,10 +151,10 @@ struct Audience<'a> {
 impl Audience<'_> {
     /// Applies a function to the rules of the keys that are worst off if these nodes are down.
     fn with_rules<T>(&self, is_down: &[bool], then: impl FnOnce(&[Rules]) -> T) -> T {
-        match self.layout.placement {
+        match self.index.layout.placement {
             Placement::Listed(_) => then(&self.rules),
             Placement::Spread(_) => {
-                then(&self.layout.rules(&self.layout.replica_sets(is_down, false), &self.region))
+                then(&self.index.rules(&self.index.replica_sets(is_down, false), &self.region))
             }
         }
     }
@@ -170,8 +171,8 @@ impl Audience<'_> {
 
     /// The live nodes without which less is served than `now`.
     fn needed(&self, is_down: &[bool], now: Service) -> Vec<usize> {
-        let nodes = &self.layout.topology.nodes;
-        if let Placement::Listed(_) = self.layout.placement {
+        let nodes = &self.index.layout.topology.nodes;
+        if let Placement::Listed(_) = self.index.layout.placement {
             let reads = self.rules.iter().map(|rules| &rules.reads).filter(|_| now.reads);
             let writes = self.rules.iter().map(|rules| &rules.writes).filter(|_| now.writes);
             let needed = |formula: &Formula| {
@@ -238,10 +239,10 @@ impl Audience<'_> {
         // A write is safe as long as the remaining nodes meet every set of holders.
         let keeps =
             |rules: &[Rules]| rules.iter().map(|rules| rules.holders.dual()).collect::<Vec<_>>();
-        let keeps = match self.layout.placement {
+        let keeps = match self.index.layout.placement {
             Placement::Spread(_) if is_down.contains(&true) => {
-                let sets = self.layout.replica_sets(&vec![false; is_down.len()], true);
-                keeps(&self.layout.rules(&sets, &self.region))
+                let sets = self.index.replica_sets(&vec![false; is_down.len()], true);
+                keeps(&self.index.rules(&sets, &self.region))
             }
             _ => keeps(&self.rules),
         };
@@ -264,9 +265,10 @@ impl Layout<'_> {
     pub fn tolerance(&self, clients_in: Option<&str>, failure: Option<&[f64]>) -> Tolerance {
         let nodes = &self.topology.nodes;
         let is_down: Vec<bool> = nodes.iter().map(|node| node.is_down).collect();
-        let sets = self.replica_sets(&is_down, true);
+        let index = LayoutIndex::new(*self);
+        let sets = index.replica_sets(&is_down, true);
         let audience =
-            |region: String| Audience { layout: *self, rules: self.rules(&sets, &region), region };
+            |region: String| Audience { index: &index, rules: index.rules(&sets, &region), region };
         let mut regions = self.client_regions();
         let only = clients_in.filter(|_| !regions[0].is_empty());
         regions.retain(|region| Some(region.as_str()) != only);
@@ -299,8 +301,9 @@ impl Layout<'_> {
 
     /// What all clients get while these nodes are down.
     pub(crate) fn service(&self, clients_in: Option<&str>, is_down: &[bool]) -> Service {
-        let sets = self.replica_sets(is_down, false);
-        let of_region = |region: &String| Service::of(&self.rules(&sets, region), is_down);
+        let index = LayoutIndex::new(*self);
+        let sets = index.replica_sets(is_down, false);
+        let of_region = |region: &String| Service::of(&index.rules(&sets, region), is_down);
         self.regions_of(clients_in).iter().map(of_region).fold(Service::ALL, Service::and)
     }
 
