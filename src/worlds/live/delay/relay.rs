@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tappers::{Interface, Tun};
 use tokio::net::unix::pipe::Receiver;
 use tokio::sync::mpsc;
+use tun_rs::{DeviceBuilder, SyncDevice};
 
 use super::peers;
 use crate::model::protocol::NodeId;
@@ -28,7 +28,7 @@ const MTU: usize = 65_000;
 /// The packets that a link holds. It drops further ones, as a router would.
 const IN_FLIGHT_MOST: usize = 100_000;
 
-type Device = Arc<Tun>;
+type Device = Arc<SyncDevice>;
 /// Packets, each with the time of its arrival.
 type Link = mpsc::Sender<(Instant, Vec<u8>)>;
 
@@ -74,10 +74,10 @@ impl Relay {
 }
 
 /// Creates a device in a namespace.
-fn open(namespace: &str) -> io::Result<Tun> {
+fn open(namespace: &str) -> io::Result<SyncDevice> {
     let create = || {
         enter(Some(namespace))?;
-        let mut device = Tun::new_named(Interface::new(DEVICE)?)?;
+        let device = DeviceBuilder::new().name(DEVICE).inherit_enable_state().build_sync()?;
         device.set_nonblocking(true).map(|()| device)
     };
     thread::scope(|scope| joined(scope.spawn(create))).map_err(|error: io::Error| {
