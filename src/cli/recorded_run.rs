@@ -39,7 +39,11 @@ impl RecordedRun {
             (run.has_failed, is_in_history) =
                 (has_failed(&result), result.verdict == Some(Verdict::Invalid));
             (run.headline, run.caveats) = (Some(result.headline), result.caveats);
-        } else if let Ok(failure) = fs::read_to_string(history.with_file_name(FAILURE)) {
+        }
+        // A campaign can fail a run whose own headline is only about an expected anomaly.
+        if !run.has_failed
+            && let Ok(failure) = fs::read_to_string(history.with_file_name(FAILURE))
+        {
             run.has_failed = true;
             run.headline =
                 Some(Headline::violated(failure.lines().next().unwrap_or_default(), false));

@@ -209,6 +209,12 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
 fn shrink_real(args: &ShrinkArgs, real: &RunSpec, interrupt: Interrupt) -> Result<Exit> {
     let path = args.path.join("verdict.json");
     let verdict = VerdictFile::read(&path).context("expected a run that has ended")?;
+    if verdict.verdict.is_none() {
+        anyhow::bail!(
+            "{}: a node has ended this run before its history was checked; expected a run with an anomaly",
+            args.path.display()
+        );
+    }
     let without_script = |why: String, exit| {
         let json = || json!({ "workload": real.name, "script": null, "why": why });
         args.output.print(json, || wrap(&format!("{}: {why}", real.name), 0, 2))?;

@@ -88,15 +88,16 @@ impl File {
     pub(crate) fn on_cluster_of(&self, other: &RunSpec) -> Resolved<RunSpec> {
         let mut file = self.clone();
         file.fields.retain(|name, _| !is_of_cluster(name));
-        let RunSpec { target, config, node_names, like, varied, expect, .. } = other.clone();
+        let RunSpec { mut target, config, node_names, like, varied, expect, .. } = other.clone();
+        // The next release belongs to the faults, and the isolation level to the load.
+        let has_upgrade = self.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
+        if !has_upgrade && let Some(real) = target.real_mut() {
+            real.spec_mut().programs.upgrade_to = None;
+        }
         let mut run = file.with_cluster(target, config, node_names)?;
-        let has_upgrade = run.has_fault(&FaultKind::UPGRADE);
+
         let has_transactions = run.clients.registers.object.has_transactions();
         if let Some(real) = run.target.real_mut() {
-            // These parts of a cluster belong to its load and its faults.
-            if !has_upgrade {
-                real.spec_mut().programs.upgrade_to = None;
-            }
             if !has_transactions {
                 real.modes.isolation = None;
             } else if real.modes.isolation.is_none() || varied.contains(&Aspect::Isolation) {

@@ -244,9 +244,13 @@ impl System for SystemView {
     fn prepare(&self, cluster: &Arc<Cluster>) -> Pending<Result<(), String>> {
         let Some(lifecycle) = self.row.lifecycle else { return done() };
         let (prepared, checked) = (lifecycle.prepare(cluster), lifecycle.check_read_mode(cluster));
+        let cluster = Arc::clone(cluster);
         Box::pin(async move {
             prepared.await?;
-            checked.await.map_err(|missing| missing.to_string())
+            checked.await.map_err(|missing| {
+                let _ = cluster.spec().observed.missing_read_mode.set(missing.mode);
+                missing.to_string()
+            })
         })
     }
 

@@ -1,7 +1,7 @@
 //! The texts of errors that no table explains, so that a user can classify them.
 //!
 //! A response has no room for a text. So each text gets an error of its own, which equals the general one and differs
-//! only in its address.
+//! only in its address, unless a user has named it.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
@@ -10,12 +10,15 @@ use super::KnownError;
 
 /// The table has a fixed size, so later texts are dropped.
 const TEXTS_MAX: usize = 2000;
+/// Further slots, for errors without a text: a full table must not drop the name that a user has given to an error.
+const NAMES_MAX: usize = 200;
+const SLOTS_MAX: usize = TEXTS_MAX + NAMES_MAX;
 const CHARS_MAX: usize = 240;
 
-static SLOTS: [OnceLock<(KnownError, String)>; TEXTS_MAX] = [const { OnceLock::new() }; TEXTS_MAX];
+static SLOTS: [OnceLock<(KnownError, String)>; SLOTS_MAX] = [const { OnceLock::new() }; SLOTS_MAX];
 
 struct Texts {
-    /// By the name and the meaning of the general error, and the text without its numbers.
+    /// By the name, the meaning and the reason of the general error, and the text without its numbers.
     errors: BTreeMap<(&'static str, bool, &'static str, String), &'static KnownError>,
     /// The first text of each, by its address.
     examples: BTreeMap<usize, &'static str>,
@@ -41,7 +44,7 @@ impl KnownError {
         let words: Vec<&str> = text.split_whitespace().collect();
         let text: String = words.join(" ").chars().take(CHARS_MAX).collect();
         let (code, rest) = text.split_once(' ').unwrap_or((&text, ""));
-        let key = (
+        let mut key = (
             name,
             self.is_definite,
             self.reason,
@@ -51,10 +54,19 @@ impl KnownError {
         if let Some(error) = texts.errors.get(&key) {
             return error;
         }
+        let is_full = texts.examples.len() >= TEXTS_MAX;
+        if is_full {
+            key.3.clear();
+            if let Some(error) = texts.errors.get(&key) {
+                return error;
+            }
+        }
         let Some(slot) = SLOTS.get(texts.errors.len()) else { return self };
         let (error, text) = slot.get_or_init(|| (Self { name, ..*self }, text));
         texts.errors.insert(key, error);
-        texts.examples.insert(std::ptr::from_ref(error).addr(), text);
+        if !is_full {
+            texts.examples.insert(std::ptr::from_ref(error).addr(), text);
+        }
         error
     }
 

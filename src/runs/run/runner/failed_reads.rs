@@ -30,7 +30,8 @@ pub(super) struct ReadPaths {
 impl ReadPaths {
     /// Notes a successful read. A few elections can move a key through all `nodes` once, but hardly twice.
     pub(super) fn add(&mut self, node: NodeId, key: Key, nodes: u16) {
-        if self.do_all_serve || self.readers.len() >= KEYS_MAX {
+        let has_room = self.readers.len() < KEYS_MAX || self.readers.contains_key(&key);
+        if self.do_all_serve || !has_room {
             return;
         }
         let (readers, has_full_round) = self.readers.entry(key).or_default();
