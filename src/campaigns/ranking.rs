@@ -9,6 +9,7 @@ use crate::databases::settings::Assumption;
 use crate::explain::Answer;
 use crate::model::promise::Condition;
 use crate::model::topology::Domain;
+use crate::support::sort::StableSort as _;
 use crate::support::statistics::Estimate;
 
 /// A difference in latency that does not count, as a share.
@@ -141,7 +142,7 @@ impl Entry {
 /// The places of these entries, the best first.
 pub(crate) fn order(entries: &[Entry]) -> Vec<usize> {
     let mut order: Vec<usize> = (0..entries.len()).collect();
-    order.sort_by(|one, other| {
+    order.stable_sort_by(|one, other| {
         let (one, other) = (&entries[*one], &entries[*other]);
         one.distance().cmp(&other.distance()).then(one.by_speed(other))
     });
@@ -149,7 +150,7 @@ pub(crate) fn order(entries: &[Entry]) -> Vec<usize> {
     let is_tied =
         |entry: &Entry| entry.distance() == fastest.distance() && !entry.is_slower(fastest);
     // The sort is stable, so speed still decides among equals, and among all that are not tied.
-    order.sort_by_key(|place| {
+    order.stable_sort_by_key(|place| {
         let entry = &entries[*place];
         Reverse(is_tied(entry).then_some((entry.safety, Reverse(entry.changes))))
     });

@@ -18,6 +18,7 @@ use crate::model::promise::{Condition, Hazards, Promise, Survived};
 use crate::model::protocol::{Configuration, Durability};
 use crate::model::topology::Domain;
 use crate::runs::judge::{Headline, Judgement};
+use crate::support::sort::StableSort as _;
 use crate::support::statistics::Estimate;
 use crate::support::time::Nanos;
 
@@ -154,7 +155,7 @@ pub fn candidates_of(
         .map(|(index, _)| usual.system.settings[index].option)
         .collect();
     let mut variations = usual.variations(|setting| !given.contains(&setting.option));
-    variations.sort_by_key(|choice: &DatabaseSettings<'_>| {
+    variations.stable_sort_by_key(|choice: &DatabaseSettings<'_>| {
         usual.values.iter().zip(&choice.values).filter(|(usual, other)| usual != other).count()
     });
     let (mut tried, mut distinct, mut candidates) = (Vec::new(), Vec::new(), Vec::new());
@@ -341,7 +342,7 @@ fn sort_by_mean(ranked: &mut [Ranked], candidates: &[Candidate]) {
             is_weak && one.staleness != Some(0.0),
         )
     };
-    ranked.sort_by(|one, other| {
+    ranked.stable_sort_by(|one, other| {
         let missed = one.missed.len().cmp(&other.missed.len());
         missed.then(nearest(one).cmp(&nearest(other))).then(mean(one).total_cmp(&mean(other)))
     });

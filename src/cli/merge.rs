@@ -19,6 +19,7 @@ use crate::campaigns::torture::{
     read_workloads,
 };
 use crate::support::leftovers::TempDir;
+use crate::support::sort::StableSort as _;
 
 const EXAMPLES: &str = "Examples:
   quorate merge shard-1 shard-2 shard-3 --into night --junit torture.xml
@@ -115,7 +116,7 @@ fn by_campaign(stores: Vec<PathBuf>) -> Result<Vec<Vec<PathBuf>>> {
             None => campaigns.push((About::of(&store)?.started, manifest, vec![store])),
         }
     }
-    campaigns.sort_by(|one, other| one.0.cmp(&other.0));
+    campaigns.stable_sort_by(|one, other| one.0.cmp(&other.0));
     Ok(campaigns.into_iter().map(|(.., stores)| stores).collect())
 }
 

@@ -17,7 +17,7 @@ use crate::campaigns::recommend::{
 };
 use crate::model::promise::Condition;
 use crate::model::topology::Domain;
-use crate::output::report::{Background, PageAnswer};
+use crate::output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
 
 const EXAMPLES: &str = "Examples:
   quorate recommend cassandra --rf 3 --consistency weakly-regular
@@ -144,7 +144,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
     all.retain(|one| one.missed.len() <= fewest.max(1));
     let Finalists { candidates, plan, comparison, ranked } =
         args.finalists(all, &requirements, interrupt)?;
-    let recommendation = Recommendation {
+    let recommendation = RecommendationReport(Recommendation {
         system: &deployment.system,
         requirements: &requirements,
         candidates: &candidates,
@@ -152,7 +152,7 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         ranked: &ranked,
         plan: &plan,
         comparison: &comparison,
-    };
+    });
     let best = ranked.first().map(|best| &candidates[best.candidate].config);
     let answer = best
         .map(|config| deployment.answer(dataset, &config.choice()?, &question))
@@ -179,8 +179,11 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
         write_file(
             path,
             &Compared::with(&plan, &comparison, |compared| {
-                Compared { provenance: Some(&super::compare::provenance()), ..compared }
-                    .page(answer)
+                ComparisonReport(Compared {
+                    provenance: Some(&super::compare::provenance()),
+                    ..compared
+                })
+                .page(answer)
             }),
         )?;
     }

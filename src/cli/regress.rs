@@ -28,6 +28,7 @@ use crate::campaigns::torture::Plan;
 use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
 use crate::databases::live::Existing;
 use crate::output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
+use crate::support::sort::StableSort as _;
 use crate::support::time::{Nanos, parse_duration};
 use crate::workloads::{File, Overrides, RunSpec};
 use crate::worlds::Target;
@@ -125,7 +126,7 @@ impl Suite {
         unreadable.retain(|test| !self.has(&test.id));
         self.unreadable.extend(unreadable);
         // A time limit should first cut those short that have been gone for long.
-        tests.sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
+        tests.stable_sort_by_key(|test| seen.get(&test.id).map(|it| it.nights_since));
         for mut test in tests {
             test.varied = None;
             if self.tests.iter().any(|planned| planned.test.id == test.id) {

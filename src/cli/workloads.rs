@@ -11,6 +11,7 @@ use super::Exit;
 use super::output::{OutputArgs, write_file};
 use crate::databases::MODELLED_SYSTEMS;
 use crate::output::report::{counted, entry_at};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::list;
 use crate::workloads::{BuiltIn, File};
 
@@ -69,7 +70,7 @@ pub(super) fn workloads(args: &WorkloadsArgs) -> Result<Exit> {
 fn listing() -> String {
     let (mut text, mut before) = (String::new(), "");
     let mut all: Vec<BuiltIn> = BuiltIn::all().collect();
-    all.sort_by_key(|one| !one.full_name().starts_with("first-steps/"));
+    all.stable_sort_by_key(|one| !one.full_name().starts_with("first-steps/"));
     for one in all {
         let folder = one.full_name().trim_end_matches(one.name());
         if std::mem::replace(&mut before, folder) != folder {

@@ -9,6 +9,7 @@ use crate::cluster::{
 };
 use crate::databases::settings::{DatabaseSetting, System, Value};
 use crate::model::topology::{Node, Origin, Placement, Role, Spread};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::{counted, plural};
 
 impl Deployment {
@@ -185,7 +186,7 @@ impl Deployment {
         let is_free = |node: &Node| !node.is_down && !node.roles.iter().any(|it| it.is_separate());
         let mut hosts = self.topology.such(|node| node.has_data() && is_free(node));
         let busy = self.busy_node();
-        hosts.sort_by_key(|node| Some(*node) != busy);
+        hosts.stable_sort_by_key(|node| Some(*node) != busy);
         for (controller, host) in separate.into_iter().zip(hosts) {
             // A node without roles counts for nothing, and the indices of the others stay.
             let roles = std::mem::take(&mut self.topology.nodes[controller].roles);

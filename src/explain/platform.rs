@@ -4,6 +4,7 @@ use super::{Question, Requirement, Requirements, Severity, Weakness, operations}
 use crate::cluster::{Dataset, Deployment, Risk, RiskKind};
 use crate::databases::settings::DatabaseSettings;
 use crate::model::topology::{Domain, Node, Role, Service};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::counted;
 
 /// A risk that matters for a dataset.
@@ -116,7 +117,7 @@ impl Deployment {
                 spare,
             }));
         }
-        all.sort_by_key(|exposure| exposure.weakness.severity);
+        all.stable_sort_by_key(|exposure| exposure.weakness.severity);
         Ok(all)
     }
 }

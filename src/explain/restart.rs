@@ -8,6 +8,7 @@ use crate::cluster::{Deployment, Impairment};
 use crate::databases::given;
 use crate::databases::settings::System;
 use crate::model::topology::{Domain, Node, Placement, Role};
+use crate::support::sort::StableSort as _;
 
 /// How all live nodes can be restarted without stopping reads or writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -71,7 +72,7 @@ impl Deployment {
         }
         steps.retain(|step| !step.is_empty());
         let primaries = self.primaries(system);
-        steps.sort_by_key(|step| step.iter().any(|node| primaries.contains(node)));
+        steps.stable_sort_by_key(|step| step.iter().any(|node| primaries.contains(node)));
         let steps: Vec<Vec<String>> = steps.iter().map(|step| self.names(step)).collect();
         let mut managed = self.clone();
         for group in &review.groups {

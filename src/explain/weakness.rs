@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::Answer;
 use crate::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure, some_of};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::or_list;
 
 /// The kinds of weaknesses, the worst first.
@@ -166,7 +167,7 @@ impl Weakness {
         for text in &guarantee.warnings {
             add(Severity::Setting, text.clone());
         }
-        all.sort_by_key(|weakness| weakness.severity);
+        all.stable_sort_by_key(|weakness| weakness.severity);
         all
     }
 }

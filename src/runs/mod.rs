@@ -6,4 +6,5 @@ pub mod record;
 pub(crate) mod run;
 pub mod store;
 pub mod timing;
+pub(crate) mod trace;
 pub(crate) mod verdict;

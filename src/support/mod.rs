@@ -9,6 +9,7 @@ pub(crate) mod machine;
 pub(crate) mod memory;
 pub mod process;
 pub mod rng;
+pub(crate) mod sort;
 pub(crate) mod statistics;
 pub mod text;
 pub mod time;

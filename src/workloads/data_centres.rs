@@ -8,6 +8,7 @@ use super::resolve::one_of;
 use crate::model::latency::Latency;
 use crate::model::protocol::{Configuration, Contact, Level, Levels, NodeId, Protocol};
 use crate::model::quorum::{NodeSet, Zone};
+use crate::support::sort::StableSort as _;
 use crate::support::time::MILLISECOND;
 use crate::support::wording::list;
 
@@ -160,7 +161,7 @@ pub(super) fn link(
     links.extend(apart);
     if config.data_centres.len() > 1 {
         // The order must not depend on which links the file lists.
-        links.sort_by_key(|(from, to, _)| (*from, *to));
+        links.stable_sort_by_key(|(from, to, _)| (*from, *to));
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use crate::explain::{Requirement, Requirements};
 use crate::model::promise::{Condition, Survived, keeps_acknowledged};
 use crate::model::protocol::{Configuration, Object};
 use crate::runs::judge::Judgement;
+use crate::support::sort::StableSort as _;
 use crate::support::statistics::Estimate;
 use crate::support::wording::{counted, percent_in_table};
 
@@ -306,7 +307,7 @@ impl Results {
         reasons.extend(
             limit.and_then(|most| too_stale(row, first, most)).map(|why| (Missed::Staleness, why)),
         );
-        reasons.sort_by_key(|(missed, _)| *missed);
+        reasons.stable_sort_by_key(|(missed, _)| *missed);
         reasons.dedup_by_key(|(missed, _)| *missed);
         let missed: Vec<Missed> = reasons.iter().map(|(missed, _)| *missed).collect();
         let mix = row.workload.clients.registers.mix;

@@ -6,6 +6,7 @@ use super::{Benchmark, ClientStats, Measurements, NodeModel, Row, Scenario};
 use crate::model::promise::Condition;
 use crate::runs::life::Recorded;
 use crate::runs::run::RunError;
+use crate::support::sort::StableSort as _;
 use crate::support::time::{Nanos, SECOND};
 
 /// One configuration under one condition at one rate.
@@ -174,7 +175,7 @@ impl Results {
         let place = |point: &Point| {
             (plan.scenarios.iter().position(|one| *one == point.scenario), point.row)
         };
-        self.points.sort_by(|one, other| {
+        self.points.stable_sort_by(|one, other| {
             place(one).cmp(&place(other)).then(one.rate.total_cmp(&other.rate))
         });
         self.mark_best(plan);

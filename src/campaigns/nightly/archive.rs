@@ -21,6 +21,7 @@ use crate::runs::store::now;
 use crate::support::escape;
 use crate::support::format::Format;
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::support::text::warn_once;
 use crate::worlds::live::MESSAGE_LOG;
 
@@ -151,7 +152,7 @@ impl Archive {
         for store in self.stores()? {
             nights.extend(Night::read(&store)?.map(|night| (store, night)));
         }
-        nights.sort_by(|(_, one), (_, other)| one.about.started.cmp(&other.about.started));
+        nights.stable_sort_by(|(_, one), (_, other)| one.about.started.cmp(&other.about.started));
         Ok(nights)
     }
 

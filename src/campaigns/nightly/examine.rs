@@ -24,6 +24,7 @@ use crate::model::promise::{Hazards, promise};
 use crate::runs::judge::summarize_with_grounds;
 use crate::runs::run::simulate;
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::workloads::{File, RunSpec, slug};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
@@ -85,7 +86,7 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
     }
     let mut all = Vec::new();
     for ((workload, anomaly), mut rows) in groups {
-        rows.sort_by_key(|row| row.trial);
+        rows.stable_sort_by_key(|row| row.trial);
         let (base, ops) = (&campaign.workloads[workload], campaign.manifest.ops);
         let mut found: Vec<Observed> = Vec::new();
         for (nth, row) in rows.iter().enumerate() {
@@ -132,7 +133,7 @@ pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observe
 fn generalised(base: &RunSpec, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
     let Some(saved) = one.saved.as_ref().filter(|_| !base.is_real()) else { return one };
     let mut candidates = one.signature.explained_by(false).split_off(1);
-    candidates.sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
+    candidates.stable_sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
     let shown = candidates.iter().find_map(|wanted| {
         let mut failures = failures_with(base, |kind| wanted.allows(kind), effort, cancel);
         let (anomaly, variant, seed) = failures.find(|(anomaly, ..)| *anomaly == wanted.anomaly)?;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::campaigns::torture::live::NODE_FAILURE;
 use crate::model::nemesis::FaultKind;
 use crate::support::process::Crash;
+use crate::support::sort::StableSort as _;
 use crate::workloads::{RunSpec, slug};
 use crate::worlds::scheduler::{Script, ScriptLine};
 
@@ -102,7 +103,7 @@ impl Signature {
                 |needs: &BTreeSet<String>| needs.iter().filter(|it| *it != need).cloned().collect();
             subsets.extend(subsets.iter().map(without).collect::<Vec<_>>());
         }
-        subsets.sort_by_key(|needs| std::cmp::Reverse(needs.len()));
+        subsets.stable_sort_by_key(|needs| std::cmp::Reverse(needs.len()));
         let with = |anomaly: &str, needs: &BTreeSet<String>| Self {
             anomaly: anomaly.to_owned(),
             needs: needs.clone(),

@@ -10,6 +10,7 @@ use super::signature::Signature;
 use super::trend::{Sightings, sightings};
 use super::{Memory, Night, Regression};
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::support::statistics::{Estimate, at_least_once, cautious_rate};
 
 /// A fault that this many failures had is needed. With fewer, it may have been in all of them by chance.
@@ -100,7 +101,7 @@ pub(super) fn identify(
 ) -> Vec<Observed> {
     let is_known = |signature: &Signature| memory.is_known(&signature.id());
     let was_seen = |signature: &Signature| seen.contains(&signature.id());
-    observed.sort_by_key(|one| (one.signature.rank(), one.failures.is_empty()));
+    observed.stable_sort_by_key(|one| (one.signature.rank(), one.failures.is_empty()));
     let mut findings: Vec<Observed> = Vec::new();
     for mut one in observed {
         // An entry that accepts a crash by its message alone stays in force.
@@ -201,7 +202,7 @@ pub(super) fn compare(
         }
     };
     let mut findings: Vec<Finding> = signatures.into_iter().map(finding).collect();
-    findings.sort_by_key(|finding| (finding.status, std::cmp::Reverse(finding.failures)));
+    findings.stable_sort_by_key(|finding| (finding.status, std::cmp::Reverse(finding.failures)));
     findings
 }
 

@@ -11,6 +11,7 @@ use super::{
     Archive, Campaign, FINDINGS, Finding, Memory, Night, Regression, SUMMARY, Saved, has_results,
     or_damage, with_way_out,
 };
+use crate::support::sort::StableSort as _;
 use crate::support::text::warn_once;
 
 /// When and how often a finding was seen.
@@ -169,7 +170,7 @@ impl Trend {
     }
 
     fn sort(&mut self) {
-        self.nights.sort_by(|one, other| one.about.started.cmp(&other.about.started));
+        self.nights.stable_sort_by(|one, other| one.about.started.cmp(&other.about.started));
     }
 
     fn add(&mut self, saved: Vec<Saved>) {

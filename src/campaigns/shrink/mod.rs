@@ -17,6 +17,7 @@ use quorate_checker::{Anomaly, Budget, Cancel, Function, Op, Proof, RegisterOpti
 use crate::runs::judge::{anomalies_of, most_telling};
 use crate::runs::run::{Run, simulate_recording};
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::support::time::Nanos;
 use crate::workloads::{Expectation, NeedsRegisters, RunSpec};
 use crate::worlds::scheduler::{Script, ScriptLine};
@@ -147,7 +148,7 @@ fn what_to_show(
 ) -> Result<(Anomaly, Size), Unshrinkable> {
     let (run, recording) = record(workload, seed, workload.clients.ops, cancel);
     let mut found: Vec<Anomaly> = anomalies_of(workload, &run, cancel);
-    found.sort_by_key(|anomaly| most_telling(workload.expect, *anomaly));
+    found.stable_sort_by_key(|anomaly| most_telling(workload.expect, *anomaly));
     found.dedup();
     let was_called_lost = |wanted: Anomaly| {
         let today =

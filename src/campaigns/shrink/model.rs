@@ -12,7 +12,7 @@ const STEPS_MOST: u64 = 3_000_000;
 /// The number of failing runs that are shrunk, since each ends in another local minimum.
 const ATTEMPTS: usize = 5;
 
-/// The smallest script found in which a [model](Workload::model) shows an anomaly, under the kinds of faults that it
+/// The smallest script found in which a [model](RunSpec::model) shows an anomaly, under the kinds of faults that it
 /// has. `None` if the search found none, which does not prove that there is none.
 pub(crate) fn shrink_in_model(model: &RunSpec, anomaly: Anomaly, cancel: Cancel) -> Option<Shrunk> {
     let mut search = GuidedSearch::new(model, model.nemesis.clone(), Check::Streaming, Seed(1));

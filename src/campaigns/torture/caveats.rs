@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{AssessedRow, Row};
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::support::text::without_numbers;
 use crate::support::wording::counted;
 use crate::workloads::Caveats;
@@ -63,7 +64,7 @@ impl CaveatsOfRuns {
                 .flat_map(|alike| alike.examples.iter().map(move |line| (line, alike)))
                 .collect();
             all.retain(|(line, _)| !lines.contains(line));
-            all.sort_by_key(|(_, alike)| Reverse(alike.runs));
+            all.stable_sort_by_key(|(_, alike)| Reverse(alike.runs));
             if self.runs == 1 {
                 lines.extend(all.into_iter().map(|(line, _)| line.clone()));
                 continue;

@@ -13,6 +13,7 @@ use super::{AssessedRow, Reach};
 use crate::campaigns::guided::NearMiss;
 use crate::runs::judge::Judgement;
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::workloads::RunSpec;
 
 /// After this many consecutive trials without new coverage, further seeds are unlikely to find anything.
@@ -231,8 +232,8 @@ impl Tally {
 
     /// Sorts everything into an order that does not depend on which trials finished first.
     pub(super) fn sort(&mut self) {
-        self.groups.sort_by_key(|group| (!group.is_failure, group.trial));
-        self.inconclusive.sort_by_key(|alike| alike.trial);
+        self.groups.stable_sort_by_key(|group| (!group.is_failure, group.trial));
+        self.inconclusive.stable_sort_by_key(|alike| alike.trial);
         self.nothing_new = self.coverage.nothing_new();
     }
 

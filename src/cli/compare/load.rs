@@ -9,6 +9,7 @@ use crate::cli::requirements::share;
 use crate::databases::live::{Existing, VALUE_SIZE_MAX};
 use crate::model::generator::{KeyDistribution, Mix, Shape};
 use crate::model::protocol::Object;
+use crate::support::sort::StableSort as _;
 use crate::support::time::{Nanos, parse_duration};
 use crate::support::wording::list;
 use crate::workloads::{File, Overrides};
@@ -102,7 +103,7 @@ fn rates(text: &str) -> Result<Rates, String> {
             .ok_or_else(|| "expected a lower rate and a higher one, such as 100..20k".to_owned());
     }
     let mut rates = text.split(',').map(one).collect::<Result<Vec<f64>, String>>()?;
-    rates.sort_by(f64::total_cmp);
+    rates.stable_sort_by(f64::total_cmp);
     rates.dedup();
     Ok(Rates::These(rates))
 }

@@ -15,7 +15,7 @@ use crate::cli::interrupt::Interrupt;
 use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
-use crate::output::report::{HDR_HEADER, command_entry, entry, hdr_lines};
+use crate::output::report::{ComparisonReport, HDR_HEADER, command_entry, entry, hdr_lines};
 use crate::runs::record::save_gaps_beside;
 use crate::runs::store;
 use crate::support::{escape, machine};
@@ -97,7 +97,7 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     let planned =
         Compared { plan, results: &nothing, regressions: None, provenance: Some(&provenance) };
     if args.dry_run {
-        print(&planned.plan_as_text())?;
+        print(&ComparisonReport(planned).plan_as_text())?;
         return Ok(Exit::AsExpected);
     }
     let mut results = measure(args, planned)?;
@@ -110,17 +110,16 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     let regressions = Regressions::of(compared, baseline.as_ref());
     let compared = Compared { regressions: regressions.as_ref(), ..compared };
     let history = results.violation.as_ref().map(|_| save_violation(args, compared)).transpose()?;
+    let report = ComparisonReport(compared);
     let json = || {
-        let mut json = compared.json();
+        let mut json = report.json();
         json["violating_history"] = history.as_ref().map(|path| path.display().to_string()).into();
         json
     };
     let files: [(&Option<PathBuf>, &dyn Fn() -> String); 3] = [
-        (&args.csv, &|| {
-            compared.csv(if args.raw { escape::raw_csv_cell } else { escape::csv_cell })
-        }),
-        (&args.html, &|| compared.page(None)),
-        (&args.svg, &|| compared.picture()),
+        (&args.csv, &|| report.csv(if args.raw { escape::raw_csv_cell } else { escape::csv_cell })),
+        (&args.html, &|| report.page(None)),
+        (&args.svg, &|| report.picture()),
     ];
     for (path, contents) in files {
         path.iter().try_for_each(|path| write_file(path, &contents()))?;
@@ -128,7 +127,7 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     let saved = args.save.as_ref().map(|path| saved_as(path, args.baseline.as_deref(), compared));
     saved.iter().try_for_each(|path| replace_file(path, &format!("{:#}\n", json())))?;
     let text = || {
-        let mut text = compared.table();
+        let mut text = report.table();
         if let Some(path) = saved.as_ref().filter(|_| saved == args.save) {
             text.push('\n');
             entry(
@@ -245,7 +244,7 @@ fn save_violation(args: &CompareArgs, compared: Compared<'_>) -> Result<PathBuf>
         if let Some((_, (.., gaps))) = &compared.results.violation {
             save_gaps_beside(&path, gaps)?;
         }
-        compared.write_violation(&mut out)?;
+        ComparisonReport(compared).write_violation(&mut out)?;
         out.flush().map(|()| store.join(path.file_name().unwrap_or_default()))
     };
     save().with_context(|| format!("cannot save the history of a violation in {}", store.display()))

@@ -11,6 +11,7 @@ use clap::{Arg, Command, CommandFactory as _};
 use super::Cli;
 use super::terminal::columns;
 use crate::output::report::entry_at;
+use crate::support::sort::StableSort as _;
 
 const TASKS: [(&str, &[&str]); 6] = [
     ("The three jobs", &["explain", "torture", "compare"]),
@@ -136,7 +137,7 @@ fn by_subject(command: Command) -> Command {
     };
     let mut options: Vec<&Arg> =
         command.get_arguments().filter(|arg| is_large && !arg.is_positional()).collect();
-    options.sort_by_key(|arg| place(arg));
+    options.stable_sort_by_key(|arg| place(arg));
     let ids: Vec<String> = options.iter().map(|arg| arg.get_id().to_string()).collect();
     let command = ids.iter().fold(command, |command, id| command.mut_arg(id, |arg| arg));
     command.mut_args(|arg| {

@@ -8,6 +8,7 @@ use crate::databases::manifests::repository::{Repository, extension, nearest};
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, native};
 use crate::model::topology::{Node, Origin};
+use crate::support::sort::StableSort as _;
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["cassandra", "k8ssandra", "scylla", "datastax", "keyspace"],
@@ -62,7 +63,7 @@ fn add_clients(deployment: &mut Deployment, settings: &[&(String, Tree)]) -> Res
             _ => {}
         }
     }
-    all.sort_by_key(|(_, level, _)| LEVELS.iter().position(|it| it == level));
+    all.stable_sort_by_key(|(_, level, _)| LEVELS.iter().position(|it| it == level));
     for (option, other) in [("read", "write"), ("write", "read")] {
         let own: Vec<_> = all
             .iter()

@@ -10,6 +10,7 @@ use crate::cluster::{Dataset, Deployment, Impairment, Knowledge, Source, Unknown
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, note_on, uniform};
 use crate::model::topology::{Node, Origin, Role};
+use crate::support::sort::StableSort as _;
 
 pub(super) const FORMAT: Format = Format {
     system: "etcd",
@@ -100,7 +101,7 @@ fn read(files: &[File<'_>]) -> Result<Deployment, String> {
     let impairments = output.apply_reports(&mut notes)?;
     knowledge.unknowns.extend(output.unknowns());
     let mut nodes: Vec<Node> = output.members.into_values().map(|member| member.node).collect();
-    nodes.sort_by(|one, other| one.name.cmp(&other.name));
+    nodes.stable_sort_by(|one, other| one.name.cmp(&other.name));
     if nodes.iter().any(|node| node.origins.role == Origin::Assumed) {
         knowledge
             .unknowns
@@ -226,7 +227,7 @@ impl<'a> Output<'a> {
     /// Without a list, an endpoint that tells no ID gets a number.
     fn add_endpoints_as_members(&mut self) {
         let mut reports: Vec<&Report<'a>> = self.reports.iter().collect();
-        reports.sort_by_key(|report| report.status.is_none());
+        reports.stable_sort_by_key(|report| report.status.is_none());
         for (number, Report { line, endpoint, status, .. }) in (0..).zip(reports) {
             if self.members.values().all(|member| !member.clients.contains(endpoint)) {
                 let (id, is_learner) = status.map_or((number, false), |it| (it.id, it.is_learner));

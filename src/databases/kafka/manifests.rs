@@ -13,6 +13,7 @@ use crate::cluster::{Dataset, Deployment, Otherwise, Replication, Unknown};
 use crate::databases::manifests::tree::{Tree, last};
 use crate::databases::manifests::{Manifests, described};
 use crate::model::topology::{Node, Origin, Placement, Spread};
+use crate::support::sort::StableSort as _;
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["kafka", "msk", "bootstrap.servers"],
@@ -151,7 +152,7 @@ impl Kafka<'_> {
         };
         let mut all = self.brokers.iter().map(of_broker).collect::<Result<Vec<_>, String>>()?;
         all.extend(all.is_empty().then_some((SETTINGS[index].default, Origin::Assumed)));
-        all.sort_by_key(|(value, _)| *value);
+        all.stable_sort_by_key(|(value, _)| *value);
         Ok(all)
     }
 

@@ -3,6 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 
 use crate::databases::files::file::{File, Line};
+use crate::support::sort::StableSort as _;
 
 pub(super) const AUTOMATIC: &str = ".auto.conf";
 const INCLUDE_DIR: &str = "include_dir";
@@ -99,7 +100,7 @@ pub(super) fn included_by(
     if matches.iter().any(|(_, path, _)| *path != matches[0].1) {
         return Err(line.wrong(line.text, "only one of the given paths to end like this one"));
     }
-    matches.sort_by_key(|(.., at)| Path::new(files[*at].path).file_name());
+    matches.stable_sort_by_key(|(.., at)| Path::new(files[*at].path).file_name());
     Ok(Some(matches.into_iter().map(|(.., at)| at).collect()))
 }
 

@@ -7,6 +7,7 @@ use crate::cluster::{Dataset, Deployment, Knowledge, Otherwise, Unknown};
 use crate::databases::files::file::{File, Line};
 use crate::databases::files::{Format, is_loopback, note_on, uniform};
 use crate::model::topology::{Node, NodeOrigins, Origin, Role};
+use crate::support::sort::StableSort as _;
 
 pub(super) const FORMAT: Format = Format {
     system: "redis",
@@ -189,7 +190,7 @@ impl<'a> Members<'a> {
         }));
         let mut replicas: Vec<_> =
             servers.iter().filter(|server| server.primary.is_some()).collect();
-        replicas.sort_by_key(|replica| replica.address(self.is_local).is_none());
+        replicas.stable_sort_by_key(|replica| replica.address(self.is_local).is_none());
         let mut guessed = Vec::new();
         for replica in replicas {
             let role = if replica.is_passive { Role::Passive } else { Role::Voter };

@@ -10,6 +10,7 @@ use crate::explain::procedures::Task;
 use crate::explain::step::Steps;
 use crate::explain::{Answer, Question};
 use crate::model::topology::{Node, Role, Topology};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::{plural, some_of};
 
 /// The search for a safe order gives up after so many states.
@@ -105,7 +106,7 @@ impl<'a> Reconfiguration<'a> {
         let (dead, mut live): (Vec<Node>, Vec<Node>) =
             lacking(own, target).into_iter().rev().partition(|node| node.is_down);
         // Otherwise a node that is about to go might take over.
-        live.sort_by_key(|node| node.is(Role::Primary));
+        live.stable_sort_by_key(|node| node.is(Role::Primary));
         let mut moves: Vec<Move> = dead.into_iter().map(Move::Remove).collect();
         moves.extend(lacking(target, own).into_iter().map(Move::Add));
         moves.extend(live.into_iter().map(Move::Remove));

@@ -8,6 +8,7 @@ use crate::cluster::{Dataset, Deployment, Replication};
 use crate::databases::settings::{System, Value};
 use crate::explain::{Answer, Group, Requirement};
 use crate::model::topology::{Node, Origin, Placement, Role};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::counted;
 
 /// Larger clusters get no further nodes or replicas.
@@ -180,7 +181,7 @@ fn settings(deployment: &Deployment) -> Vec<Edit> {
             ((other < place, other.abs_diff(place)), Edit::Set(index, value))
         }));
     }
-    all.sort_by_key(|(distance, _)| *distance);
+    all.stable_sort_by_key(|(distance, _)| *distance);
     all.into_iter().map(|(_, edit)| edit).collect()
 }
 

@@ -7,6 +7,7 @@ use super::change::{Change, Damage, DamageKind, Link, MessageAction, Staleness};
 use super::directions::Directions;
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::Rng;
+use crate::support::sort::StableSort as _;
 
 /// The nodes that a fault affects, or the shape of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -76,7 +77,7 @@ impl Targets {
             Self::Halves | Self::MajorityRing | Self::Bridge | Self::OneWay => n / 2,
             Self::DataCentre => {
                 let hit = config.data_centre(nodes[0]);
-                nodes.sort_by_key(|node| config.data_centre(*node) != hit);
+                nodes.stable_sort_by_key(|node| config.data_centre(*node) != hit);
                 nodes.partition_point(|node| config.data_centre(*node) == hit)
             }
         }
@@ -143,7 +144,7 @@ impl Draw<'_> {
     ) -> (Vec<NodeId>, usize) {
         let mut nodes: Vec<NodeId> = (0..self.config.n).collect();
         nodes.shuffle(self.rng);
-        nodes.sort_by_key(|node| (self.last.contains(*node), Some(*node) != self.first));
+        nodes.stable_sort_by_key(|node| (self.last.contains(*node), Some(*node) != self.first));
         let is_able = |targets: &Targets| {
             let mut nodes = nodes.clone();
             let count = targets.count(self.config, &mut nodes);
@@ -154,11 +155,11 @@ impl Draw<'_> {
         self.drawn = *choices.choose(self.rng).expect("a fault has targets");
         if self.drawn == Targets::Leader {
             let leader = (self.leader)();
-            nodes.sort_by_key(|node| Some(*node) != leader);
+            nodes.stable_sort_by_key(|node| Some(*node) != leader);
         }
         let mut count = self.drawn.count(self.config, &mut nodes);
         if let Some(candidates) = self.candidates {
-            nodes.sort_by_key(|node| !candidates.contains(*node));
+            nodes.stable_sort_by_key(|node| !candidates.contains(*node));
             count = count.min(candidates.len().into());
         }
         self.hit = nodes[..count].iter().copied().collect();

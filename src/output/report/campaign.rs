@@ -147,7 +147,10 @@ fn reproduction(workloads: &[RunSpec], group: &Group) -> String {
 pub(crate) fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> String {
     let mut out = String::new();
     if let Some(choice) = workload.real().filter(|_| workload.own_server().is_none()) {
-        Tested::of(choice).with_version(version.unwrap_or_default()).write(&mut out);
+        super::tested::write(
+            &Tested::of(choice).with_version(version.unwrap_or_default()),
+            &mut out,
+        );
     }
     let in_runs = |name: &str, runs: &u64| format!("{name} in {}", counted(*runs, "run"));
     let guarantees: Vec<String> =

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use crate::model::nemesis::FaultKind;
 use crate::runs::judge::{FaultCost, Outage};
+use crate::support::sort::StableSort as _;
 use crate::support::time::SECOND;
 use crate::support::wording::counted;
 
@@ -16,14 +17,14 @@ pub(super) fn table(costs: &[FaultCost], lost_writes: u64) -> String {
         return String::new();
     }
     let mut shown: Vec<&FaultCost> = costs.iter().collect();
-    shown.sort_by_key(|cost| {
+    shown.stable_sort_by_key(|cost| {
         Reverse((
             cost.lost_writes,
             cost.writes.map(Outage::length).max(cost.reads.map(Outage::length)),
         ))
     });
     shown.truncate(ROWS_MAX);
-    shown.sort_by_key(|cost| cost.from_ns);
+    shown.stable_sort_by_key(|cost| cost.from_ns);
     let head = ["at", "writes down", "reads down", "lost writes", "fault"].map(str::to_owned);
     let row = |cost: &&FaultCost| {
         let [writes, reads] = [cost.writes, cost.reads]

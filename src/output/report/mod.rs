@@ -5,7 +5,6 @@ mod campaign;
 
 mod chart;
 mod ci;
-mod clocks;
 mod compare;
 mod context;
 mod data_centres;
@@ -31,8 +30,9 @@ mod spacetime;
 mod staleness;
 mod tested;
 mod text;
-mod trace;
 
+pub(crate) use crate::runs::trace::Builder as TraceBuilder;
+pub use crate::runs::trace::{FaultSpan, Faults, Operation, Trace};
 pub use crate::runs::verdict::{
     ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
 };
@@ -44,13 +44,12 @@ pub use campaign::{campaign_json, near_misses_text};
 pub(crate) use campaign::{campaign_junit, campaign_markdown, campaign_text, scope_text};
 pub(crate) use ci::skipped_junit;
 pub use ci::{junit, markdown, one_line};
-pub(crate) use compare::{Answer as PageAnswer, HDR_HEADER, hdr_lines};
+pub(crate) use compare::{Answer as PageAnswer, ComparisonReport, HDR_HEADER, hdr_lines};
 pub(crate) use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
 pub(crate) use deployment::{Explained, assumed, required};
 pub(crate) use diagram::Drawn;
 pub(crate) use document::Document;
-pub use faults::{FaultSpan, Faults};
 pub(crate) use frame::Head;
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
 pub(crate) use html::{diagram_count, page_with, policy_of};
@@ -65,7 +64,9 @@ pub(crate) use promise::{guarantee_json, guarantee_text, survival};
 pub(crate) use quorum::quorum_headline;
 pub use quorum::{explained, explained_json};
 pub use quorum_svg::drawing;
-pub(crate) use recommend::{Background, measured_requirements, unmet_in_simulation};
+pub(crate) use recommend::{
+    Background, RecommendationReport, measured_requirements, unmet_in_simulation,
+};
 pub(crate) use repository::Linted;
 pub(crate) use run_gaps::gaps_of_run;
 pub(crate) use runs::{ListedRun, href, runs_junit, runs_page};
@@ -74,8 +75,6 @@ pub(crate) use spacetime::{behind, script_picture};
 pub use staleness::staleness;
 pub(crate) use text::{RunText, judged, judged_with_timing, title};
 pub use text::{counted, explanation, hierarchy, isolation, not_linearizable_either};
-pub(crate) use trace::Builder as TraceBuilder;
-pub use trace::{Operation, Trace};
 
 /// The style sheet that all pages share.
 pub const STYLE: &str = concat!(include_str!("style/theme.css"), include_str!("style/base.css"));

@@ -1,5 +1,7 @@
 //! A recommendation as text and JSON.
 
+use std::ops::Deref;
+
 use serde_json::{Value as Json, json};
 
 use super::text::guarantee;
@@ -63,7 +65,19 @@ pub(crate) fn unmet_in_simulation(
     one.missed.iter().map(unmet).collect()
 }
 
-impl Recommendation<'_> {
+/// Writes a recommendation in each format.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RecommendationReport<'r>(pub(crate) Recommendation<'r>);
+
+impl<'r> Deref for RecommendationReport<'r> {
+    type Target = Recommendation<'r>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl RecommendationReport<'_> {
     pub(crate) fn text(&self, background: &Background) -> String {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
         entry(&mut out, "required", &self.required(background));

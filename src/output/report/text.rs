@@ -195,7 +195,7 @@ fn real_system(out: &mut String, workload: &RunSpec, timing: &Timing) {
         );
     }
     if let Some(choice) = workload.real() {
-        Tested::of(choice).write(out);
+        super::tested::write(&Tested::of(choice), out);
         let names = choice.vendor_names(workload.config.n);
         if !names.is_empty() {
             entry(out, "modes", &names.join(", "));

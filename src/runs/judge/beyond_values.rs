@@ -7,6 +7,7 @@ use quorate_checker::{Consistency, Gap, Verdict};
 
 use super::{Hierarchy, Violation, corruption, most_telling, vanished, versions};
 use crate::runs::run::Run;
+use crate::support::sort::StableSort as _;
 use crate::workloads::RunSpec;
 
 /// The violations of a run that a check of its values cannot find.
@@ -68,7 +69,8 @@ impl BeyondValues {
                 }
             }
         }
-        violations
-            .sort_by_key(|found| (is_allowed(found), most_telling(workload.expect, found.anomaly)));
+        violations.stable_sort_by_key(|found| {
+            (is_allowed(found), most_telling(workload.expect, found.anomaly))
+        });
     }
 }

@@ -39,6 +39,7 @@ use self::totals::{Keys, Totals};
 use crate::model::promise::{Condition, Promise};
 use crate::model::protocol::Object;
 use crate::runs::run::{FinalReads, Recovery, Run};
+use crate::support::sort::StableSort as _;
 use crate::workloads::{Expectation, RunSpec, Symptoms};
 use crate::worlds::scheduler::Scheduler;
 use beyond_values::BeyondValues;
@@ -169,12 +170,12 @@ pub(crate) fn judge(workload: &RunSpec, run: Run, budget: Budget, on_key: impl F
     judge_with_grounds(workload, run, budget, on_key).0
 }
 
-/// How much a judge finds out. The headline is the same.
+/// How much a judge finds out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Depth {
     /// All consistency models, the staleness and the certificate, on all cores.
     Report,
-    /// Only what the headline needs, on one core.
+    /// Only what the headline needs, on one core. The search for counters and sets gives up sooner.
     Headline,
 }
 
@@ -226,7 +227,7 @@ fn judge_in(
     };
     let Totals { mut verdict, mut violations, mut hierarchy, staleness, engines, certificate } =
         keys.add_up(examined, budget);
-    violations.sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
+    violations.stable_sort_by_key(|violation| most_telling(workload.expect, violation.anomaly));
     beyond_values.add_to(workload, &mut violations, &mut verdict, &mut hierarchy);
     let promised = at_promised_level(&recorded, promise.condition, budget);
     let hierarchy = hierarchy.of(object);

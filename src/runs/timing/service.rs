@@ -8,6 +8,7 @@ use super::store::StoreEvidence;
 use crate::model::client::{KnownError, Response};
 use crate::model::nemesis::Directions;
 use crate::model::protocol::{NodeId, NodeSet};
+use crate::support::sort::StableSort as _;
 use crate::support::time::Nanos;
 use crate::worlds::Failovers;
 
@@ -72,7 +73,7 @@ pub(crate) struct Service {
 
 fn by_frequency(counts: &BTreeMap<&'static str, u64>) -> Vec<(&'static str, u64)> {
     let mut all: Vec<_> = counts.iter().map(|(text, count)| (*text, *count)).collect();
-    all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    all.stable_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     all
 }
 

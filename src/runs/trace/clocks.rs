@@ -7,14 +7,14 @@ use quorate_checker::{Datum, Event};
 use crate::support::fit::fit;
 
 #[derive(Debug, Default)]
-pub(super) struct Clocks {
+pub(crate) struct Clocks {
     /// For each node, when its clock was set and to which offset, both in nanoseconds.
     nodes: BTreeMap<String, Vec<(i64, i64)>>,
 }
 
 impl Clocks {
     /// Processes a nemesis event.
-    pub(super) fn push(&mut self, event: &Event, time: i64) {
+    pub(crate) fn push(&mut self, event: &Event, time: i64) {
         let Datum::Map(entries) = &event.value else { return };
         let under = |name: &str| {
             entries.iter().find(|(key, _)| key.as_name() == Some(name)).map(|(_, value)| value)
@@ -39,7 +39,7 @@ impl Clocks {
     }
 
     /// The offset over time of each clock that was ever set, as a step function with two points per step.
-    pub(super) fn steps(&self, from: i64, end: i64) -> Vec<(&str, Vec<(i64, i64)>)> {
+    pub(crate) fn steps(&self, from: i64, end: i64) -> Vec<(&str, Vec<(i64, i64)>)> {
         let steps = |set: &Vec<(i64, i64)>| {
             let mut steps = vec![(from, 0)];
             let mut last = 0;

@@ -1,11 +1,10 @@
 //! Faults over time, from the nemesis events of a history. Understands Jepsen's `start-…` and `stop-…`.
 
-use std::collections::BTreeSet;
-
 use quorate_checker::{Datum, Event, EventKind};
 
-use super::chart::{Colour, places};
-use super::trace::shown;
+use crate::support::sort::StableSort as _;
+
+use super::shown;
 use crate::model::nemesis::{FaultKind, targets_in_words};
 use crate::support::fit::{fit, fit_line};
 
@@ -20,19 +19,6 @@ pub struct FaultSpan {
     pub from: i64,
     /// When it was healed.
     pub to: i64,
-}
-
-/// The kinds of these faults in the order of their appearance, each with its colour.
-pub(super) fn kinds(faults: &[FaultSpan]) -> Vec<(&str, Colour)> {
-    use Colour::{Fault, Green, Lime, Olive, Purple, Rose};
-    // The space-time diagram has the same colours, in `picture.css`.
-    let usual = ["partition", "crash", "pause", "slow-links", "skew-clocks"];
-    let colours = [Fault, Rose, Olive, Lime, Green, Purple];
-    let mut seen = BTreeSet::new();
-    let names = faults.iter().map(|span| span.kind.as_str());
-    let names: Vec<&str> = names.filter(|name| seen.insert(*name)).collect();
-    let places = places(&names, &usual, colours.len());
-    names.into_iter().zip(places).map(|(name, place)| (name, colours[place])).collect()
 }
 
 /// An active fault.
@@ -116,7 +102,7 @@ impl Faults {
     }
 
     /// All faults in the order of their injection, each with its targets in words. Faults that were never healed last until `end`.
-    pub(super) fn finish(mut self, has_times: bool, end: i64) -> Vec<(FaultSpan, String)> {
+    pub(crate) fn finish(mut self, has_times: bool, end: i64) -> Vec<(FaultSpan, String)> {
         let pick = |position: u32, time: i64| if has_times { time } else { position.into() };
         let rest = self.on.drain(..).map(|on| (on, None));
         let over = self.over.drain(..).map(|(on, position, time)| (on, Some((position, time))));
@@ -134,7 +120,7 @@ impl Faults {
                 )
             })
             .collect();
-        spans.sort_by_key(|(span, _)| span.from);
+        spans.stable_sort_by_key(|(span, _)| span.from);
         spans
     }
 }
@@ -216,19 +202,6 @@ mod tests {
             + &line(8, "pause", r#""value":{"nodes":["n3"]}"#);
         let expected = [("crash", 1, 5), ("crash", 2, 3), ("skew-clocks", 6, 7), ("pause", 8, 100)];
         assert_eq!(spans(&lines), expected.map(|(kind, from, to)| (kind.to_owned(), from, to)));
-    }
-
-    #[test]
-    fn kinds_differ_in_colour_and_the_usual_ones_keep_theirs() {
-        let span =
-            |kind: &str| FaultSpan { kind: kind.into(), what: String::new(), from: 0, to: 1 };
-        let faults = ["wipe", "crash", "wipe", "compact", "partition"].map(span);
-        let expected = [Colour::Purple, Colour::Rose, Colour::Olive, Colour::Fault];
-        let (names, colours): (Vec<_>, Vec<_>) = kinds(&faults).into_iter().unzip();
-        assert_eq!(
-            (names, colours),
-            (vec!["wipe", "crash", "compact", "partition"], expected.into())
-        );
     }
 
     #[test]

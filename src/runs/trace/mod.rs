@@ -1,5 +1,8 @@
 //! A history prepared for display: operations with their times, their values as text, and the faults.
 
+mod clocks;
+mod faults;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use quorate_checker::{
@@ -7,15 +10,15 @@ use quorate_checker::{
 };
 use rustc_hash::FxHashMap;
 
-use super::clocks::Clocks;
-use super::faults::{FaultSpan, Faults};
+use self::clocks::Clocks;
+pub use self::faults::{FaultSpan, Faults};
 use crate::model::protocol::NODE_COUNT_MAX;
 use crate::runs::judge::{Evidence, Headline, OverallStaleness};
 use crate::runs::verdict::{ConditionResult, VerdictFile};
 use crate::support::fit::fit;
 
 /// Stands for a missing text or value.
-pub(super) const NONE: u32 = u32::MAX;
+pub(crate) const NONE: u32 = u32::MAX;
 
 /// One operation. Texts, processes and functions are indices into the lists of the [`Trace`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,17 +53,17 @@ pub struct Trace {
     /// All faults, in the order of their beginnings.
     pub faults: Vec<FaultSpan>,
     /// The targets of each fault, in words.
-    pub(super) fault_targets: Vec<String>,
+    pub(crate) fault_targets: Vec<String>,
     /// The nodes that operations name.
     nodes: Vec<String>,
     /// The node of each operation, as an index into `nodes`, or [`NONE`]. Empty until an operation names one.
-    pub(super) operation_nodes: Vec<u32>,
+    pub(crate) operation_nodes: Vec<u32>,
     /// The wall-clock time at which the history begins, if its first event says so.
     pub(crate) origin: Option<String>,
     /// Clock offsets of the nodes.
-    pub(super) clocks: Clocks,
+    pub(crate) clocks: Clocks,
     /// The time in which the clients waited for the cluster to settle, before their final reads.
-    pub(super) pause: Option<[i64; 2]>,
+    pub(crate) pause: Option<[i64; 2]>,
     /// Whether times are in nanoseconds. If some event has no time, they are positions of events.
     pub has_times: bool,
     /// The time of the last event.
@@ -88,12 +91,12 @@ impl Trace {
         self.operations.binary_search_by_key(&call, |operation| operation.call).ok()
     }
 
-    pub(super) fn node_names(&self) -> &[String] {
+    pub(crate) fn node_names(&self) -> &[String] {
         &self.nodes
     }
 
     /// The node of the operation with this index, if it names one.
-    pub(super) fn node_of(&self, operation: usize) -> Option<&str> {
+    pub(crate) fn node_of(&self, operation: usize) -> Option<&str> {
         self.nodes.get(*self.operation_nodes.get(operation)? as usize).map(String::as_str)
     }
 }
@@ -294,12 +297,12 @@ impl Builder {
 }
 
 /// A value as text for display.
-pub(super) fn shown(datum: &Datum) -> String {
+pub(crate) fn shown(datum: &Datum) -> String {
     fit(&datum.to_string())
 }
 
 /// A register's value as text for display.
-pub(super) fn shown_value(value: &Value) -> String {
+pub(crate) fn shown_value(value: &Value) -> String {
     fit(&value.to_string())
 }
 

@@ -28,6 +28,7 @@ use crate::runs::store::RunDir;
 use crate::runs::timing::{MissingWrites, Quantiles, Timing};
 use crate::support::format::Format;
 use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
 use crate::support::statistics::quantile;
 use crate::support::time::Nanos;
 use crate::workloads::{Caveats, RunSpec};
@@ -379,7 +380,7 @@ impl VerdictFile {
 
     /// Moves the violation with this title to the front, if there is one.
     pub(crate) fn begin_with(&mut self, title: &str) {
-        self.violations.sort_by_key(|violation| violation.counterexample.title != title);
+        self.violations.stable_sort_by_key(|violation| violation.counterexample.title != title);
     }
 
     /// All counterexamples, that to the guarantee first.

@@ -146,22 +146,26 @@ pub fn comparison_headline(question: &ComparisonPlan, comparison: &Comparison) -
 
 /// The headline, a table for each condition, and the recommendation.
 pub fn comparison_table(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    Compared::with(&question.to_inner(), comparison, |compared| compared.table())
+    Compared::with(&question.to_inner(), comparison, |compared| ComparisonReport(compared).table())
 }
 
 /// A comparison as JSON. Times are in nanoseconds; estimates have 95 % confidence intervals.
 pub fn comparison_json(question: &ComparisonPlan, comparison: &Comparison) -> Json {
-    Compared::with(&question.to_inner(), comparison, |compared| compared.json())
+    Compared::with(&question.to_inner(), comparison, |compared| ComparisonReport(compared).json())
 }
 
 /// A comparison as CSV, with a confidence interval beside each estimate.
 pub fn comparison_csv(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    Compared::with(&question.to_inner(), comparison, |compared| compared.csv(csv_cell))
+    Compared::with(&question.to_inner(), comparison, |compared| {
+        ComparisonReport(compared).csv(csv_cell)
+    })
 }
 
 /// A row of heat maps for each protocol, N and condition; for the settings of a database, their latencies.
 pub fn comparison_picture(question: &ComparisonPlan, comparison: &Comparison) -> String {
-    Compared::with(&question.to_inner(), comparison, |compared| compared.picture())
+    Compared::with(&question.to_inner(), comparison, |compared| {
+        ComparisonReport(compared).picture()
+    })
 }
 
 /// A comparison as an HTML page. `result` replaces its headline and its recommendation.
@@ -171,7 +175,9 @@ pub fn comparison_page(
     result: Option<&str>,
 ) -> String {
     let answer = result.map(|text| PageAnswer::of_text(text, None));
-    Compared::with(&question.to_inner(), comparison, |compared| compared.page(answer))
+    Compared::with(&question.to_inner(), comparison, |compared| {
+        ComparisonReport(compared).page(answer)
+    })
 }
 
 impl VerdictFile {
@@ -216,12 +222,12 @@ impl Recommendation<'_> {
 
     /// The recommendation as text.
     pub fn text(&self) -> String {
-        self.with_plan(&self.plan.to_inner()).text(&Background::default())
+        RecommendationReport(self.with_plan(&self.plan.to_inner())).text(&Background::default())
     }
 
     /// The recommendation as JSON. Times are in nanoseconds.
     pub fn json(&self) -> Json {
-        self.with_plan(&self.plan.to_inner()).json(&Background::default())
+        RecommendationReport(self.with_plan(&self.plan.to_inner())).json(&Background::default())
     }
 
     fn with_plan<'p>(

@@ -19,6 +19,7 @@ use crate::databases::cassandra::logins;
 use crate::databases::cassandra::strategy::Strategy;
 use crate::databases::given;
 use crate::model::topology::{Placement, Spread};
+use crate::support::sort::StableSort as _;
 
 const SCYLLA: &str = "ScyllaDB";
 
@@ -170,7 +171,7 @@ pub(super) async fn describe(server: Endpoint) -> io::Result<View> {
     };
     // Many clusters have the default name, so only the members tell them apart.
     view.members = own.member().into_iter().chain(peers(&mut session).await?).collect();
-    view.members.sort_by_key(|peer| {
+    view.members.stable_sort_by_key(|peer| {
         (peer.node.region.clone(), peer.host.parse::<IpAddr>().ok(), peer.port)
     });
     add_settings(&mut session, &mut view).await?;
@@ -212,7 +213,7 @@ async fn add_datasets(
     needs_logins: bool,
 ) -> io::Result<()> {
     let mut keyspaces: Vec<Keyspace> = session.select("* FROM system_schema.keyspaces").await??;
-    keyspaces.sort_by(|one, other| one.name.cmp(&other.name));
+    keyspaces.stable_sort_by(|one, other| one.name.cmp(&other.name));
     // Without this column, reads always repair before they return.
     let tables: Vec<Table> =
         match session.select("keyspace_name, read_repair FROM system_schema.tables").await? {

@@ -17,7 +17,7 @@ use crate::model::nemesis::Maintenance;
 use crate::model::promise::Promise;
 use crate::model::protocol::NodeId;
 
-/// The answer to a request without a result. The error is for the user; callers repeat the request whatever it says.
+/// The answer to a request without a result. The error is for the user; no caller decides by its text.
 pub(crate) type Done = Pending<Result<(), String>>;
 
 /// A request about one member of a cluster.

@@ -6,6 +6,7 @@ use super::pods::Pods;
 use super::process::{Process, is_for_data, words};
 use super::repository::{Repository, folder};
 use super::tree::{Kind, Tree, last};
+use crate::support::sort::StableSort as _;
 
 pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> {
     if !["StatefulSet", "Deployment", "ReplicaSet", "ReplicationController", "Job", "Pod"]
@@ -217,7 +218,7 @@ impl Container<'_> {
         let is_empty = |volume: &Tree| volume.entries().iter().any(|(kind, _)| kind == "emptyDir");
         let mut empty: Vec<Tree> =
             mounts.items().iter().map(|mount| self.volume(mount)).filter(is_empty).collect();
-        empty.sort_by_key(|volume| volume.get("name").text().contains("data"));
+        empty.stable_sort_by_key(|volume| volume.get("name").text().contains("data"));
         // One that is named for the data counts, even if something else lasts.
         let has_data =
             |volume: &Tree| ["data", "datadir"].iter().any(|name| volume.get("name").is(name));

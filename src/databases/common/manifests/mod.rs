@@ -26,6 +26,7 @@ use self::tree::Tree;
 use crate::cluster::{Dataset, Deployment, Platform, Risk, Source, Unknown};
 use crate::databases::{DATABASES, files};
 use crate::model::topology::{Node, Origin};
+use crate::support::sort::StableSort as _;
 
 /// The name of the files in a ConfigMap that the repository lacks.
 pub(crate) const UNNAMED: &str = "*";
@@ -260,7 +261,7 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, is_listed: bool) -> Survey
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
     }
-    clusters.sort_by(|one, other| (&one.path, one.line).cmp(&(&other.path, other.line)));
+    clusters.stable_sort_by(|one, other| (&one.path, one.line).cmp(&(&other.path, other.line)));
     let why = |path: &str| match repository.broken.get(path) {
         Some(why) => why
             .strip_prefix(path)

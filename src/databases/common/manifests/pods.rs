@@ -5,6 +5,7 @@ use super::repository::{Repository, nearest};
 use super::tree::{Kind, Tree};
 use crate::cluster::{Deployment, Risk, RiskKind, Unknown};
 use crate::model::topology::Origin;
+use crate::support::sort::StableSort as _;
 
 /// How many zones a spread is taken to have, unless it names a minimum.
 const ZONES: usize = 3;
@@ -204,7 +205,7 @@ fn shared(all: &[&Pods], kind: RiskKind, apart: fn(&Pods) -> Apart) -> Option<Ri
 /// The risks of these pods that hold for any database: all are on one machine, or one keeps no data.
 pub(super) fn certain_risks(processes: &[&Process]) -> Vec<Risk> {
     let mut all: Vec<&Pods> = processes.iter().filter_map(|it| it.pods.as_ref()).collect();
-    all.sort_by_key(|pods| &pods.names);
+    all.stable_sort_by_key(|pods| &pods.names);
     all.dedup_by_key(|pods| &pods.names);
     let count: usize = all.iter().map(|pods| pods.names.len()).sum();
     let together = shared(&all, RiskKind::OneMachine, |pods| pods.machines)
@@ -224,7 +225,7 @@ pub(super) fn certain_risks(processes: &[&Process]) -> Vec<Risk> {
 pub(crate) fn add_risks(deployment: &mut Deployment, all: &[&Pods]) {
     let Deployment { knowledge, topology, .. } = deployment;
     let mut all = all.to_vec();
-    all.sort_by_key(|pods| &pods.names);
+    all.stable_sort_by_key(|pods| &pods.names);
     for pods in &all {
         let risk = |kind, nodes: &[String], place: &Tree| Risk {
             kind,

@@ -9,6 +9,7 @@ use super::log_in;
 use crate::cluster::endpoint::Endpoint;
 use crate::cluster::view::{Peer, View};
 use crate::model::topology::Role;
+use crate::support::sort::StableSort as _;
 
 /// The state of a member that gossip considers alive.
 const ALIVE: u64 = 1;
@@ -75,7 +76,7 @@ fn view(own: &Json, gossip: &Json, raft: &Json, voters: &Json) -> View {
         }
         view.members.push(peer);
     }
-    view.members.sort_by(|one, other| one.node.name.cmp(&other.node.name));
+    view.members.stable_sort_by(|one, other| one.node.name.cmp(&other.node.name));
     for (answer, note) in [
         (own, "The version is unknown, since the token lacks agent:read."),
         (raft, "Servers without a vote are unknown, since the token lacks operator:read."),

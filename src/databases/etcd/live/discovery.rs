@@ -13,6 +13,7 @@ use crate::cluster::http::{Answer, Http};
 use crate::cluster::view::{Peer, Stored, View};
 use crate::databases::etcd::alarm;
 use crate::model::topology::Role;
+use crate::support::sort::StableSort as _;
 
 /// The codes of gRPC that mean that the login or its rights are wrong.
 const REFUSALS: [u64; 4] = [3, 7, 9, 16];
@@ -130,7 +131,7 @@ fn view(version: &str, status: &Json, list: &Json) -> View {
         }
         view.members.push(peer);
     }
-    view.members.sort_by(|one, other| one.node.name.cmp(&other.node.name));
+    view.members.stable_sort_by(|one, other| one.node.name.cmp(&other.node.name));
     view
 }
 

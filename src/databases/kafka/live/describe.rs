@@ -25,6 +25,7 @@ use crate::cluster::view::{Peer, Stored, View};
 use crate::cluster::{Impairment, Knowledge, Unknown};
 use crate::databases::kafka::internal;
 use crate::model::topology::{Placement, ReplicaSet, Role};
+use crate::support::sort::StableSort as _;
 use crate::support::wording::abridged;
 
 const REPLICAS: &str = "default.replication.factor";
@@ -239,7 +240,7 @@ async fn topic_settings<'a>(
         !name_of(topic).starts_with(PREFIX) && !topic.partitions.is_empty()
     };
     let mut users: Vec<_> = known.topics.iter().filter(is_users).collect();
-    users.sort_by_key(|topic| name_of(topic));
+    users.stable_sort_by_key(|topic| name_of(topic));
     let names: Vec<String> = users.iter().map(|topic| name_of(topic).to_owned()).collect();
     let mut all =
         topics::configs(session, TOPIC, &names, &[MIN_INSYNC, UNCLEAN_ELECTIONS, FLUSH]).await?;
@@ -285,7 +286,7 @@ fn dataset(
         set
     };
     let mut partitions: Vec<_> = topic.partitions.iter().collect();
-    partitions.sort_by_key(|one| one.partition_index);
+    partitions.stable_sort_by_key(|one| one.partition_index);
     let leaderless = partitions.iter().find(|one| one.leader_id.0 < 0);
     let leaderless = leaderless.map(|one| format!("{name}-{} has no leader", one.partition_index));
     Stored {

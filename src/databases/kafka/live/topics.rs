@@ -23,6 +23,7 @@ use super::session::{
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::Cluster;
 use crate::model::protocol::Key;
+use crate::support::sort::StableSort as _;
 use crate::support::wording::counted;
 
 /// The names of all topics of a test start with this.
@@ -174,14 +175,14 @@ fn tested(spec: &ClusterSpec) -> Option<Vec<BrokerId>> {
 
 /// The replicas of a log, its leader first. Like Kafka, this spreads leaders over brokers, and replicas over racks.
 fn assign(mut brokers: Vec<MetadataResponseBroker>, key: Key, replicas: usize) -> Vec<BrokerId> {
-    brokers.sort_by_key(|broker| broker.node_id);
+    brokers.stable_sort_by_key(|broker| broker.node_id);
     let first = key as usize % brokers.len().max(1);
     brokers.rotate_left(first);
     let mut order: Vec<(usize, &MetadataResponseBroker)> = Vec::new();
     for broker in &brokers {
         order.push((order.iter().filter(|(_, other)| other.rack == broker.rack).count(), broker));
     }
-    order.sort_by_key(|(before_in_rack, _)| *before_in_rack);
+    order.stable_sort_by_key(|(before_in_rack, _)| *before_in_rack);
     order.into_iter().take(replicas).map(|(_, broker)| broker.node_id).collect()
 }
 

@@ -10,6 +10,7 @@ use crate::databases::manifests::tree::{Tree, last};
 use crate::databases::manifests::{Cluster, absent};
 use crate::databases::zookeeper::ensemble_at;
 use crate::model::topology::{Node, Role};
+use crate::support::sort::StableSort as _;
 
 const IMAGES: [&str; 7] = [
     "kafka",
@@ -111,7 +112,7 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             + list.text().split_once('/').map_or("", |(_, root)| root)
     };
     let cluster = |mut all: Vec<&Process>| {
-        all.sort_by_key(|it| !roles(it).contains(&Role::Voter));
+        all.stable_sort_by_key(|it| !roles(it).contains(&Role::Voter));
         let connect = setting(all[0], "zookeeper.connect");
         let ensemble =
             connect.exists().then(|| ensemble_at(repository, all[0], connect.text())).flatten();
@@ -266,7 +267,7 @@ fn keep_voters(nodes: &mut Vec<Node>, servers: &[&Process]) {
     };
     let mut controllers: Vec<usize> =
         (0..nodes.len()).filter(|place| nodes[*place].is(Role::Controller)).collect();
-    controllers.sort_by_key(|place| !is_listed(&nodes[*place]));
+    controllers.stable_sort_by_key(|place| !is_listed(&nodes[*place]));
     for (rank, place) in controllers.iter().enumerate() {
         nodes[*place].roles.retain(|role| *role != Role::Controller || rank < voters.len());
         nodes[*place].origins.role = list.origin();

@@ -19,6 +19,7 @@ use crate::databases::live::{Cluster, Member};
 use crate::databases::postgresql::patroni::NAME as PATRONI;
 use crate::databases::postgresql::standbys::Synchronous;
 use crate::model::topology::Role;
+use crate::support::sort::StableSort as _;
 
 const SERVER: &str = "SELECT pg_is_in_recovery(), pg_postmaster_start_time(), current_setting('cluster_name'), \
      host(inet_server_addr()), current_setting('synchronous_commit'), \
@@ -233,7 +234,7 @@ impl Asking<'_> {
         };
         // A standby that has connected again also has the row of its old connection, until that times out.
         let mut rows: Vec<&SimpleQueryRow> = rows.iter().collect();
-        rows.sort_by_key(|row| (column(row, 0), column(row, 1), is_mute(row)));
+        rows.stable_sort_by_key(|row| (column(row, 0), column(row, 1), is_mute(row)));
         rows.dedup_by(|old, kept| {
             let is_same = [0, 1].iter().all(|index| column(old, *index) == column(kept, *index));
             is_same && is_mute(old) && is_telling(column(old, 0))

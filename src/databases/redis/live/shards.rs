@@ -2,6 +2,7 @@
 
 use crate::cluster::view::{Peer, Stored, View};
 use crate::model::topology::{Placement, ReplicaSet, Role};
+use crate::support::sort::StableSort as _;
 use crate::support::time::{Nanos, SECOND};
 
 /// Splits `HOST:PORT`, where Redis puts no brackets around an IPv6 address.
@@ -76,7 +77,7 @@ impl<'a> Line<'a> {
 pub(crate) fn read(list: &str, own: &Peer, view: &mut View) -> Option<()> {
     let mut lines: Vec<Line<'_>> = list.lines().map(Line::parse).collect::<Option<_>>()?;
     lines.retain(|line| !line.has("handshake"));
-    lines.sort_by_key(|line| (line.host, line.port));
+    lines.stable_sort_by_key(|line| (line.host, line.port));
     let myself = lines.iter().position(|line| line.has("myself"))?;
     lines[myself].id.clone_into(&mut view.own);
     view.members = lines.iter().map(Line::peer).collect();

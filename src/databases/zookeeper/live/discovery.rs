@@ -13,6 +13,7 @@ use crate::cluster::endpoint::Endpoint;
 use crate::cluster::view::{Discovered, Peer, Stored, View, host_and_port};
 use crate::databases::zookeeper::server::ServerLine;
 use crate::model::topology::Role;
+use crate::support::sort::StableSort as _;
 
 /// The entry in the settings of a view that says why the user cannot run a test. `quorate explain` still works.
 pub(super) const DENIED: &str = "denied";
@@ -191,7 +192,7 @@ fn servers(config: &str) -> Option<Vec<Server>> {
     };
     let all = properties("server.").map(|(number, value)| server(number, value));
     let mut servers: Vec<Server> = all.collect::<Option<_>>()?;
-    servers.sort_by_key(|server| server.number);
+    servers.stable_sort_by_key(|server| server.number);
     for Server { peer, .. } in &mut servers {
         if let Some((group, _)) =
             properties("group.").find(|(_, ids)| ids.split(':').any(|id| id == peer.id))

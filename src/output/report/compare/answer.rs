@@ -1,15 +1,17 @@
 //! What stands below the headline of a comparison.
 
-use super::{Compared, percentile, rate};
+use super::choice::ChoiceReport;
+use super::{ComparisonReport, percentile, rate};
 use crate::campaigns::compare::verdict::database;
 use crate::campaigns::compare::{Capacity, Scenario};
 use crate::output::report::text::guarantee;
 use crate::support::time::show_duration;
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// The entries below the headline, each with its label.
     pub(super) fn summary(&self) -> Vec<(&'static str, String)> {
-        let (checked, headline, choice) = (self.checked(), self.headline(), self.choice());
+        let (checked, headline, choice) =
+            (self.checked(), self.headline(), ChoiceReport(self.choice()));
         let is_in_headline = self.regressions.is_none() && headline.exit_code() == 0;
         let name = (choice.row().is_some() && !is_in_headline).then(|| choice.name());
         let checked =

@@ -1,5 +1,7 @@
 //! Which row is recommended and why, and why each other row lost.
 
+use std::ops::Deref;
+
 use super::{millis_in_table, percent_in_table, rate};
 use crate::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
 use crate::campaigns::compare::{Placed, Point, Scenario};
@@ -23,7 +25,18 @@ fn during(scenario: Scenario) -> &'static str {
     }
 }
 
-impl Choice<'_> {
+/// Puts a choice into words.
+pub(super) struct ChoiceReport<'r>(pub(super) Choice<'r>);
+
+impl<'r> Deref for ChoiceReport<'r> {
+    type Target = Choice<'r>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl ChoiceReport<'_> {
     /// Why the first row won and what was required, each with a label.
     pub(super) fn entries(&self) -> Vec<(&'static str, String)> {
         let plan = self.compared.plan;

@@ -1,6 +1,6 @@
 //! A comparison as CSV: a row for each configuration, and one for each zone of its clients.
 
-use super::Compared;
+use super::ComparisonReport;
 use super::json::{bottleneck, verdict};
 use crate::campaigns::compare::verdict::{full_name, row_name};
 use crate::campaigns::compare::{Benchmark, ClientStats, Point, Row, stale_bound};
@@ -97,7 +97,7 @@ const COLUMNS: &[(&str, Field)] = &[
     }),
 ];
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// With a confidence interval beside each estimate. `cell` escapes each field.
     pub(crate) fn csv(&self, cell: fn(&str) -> String) -> String {
         let cell = if before_0_2() { crate::support::escape::raw_csv_cell } else { cell };

@@ -9,75 +9,71 @@ use crate::campaigns::compare::Check;
 use crate::campaigns::compare::verdict::{Gated, Regressions, change, value};
 use crate::output::report::wrap;
 
-impl Gated {
-    pub(super) const COLUMNS: [&str; 7] = ["", "old", "new", "change", "bounds", "detectable", ""];
+pub(super) const COLUMNS: [&str; 7] = ["", "old", "new", "change", "bounds", "detectable", ""];
 
-    pub(super) fn title(&self) -> String {
-        format!("{}, {}, {}/s", self.name, self.condition, rate(self.rate))
-    }
-
-    pub(super) fn rows(&self) -> impl Iterator<Item = [String; 7]> {
-        self.checks.iter().map(
-            |&Check { figure, old, new, change: by, detectable, outcome, .. }| {
-                let outcome = ["not gated", "passed", "undecided", "FAILED"][outcome as usize];
-                let bounds = format!("{} to {}", change(figure, by.low), change(figure, by.high));
-                [
-                    figure.name().to_owned(),
-                    value(figure, old),
-                    value(figure, new),
-                    change(figure, by.value),
-                    bounds,
-                    change(figure, detectable),
-                    outcome.to_owned(),
-                ]
-            },
-        )
-    }
+pub(super) fn title(point: &Gated) -> String {
+    format!("{}, {}, {}/s", point.name, point.condition, rate(point.rate))
 }
 
-impl Regressions {
-    /// The regressions that the table of figures lacks, and notes on it.
-    pub(super) fn remarks(&self) -> Vec<String> {
-        let of_rates =
-            self.found.iter().filter(|it| ["throughput", "highest rate"].contains(&it.figure));
-        let legend = "Old and new are those of a typical round, so they differ from figures over all rounds. \
-                      A figure passes if its upper bound is within the tolerance, and fails if its lower bound is beyond it. \
-                      Detectable is the smallest change that would have failed. Shares change by percentage points.";
-        of_rates
-            .map(|it| format!("The {}.", it.clause()))
-            .chain(self.notes.iter().cloned())
-            .chain([legend.to_owned()])
-            .collect()
-    }
+pub(super) fn rows(point: &Gated) -> impl Iterator<Item = [String; 7]> {
+    point.checks.iter().map(
+        |&Check { figure, old, new, change: by, detectable, outcome, .. }| {
+            let outcome = ["not gated", "passed", "undecided", "FAILED"][outcome as usize];
+            let bounds = format!("{} to {}", change(figure, by.low), change(figure, by.high));
+            [
+                figure.name().to_owned(),
+                value(figure, old),
+                value(figure, new),
+                change(figure, by.value),
+                bounds,
+                change(figure, detectable),
+                outcome.to_owned(),
+            ]
+        },
+    )
+}
 
-    pub(super) fn text(&self) -> String {
-        let line = |[figure, old, new, change, bounds, detectable, outcome]: [&str; 7]| {
-            format!(
-                "  {figure:<13}{old:>10}{new:>10}{change:>7} {bounds:>15}{detectable:>11}  {outcome}"
-            )
-            .trim_end()
-            .to_owned()
+/// The regressions that the table of figures lacks, and notes on it.
+pub(super) fn remarks(regressions: &Regressions) -> Vec<String> {
+    let of_rates =
+        regressions.found.iter().filter(|it| ["throughput", "highest rate"].contains(&it.figure));
+    let legend = "Old and new are those of a typical round, so they differ from figures over all rounds. \
+                  A figure passes if its upper bound is within the tolerance, and fails if its lower bound is beyond it. \
+                  Detectable is the smallest change that would have failed. Shares change by percentage points.";
+    of_rates
+        .map(|it| format!("The {}.", it.clause()))
+        .chain(regressions.notes.iter().cloned())
+        .chain([legend.to_owned()])
+        .collect()
+}
+
+pub(super) fn text(regressions: &Regressions) -> String {
+    let line = |[figure, old, new, change, bounds, detectable, outcome]: [&str; 7]| {
+        format!(
+            "  {figure:<13}{old:>10}{new:>10}{change:>7} {bounds:>15}{detectable:>11}  {outcome}"
+        )
+        .trim_end()
+        .to_owned()
+    };
+    let mut out = wrap(&format!("Gate: {}.", regressions.summary()), 0, 2);
+    let _ = writeln!(out, "{}", line(COLUMNS));
+    for point in &regressions.points {
+        out += &wrap(&title(point), 0, 4);
+        out.extend(rows(point).map(|row| line(row.each_ref().map(String::as_str)) + "\n"));
+    }
+    out + &wrap(&remarks(regressions).join(" "), 0, 0)
+}
+
+pub(super) fn json(regressions: &Regressions) -> Json {
+    let of_point = |point: &Gated| {
+        let check = |it: &Check| {
+            json!({
+                "name": point.name, "condition": point.condition, "offered_rate": point.rate, "figure": it.figure.name(),
+                "old": it.old, "new": it.new, "change": it.change, "detectable": it.detectable, "outcome": it.outcome,
+            })
         };
-        let mut out = wrap(&format!("Gate: {}.", self.summary()), 0, 2);
-        let _ = writeln!(out, "{}", line(Gated::COLUMNS));
-        for point in &self.points {
-            out += &wrap(&point.title(), 0, 4);
-            out.extend(point.rows().map(|row| line(row.each_ref().map(String::as_str)) + "\n"));
-        }
-        out + &wrap(&self.remarks().join(" "), 0, 0)
-    }
+        point.checks.iter().map(check).collect::<Vec<_>>()
+    };
 
-    pub(super) fn json(&self) -> Json {
-        let of_point = |point: &Gated| {
-            let check = |it: &Check| {
-                json!({
-                    "name": point.name, "condition": point.condition, "offered_rate": point.rate, "figure": it.figure.name(),
-                    "old": it.old, "new": it.new, "change": it.change, "detectable": it.detectable, "outcome": it.outcome,
-                })
-            };
-            point.checks.iter().map(check).collect::<Vec<_>>()
-        };
-
-        json!({ "outcome": self.outcome(), "tolerance": self.tolerance, "figures": self.points.iter().flat_map(of_point).collect::<Vec<_>>() })
-    }
+    json!({ "outcome": regressions.outcome(), "tolerance": regressions.tolerance, "figures": regressions.points.iter().flat_map(of_point).collect::<Vec<_>>() })
 }

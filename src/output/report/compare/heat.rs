@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::Compared;
+use super::ComparisonReport;
 use crate::campaigns::compare::verdict::Group;
 use crate::campaigns::compare::{Point, Scenario};
 use crate::model::protocol::Configuration;
@@ -71,7 +71,7 @@ pub(super) const METRICS: [Metric; 5] = [
 pub(super) const LEGEND: &str = "Redder is worse, on one scale for each quantity. Full red: 100 times the least value \
                                  of any map, or 10 % of operations. Blue border: R + W > N.";
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     fn config(&self, point: &Point) -> &Configuration {
         &self.row(point).workload.config
     }

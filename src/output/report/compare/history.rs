@@ -5,9 +5,9 @@ use std::io::{self, Write};
 use quorate_checker::{Function, History, Op, Outcome, ValueId, write_jsonl};
 use serde_json::{Value as Json, json};
 
-use super::Compared;
+use super::ComparisonReport;
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// Writes that history as JSON lines, if there is one.
     pub(crate) fn write_violation(&self, mut out: &mut dyn Write) -> io::Result<()> {
         let Some((_, (history, events, _))) = &self.results.violation else { return Ok(()) };

@@ -2,14 +2,15 @@
 
 use serde_json::{Value as Json, json};
 
-use super::Compared;
-use crate::campaigns::compare::verdict::{Regressions, database, full_name, row_name};
+use super::choice::ChoiceReport;
+use super::{ComparisonReport, gate};
+use crate::campaigns::compare::verdict::{database, full_name, row_name};
 use crate::campaigns::compare::{
     Bottleneck, Capacity, ClientStats, Placed, Point, Row, Scenario, Standing, Times, stale_bound,
 };
 use crate::model::protocol::Setting;
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// Times are in nanoseconds; estimates have 95 % confidence intervals.
     pub(crate) fn json(&self) -> Json {
         let (plan, results) = (self.plan, self.results);
@@ -31,7 +32,7 @@ impl Compared<'_> {
             "machine": self.provenance.map(|it| &it.machine),
             "machine_load": results.machine_load(),
             "ranking": self.ranking(),
-            "gate": self.regressions.map(Regressions::json),
+            "gate": self.regressions.map(gate::json),
             "headline": self.headline(),
             "recommendation": results.advice(plan).map(|advice| json!({
                 "configuration": configuration(&plan.rows[advice.choice]),
@@ -54,7 +55,7 @@ impl Compared<'_> {
 
     /// The rows that could be recommended, the best first.
     fn ranking(&self) -> Vec<Json> {
-        let choice = self.choice();
+        let choice = ChoiceReport(self.choice());
         let one = |placed: &Placed| {
             let (entry, name) = (&placed.entry, full_name(&self.plan.rows[placed.row]));
             let missed: Vec<&str> = entry.missed.iter().map(|it| it.name()).collect();

@@ -20,9 +20,23 @@ mod table;
 pub(crate) use hdr::{HDR_HEADER, hdr_lines};
 pub(crate) use page::Answer;
 
+use std::ops::Deref;
+
 use crate::campaigns::compare::verdict::{Compared, rate};
 use crate::campaigns::statistics::Estimate;
 use crate::support::wording::{millis_in_table, percent_in_table, percentile};
+
+/// Writes a comparison in each format.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ComparisonReport<'r>(pub(crate) Compared<'r>);
+
+impl<'r> Deref for ComparisonReport<'r> {
+    type Target = Compared<'r>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
 
 /// A figure, or a dash if there is none.
 fn shown(figure: Option<f64>, show: fn(f64) -> String) -> String {

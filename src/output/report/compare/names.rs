@@ -1,15 +1,16 @@
 //! What the rows of a comparison are called, and how it was measured, in words.
 
-use super::{Compared, millis_in_table, percent_in_table, rate};
+use super::{ComparisonReport, millis_in_table, percent_in_table, rate};
 use crate::campaigns::compare::verdict::{database, row_name};
 use crate::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
 use crate::databases::live::RealCluster;
 use crate::model::protocol::Object;
 use crate::output::report::counted;
 use crate::runs::verdict::Tested;
+use crate::support::sort::StableSort as _;
 use crate::support::time::{Nanos, SECOND, show_duration};
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// A condition and what it means.
     pub(super) fn condition(&self, scenario: Scenario) -> String {
         let victims = self.results.victims.iter().filter(|(other, _)| *other == scenario);
@@ -188,7 +189,7 @@ pub(super) fn troubles(point: &Point) -> Vec<String> {
     let all: u64 = measured.errors.values().sum();
     let mut errors: Vec<(&str, u64)> =
         measured.errors.iter().map(|(name, count)| (*name, *count)).collect();
-    errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    errors.stable_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let errors: Vec<String> = match errors[..] {
         // The table has their share, and no other error needs a name.
         [("timeout", _)] => Vec::new(),

@@ -3,9 +3,10 @@
 use maud::{Markup, html};
 
 use super::chart::{bar_across, dot, inked};
+use super::choice::ChoiceReport;
 use super::plots::{FUNCTIONS, in_millis, quantile};
-use super::{Compared, percent_in_table, shown};
-use crate::campaigns::compare::verdict::{Choice, Of};
+use super::{ComparisonReport, percent_in_table, shown};
+use crate::campaigns::compare::verdict::Of;
 use crate::campaigns::compare::{Point, Scenario};
 use crate::campaigns::ranking::Safety;
 use crate::output::report::chart::svg::{Picture, cross, rect, text};
@@ -46,7 +47,7 @@ fn latencies(axis: &Axis, point: &Point, times: Of, y: f64) -> Markup {
     }
 }
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// The name of a row among these. If one is too long, the words that all have are left out.
     fn short_name(&self, row: usize, names: &[String]) -> String {
         let name = self.name(row);
@@ -69,7 +70,7 @@ impl Compared<'_> {
         let names = if has_levels { "   Names are read level/write level." } else { "" };
         let key = format!("{how}: ● median   ○ p99   ⊢⊣ 95 % interval{predicted}{names}")
             .replace("  ", "\u{2003}");
-        let choice = self.choice();
+        let choice = ChoiceReport(self.choice());
         let why = choice
             .why()
             .filter(|_| choice.row() == chosen)
@@ -82,7 +83,7 @@ impl Compared<'_> {
     }
 
     /// What stands in the [`COLUMNS`].
-    fn cells(&self, point: &Point, choice: &Choice<'_>) -> [String; 5] {
+    fn cells(&self, point: &Point, choice: &ChoiceReport<'_>) -> [String; 5] {
         let (row, seen) = (self.row(point), &point.measured.all);
         let safety = choice
             .of(point.row)
@@ -113,7 +114,7 @@ impl Compared<'_> {
         chosen: Option<usize>,
         losses: &[Loss],
     ) -> Markup {
-        let (points, choice) = (self.results.first(scenario), self.choice());
+        let (points, choice) = (self.results.first(scenario), ChoiceReport(self.choice()));
         let axis = self.latency_axis(&points).placed([58.0, 304.0]);
         let chart = |point: &Point| {
             let content = html! {
@@ -148,7 +149,7 @@ impl Compared<'_> {
         chosen: Option<usize>,
         losses: &[Loss],
     ) -> Picture {
-        let (points, choice) = (self.results.first(scenario), self.choice());
+        let (points, choice) = (self.results.first(scenario), ChoiceReport(self.choice()));
         let names: Vec<String> = points.iter().map(|point| self.name(point.row)).collect();
         let name =
             |point: &Point| format!("{}  {}", point.row + 1, self.short_name(point.row, &names));

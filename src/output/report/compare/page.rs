@@ -4,11 +4,12 @@
 use maud::{Markup, html};
 
 use super::chart::inked;
+use super::choice::ChoiceReport;
 use super::heat::{LEGEND, METRICS};
 use super::names::troubles;
 use super::overview::Loss;
-use super::{Compared, margin, millis_in_table, percent_in_table, rate, shown};
-use crate::campaigns::compare::verdict::{Gated, Provenance, Regressions, row_name};
+use super::{ComparisonReport, gate, margin, millis_in_table, percent_in_table, rate, shown};
+use crate::campaigns::compare::verdict::{Provenance, Regressions, row_name};
 use crate::campaigns::compare::{ClientStats, Point, Scenario};
 use crate::campaigns::recommend::{Candidate, Missed, Ranked};
 use crate::campaigns::statistics::Estimate;
@@ -95,18 +96,18 @@ fn gate(regressions: &Regressions) -> Markup {
         p.answer { (regressions.summary()) }
         div.wide {
             table {
-                thead { tr { @for column in Gated::COLUMNS { th { (column) } } } }
+                thead { tr { @for column in gate::COLUMNS { th { (column) } } } }
                 @for point in &regressions.points {
-                    tr { th colspan="7" { (point.title()) } }
-                    @for row in point.rows() { tr class=[(row[6] == "FAILED").then_some("failed")] { @for cell in &row { td { (cell) } } } }
+                    tr { th colspan="7" { (gate::title(point)) } }
+                    @for row in gate::rows(point) { tr class=[(row[6] == "FAILED").then_some("failed")] { @for cell in &row { td { (cell) } } } }
                 }
             }
         }
-        p.note { (regressions.remarks().join(" ")) }
+        p.note { (gate::remarks(regressions).join(" ")) }
     }
 }
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// `answer` replaces the headline and the recommendation.
     pub(crate) fn page(&self, answer: Option<Answer>) -> String {
         let Answer { title, body, chosen, losses } = answer.unwrap_or_else(|| self.answer());
@@ -141,7 +142,7 @@ impl Compared<'_> {
             }
             @if let Some(regressions) = self.regressions { (gate(regressions)) }
         };
-        let choice = self.choice();
+        let choice = ChoiceReport(self.choice());
         let losses = (0..self.plan.rows.len()).filter_map(|row| Some((row, choice.lost(row)?)));
         Answer { title: title.to_owned(), body, chosen, losses: losses.collect() }
     }

@@ -2,7 +2,7 @@
 
 use maud::html;
 
-use super::Compared;
+use super::ComparisonReport;
 use super::heat::METRICS;
 use crate::output::report::chart::svg::{Picture, moved, text};
 use crate::output::report::chart::{LETTER, THEME};
@@ -11,7 +11,7 @@ use crate::output::report::chart::{LETTER, THEME};
 const MARGIN: f64 = 12.0;
 const HEADING: f64 = 30.0;
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// For each condition, a row of heat maps for each protocol and N. Other configurations have their overview.
     pub(crate) fn picture(&self) -> String {
         let (groups, chosen) = (self.groups(), self.choice().row());

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::chart::{Chart, bar_across, dot};
-use super::{Compared, percentile};
+use super::{ComparisonReport, percentile};
 use crate::campaigns::compare::verdict::{Of, READS, WRITES};
 use crate::campaigns::compare::{ClientStats, Point, Scenario, Times};
 use crate::campaigns::statistics::Estimate;
@@ -29,7 +29,7 @@ pub(super) fn quantile(times: &Times, share: f64) -> Option<f64> {
     times.quantile(share).map(|time| time as f64 / MILLISECOND as f64)
 }
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// With several rates, the latency of reads and of writes against the achieved throughput.
     pub(super) fn load_curves(&self, scenario: Scenario) -> Vec<Markup> {
         let share = self.plan.objective.map_or(0.99, |objective| objective.quantile);

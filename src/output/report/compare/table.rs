@@ -2,8 +2,11 @@
 
 use std::fmt::Write;
 
+use super::choice::ChoiceReport;
 use super::names::troubles;
-use super::{Compared, margin, millis_in_table, percent_in_table, percentile, rate, shown};
+use super::{
+    ComparisonReport, gate, margin, millis_in_table, percent_in_table, percentile, rate, shown,
+};
 use crate::campaigns::compare::verdict::row_name;
 use crate::campaigns::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
 use crate::campaigns::statistics::Estimate;
@@ -16,7 +19,7 @@ const WIDTH: usize = 80;
 /// The indentation of remarks on a row.
 const REMARK: usize = 6;
 
-impl Compared<'_> {
+impl ComparisonReport<'_> {
     /// The headline, the recommendation, and a table for each condition.
     pub(crate) fn table(&self) -> String {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
@@ -45,7 +48,7 @@ impl Compared<'_> {
         {
             entry_at(&mut out, REMARK + 1, sign, meaning);
         }
-        out.extend(self.regressions.map(|regressions| format!("\n{}", regressions.text())));
+        out.extend(self.regressions.map(|regressions| format!("\n{}", gate::text(regressions))));
         if let Some((name, (label, text))) = self.grounds() {
             out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
             items(&mut out, label, &text);
@@ -108,7 +111,7 @@ impl Compared<'_> {
             "reads, ms", "writes, ms", "stale reads"
         );
         out += &line("", &["p50", "p99", "p50", "p99"], &["ops/s", "errors", "share", "age/ms"]);
-        let choice = (scenario == self.plan.scenarios[0]).then(|| self.choice());
+        let choice = (scenario == self.plan.scenarios[0]).then(|| ChoiceReport(self.choice()));
         for group in self.groups() {
             out += &wrap(&group.name, 0, 2);
             for row in group.rows {

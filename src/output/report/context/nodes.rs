@@ -15,7 +15,7 @@ pub(super) fn of_directory(dir: &Path, names: &[String]) -> Option<String> {
     let workload = fs::read_to_string(dir.join("workload.toml")).ok();
     let workload = workload.and_then(|text| text.parse::<toml::Table>().ok()).unwrap_or_default();
     let is_existing = workload.get("system").is_some_and(|system| system.get("url").is_some());
-    // The failed run of a campaign has no `run.json`.
+    // In earlier releases, the failed run of a campaign has no `run.json`.
     let info = dir.join("run.json").is_file().then(|| RunDir::open(dir).ok()?.info().ok());
     match info.flatten() {
         _ if is_existing => Some(with_names("Real nodes of an existing cluster", names)),

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use super::{Context, Contexts, labelled, seconds};
 use crate::model::nemesis::FaultKind;
 use crate::support::fit::{fit, fit_line};
+use crate::support::sort::StableSort as _;
 use crate::support::time::Nanos;
 use crate::support::wording::counted;
 use crate::worlds::live::{LEADER, MERGED_LOG, NEMESIS};
@@ -80,7 +81,7 @@ impl Context {
             rows.push((op.from, CLIENT, format!("{} is sent to {}", labelled(place, op), op.node)));
             rows.push((op.to, CLIENT, format!("{} {end}", labelled(place, op))));
         }
-        rows.sort_by_key(|(at, ..)| *at);
+        rows.stable_sort_by_key(|(at, ..)| *at);
         let class = |source: &str| match source {
             CLIENT => Some("of-client"),
             NEMESIS | LEADER => Some("of-quorate"),

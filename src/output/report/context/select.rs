@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::{Cited, Line};
+use crate::support::sort::StableSort as _;
 use crate::support::text::without_numbers;
 use crate::support::time::Nanos;
 use crate::worlds::live::{Fate, LEADER, LoggedMessage, NEMESIS};
@@ -168,7 +169,7 @@ impl<'c> Selection<'c> {
         lines.extend(
             [self.last, self.with_values, self.rare, self.own].into_iter().flat_map(Best::lines),
         );
-        drawn.sort_by_key(|(_, message)| message.sent);
+        drawn.stable_sort_by_key(|(_, message)| message.sent);
         Selected { lines: lines.into_iter().collect(), drawn, total: self.total }
     }
 }

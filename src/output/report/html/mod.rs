@@ -18,10 +18,10 @@ use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Valu
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
-use super::faults::{FaultSpan, kinds};
+use super::faults::kinds;
 use super::plots::{epoch, plots};
-use super::trace::{NONE, Operation, Trace};
 use super::{Contexts, Document, Head};
+use crate::runs::trace::{FaultSpan, NONE, Operation, Trace};
 use crate::runs::verdict::VerdictFile;
 use crate::support::fit::{fit, fit_lines};
 use crate::worlds::{TrafficTimeline, WorldKind};

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::column::column;
 use super::sample::Sample;
 use super::texts::Texts;
-use crate::output::report::trace::{NONE, Trace, shown, shown_value};
+use crate::runs::trace::{NONE, Trace, shown, shown_value};
 
 /// The operations of all counterexamples, as indices into the trace.
 pub(super) fn cited(trace: &Trace, certificate: &Certificate) -> Vec<u32> {

@@ -2,7 +2,7 @@
 
 use rand::seq::index;
 
-use crate::output::report::trace::NONE;
+use crate::runs::trace::NONE;
 use crate::support::rng::Seed;
 
 /// Maximum number of operations in a page.

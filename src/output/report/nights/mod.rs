@@ -18,6 +18,7 @@ use crate::campaigns::nightly::{Finding, Night, OfWorkload, Regression, Saved, S
 use crate::campaigns::torture::grouped;
 use crate::support::escape;
 use crate::support::fit::fit;
+use crate::support::sort::StableSort as _;
 use crate::support::toml_text::TomlText as _;
 use crate::support::wording;
 use crate::workloads::Caveats;
@@ -138,7 +139,7 @@ impl NightReport<'_> {
     fn listed(&self) -> (Vec<&Finding>, usize) {
         let mut unseen: Vec<&Finding> =
             self.night.findings.iter().filter(|it| it.status == Status::NotSeen).collect();
-        unseen.sort_by_key(|finding| {
+        unseen.stable_sort_by_key(|finding| {
             std::cmp::Reverse((finding.reason.is_some(), &finding.last_seen))
         });
         let more = unseen.len().saturating_sub(NOT_SEEN_MAX);

@@ -9,7 +9,7 @@ mod traffic;
 use quorate_checker::Outcome;
 use serde_json::{Value as Json, json};
 
-use super::trace::Trace;
+use crate::runs::trace::Trace;
 use crate::worlds::TrafficTimeline;
 use pen::Pen;
 use series::{Buckets, clocks, concurrency, latencies};

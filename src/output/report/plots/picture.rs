@@ -8,8 +8,9 @@ use crate::output::report::chart::{
     Anchor, Axis, Colour, LETTER, Scale, Shape, Xy, name_within, tick_label,
 };
 use crate::output::report::faults::kinds;
-use crate::output::report::trace::Trace;
+use crate::runs::trace::Trace;
 use crate::support::escape;
+use crate::support::sort::StableSort as _;
 use crate::support::time::{SECOND, show_duration};
 use crate::support::wording::percent;
 
@@ -96,7 +97,7 @@ impl Plot {
                 .collect()
         };
         let mut all: Vec<_> = self.series.iter().zip(pens).collect();
-        all.sort_by(|(_, one), (_, other)| other.width.total_cmp(&one.width));
+        all.stable_sort_by(|(_, one), (_, other)| other.width.total_cmp(&one.width));
         for (series, Pen { colour, width }) in all {
             if series.is_line {
                 let pieces = series.points.split(|(_, value)| value.is_none());

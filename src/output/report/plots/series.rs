@@ -6,8 +6,8 @@ use quorate_checker::Outcome;
 use rand::seq::index;
 
 use super::{POINTS_MAX, Series};
-use crate::output::report::trace::{Operation, Trace};
 use crate::runs::judge::quantile;
+use crate::runs::trace::{Operation, Trace};
 use crate::support::rng::Seed;
 use crate::support::time::SECOND;
 

@@ -13,6 +13,7 @@ use crate::model::protocol::{NodeId, Value};
 use crate::output::report::chart::Xy;
 use crate::output::report::chart::svg::{Picture, cross, line, moved, rect, text};
 use crate::support::fit::{fit, fit_line};
+use crate::support::sort::StableSort as _;
 use crate::support::time::Nanos;
 use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
@@ -70,7 +71,7 @@ fn picture(scene: &Scene<'_>, size: Xy, content: Markup) -> Picture {
 /// All values that replicas hold, in the order of their appearance.
 fn values(scene: &Scene<'_>) -> Vec<Value> {
     let mut bands: Vec<&Band> = scene.bands.iter().collect();
-    bands.sort_by_key(|band| (band.from, band.node));
+    bands.stable_sort_by_key(|band| (band.from, band.node));
     let mut values = Vec::new();
     for band in bands {
         if !values.contains(&band.value) {

@@ -7,6 +7,7 @@ use std::process::Command;
 use serde_json::Value as Json;
 
 use super::super::recognise::{Container, is_about_roles, word};
+use crate::support::sort::StableSort as _;
 use crate::worlds::live::existing::COMMAND;
 use crate::worlds::live::existing::shell::output;
 
@@ -105,7 +106,7 @@ impl Engine {
         let all: Vec<Json> = serde_json::from_str(&run(&[self.name, "container", "inspect"], ids)?)
             .map_err(|error| format!("`{} inspect`: {error}", self.name))?;
         let mut containers: Vec<Inspected> = all.iter().map(Inspected::of).collect();
-        containers.sort_by(|one, other| one.container.name.cmp(&other.container.name));
+        containers.stable_sort_by(|one, other| one.container.name.cmp(&other.container.name));
         Ok(containers)
     }
 
