@@ -157,25 +157,34 @@ impl Certificate {
 
     /// Writes the certificate as one line of JSON.
     pub fn write(&self, out: &mut impl Write) -> std::io::Result<()> {
-        serde_json::to_writer(&mut *out, self)?;
-        out.write_all(b"\n")
+        self.write_to(out)
+    }
+
+    /// Not generic, so that it is compiled and optimised once, in this crate.
+    fn write_to(&self, out: &mut dyn Write) -> std::io::Result<()> {
+        let mut out = std::io::BufWriter::new(out);
+        serde_json::to_writer(&mut out, self)?;
+        out.write_all(b"\n")?;
+        out.into_inner().map(drop).map_err(std::io::IntoInnerError::into_error)
     }
 
     /// Reads a certificate in the format of [`write`](Self::write).
     pub fn read(mut input: impl Read) -> Result<Self, UnreadableCertificate> {
+        let mut text = Vec::new();
+        input.read_to_end(&mut text).map_err(serde_json::Error::io)?;
+        Self::parse(&text)
+    }
+
+    fn parse(text: &[u8]) -> Result<Self, UnreadableCertificate> {
         #[derive(Deserialize)]
         struct Versioned {
             version: u32,
         }
-        let mut text = Vec::new();
-        input.read_to_end(&mut text).map_err(serde_json::Error::io)?;
-        let read = serde_json::from_slice::<Self>(&text);
+        let read = serde_json::from_slice::<Self>(text);
         // Another version may have other fields, which are then not the reason.
         let version = match &read {
             Ok(certificate) => certificate.version,
-            Err(_) => {
-                serde_json::from_slice(&text).map_or(VERSION, |Versioned { version }| version)
-            }
+            Err(_) => serde_json::from_slice(text).map_or(VERSION, |Versioned { version }| version),
         };
         if version == VERSION { Ok(read?) } else { Err(UnreadableCertificate::Version(version)) }
     }

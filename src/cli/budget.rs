@@ -4,7 +4,7 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
 use quorate_checker::{Budget, Cancel};
 
-use super::room::limit_reading;
+use crate::runs::source::limit_reading;
 use crate::support::memory::Memory;
 
 #[derive(Debug, Clone, Args)]

@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 
 use super::Exit;
 use super::budget::BudgetArgs;
-use super::client_logs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
 use super::interrupt::{Interrupt, while_reading};
 use super::output::{CiArgs, OutputArgs};
@@ -31,6 +30,7 @@ use crate::output::report::{
     not_linearizable_either, wrap,
 };
 use crate::runs::judge::{CheckedProperty, Examined, Headline, Until, combined, examine, of_files};
+use crate::runs::source::client_logs;
 use crate::runs::store::RunDir;
 use crate::support::time::{Nanos, parse_duration};
 use crate::support::wording::and_more;
@@ -208,7 +208,8 @@ fn check_merged(args: &CheckArgs, limits: Limits) -> Result<Exit> {
     let rest = Rest { args: Arc::clone(&as_one), place: 0, results: Arc::default() };
     let read =
         || client_logs::merge(&args.files, &args.reading.format(), &args.reading.to_reading());
-    let loaded = while_reading(|over| rest.give_up(over), read)?;
+    let (recorded, format) = while_reading(|over| rest.give_up(over), read)?;
+    let loaded = Loaded::new(recorded, format);
     let mut results = Results::default();
     results.add(check_loaded(args, &name, &loaded, limits)?);
     results.print(&as_one, limits.over())
@@ -259,7 +260,7 @@ impl Results {
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.grounds.len() > 1
             && !args.separately
-            && args.files.iter().all(|path| super::input::run_of(path).is_none());
+            && args.files.iter().all(|path| crate::runs::source::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
         let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
         // A file that cannot be read must not leave a report that passes.

@@ -10,9 +10,9 @@ use quorate_checker::{
 };
 
 use super::find_named;
-use super::input::run_of;
 use super::workloads::load;
 use crate::runs::judge::read_as;
+use crate::runs::source::run_of;
 use crate::support::escape::shell_word;
 
 #[derive(Debug, Clone, Args)]

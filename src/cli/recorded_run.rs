@@ -6,10 +6,10 @@ use std::path::Path;
 
 use quorate_checker::{Gap, Verdict};
 
-use super::input::run_of;
 use crate::output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
 use crate::runs::judge::Headline;
 use crate::runs::record::gaps_beside;
+use crate::runs::source::run_of;
 use crate::runs::store::FAILURE;
 use crate::workloads::{Caveats, Expectation};
 

@@ -8,16 +8,15 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::{
-    Assessment, Budget, Certificate, Event, Format, HistoryOptions, KeyResult, ReadOptions, Verdict,
+    Assessment, Budget, Certificate, Format, HistoryOptions, KeyResult, ReadOptions, Verdict,
 };
 
 use super::budget::BudgetArgs;
-use super::input::ensure_readable_twice;
 use super::output::{CiArgs, write_file};
 use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::replay::why_not_repeatable;
-use super::source::{Source, load};
+use super::source::{self, load};
 use super::writable::try_file;
 use super::{Exit, failure_page, print};
 use crate::campaigns::nightly::{FINDINGS, Trend, has_nights};
@@ -27,6 +26,7 @@ use crate::output::report::{
     page_with, plots, runs_junit, runs_page, trend_page,
 };
 use crate::runs::judge::{CheckedProperty, Headline, Until, combined, examine};
+use crate::runs::source::ensure_readable_twice;
 use crate::runs::store::{RunDir, RunInfo, replace};
 use crate::support::escape::shell_path;
 use crate::worlds::WorldKind;
@@ -423,7 +423,5 @@ pub(super) fn of_history(
 
 /// Reads a history again for the timeline and plots.
 fn trace(path: &Path, options: &ReadOptions) -> Result<Trace> {
-    let source = Source::open(path, options, true)?;
-    let events = quorate_checker::by_time(source).map(|entry| entry.map(Event::from));
-    Trace::read(events).with_context(|| path.display().to_string())
+    source::open(path, options, true)?.trace().with_context(|| path.display().to_string())
 }

@@ -5,18 +5,18 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use quorate_checker::{
-    Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, LoadedHistory, Object,
-    Property, ReadError, StreamResult, StreamRouter, Value, Verdict, by_time, check_in_parallel,
+    Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, Object, Property,
+    ReadError, StreamResult, StreamRouter, Value, Verdict, check_in_parallel,
 };
 use serde_json::json;
 
 use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest, keys_text};
-use super::input::ensure_readable_twice;
 use super::interrupt::while_reading;
 use super::recorded_run::RecordedRun;
-use super::source::Source;
+use super::source;
 use crate::output::report::counted;
 use crate::runs::judge::{CheckedProperty, Until, examine};
+use crate::runs::source::ensure_readable_twice;
 
 /// Checks a file in one pass. Undecided registers, and the first violated ones, are read a second time.
 pub(super) fn check(
@@ -31,7 +31,7 @@ pub(super) fn check(
     ensure_readable_twice(path)?;
     let in_file = || path.display().to_string();
     let rules = reading.register_rules().with_context(in_file)?;
-    let mut source = Source::open(path, &args.reading.format(), args.output.hides_progress())?;
+    let mut source = source::open(path, &args.reading.format(), args.output.hides_progress())?;
     let read = || check_in_parallel(&mut |batch| source.next_batch(batch), &rules);
     let (router, streamed) = while_reading(|over| rest.give_up(over), read)
         .map_err(registers_only)
@@ -194,12 +194,10 @@ fn read_again(
     if keys.is_empty() {
         return Ok(Default::default());
     }
-    let mut only = KeyFilter::new(keys.iter().cloned());
+    let only = KeyFilter::new(keys.iter().cloned());
     let reading = HistoryOptions { object: Some(Object::Register), ..args.reading.to_reading() };
-    let source = Source::open(path, &args.reading.format(), args.output.hides_progress())?;
-    let events = by_time(source).map(|event| event.and_then(|event| only.keep(event.into())));
-    let recorded = LoadedHistory::read(events, &reading);
-    let recorded = recorded.with_context(|| path.display().to_string())?;
+    let source = source::open(path, &args.reading.format(), args.output.hides_progress())?;
+    let recorded = source.load_keys(only, &reading).with_context(|| path.display().to_string())?;
     let examined = examine(&recorded, budget, Until::FirstViolation, false, || ());
     let results: Vec<_> = examined.into_iter().map(|examined| examined.result).collect();
     let assessment = Assessment::of_results(&results).on(&recorded, Property::Specification);

@@ -15,7 +15,7 @@ use serde_json::json;
 use super::Exit;
 use super::output::{CiArgs, OutputArgs};
 use super::reading::FileArgs;
-use super::source::{load, load_by_lines};
+use super::source::{self, load};
 use crate::output::report::wrap;
 use crate::runs::judge::{Headline, Mark};
 
@@ -158,7 +158,10 @@ fn verified_by_lines(
     by_time: &LoadedHistory,
 ) -> Option<Verdict> {
     let reading = certificate.reading.to_reading();
-    let by_lines = load_by_lines(&args.history(), &args.file.options(), &reading).ok()?;
+    let by_lines = source::open(&args.history(), &args.file.options(), true)
+        .ok()?
+        .load_by_lines(&reading)
+        .ok()?;
     let proved = by_lines.verify(certificate).ok()?;
     let found = match certificate.isolation {
         Some(level) => by_time.at_level(level, Budget::GENEROUS)?.verdict(),

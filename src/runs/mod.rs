@@ -4,6 +4,7 @@ pub(crate) mod judge;
 pub(crate) mod life;
 pub mod record;
 pub(crate) mod run;
+pub(crate) mod source;
 pub mod store;
 pub mod timing;
 pub(crate) mod trace;

@@ -1,5 +1,6 @@
 //! Export of histories for external tools: as CSV, as Parquet, and as trace events.
 
+pub(crate) mod convert;
 mod exact;
 mod operations;
 #[cfg(feature = "parquet")]

@@ -89,17 +89,26 @@ impl Serving {
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 continue;
             };
-            let site = Arc::clone(&self.site);
-            let service = service_fn(move |request| {
-                let site = Arc::clone(&site);
-                async move { Ok::<_, Infallible>(answer(site, hosts, &request).await) }
-            });
-            let connection = http1::Builder::new().serve_connection(TokioIo::new(stream), service);
-            tokio::spawn(connections.watch(connection));
+            serve_connection(Arc::clone(&self.site), hosts, stream, &connections);
         }
         connections.shutdown().await;
         Ok(())
     }
+}
+
+/// Not generic, so that the site is compiled and optimised in this crate instead of its caller's.
+fn serve_connection(
+    site: Arc<Site>,
+    hosts: Hosts,
+    stream: tokio::net::TcpStream,
+    connections: &GracefulShutdown,
+) {
+    let service = service_fn(move |request| {
+        let site = Arc::clone(&site);
+        async move { Ok::<_, Infallible>(answer(site, hosts, &request).await) }
+    });
+    let connection = http1::Builder::new().serve_connection(TokioIo::new(stream), service);
+    tokio::spawn(connections.watch(connection));
 }
 
 async fn answer(site: Arc<Site>, hosts: Hosts, request: &Request<Incoming>) -> Response {

@@ -184,9 +184,9 @@ pub(crate) fn judge_with_grounds(
     workload: &RunSpec,
     run: Run,
     budget: Budget,
-    on_key: impl FnMut(),
+    mut on_key: impl FnMut(),
 ) -> (Judged, Grounds) {
-    judge_in(Depth::Report, workload, run, budget, on_key)
+    judge_in(Depth::Report, workload, run, budget, &mut on_key)
 }
 
 fn judge_in(
@@ -194,7 +194,7 @@ fn judge_in(
     workload: &RunSpec,
     run: Run,
     budget: Budget,
-    on_key: impl FnMut(),
+    on_key: &mut dyn FnMut(),
 ) -> (Judged, Grounds) {
     let object = workload.clients.registers.object;
     let beyond_values = BeyondValues::of(workload, &run);

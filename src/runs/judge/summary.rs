@@ -45,7 +45,7 @@ pub(crate) fn summarize_with_grounds(
     run: Run,
     budget: Budget,
 ) -> (Summary, Grounds, Vec<Explanation>) {
-    let (judged, grounds) = judge_in(Depth::Headline, workload, run, budget, || {});
+    let (judged, grounds) = judge_in(Depth::Headline, workload, run, budget, &mut || {});
     let explanations = grounds.findings.iter().map(|found| found.explanation.clone()).collect();
     (Summary::of(workload, judged, &grounds), grounds, explanations)
 }

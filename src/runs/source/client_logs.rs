@@ -8,12 +8,11 @@ use quorate_checker::{
     ClientLog, Decoded, Gap, HistoryOptions, LoadedHistory, MergedLogs, ReadOptions, Reader, Syntax,
 };
 
+use super::guard::Guard;
 use super::input::{open, run_of};
-use super::room::Guard;
-use super::source::Loaded;
 
 /// For each file, a gap if another one seems to have further clients of its run.
-pub(super) fn gaps(files: &[PathBuf], options: &ReadOptions) -> Vec<Option<Gap>> {
+pub(crate) fn gaps(files: &[PathBuf], options: &ReadOptions) -> Vec<Option<Gap>> {
     let logs: Vec<Option<ClientLog>> = files.iter().map(|path| look_at(path, options)).collect();
     let logs = || files.iter().zip(&logs).map(|(path, log)| Some((path, log.as_ref()?)));
     let gap = |(path, log): (&PathBuf, &ClientLog)| {
@@ -43,11 +42,11 @@ fn reader(
 }
 
 /// Reads all files as one history. Errors name their file.
-pub(super) fn merge(
+pub(crate) fn merge(
     files: &[PathBuf],
     options: &ReadOptions,
     reading: &HistoryOptions,
-) -> Result<Loaded> {
+) -> Result<(LoadedHistory, Syntax)> {
     let (mut logs, guard) = (MergedLogs::default(), Guard::default());
     let (mut format, mut notes) = (Syntax::Csv, Vec::new());
     for path in files {
@@ -59,5 +58,5 @@ pub(super) fn merge(
     let (events, of_merge) = logs.finish()?;
     let mut recorded = LoadedHistory::read(events.into_iter().map(Ok), reading)?;
     recorded.notes.extend(of_merge.into_iter().chain(notes));
-    Ok(Loaded::new(recorded, format))
+    Ok((recorded, format))
 }

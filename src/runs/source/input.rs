@@ -1,7 +1,6 @@
 //! Opens histories: a file, the history in a directory, or standard input.
 
-use std::fs;
-pub(super) use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
@@ -23,7 +22,7 @@ const TABLES: [&str; 2] = [".csv", ".tsv"];
 
 /// Opens a history: a file, the only one in a directory, those of a report of etcd's robustness tests, or
 /// standard input for `-`.
-pub(super) fn open(path: &Path) -> Result<File> {
+pub(crate) fn open(path: &Path) -> Result<File> {
     if is_standard_input(path) {
         return standard_input();
     }
@@ -37,7 +36,7 @@ pub(super) fn open(path: &Path) -> Result<File> {
 }
 
 /// The run that recorded a history.
-pub(super) fn run_of(path: &Path) -> Option<RunDir> {
+pub(crate) fn run_of(path: &Path) -> Option<RunDir> {
     let is_recorded = path.ends_with("history.jsonl");
     let dir = if path.is_dir() { Some(path) } else { path.parent().filter(|_| is_recorded) };
     RunDir::open(dir?).ok()
@@ -68,7 +67,7 @@ fn of_clients(path: &Path) -> io::Result<Option<File>> {
 }
 
 /// Fails if the input is a pipe, which can be read only once.
-pub(super) fn ensure_readable_twice(path: &Path) -> Result<()> {
+pub(crate) fn ensure_readable_twice(path: &Path) -> Result<()> {
     let is_pipe = is_standard_input(path)
         && io::stdin()
             .as_fd()
