@@ -31,23 +31,13 @@
 //! Histories, the checker and certificates are in the crate `quorate-checker`, which does not depend on this one. The
 //! other items below are what the command line is made of. They stay available, but few programs need them.
 
-// `ARCHITECTURE.md` describes these modules. The public ones are views of them.
+// `ARCHITECTURE.md` describes the internal crates. The public modules are views of them.
 
-mod campaigns;
 pub mod cli;
-mod cluster;
 #[doc(hidden)]
 pub mod compat;
-mod databases;
-mod explain;
-mod model;
-mod output;
-mod runs;
-mod support;
-mod workloads;
-mod worlds;
 
 #[doc(inline)]
-pub use compat::api::paths::*;
+pub use compat::paths::*;
 #[doc(hidden)]
-pub use support::memory::limit_arenas;
+pub use quorate_engine::support::memory::limit_arenas;

@@ -3,9 +3,8 @@
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
 use quorate_checker::{Budget, Cancel};
-
-use crate::runs::source::limit_reading;
-use crate::support::memory::Memory;
+use quorate_engine::runs::source::limit_reading;
+use quorate_engine::support::memory::Memory;
 
 #[derive(Debug, Clone, Args)]
 struct Given {

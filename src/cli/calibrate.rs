@@ -4,6 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::Args;
+use quorate_engine::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
+use quorate_engine::campaigns::torture::live::LiveCampaign;
+use quorate_engine::campaigns::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
+use quorate_engine::model::protocol::Mutant;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
+use quorate_engine::workloads::{File, RunSpec};
+use quorate_output::report::{calibrated, calibrated_json};
 
 use super::interrupt::Interrupt;
 use super::live;
@@ -12,14 +20,6 @@ use super::output::{OutputArgs, replace_file};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, find_named};
-use crate::campaigns::calibrate::{self, CalibrationPlan, DetectionRate, Power};
-use crate::campaigns::torture::live::LiveCampaign;
-use crate::campaigns::torture::{CampaignManifest, CampaignStore, Plan, Shard, Tally};
-use crate::model::protocol::Mutant;
-use crate::output::report::{calibrated, calibrated_json};
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, SECOND, parse_duration};
-use crate::workloads::{File, RunSpec};
 
 /// The workloads calibrated by default, all of which guarantee linearizability.
 const STANDARD: &[(&str, &str)] = &[
@@ -64,7 +64,7 @@ pub(super) struct CalibrateArgs {
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=u64::MAX))]
     runs: Option<u64>,
     /// Maximum number of simulated runs for a bug that is not caught (default: 1000).
-    #[arg(long, alias = crate::compat::names::MAX_RUNS, value_name = "COUNT", value_parser = number::<u64>)]
+    #[arg(long, alias = quorate_engine::compat::names::MAX_RUNS, value_name = "COUNT", value_parser = number::<u64>)]
     max_runs: Option<u64>,
     /// Number of operations per simulated run (default: 1000).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u64..=10_000_000))]

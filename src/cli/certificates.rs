@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
+use quorate_engine::worlds::node::tls::issue;
 
 use super::{Exit, print};
-use crate::worlds::node::tls::issue;
 
 const EXAMPLES: &str = "Examples:
   quorate certificates three.toml certificates

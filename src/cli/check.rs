@@ -13,6 +13,17 @@ use quorate_checker::{
     Assessment, Budget, Caveat, Conclusion, Decision, Engine, Finding, Gap, Isolation, KeyResult,
     LoadedHistory, Object, Syntax, Verdict,
 };
+use quorate_engine::runs::judge::{
+    CheckedProperty, Examined, Headline, Until, combined, examine, of_files,
+};
+use quorate_engine::runs::source::client_logs;
+use quorate_engine::runs::store::RunDir;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::wording::and_more;
+use quorate_output::report::{
+    self, StalenessResult, conditions, counted, documents_json, explanation, isolation_levels,
+    keys_json, not_linearizable_either, wrap,
+};
 use serde_json::{Value, json};
 
 use super::Exit;
@@ -25,15 +36,6 @@ use super::reading::ReadingArgs;
 use super::recorded_run::RecordedRun;
 use super::source::{Loaded, load};
 use super::stream;
-use crate::output::report::{
-    self, StalenessResult, conditions, counted, explanation, isolation_levels,
-    not_linearizable_either, wrap,
-};
-use crate::runs::judge::{CheckedProperty, Examined, Headline, Until, combined, examine, of_files};
-use crate::runs::source::client_logs;
-use crate::runs::store::RunDir;
-use crate::support::time::{Nanos, parse_duration};
-use crate::support::wording::and_more;
 
 const EXAMPLES: &str = "Examples:
   quorate check store/*/history.jsonl
@@ -260,7 +262,7 @@ impl Results {
         let summary = headline.as_ref().map(|headline| wrap(&headline.to_string(), 0, 2) + "\n");
         let may_be_parts = self.grounds.len() > 1
             && !args.separately
-            && args.files.iter().all(|path| crate::runs::source::run_of(path).is_none());
+            && args.files.iter().all(|path| quorate_engine::runs::source::run_of(path).is_none());
         let hint = "\nEach file was checked by itself. For parts of one run, use --merge.\n";
         let text = summary.unwrap_or_default() + &self.texts + if may_be_parts { hint } else { "" };
         // A file that cannot be read must not leave a report that passes.
@@ -270,7 +272,7 @@ impl Results {
             .filter(is_clear)
             .unwrap_or_else(|| Headline::inconclusive("a history cannot be read"));
         args.ci.write_result(("check", "histories"), &judged, || text.clone())?;
-        args.output.print(|| self.documents, || text)?;
+        args.output.print_serialized(|| documents_json(&self.documents), || text)?;
         Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
             Some(Exit::NotAsExpected) => Exit::NotAsExpected,
             _ if unreadable > 0 => Exit::BadInput,
@@ -460,11 +462,11 @@ fn all_conditions(
     } else {
         (String::new(), None)
     };
-    let json = json!({
+    let mut json = json!({
         "conditions": conditions,
         "staleness": more.then(|| StalenessResult::from(&staleness)),
-        "keys": results,
     });
+    json["keys"] = keys_json(&results);
     Ok(Found {
         keys: Assessment::of_results(&results),
         asked: CheckedProperty::of(recorded.object),

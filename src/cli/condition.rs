@@ -6,11 +6,11 @@ use std::slice;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use quorate_checker::{Assessment, Consistency, Decision, Finding, Isolation, KeyResult, Verdict};
+use quorate_engine::runs::judge::Examined;
+use quorate_output::report::{counted, explanation, key_of_consistency};
 use serde_json::{Value, json};
 
 use super::check::{COUNTEREXAMPLES_MAX, keys_text};
-use crate::output::report::{counted, explanation, key_of_consistency};
-use crate::runs::judge::Examined;
 
 /// Maximum number of other violated keys listed.
 const LISTED_MAX: usize = 10;

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
+use quorate_engine::cluster::endpoint::TlsFiles;
+use quorate_engine::databases::live::{Existing, HOSTNAME};
+use quorate_engine::workloads::{File, Overrides};
+use quorate_engine::worlds::live::{Members, check_nodes_exist, discover};
 
 use super::reach::announce_members;
-use crate::cluster::endpoint::TlsFiles;
-use crate::databases::live::{Existing, HOSTNAME};
-use crate::workloads::{File, Overrides};
-use crate::worlds::live::{Members, check_nodes_exist, discover};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct TlsArgs {

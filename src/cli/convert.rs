@@ -6,12 +6,12 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use quorate_output::export::convert::{Target, write};
+use quorate_output::report::wrap;
 
 use super::reading::FileArgs;
 use super::source;
 use super::{Exit, print};
-use crate::output::export::convert::{Target, write};
-use crate::output::report::wrap;
 
 const EXAMPLES: &str = "Examples:
   quorate convert history.jsonl history.bin

@@ -2,25 +2,23 @@
 
 mod lists;
 
-pub(super) use lists::{Factors, Vocabulary};
-
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
-
-use crate::cluster::Deployment;
-use crate::cluster::Platform;
-use crate::cluster::Replication;
-use crate::cluster::site::Location;
-use crate::databases::live::{Existing, RealCluster};
-use crate::databases::settings::{DatabaseConfig, System};
-use crate::databases::{MODELLED_SYSTEMS, manifests, settings_of};
-use crate::explain::{Checkout, Options};
-use crate::output::report::wrap;
-use crate::workloads::File;
-use crate::worlds::Target;
+pub(super) use lists::{Factors, Vocabulary};
+use quorate_engine::cluster::Deployment;
+use quorate_engine::cluster::Platform;
+use quorate_engine::cluster::Replication;
+use quorate_engine::cluster::site::Location;
+use quorate_engine::databases::live::{Existing, RealCluster};
+use quorate_engine::databases::settings::{DatabaseConfig, System};
+use quorate_engine::databases::{MODELLED_SYSTEMS, manifests, settings_of};
+use quorate_engine::explain::{Checkout, Options};
+use quorate_engine::workloads::File;
+use quorate_engine::worlds::Target;
+use quorate_output::report::wrap;
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database settings")]
@@ -87,11 +85,12 @@ fn read(path: &Path) -> Result<(String, String)> {
         // A list of settings makes a deployment of the same files several times.
         static INPUT: OnceLock<String> = OnceLock::new();
         let read = || {
-            crate::support::text::read_from(std::io::stdin()).map(|text| INPUT.get_or_init(|| text))
+            quorate_engine::support::text::read_from(std::io::stdin())
+                .map(|text| INPUT.get_or_init(|| text))
         };
         INPUT.get().map_or_else(read, Ok).cloned()
     } else {
-        crate::support::text::read(path)
+        quorate_engine::support::text::read(path)
     };
     let text = text.with_context(|| format!("cannot read {name}"))?;
     Ok((name, text))
@@ -150,8 +149,8 @@ impl DatabaseArgs {
                 Location::Compose(..) => Platform::Compose,
                 Location::Kubernetes { .. } => Platform::Kubernetes,
             });
-        let mut options =
-            Options { discovered: Some(discovered), ..self.options(None, Vec::new())? };
+        let mut options = self.options(None, Vec::new())?;
+        options.discovered = Some(discovered);
         if let Some(system) = view.rule.and_then(System::named) {
             let in_url =
                 existing.settings().into_iter().map(|(name, value)| (name.to_owned(), value));
@@ -171,20 +170,20 @@ impl DatabaseArgs {
                 .and_then(|it| it.deployment.clone())
                 .map_err(Error::msg)
         };
-        Ok(Options {
-            discovered: is_chosen.then(chosen).transpose()?,
-            system: system.map(str::to_owned),
-            files: if is_chosen { Vec::new() } else { self.files()? },
-            only: self.only.clone(),
-            replicas: self.rf.clone(),
-            settings: self.of("").settings,
-            counts,
-            racks: self.racks.clone(),
-            zones: self.zone.clone(),
-            nodes: self.node.clone(),
-            controllers: self.controllers.clone(),
-            down: self.down.clone(),
-        })
+        let mut options = Options::default();
+        options.discovered = is_chosen.then(chosen).transpose()?;
+        options.system = system.map(str::to_owned);
+        options.files = if is_chosen { Vec::new() } else { self.files()? };
+        options.only.clone_from(&self.only);
+        options.replicas.clone_from(&self.rf);
+        options.settings = self.of("").settings;
+        options.counts = counts;
+        options.racks.clone_from(&self.racks);
+        options.zones.clone_from(&self.zone);
+        options.nodes.clone_from(&self.node);
+        options.controllers.clone_from(&self.controllers);
+        options.down.clone_from(&self.down);
+        Ok(options)
     }
 
     fn files(&self) -> Result<Vec<(String, String)>> {
@@ -390,10 +389,10 @@ impl DatabaseArgs {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+    use quorate_engine::databases::settings::DatabaseSettings;
+    use quorate_engine::model::promise::{Hazards, keeps_acknowledged};
 
     use super::*;
-    use crate::databases::settings::DatabaseSettings;
-    use crate::model::promise::{Hazards, keeps_acknowledged};
 
     #[derive(Parser)]
     struct Command {

@@ -4,6 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Error, Result, anyhow, bail};
 use clap::Args;
+use quorate_engine::campaigns::recommend::{Candidate, rank};
+use quorate_engine::cluster::Deployment;
+use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::explain::{Asked, Lint, Question, Review, Unmet};
+use quorate_engine::workloads::Caveats;
+use quorate_output::report::{
+    Document, Drawn, Explained, measured_requirements, required, skipped_junit, unmet_in_simulation,
+};
 
 use super::Exit;
 use super::database::{DatabaseArgs, assignment};
@@ -11,14 +19,6 @@ use super::interrupt::Interrupt;
 use super::output::{OutputArgs, append_file, write_file};
 use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
-use crate::campaigns::recommend::{Candidate, rank};
-use crate::cluster::Deployment;
-use crate::databases::settings::DatabaseConfig;
-use crate::explain::{Asked, Lint, Question, Review, Unmet};
-use crate::output::report::{
-    Document, Drawn, Explained, measured_requirements, required, skipped_junit, unmet_in_simulation,
-};
-use crate::workloads::Caveats;
 
 /// The questions about a database beyond what holds.
 #[derive(Debug, Clone, Args)]
@@ -204,8 +204,8 @@ impl QuestionArgs {
                 "--change judges the steps of a change; expected requirements with the new settings, without it"
             );
         }
-        let question = self.requirements.question(deployment, circumstances.nemesis)?;
-        let question = Question { failure: failure(deployment, circumstances.fail)?, ..question };
+        let mut question = self.requirements.question(deployment, circumstances.nemesis)?;
+        question.failure = failure(deployment, circumstances.fail)?;
         let review = &deployment.review(&question).map_err(Error::msg)?;
         let theory = self.requirements.is_any().then(|| self.requirements.of_theory());
         let required = theory.as_ref().map(|_| self.required(circumstances.reads)).transpose()?;

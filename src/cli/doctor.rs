@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
+use quorate_engine::worlds::live::{remove_left_behind, remove_registers};
+use quorate_engine::worlds::machine::{features, syncs_per_second};
+use quorate_output::report::entry_at;
 use serde_json::json;
 
 use super::Exit;
 use super::connect::TlsArgs;
 use super::locate::LocationArgs;
 use super::output::OutputArgs;
-use crate::output::report::entry_at;
-use crate::worlds::live::{remove_left_behind, remove_registers};
-use crate::worlds::machine::{features, syncs_per_second};
 
 const EXAMPLES: &str = "Examples:
   quorate doctor

@@ -2,11 +2,11 @@
 
 use std::process::ExitCode;
 
+use quorate_engine::databases::live::Existing;
+use quorate_engine::support::escape;
 use serde_json::json;
 
 use super::{Exit, print_aside, print_json};
-use crate::databases::live::Existing;
-use crate::support::escape;
 
 /// Whether `--json` was given, even if the arguments could not be parsed.
 fn is_for_programs() -> bool {

@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use quorate_checker::{Budget, Format, HistoryOptions};
+use quorate_engine::campaigns::nightly::FINDINGS;
+use quorate_engine::model::promise::Condition;
+use quorate_engine::runs::judge::{Headline, read_as};
+use quorate_engine::runs::store::{FAILURE, RunDir};
+use quorate_engine::support::escape::shell_path;
+use quorate_output::report::{Subject, VerdictFile};
 
 use super::report::{of_history, of_run, save_page};
 use super::workloads::load;
-use crate::campaigns::nightly::FINDINGS;
-use crate::model::promise::Condition;
-use crate::output::report::{Subject, VerdictFile};
-use crate::runs::judge::{Headline, read_as};
-use crate::runs::store::{FAILURE, RunDir};
-use crate::support::escape::shell_path;
 
 /// Where an archive has the report of a finding.
 pub(super) fn of_finding(archive: &Path, id: &str) -> PathBuf {
@@ -49,7 +49,7 @@ pub(super) fn subject(dir: &Path) -> Result<Subject> {
     let is_shown =
         workload.promise().condition == Condition::Linearizable && !result.violations.is_empty();
     let has_node_failed = stored.as_ref().map_or_else(
-        || crate::compat::run::is_node_failure(&failure),
+        || quorate_engine::compat::run::is_node_failure(&failure),
         |stored| stored.verdict.is_none(),
     );
     if !is_shown || has_node_failed {

@@ -7,10 +7,10 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use quorate_checker::Cancel;
+use quorate_engine::support::memory::{MIB, Memory, show_bytes};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::Exit;
-use crate::support::memory::{MIB, Memory, show_bytes};
 
 /// Whether a signal was received, or memory ran short.
 static SIGNALLED: AtomicBool = AtomicBool::new(false);

@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, bail};
-
-use crate::model::latency::LatencyMatrix;
-use crate::model::protocol::NodeId;
-use crate::model::quorum::{NodeSet, Zone};
-use crate::model::topology::some_of;
-use crate::support::text::{self, warn_once};
-use crate::workloads::RunSpec;
+use quorate_engine::model::latency::LatencyMatrix;
+use quorate_engine::model::protocol::NodeId;
+use quorate_engine::model::quorum::{NodeSet, Zone};
+use quorate_engine::model::topology::some_of;
+use quorate_engine::support::text::{self, warn_once};
+use quorate_engine::workloads::RunSpec;
 
 /// Reads a file of round-trip times.
 pub(super) fn measured(path: &Path) -> Result<LatencyMatrix> {

@@ -6,17 +6,19 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use quorate_checker::Cancel;
+use quorate_engine::campaigns::torture::live::{
+    LiveCampaign, can_run_in_parallel, cores_per_cluster,
+};
+use quorate_engine::campaigns::torture::{CampaignStore, Plan, Row, Tally};
+use quorate_engine::support::time::{Nanos, show_duration};
+use quorate_engine::workloads::{Aspect, RunSpec};
+use quorate_engine::worlds::Target;
+use quorate_engine::worlds::live::{enter_own_mounts, missing_for_own_disks};
+use quorate_output::report::counted;
 
 use super::progress::Progress;
 use super::run::this_program;
 use super::worlds::{enter_namespace_of_user, reject_unsupported, world_of};
-use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel, cores_per_cluster};
-use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
-use crate::output::report::counted;
-use crate::support::time::{Nanos, show_duration};
-use crate::workloads::{Aspect, RunSpec};
-use crate::worlds::Target;
-use crate::worlds::live::{enter_own_mounts, missing_for_own_disks};
 
 /// The most clusters that run at once by default. They also share the disk and the memory.
 const JOBS_MAX: usize = 8;

@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Error, Result, bail};
 use clap::Args;
+use quorate_engine::cluster::site::Location;
+use quorate_engine::databases::live::Existing;
+use quorate_engine::model::nemesis::FaultKind;
+use quorate_engine::support::escape::shell_word;
+use quorate_engine::support::time::Nanos;
+use quorate_engine::workloads::File;
+use quorate_engine::worlds::live::{Found, Search, current_context};
 
 use super::connect::TlsArgs;
 use super::interrupt::any_stop;
-use crate::cluster::site::Location;
-use crate::databases::live::Existing;
-use crate::model::nemesis::FaultKind;
-use crate::support::escape::shell_word;
-use crate::support::time::Nanos;
-use crate::workloads::File;
-use crate::worlds::live::{Found, Search, current_context};
 
 const START_MAX: Duration = Duration::from_secs(120);
 

@@ -6,6 +6,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use quorate_engine::databases::live::{Existing, Mode, Modes, RealCluster};
+use quorate_engine::support::escape;
+use quorate_engine::support::leftovers::TempDir;
+use quorate_engine::support::statistics::select_quantile;
+use quorate_engine::support::time::Nanos;
+use quorate_engine::support::wording::millis;
+use quorate_engine::workloads::{self, Overrides};
+use quorate_engine::worlds::live::{NodeLatencies, RunPaths, measure as measure_nodes};
 use serde_json::json;
 
 use super::Exit;
@@ -16,14 +24,6 @@ use super::number::number_in;
 use super::output::OutputArgs;
 use super::progress::Progress;
 use super::run::this_program;
-use crate::databases::live::{Existing, Mode, Modes, RealCluster};
-use crate::support::escape;
-use crate::support::leftovers::TempDir;
-use crate::support::statistics::select_quantile;
-use crate::support::time::Nanos;
-use crate::support::wording::millis;
-use crate::workloads::{self, Overrides};
-use crate::worlds::live::{NodeLatencies, RunPaths, measure as measure_nodes};
 
 const EXAMPLES: &str = "Examples:
   quorate measure --connect etcd://10.0.0.1,10.0.0.2,10.0.0.3
@@ -143,7 +143,7 @@ fn save(path: &Path, from: &str, zones: &[String], measured: &[NodeLatencies]) -
     const HEADER: &str = "from,to,rtt_ms";
     let in_file = || path.display().to_string();
     let old = if path.exists() {
-        crate::support::text::read(path).with_context(in_file)?
+        quorate_engine::support::text::read(path).with_context(in_file)?
     } else {
         String::new()
     };
@@ -221,7 +221,7 @@ pub(super) fn measure(args: &MeasureArgs) -> Result<Exit> {
             json!({ "count": times.len(), "p50": p50, "p99": p99 })
         };
         let node = |((node, zone), seen): (
-            (&crate::databases::live::Address, &String),
+            (&quorate_engine::databases::live::Address, &String),
             &NodeLatencies,
         )| {
             json!({

@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use quorate_engine::campaigns::nightly::{
+    About, Campaign, Regressions, copy_tree, ensure_manifest, with_way_out,
+};
+use quorate_engine::campaigns::torture::{
+    CampaignManifest, CampaignStore, Stop, Tally, failures, merge_salvaged, read_manifest,
+    read_workloads,
+};
+use quorate_engine::support::leftovers::TempDir;
+use quorate_engine::support::sort::StableSort as _;
 
 use super::Exit;
 use super::interrupt::Interrupt;
 use super::nights::Nights;
 use super::outcome::{Outcome, OutcomeArgs, Reported, Unsaved};
 use super::shard::Shard;
-use crate::campaigns::nightly::{
-    About, Campaign, Regressions, copy_tree, ensure_manifest, with_way_out,
-};
-use crate::campaigns::torture::{
-    CampaignManifest, CampaignStore, Stop, Tally, failures, merge_salvaged, read_manifest,
-    read_workloads,
-};
-use crate::support::leftovers::TempDir;
-use crate::support::sort::StableSort as _;
 
 const EXAMPLES: &str = "Examples:
   quorate merge shard-1 shard-2 shard-3 --into night --junit torture.xml

@@ -4,6 +4,7 @@
 //! or input, 255 internal error. With `--json`, errors are JSON, too.
 
 mod budget;
+pub(crate) mod builtin;
 mod calibrate;
 mod certificates;
 mod check;
@@ -70,16 +71,16 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
+use quorate_engine::compat;
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::support::{escape, version};
+use quorate_output::report::set_columns;
 use serde::Serialize;
 use tracing::Level;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 
 use self::names::find_named;
-use crate::compat;
-use crate::output::report::set_columns;
-use crate::runs::judge::Headline;
-use crate::support::{escape, version};
 
 /// Does this quorum configuration really give the consistency it promises?
 ///

@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result, anyhow};
 use clap::Args;
+use quorate_engine::campaigns::nightly::{
+    About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
+};
+use quorate_engine::runs::store::replace;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_output::report::{href, trend_page};
 
 use super::failure_page;
 use super::interrupt::Interrupt;
 use super::progress::Progress;
-use crate::campaigns::nightly::{
-    About, Archive, Concluded, Known, Limits, Lock, Memory, Trend, has_nights,
-};
-use crate::output::report::{href, trend_page};
-use crate::runs::store::replace;
-use crate::support::time::{Nanos, parse_duration};
 
 /// The page of an archive.
 const PAGE: &str = "index.html";

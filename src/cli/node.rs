@@ -7,14 +7,14 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use quorate_engine::model::latency::Latency;
+use quorate_engine::model::protocol::NodeId;
+use quorate_engine::support::process::die_with;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::workloads::RunSpec;
+use quorate_engine::worlds::node::{self, DiskSettings, NodeSettings};
 
 use super::Exit;
-use crate::model::latency::Latency;
-use crate::model::protocol::NodeId;
-use crate::support::process::die_with;
-use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
-use crate::worlds::node::{self, DiskSettings, NodeSettings};
 
 const EXAMPLES: &str = "Examples:
   quorate node three.toml --node n1 --listen 127.0.0.1:7001 --data data/n1 \\

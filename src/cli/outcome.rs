@@ -6,6 +6,21 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Error, Result};
 use clap::Args;
+use quorate_engine::campaigns::nightly::{
+    Campaign, Concluded, FINDINGS, Night, OfWorkload, shrink_to_script,
+};
+use quorate_engine::campaigns::shrink;
+use quorate_engine::campaigns::torture::{
+    self, CampaignStore, FLOOD, Group, Search, StoredRows, UNAVAILABLE, live,
+};
+use quorate_engine::runs::store::workload_file;
+use quorate_engine::support::escape;
+use quorate_engine::support::time::show_duration;
+use quorate_engine::workloads::{Aspect, RunSpec};
+use quorate_output::report::{
+    NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
+    scope_text,
+};
 use serde_json::{Value as Json, json};
 
 use super::interrupt::Interrupt;
@@ -13,21 +28,6 @@ use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::{Exit, failure_page};
-use crate::campaigns::nightly::{
-    Campaign, Concluded, FINDINGS, Night, OfWorkload, shrink_to_script,
-};
-use crate::campaigns::shrink;
-use crate::campaigns::torture::{
-    self, CampaignStore, FLOOD, Group, Search, StoredRows, UNAVAILABLE, live,
-};
-use crate::output::report::{
-    NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
-    scope_text,
-};
-use crate::runs::store::workload_file;
-use crate::support::escape;
-use crate::support::time::show_duration;
-use crate::workloads::{Aspect, RunSpec};
 
 /// Time limit for shrinking a run in which a client stays unavailable.
 const SHRINKING_MOST: Duration = Duration::from_secs(30);
@@ -128,7 +128,7 @@ impl Outcome {
             place: None,
             is_interrupted: interrupt.pressed(),
         };
-        let result = crate::compat::json::to_json(&reported.json())?;
+        let result = quorate_engine::compat::json::to_json(&reported.json())?;
         let Outcome { store, unsaved, .. } = &mut reported.outcome;
         unsaved.note(store.save("result.json", &result));
         // A campaign that was interrupted or not saved has no summary, so that it is continued, or concluded by the
@@ -314,8 +314,8 @@ fn saved(
     };
     // It may exist from an earlier session of the campaign.
     let earlier = |name: &String| {
-        crate::campaigns::earlier::finding_names(finding).into_iter().find_map(|finding| {
-            crate::campaigns::earlier::file(
+        quorate_engine::campaigns::earlier::finding_names(finding).into_iter().find_map(|finding| {
+            quorate_engine::campaigns::earlier::file(
                 &store.file(""),
                 &format!("{name}-{finding}-{seed}-shrunk.toml"),
             )

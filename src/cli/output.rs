@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Args;
+use quorate_engine::compat::json::to_json;
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::runs::store::replace;
+use quorate_engine::support::escape;
+use quorate_engine::workloads::Caveats;
+use quorate_output::report::Document;
 use serde::Serialize;
 
-use super::{print, print_json};
-use crate::output::report::Document;
-use crate::runs::judge::Headline;
-use crate::runs::store::replace;
-use crate::workloads::Caveats;
+use super::print;
 
 /// What is printed on standard output.
 #[derive(Debug, Clone, Copy, Args)]
@@ -37,8 +39,17 @@ impl OutputArgs {
         json: impl FnOnce() -> J,
         text: impl FnOnce() -> String,
     ) -> io::Result<()> {
+        self.print_serialized(|| to_json(&json()), text)
+    }
+
+    /// Like [`Self::print`], for JSON that is text already.
+    pub(super) fn print_serialized(
+        self,
+        json: impl FnOnce() -> serde_json::Result<String>,
+        text: impl FnOnce() -> String,
+    ) -> io::Result<()> {
         if self.json {
-            print_json(&json())
+            print(&escape::json(&json()?))
         } else if self.quiet {
             Ok(())
         } else {

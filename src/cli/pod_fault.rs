@@ -2,9 +2,9 @@
 
 use anyhow::{Error, Result};
 use clap::Args;
+use quorate_engine::worlds::live::PodFault;
 
 use super::{Exit, print};
-use crate::worlds::live::PodFault;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct PodFaultArgs {

@@ -5,6 +5,14 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 use clap::Args;
 use quorate_checker::Conclusion;
+use quorate_engine::campaigns::prove::{
+    self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
+};
+use quorate_engine::model::promise::Condition;
+use quorate_engine::runs::judge::{Headline, in_words};
+use quorate_engine::support::wording::plural;
+use quorate_engine::workloads::{Expectation, File, Overrides, RunSpec, slug};
+use quorate_output::report::{configuration, counted, entry, wrap};
 use serde_json::{Value, json};
 
 use super::Exit;
@@ -16,14 +24,6 @@ use super::progress::Progress;
 use super::script::{Saved, save, script_text};
 use super::target::ClusterArgs;
 use super::workloads::load;
-use crate::campaigns::prove::{
-    self, Bounds, Counterexample, End, ExplorationPlan, ExplorationResult,
-};
-use crate::model::promise::Condition;
-use crate::output::report::{configuration, counted, entry, wrap};
-use crate::runs::judge::{Headline, in_words};
-use crate::support::wording::plural;
-use crate::workloads::{Expectation, File, Overrides, RunSpec, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate prove
@@ -117,7 +117,8 @@ impl ProveArgs {
                 ExplorationPlan::OPS_MAX
             );
         }
-        let room = crate::support::memory::Memory::now().room_at_once().unwrap_or(u64::MAX);
+        let room =
+            quorate_engine::support::memory::Memory::now().room_at_once().unwrap_or(u64::MAX);
         let bounds = Bounds {
             crashes: self.crashes,
             duplicates: self.duplicates,

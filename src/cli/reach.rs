@@ -1,9 +1,9 @@
 //! Names the nodes that faults can reach, before the first one. Others may depend on these nodes.
 
-use crate::databases::live::{Address, Existing};
-use crate::output::report::counted;
-use crate::support::text::warn_once;
-use crate::workloads::RunSpec;
+use quorate_engine::databases::live::{Address, Existing};
+use quorate_engine::support::text::warn_once;
+use quorate_engine::workloads::RunSpec;
+use quorate_output::report::counted;
 
 /// Names the nodes of a cluster that already runs, and marks those that only discovery has found.
 pub(super) fn announce_members(listed: &Existing, discovered: &Existing) {

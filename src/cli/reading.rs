@@ -8,12 +8,12 @@ use quorate_checker::{
     Datum, FailedCas, FieldName, Format, HistoryOptions, KeyOrder, NilRead, Object, ReadOptions,
     Syntax,
 };
+use quorate_engine::runs::judge::read_as;
+use quorate_engine::runs::source::run_of;
+use quorate_engine::support::escape::shell_word;
 
 use super::find_named;
 use super::workloads::load;
-use crate::runs::judge::read_as;
-use crate::runs::source::run_of;
-use crate::support::escape::shell_word;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct ReadingArgs {

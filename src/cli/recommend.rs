@@ -4,20 +4,20 @@ use std::path::PathBuf;
 
 use anyhow::{Error, Result, bail};
 use clap::Args;
+use quorate_engine::campaigns::compare::verdict::Compared;
+use quorate_engine::campaigns::compare::{Comparison, ComparisonPlan, FaultScenario};
+use quorate_engine::campaigns::recommend::{
+    Candidate, Ranked, Recommendation, Requirements, candidates_of, rank,
+};
+use quorate_engine::model::promise::Condition;
+use quorate_engine::model::topology::Domain;
+use quorate_output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
 
 use super::Exit;
 use super::database::{DatabaseArgs, all_settings};
 use super::interrupt::Interrupt;
 use super::output::{CiArgs, OutputArgs, write_file};
 use super::requirements::{RequirementArgs, share, simulate};
-use crate::campaigns::compare::verdict::Compared;
-use crate::campaigns::compare::{Comparison, ComparisonPlan, FaultScenario};
-use crate::campaigns::recommend::{
-    Candidate, Ranked, Recommendation, Requirements, candidates_of, rank,
-};
-use crate::model::promise::Condition;
-use crate::model::topology::Domain;
-use crate::output::report::{Background, ComparisonReport, PageAnswer, RecommendationReport};
 
 const EXAMPLES: &str = "Examples:
   quorate recommend cassandra --rf 3 --consistency weakly-regular

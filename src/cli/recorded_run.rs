@@ -5,13 +5,12 @@ use std::fs;
 use std::path::Path;
 
 use quorate_checker::{Gap, Verdict};
-
-use crate::output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
-use crate::runs::judge::Headline;
-use crate::runs::record::gaps_beside;
-use crate::runs::source::run_of;
-use crate::runs::store::FAILURE;
-use crate::workloads::{Caveats, Expectation};
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::runs::record::gaps_beside;
+use quorate_engine::runs::source::run_of;
+use quorate_engine::runs::store::FAILURE;
+use quorate_engine::workloads::{Caveats, Expectation};
+use quorate_output::report::{Document, VerdictFile, entry, fit, gaps_of_run};
 
 const HISTORY: &str = "history.jsonl";
 

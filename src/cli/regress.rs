@@ -8,6 +8,18 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use quorate_checker::Cancel;
+use quorate_engine::campaigns::nightly::{
+    FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
+    warn_of_deleted_findings,
+};
+use quorate_engine::campaigns::torture::Plan;
+use quorate_engine::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
+use quorate_engine::databases::live::Existing;
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_engine::worlds::Target;
+use quorate_output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
 use serde_json::json;
 
 use super::connect::discover_for_test;
@@ -20,18 +32,6 @@ use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::workloads::load;
 use super::{Exit, live};
-use crate::campaigns::nightly::{
-    FINDINGS, RegressionTest, Regressions, Tests, Unreadable, has_nights, sightings,
-    warn_of_deleted_findings,
-};
-use crate::campaigns::torture::Plan;
-use crate::campaigns::torture::live::{LiveCampaign, can_run_in_parallel};
-use crate::databases::live::Existing;
-use crate::output::report::{regressions_junit, regressions_markdown, regressions_text, wrap};
-use crate::support::sort::StableSort as _;
-use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{File, Overrides, RunSpec};
-use crate::worlds::Target;
 
 const EXAMPLES: &str = "Examples:
   quorate regress findings

@@ -6,6 +6,12 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use quorate_engine::runs::judge::{Headline, Mark};
+use quorate_engine::runs::record::Recorder;
+use quorate_engine::runs::run::simulate_with;
+use quorate_engine::runs::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
+use quorate_engine::worlds::{WorldKind, sim};
+use quorate_output::report::{counted, wrap};
 use serde_json::json;
 
 use super::Exit;
@@ -13,12 +19,6 @@ use super::check::{Checked, check_run};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::recorded_run::RecordedRun;
-use crate::output::report::{counted, wrap};
-use crate::runs::judge::{Headline, Mark};
-use crate::runs::record::Recorder;
-use crate::runs::run::simulate_with;
-use crate::runs::store::{Build, Compared, Comparison, RunDir, RunInfo, Status};
-use crate::worlds::{WorldKind, sim};
 
 const EXAMPLES: &str = "Examples:
   quorate replay store/20261123T201500-majority-abd-42
@@ -158,7 +158,7 @@ fn goes_on_reading(
     compared: &Compared,
 ) -> Result<bool> {
     let has_ended = compared.difference.as_ref().is_some_and(|(recorded, _)| recorded.is_empty());
-    let is_of_another = build.commit.as_deref() != Some(crate::support::version::commit());
+    let is_of_another = build.commit.as_deref() != Some(quorate_engine::support::version::commit());
     Ok(has_ended
         && is_of_another
         && info.status == Status::Finished

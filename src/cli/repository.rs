@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
+use quorate_engine::explain::{Accepted, Checkout, Lint};
+use quorate_engine::workloads::Caveats;
+use quorate_output::report::{Document, Linted, required};
 
 use super::output::{OutputArgs, append_file, write_file};
 use super::{Exit, print};
-use crate::explain::{Accepted, Checkout, Lint};
-use crate::output::report::{Document, Linted, required};
-use crate::workloads::Caveats;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct RepositoryArgs {
@@ -51,7 +51,7 @@ impl RepositoryArgs {
     fn accepted(&self, folder: Option<&Path>) -> Result<Accepted> {
         let usual = folder.map(|folder| folder.join(Accepted::FILE)).filter(|path| path.exists());
         let Some(path) = self.accepted.clone().or(usual) else { return Ok(Accepted::default()) };
-        let text = crate::support::text::read(&path)
+        let text = quorate_engine::support::text::read(&path)
             .with_context(|| format!("cannot read {}", path.display()))?;
         Accepted::parse(&text).map_err(Error::msg).with_context(|| path.display().to_string())
     }

@@ -4,6 +4,18 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use quorate_engine::campaigns::compare::{
+    self, Backend, Comparison, ComparisonPlan, Demands, FaultScenario,
+};
+use quorate_engine::campaigns::recommend::{self, Candidate, Missed};
+use quorate_engine::cluster::Deployment;
+use quorate_engine::explain::{Question, Requirements};
+use quorate_engine::model::generator::Mix;
+use quorate_engine::model::promise::Condition;
+use quorate_engine::model::topology::Domain;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::workloads::{File, Overrides, RunSpec};
 
 use super::compare::{resolve, with_limits};
 use super::find_named;
@@ -12,18 +24,6 @@ use super::latencies::{apply, measured};
 use super::number::{number, number_in};
 use super::output::OutputArgs;
 use super::progress::Progress;
-use crate::campaigns::compare::{
-    self, Backend, Comparison, ComparisonPlan, Demands, FaultScenario,
-};
-use crate::campaigns::recommend::{self, Candidate, Missed};
-use crate::cluster::Deployment;
-use crate::explain::{Question, Requirements};
-use crate::model::generator::Mix;
-use crate::model::promise::Condition;
-use crate::model::topology::Domain;
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{File, Overrides, RunSpec};
 
 /// The weakest guarantees that can be required.
 const CONDITIONS: [(Condition, &str); 6] = [
@@ -105,15 +105,13 @@ impl SafetyArgs {
     /// The requirements that follow from the rule and the guarantee.
     fn of_theory(&self) -> Requirements {
         let zones = [(Domain::Rack, self.lose_rack), (Domain::Region, self.lose_data_centre)];
-        Requirements {
-            condition: self.consistency,
-            durability: !self.may_lose_writes,
-            failures: self.failures.unwrap_or(0),
-            zones: zones
-                .into_iter()
-                .filter_map(|(domain, is_asked)| is_asked.then_some(domain))
-                .collect(),
-        }
+        let zones = zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain));
+        Requirements::new(
+            self.consistency,
+            !self.may_lose_writes,
+            self.failures.unwrap_or(0),
+            zones.collect(),
+        )
     }
 
     /// These requirements, and the usual ones where the user has stated none.
@@ -132,11 +130,9 @@ impl SafetyArgs {
             .collect();
         // As in the gate of `explain`, any requirement includes durability.
         stated.extend((!stated.is_empty() && !self.may_lose_writes).then_some(Missed::Durability));
-        Demands {
-            theory: Some(Requirements { condition, failures, ..self.of_theory() }),
-            staleness: self.max_stale,
-            stated,
-        }
+        let mut theory = self.of_theory();
+        (theory.condition, theory.failures) = (condition, failures);
+        Demands { theory: Some(theory), staleness: self.max_stale, stated }
     }
 }
 
@@ -202,7 +198,9 @@ impl RequirementArgs {
         let hazards =
             resolve(File::default(), Overrides { nemesis: Some(faults), ..Overrides::default() })?
                 .hazards();
-        Ok(Question { hazards, clients_in: self.clients_in.clone(), failure: None })
+        let mut question = Question::default();
+        (question.hazards, question.clients_in) = (hazards, self.clients_in.clone());
+        Ok(question)
     }
 
     /// The clusters of the candidates, with the clients and the network of the question.

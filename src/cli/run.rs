@@ -9,6 +9,17 @@ use std::sync::mpsc::channel;
 use anyhow::{Context, Result};
 use clap::Args;
 use quorate_checker::Budget;
+use quorate_engine::runs::life::{Life, Options, Outcome};
+use quorate_engine::runs::run::Bounds;
+use quorate_engine::runs::store::{RunDir, RunInfo};
+use quorate_engine::support::escape::{shell_path, shell_word};
+use quorate_engine::support::memory::{Limit, Memory};
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::workloads::{Overrides, RunSpec};
+use quorate_engine::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
+use quorate_engine::worlds::{Target, WorldKind};
+use quorate_output::report::{TraceBuilder, VerdictFile, junit, markdown};
 use rand::TryRng as _;
 
 use self::ended::Ended;
@@ -22,17 +33,6 @@ use super::output::{CiArgs, OutputArgs};
 use super::room::ensure_for_run;
 use super::target::{Resolved, TargetArgs, plan};
 use super::worlds::{check_hosts, enter_namespace_of_user, reject_unsupported, world_of};
-use crate::output::report::{TraceBuilder, VerdictFile, junit, markdown};
-use crate::runs::life::{Life, Options, Outcome};
-use crate::runs::run::Bounds;
-use crate::runs::store::{RunDir, RunInfo};
-use crate::support::escape::{shell_path, shell_word};
-use crate::support::memory::{Limit, Memory};
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{Overrides, RunSpec};
-use crate::worlds::live::{RemoteSettings, RunPaths, enter_own_mounts};
-use crate::worlds::{Target, WorldKind};
 
 /// More operations than any run has time for.
 const OPS_UNLIMITED: i64 = 1_000_000_000;

@@ -4,16 +4,16 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use quorate_checker::Budget;
+use quorate_engine::runs::judge::judge;
+use quorate_engine::runs::run::simulate;
+use quorate_engine::runs::store::workload_file;
+use quorate_engine::support::escape;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::workloads::RunSpec;
+use quorate_output::report::{entry, explanation, script_picture};
 use serde::Serialize;
 
 use super::output::replace_file;
-use crate::output::report::{entry, explanation, script_picture};
-use crate::runs::judge::judge;
-use crate::runs::run::simulate;
-use crate::runs::store::workload_file;
-use crate::support::escape;
-use crate::support::rng::Seed;
-use crate::workloads::RunSpec;
 
 /// The files of a saved script.
 #[derive(Debug, Serialize)]

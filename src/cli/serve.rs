@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
+use quorate_output::serve::Serving;
 use serde_json::json;
 
 use super::Exit;
 use super::output::OutputArgs;
-use crate::output::serve::Serving;
 
 const EXAMPLES: &str = "Examples:
   quorate serve

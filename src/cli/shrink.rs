@@ -6,6 +6,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::Anomaly;
+use quorate_engine::campaigns::shrink::{self, Shrunk, Size, Unshrinkable};
+use quorate_engine::campaigns::torture::UNAVAILABLE;
+use quorate_engine::model::promise::{Condition, promise};
+use quorate_engine::runs::judge::{Headline, most_telling};
+use quorate_engine::runs::store::RunDir;
+use quorate_engine::support::escape;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::workloads::{Clients, RunSpec, slug};
+use quorate_output::report::{VerdictFile, configuration, counted, entry, wrap};
 use serde_json::json;
 
 use super::interrupt::Interrupt;
@@ -14,16 +24,6 @@ use super::progress::Progress;
 use super::script::{Saved, save, script_text};
 use super::workloads::load;
 use super::{Exit, find_named, print};
-use crate::campaigns::shrink::{self, Shrunk, Size, Unshrinkable};
-use crate::campaigns::torture::UNAVAILABLE;
-use crate::model::promise::{Condition, promise};
-use crate::output::report::{VerdictFile, configuration, counted, entry, wrap};
-use crate::runs::judge::{Headline, most_telling};
-use crate::runs::store::RunDir;
-use crate::support::escape;
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{Clients, RunSpec, slug};
 
 const EXAMPLES: &str = "Examples:
   quorate shrink store/20261123T201500-stale-read-7
@@ -187,8 +187,8 @@ pub(super) fn shrink(args: &ShrinkArgs) -> Result<Exit> {
     let time = Duration::from_nanos(args.time);
     let mut progress = Progress::begin("shrinking", None, args.output.hides_progress());
     // The time limit is only looked at between runs, and a single run may take days.
-    let limit =
-        interrupt.limit(Some(time.saturating_add(Duration::from_nanos(crate::runs::run::GRACE))));
+    let limit = interrupt
+        .limit(Some(time.saturating_add(Duration::from_nanos(quorate_engine::runs::run::GRACE))));
     let shrunk = shrink::shrink(&workload, seed, args.anomaly, limit.cancel(), &mut |size| {
         progress.describe(|| sized(size));
         begun.elapsed() < time

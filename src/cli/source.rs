@@ -6,11 +6,11 @@ use anyhow::{Context, Result};
 use quorate_checker::{
     Assessment, Consistency, Gap, HistoryOptions, LoadedHistory, Property, ReadOptions, Syntax,
 };
+use quorate_engine::runs::source::Source;
 
 use super::interrupt::is_over;
 use super::progress::Progress;
 use super::recorded_run::RecordedRun;
-use crate::runs::source::Source;
 
 /// Opens a history whose reading shows its progress, and ends when a stop is requested.
 pub(super) fn open(path: &Path, options: &ReadOptions, quiet: bool) -> Result<Source> {

@@ -8,15 +8,15 @@ use quorate_checker::{
     Assessment, Budget, Datum, Gap, HistoryOptions, KeyFilter, KeyResult, Object, Property,
     ReadError, StreamResult, StreamRouter, Value, Verdict, check_in_parallel,
 };
+use quorate_engine::runs::judge::{CheckedProperty, Until, examine};
+use quorate_engine::runs::source::ensure_readable_twice;
+use quorate_output::report::counted;
 use serde_json::json;
 
 use super::check::{COUNTEREXAMPLES_MAX, CheckArgs, Checked, Facts, Limits, Rest, keys_text};
 use super::interrupt::while_reading;
 use super::recorded_run::RecordedRun;
 use super::source;
-use crate::output::report::counted;
-use crate::runs::judge::{CheckedProperty, Until, examine};
-use crate::runs::source::ensure_readable_twice;
 
 /// Checks a file in one pass. Undecided registers, and the first violated ones, are read a second time.
 pub(super) fn check(

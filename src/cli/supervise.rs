@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
+use quorate_engine::support::process::{OnParentDeath, supervise as until_its_end};
+use quorate_engine::support::time::{Nanos, parse_duration};
 
 use super::Exit;
-use crate::support::process::{OnParentDeath, supervise as until_its_end};
-use crate::support::time::{Nanos, parse_duration};
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct SuperviseArgs {

@@ -4,20 +4,20 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use quorate_engine::cluster::Replication;
+use quorate_engine::cluster::spec::ClusterSpec;
+use quorate_engine::databases::live::{
+    BuildError, Mode, Modes, RealCluster, Release, System, SystemInfo, named,
+};
+use quorate_engine::databases::{Access, MODELLED_SYSTEMS, ModeNames, SERVER_SYSTEMS};
+use quorate_engine::model::nemesis::{FaultKind, NodeKind};
+use quorate_engine::model::protocol::NODE_COUNT_MAX;
+use quorate_engine::support::wording::list;
+use quorate_output::report::{entry, wrap};
 use serde_json::{Value, json};
 
 use super::Exit;
 use super::output::OutputArgs;
-use crate::cluster::Replication;
-use crate::cluster::spec::ClusterSpec;
-use crate::databases::live::{
-    BuildError, Mode, Modes, RealCluster, Release, System, SystemInfo, named,
-};
-use crate::databases::{Access, MODELLED_SYSTEMS, ModeNames, SERVER_SYSTEMS};
-use crate::model::nemesis::{FaultKind, NodeKind};
-use crate::model::protocol::NODE_COUNT_MAX;
-use crate::output::report::{entry, wrap};
-use crate::support::wording::list;
 
 const EXAMPLES: &str = "Examples:
   quorate systems

@@ -5,6 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::Args;
+use quorate_engine::databases::live::{Modes, commands_of};
+use quorate_engine::model::generator::Pace;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, SECOND, exact_duration, parse_duration, show_duration};
+use quorate_engine::workloads::{Aspect, File, Overrides, RunSpec};
+use quorate_engine::worlds::WorldKind;
+use quorate_output::report::entry;
 
 use super::connect::{TlsArgs, discover_for_test};
 use super::database::{DatabaseArgs, Modelled};
@@ -15,13 +22,6 @@ use super::requirements::share;
 use super::workloads::load;
 use super::worlds::{reject_unsupported, world_of};
 use super::{Exit, print};
-use crate::databases::live::{Modes, commands_of};
-use crate::model::generator::Pace;
-use crate::output::report::entry;
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, SECOND, exact_duration, parse_duration, show_duration};
-use crate::workloads::{Aspect, File, Overrides, RunSpec};
-use crate::worlds::WorldKind;
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct TargetArgs {

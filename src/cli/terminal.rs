@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write};
 
-use crate::support::escape;
+use quorate_engine::support::escape;
 
 /// Minimum width of text, even on a narrower terminal.
 const LEAST: usize = 60;

@@ -7,6 +7,17 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use quorate_checker::Cancel;
+use quorate_engine::campaigns::calibrate::Power;
+use quorate_engine::campaigns::nightly::{About, Campaign, Lock, Night, ensure_manifest};
+use quorate_engine::campaigns::torture::live::LiveCampaign;
+use quorate_engine::campaigns::torture::{
+    self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
+};
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
+use quorate_engine::worlds::Target;
+use quorate_output::report::{counted, detection_power};
 
 use super::database::Modelled;
 use super::interrupt::Interrupt;
@@ -17,17 +28,6 @@ use super::progress::Progress;
 use super::regress::Suite;
 use super::target::{self, Resolved, TargetArgs};
 use super::{Exit, live};
-use crate::campaigns::calibrate::Power;
-use crate::campaigns::nightly::{About, Campaign, Lock, Night, ensure_manifest};
-use crate::campaigns::torture::live::LiveCampaign;
-use crate::campaigns::torture::{
-    self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
-};
-use crate::output::report::{counted, detection_power};
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, parse_duration};
-use crate::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
-use crate::worlds::Target;
 
 const EXAMPLES: &str = "Examples:
   quorate torture cassandra --rf 3 --runs 200 --archive nights
@@ -227,7 +227,7 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
 
     nights.make_room(args.store.as_slice())?;
     let (dir, _lock) = args.store(&mut plan, nights)?;
-    crate::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
+    quorate_engine::campaigns::earlier::keep_variants(&dir, &mut plan.workloads);
     let mut about = labelled(&dir, nights)?;
     about.caveats =
         plan.workloads.iter().map(|workload| workload.name.clone()).zip(caveats).collect();

@@ -10,14 +10,14 @@ use quorate_checker::{
     Assessment, Budget, Certificate, CertificateError, CertifiedReading, Conclusion, Datum,
     FailedCas, Isolation, LoadedHistory, NilRead, Object, Property, Verdict,
 };
+use quorate_engine::runs::judge::{Headline, Mark};
+use quorate_output::report::wrap;
 use serde_json::json;
 
 use super::Exit;
 use super::output::{CiArgs, OutputArgs};
 use super::reading::FileArgs;
 use super::source::{self, load};
-use crate::output::report::wrap;
-use crate::runs::judge::{Headline, Mark};
 
 const EXAMPLES: &str = "Examples:
   quorate verify store/20261123T201500-majority-abd-42
@@ -61,7 +61,7 @@ impl VerifyArgs {
             None => bail!(
                 "{0}: no certificate; expected `quorate verify {1} CERTIFICATE`, or a run directory",
                 self.history.display(),
-                crate::support::escape::shell_path(&self.history)
+                quorate_engine::support::escape::shell_path(&self.history)
             ),
         }
     }

@@ -5,15 +5,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use quorate_engine::databases::MODELLED_SYSTEMS;
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::wording::list;
+use quorate_engine::workloads::File;
+use quorate_output::report::{counted, entry_at};
 use serde_json::json;
 
 use super::Exit;
 use super::output::{OutputArgs, write_file};
-use crate::databases::MODELLED_SYSTEMS;
-use crate::output::report::{counted, entry_at};
-use crate::support::sort::StableSort as _;
-use crate::support::wording::list;
-use crate::workloads::{BuiltIn, File};
+use crate::cli::builtin::BuiltIn;
 
 const EXAMPLES: &str = "Examples:
   quorate workloads
@@ -134,7 +135,7 @@ pub(super) fn load(path: &Path) -> Result<File> {
         }
         return Ok(one.parse()?);
     }
-    let text = crate::support::text::read(path).map_err(|error| {
+    let text = quorate_engine::support::text::read(path).map_err(|error| {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let hint = match BuiltIn::named(&stem).first() {
             _ if path.exists() => String::new(),

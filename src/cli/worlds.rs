@@ -1,14 +1,13 @@
 //! Selects the world of a workload, and rejects workloads that the world does not support.
 
 use anyhow::{Context, Result, bail};
-
-use crate::model::nemesis::Part;
-use crate::support::feature::MissingFeature;
-use crate::workloads::RunSpec;
-use crate::worlds::live::{LiveSettings, enter_user_namespace, is_rootless};
-use crate::worlds::machine::missing_for_namespaces;
-use crate::worlds::program::Interface;
-use crate::worlds::{Target, WorldKind};
+use quorate_engine::model::nemesis::Part;
+use quorate_engine::support::feature::missing_feature;
+use quorate_engine::workloads::RunSpec;
+use quorate_engine::worlds::live::{LiveSettings, enter_user_namespace, is_rootless};
+use quorate_engine::worlds::machine::missing_for_namespaces;
+use quorate_engine::worlds::program::Interface;
+use quorate_engine::worlds::{Target, WorldKind};
 
 /// The world in which a workload runs.
 pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<WorldKind> {
@@ -59,7 +58,7 @@ pub(super) fn reject_unsupported(workload: &RunSpec, world: WorldKind) -> Result
         return Ok(());
     }
     if workload.live.tls && !cfg!(feature = "tls") {
-        bail!("network.tls = true: {}", MissingFeature("tls"));
+        bail!("network.tls = true: {}", missing_feature("tls"));
     }
     let network = &workload.sim.network;
     let of_messages = [
@@ -121,8 +120,9 @@ pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &RunSpec
 
 #[cfg(test)]
 mod tests {
+    use quorate_engine::workloads::File;
+
     use super::*;
-    use crate::workloads::File;
 
     #[test]
     fn only_what_a_world_lacks_is_blamed() {

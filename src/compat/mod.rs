@@ -1,12 +1,9 @@
-//! What earlier releases offered.
-//!
-//! `api` has the public paths, and sits on top of all other modules. The other files map old names and formats to
-//! today's. They only use `support`, so any module may use them.
+//! The Rust interface of the releases. No other module uses it.
 
-pub mod api;
-pub(crate) mod database;
-pub(crate) mod interned;
-pub(crate) mod json;
-pub(crate) mod names;
-pub(crate) mod release;
-pub(crate) mod run;
+#![expect(deprecated, reason = "old names refer to each other")]
+
+pub(crate) mod paths;
+
+pub mod api {
+    pub use quorate_engine::compat::api::displaced;
+}

@@ -230,7 +230,7 @@ fn protocols_perform_no_io() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let code = code(&src, "model/protocol");
     for word in ["std::net", "std::thread", "std::time", "std::fs", "tokio", "rand::", "::rng"] {
-        assert!(!code.contains(word), "src/model/protocol names {word}");
+        assert!(!code.contains(word), "src/engine/model/protocol names {word}");
     }
 }
 
@@ -241,7 +241,7 @@ fn a_fault_is_one_file_and_one_row() {
     assert_eq!(
         files - 1,
         FaultKind::every().count(),
-        "src/model/nemesis/faults has files without a row"
+        "src/engine/model/nemesis/faults has files without a row"
     );
     assert!(!code(&src, "worlds").contains("FaultKind"), "worlds know only actions");
 }

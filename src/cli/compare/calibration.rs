@@ -3,18 +3,18 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
+use quorate_engine::campaigns::compare::{Backend, Benchmark, NodeModel, Row, Step};
+use quorate_engine::databases::settings::System;
+use quorate_engine::support::time::SECOND;
+use quorate_engine::workloads::File;
 use serde::{Deserialize, Serialize};
 
 use super::load::LoadArgs;
 use super::real::RealRows;
-use crate::campaigns::compare::{Backend, Benchmark, NodeModel, Row, Step};
 use crate::cli::interrupt::Interrupt;
 use crate::cli::output::{OutputArgs, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::run::this_program;
-use crate::databases::settings::System;
-use crate::support::time::SECOND;
-use crate::workloads::File;
 
 const VERSION: u32 = 1;
 const ROUNDS: u32 = 3;
@@ -30,7 +30,7 @@ struct Saved {
 /// The system that a file is about, and the times of its nodes.
 pub(super) fn read(path: &Path) -> Result<(String, NodeModel)> {
     let place = || format!("--node-model {}", path.display());
-    let text = crate::support::text::read(path).with_context(place)?;
+    let text = quorate_engine::support::text::read(path).with_context(place)?;
     let saved = serde_json::from_str(&text).ok().filter(|saved: &Saved| {
         let NodeModel { read, write, message, cores } = saved.nodes;
         saved.version == VERSION && cores > 0 && read.max(write).max(message) <= 60 * SECOND

@@ -2,17 +2,17 @@
 
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
+use quorate_engine::campaigns::compare::{Benchmark, Length, Objective, Rates, Row};
+use quorate_engine::databases::live::{Existing, VALUE_SIZE_MAX};
+use quorate_engine::model::generator::{KeyDistribution, Mix, Shape};
+use quorate_engine::model::protocol::Object;
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::wording::list;
+use quorate_engine::workloads::{File, Overrides};
 
-use crate::campaigns::compare::{Benchmark, Length, Objective, Rates, Row};
 use crate::cli::number::{number, number_in, rate};
 use crate::cli::requirements::share;
-use crate::databases::live::{Existing, VALUE_SIZE_MAX};
-use crate::model::generator::{KeyDistribution, Mix, Shape};
-use crate::model::protocol::Object;
-use crate::support::sort::StableSort as _;
-use crate::support::time::{Nanos, parse_duration};
-use crate::support::wording::list;
-use crate::workloads::{File, Overrides};
 
 const RATES: std::ops::RangeInclusive<f64> = 0.001..=10_000_000.0;
 /// The sum of the weights of reads and writes. A workload file, as a violation is saved with, allows no larger weight.

@@ -6,15 +6,26 @@ mod real;
 mod session;
 mod simulated;
 
-pub(super) use calibration::Calibration;
-pub(super) use session::provenance;
-pub(super) use simulated::{resolve, with_limits};
-
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
+pub(super) use calibration::Calibration;
 use clap::{Args, ValueEnum};
+use quorate_engine::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
+use quorate_engine::campaigns::recommend::Missed;
+use quorate_engine::cluster::Deployment;
+use quorate_engine::compat::release::before_0_2;
+use quorate_engine::explain::Question;
+use quorate_engine::model::topology::Domain;
+use quorate_engine::support::leftovers::TempDir;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{MILLISECOND, Nanos, parse_duration};
+use quorate_engine::workloads::File;
+use quorate_engine::worlds::sim::ServiceTimes;
+use quorate_output::report::entry;
+pub(super) use session::provenance;
+pub(super) use simulated::{resolve, with_limits};
 
 use self::load::LoadArgs;
 use self::simulated::Sizes;
@@ -28,18 +39,6 @@ use super::requirements::{SafetyArgs, share};
 use super::run::this_program;
 use super::workloads::load;
 use super::{Exit, find_named, print, reach};
-use crate::campaigns::compare::{Backend, Benchmark, Length, NodeModel, Row, Scenario};
-use crate::campaigns::recommend::Missed;
-use crate::cluster::Deployment;
-use crate::compat::release::before_0_2;
-use crate::explain::Question;
-use crate::model::topology::Domain;
-use crate::output::report::entry;
-use crate::support::leftovers::TempDir;
-use crate::support::rng::Seed;
-use crate::support::time::{MILLISECOND, Nanos, parse_duration};
-use crate::workloads::File;
-use crate::worlds::sim::ServiceTimes;
 
 const EXAMPLES: &str = "Examples:
   quorate compare cassandra --rf 3 --read ONE,QUORUM --write ONE,QUORUM
@@ -238,8 +237,8 @@ impl CompareArgs {
     fn explained(&self, deployment: &Deployment, row: Row) -> Row {
         let answer = || {
             let dataset = deployment.only_dataset()?;
-            let question =
-                Question { clients_in: self.load.clients_in.clone(), ..Question::default() };
+            let mut question = Question::default();
+            question.clients_in.clone_from(&self.load.clients_in);
             deployment.answer(&dataset, &deployment.config(&dataset)?.choice()?, &question)
         };
         Row { answer: answer().ok().map(Arc::new), ..row }

@@ -3,22 +3,22 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
+use quorate_engine::campaigns::compare::{Row, Scenario};
+use quorate_engine::databases::live::RealCluster;
+use quorate_engine::databases::settings::System;
+use quorate_engine::explain::Options;
+use quorate_engine::model::latency::LatencyMatrix;
+use quorate_engine::model::nemesis::FaultKind;
+use quorate_engine::model::protocol::Object;
+use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::workloads::{File, Overrides, RunSpec};
 
 use super::load::LoadArgs;
 use super::simulated::{place, resolve, with_limits};
 use super::{CompareArgs, World};
-use crate::campaigns::compare::{Row, Scenario};
 use crate::cli::connect::discover_for_test;
 use crate::cli::database::{DatabaseArgs, Vocabulary};
 use crate::cli::worlds::{reject_unsupported, world_of};
-use crate::databases::live::RealCluster;
-use crate::databases::settings::System;
-use crate::explain::Options;
-use crate::model::latency::LatencyMatrix;
-use crate::model::nemesis::FaultKind;
-use crate::model::protocol::Object;
-use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::workloads::{File, Overrides, RunSpec};
 
 /// Long enough that a pause of a second shows as latency, not as errors.
 const TIMEOUT: Nanos = 2 * SECOND;
@@ -117,7 +117,7 @@ fn label(real: &RealCluster, is_given: [bool; 2]) -> String {
     let mut parts: Vec<String> = modes
         .map(|((option, mode, _), _)| {
             let setting = vocabulary.and_then(|system| system.setting(option));
-            let is_native = |setting: &&crate::databases::settings::DatabaseSetting| {
+            let is_native = |setting: &&quorate_engine::databases::settings::DatabaseSetting| {
                 setting.written.ends_with('=')
                     && setting.values(u16::MAX).any(|value| value.to_string() == mode)
             };
@@ -285,7 +285,7 @@ impl CompareArgs {
                 nemesis: Some(vec![fault.to_owned()]),
                 ..Overrides::default()
             });
-            let problem = |error: crate::workloads::WorkloadError| {
+            let problem = |error: quorate_engine::workloads::WorkloadError| {
                 error.to_string().replacen("--nemesis: ", "", 1)
             };
             file.to_spec().map_err(|error| {

@@ -6,19 +6,19 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use quorate_engine::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
+use quorate_engine::campaigns::compare::{Benchmark, Gate, Results, Step};
+use quorate_engine::runs::record::save_gaps_beside;
+use quorate_engine::runs::store;
+use quorate_engine::support::{escape, machine};
+use quorate_output::report::{ComparisonReport, HDR_HEADER, command_entry, entry, hdr_lines};
 
 use super::CompareArgs;
-use crate::campaigns::compare::verdict::{Baseline, Compared, Provenance, Regressions};
-use crate::campaigns::compare::{Benchmark, Gate, Results, Step};
 use crate::cli::failure::without_passwords;
 use crate::cli::interrupt::Interrupt;
 use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
 use crate::cli::{Exit, print};
-use crate::output::report::{ComparisonReport, HDR_HEADER, command_entry, entry, hdr_lines};
-use crate::runs::record::save_gaps_beside;
-use crate::runs::store;
-use crate::support::{escape, machine};
 
 /// By how much a figure may be worse, unless the user says so.
 const TOLERANCE: f64 = 0.1;

@@ -3,23 +3,23 @@
 use std::path::Path;
 
 use anyhow::Result;
+use quorate_engine::campaigns::compare::{NodeModel, Row};
+use quorate_engine::cluster::Deployment;
+use quorate_engine::compat::release::before_0_2;
+use quorate_engine::databases::settings::{DatabaseSettings, System};
+use quorate_engine::model::latency::LatencyMatrix;
+use quorate_engine::model::promise::Hazards;
+use quorate_engine::model::protocol::{Protocol, Setting};
+use quorate_engine::model::quorum::Zone;
+use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_engine::worlds::WorldKind;
 
 use super::{CompareArgs, World};
-use crate::campaigns::compare::{NodeModel, Row};
 use crate::cli::database::{DatabaseArgs, Modelled, Vocabulary};
 use crate::cli::latencies::apply;
 use crate::cli::number::number;
 use crate::cli::worlds::reject_unsupported;
-use crate::cluster::Deployment;
-use crate::compat::release::before_0_2;
-use crate::databases::settings::{DatabaseSettings, System};
-use crate::model::latency::LatencyMatrix;
-use crate::model::promise::Hazards;
-use crate::model::protocol::{Protocol, Setting};
-use crate::model::quorum::Zone;
-use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::workloads::{File, Overrides, RunSpec};
-use crate::worlds::WorldKind;
 
 /// Default client timeout.
 const USUAL_TIMEOUT: Nanos = 100 * MILLISECOND;

@@ -3,12 +3,12 @@
 use std::str::FromStr;
 
 use anyhow::{Result, bail};
+use quorate_engine::cluster::Replication;
+use quorate_engine::compat::release::before_0_2;
+use quorate_engine::databases::live;
+use quorate_engine::databases::settings::System;
 
 use super::DatabaseArgs;
-use crate::cluster::Replication;
-use crate::compat::release::before_0_2;
-use crate::databases::live;
-use crate::databases::settings::System;
 
 /// More would take days on a real cluster, and fill no readable page.
 const COMBINATIONS_MOST: usize = 1000;

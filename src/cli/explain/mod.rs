@@ -8,6 +8,17 @@ use std::path::PathBuf;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
+use quorate_engine::cluster::Deployment;
+use quorate_engine::compat::release::before_0_2;
+use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::model::promise::weaknesses;
+use quorate_engine::model::protocol::{Configuration, Protocol};
+use quorate_engine::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
+use quorate_engine::workloads::{File, RunSpec};
+use quorate_output::report::{
+    drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
+    quorum_headline, survival,
+};
 use serde_json::Value;
 
 use self::quorums::{FigureArgs, SearchArgs, StrategyArgs, SystemArgs, named, zones};
@@ -18,17 +29,6 @@ use super::database::{DatabaseArgs, all_settings};
 use super::deployment::{Circumstances, QuestionArgs};
 use super::locate::LocationArgs;
 use super::output::{OutputArgs, write_file};
-use crate::cluster::Deployment;
-use crate::compat::release::before_0_2;
-use crate::databases::settings::DatabaseConfig;
-use crate::model::promise::weaknesses;
-use crate::model::protocol::{Configuration, Protocol};
-use crate::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
-use crate::output::report::{
-    drawing, explained, explained_by_data_centre, explained_json, guarantee_json, guarantee_text,
-    quorum_headline, survival,
-};
-use crate::workloads::{File, RunSpec};
 
 const EXAMPLES: &str = "Examples:
   quorate explain cassandra --nodes 12 --racks 3 --rf 3 --read ONE

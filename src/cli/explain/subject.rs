@@ -3,18 +3,19 @@
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
+use quorate_engine::cluster::{Deployment, Replication};
+use quorate_engine::databases::settings::{DatabaseConfig, System};
+use quorate_engine::explain::{Options, is_deployment};
+use quorate_engine::model::quorum::ReadWriteSystem;
+use quorate_engine::workloads::{File, Overrides, RunSpec};
+use quorate_engine::worlds::Target;
+use quorate_engine::worlds::live::{Members, discover};
 
 use super::ExplainArgs;
 use super::quorums::SystemArgs;
+use crate::cli::builtin::BuiltIn;
 use crate::cli::database::DatabaseArgs;
 use crate::cli::workloads::load;
-use crate::cluster::{Deployment, Replication};
-use crate::databases::settings::{DatabaseConfig, System};
-use crate::explain::{Options, is_deployment};
-use crate::model::quorum::ReadWriteSystem;
-use crate::workloads::{BuiltIn, File, Overrides, RunSpec};
-use crate::worlds::Target;
-use crate::worlds::live::{Members, discover};
 
 /// What is explained.
 pub(super) enum Configured {
@@ -109,7 +110,8 @@ impl ExplainArgs {
         if let Some(config) = Self::simulated_database(path) {
             return self.deployment(Some(&config.system), &self.database.after(&config));
         }
-        if path.is_file() && crate::support::text::read(path).is_ok_and(|text| is_deployment(&text))
+        if path.is_file()
+            && quorate_engine::support::text::read(path).is_ok_and(|text| is_deployment(&text))
         {
             let mut database = self.database.clone();
             database.from.push(path.to_owned());
@@ -133,7 +135,7 @@ impl ExplainArgs {
     /// The database in the table `[like]` of a workload file.
     fn simulated_database(path: &Path) -> Option<DatabaseConfig> {
         // A pipe can only be read once, and other files are parsed later, with their warnings.
-        let text = path.is_file().then(|| crate::support::text::read(path).ok())??;
+        let text = path.is_file().then(|| quorate_engine::support::text::read(path).ok())??;
         text.parse::<toml::Table>().ok()?.get("like")?;
         File::parse(path, &text).ok()?.database().cloned()
     }
@@ -167,7 +169,8 @@ impl ExplainArgs {
                 "The faults of the workload are left out; --nemesis names the faults to assume.";
             deployment.notes.push(note.to_owned());
         }
-        let options = Options { discovered: Some(deployment), ..Options::default() };
+        let mut options = Options::default();
+        options.discovered = Some(deployment);
         options.deployment().map_err(|problem| anyhow!(problem))
     }
 

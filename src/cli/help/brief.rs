@@ -1,8 +1,7 @@
 //! The output of `-h`, which fits a screen: three examples, and then the usual options.
 
 use clap::{Arg, Command};
-
-use crate::output::report::{entry_at, wrap};
+use quorate_output::report::{entry_at, wrap};
 
 const EXAMPLES_MOST: usize = 3;
 /// The column at which descriptions begin.

@@ -7,11 +7,11 @@ use std::ffi::OsString;
 use clap::builder::{Resettable, Str};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
+use quorate_engine::support::sort::StableSort as _;
+use quorate_output::report::entry_at;
 
 use super::Cli;
 use super::terminal::columns;
-use crate::output::report::entry_at;
-use crate::support::sort::StableSort as _;
 
 const TASKS: [(&str, &[&str]); 6] = [
     ("The three jobs", &["explain", "torture", "compare"]),

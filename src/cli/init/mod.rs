@@ -8,6 +8,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail, ensure};
 use clap::Args;
+use quorate_engine::cluster::Deployment;
+use quorate_engine::databases::live::Existing;
+use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::explain::{Checkout, Question};
+use quorate_engine::support::escape::shell_path;
+use quorate_engine::workloads::File;
+use quorate_engine::worlds::live::{Members, discover};
+use quorate_output::report::{command_entry, counted, entry, wrap};
 use serde_json::json;
 
 use self::job::{Service, Source};
@@ -15,14 +23,7 @@ use super::Exit;
 use super::connect::TlsArgs;
 use super::database::DatabaseArgs;
 use super::output::{OutputArgs, write_file};
-use crate::cluster::Deployment;
-use crate::databases::live::Existing;
-use crate::databases::settings::DatabaseConfig;
-use crate::explain::{Checkout, Question};
-use crate::output::report::{command_entry, counted, entry, wrap};
-use crate::support::escape::shell_path;
-use crate::workloads::{BuiltIn, File};
-use crate::worlds::live::{Members, discover};
+use crate::cli::builtin::BuiltIn;
 
 const EXAMPLES: &str = "Examples:
   quorate init

@@ -3,12 +3,12 @@
 use std::fmt::{Display, Write as _};
 
 use anyhow::{Error, Result};
+use quorate_engine::databases::live::Existing;
+use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::support::escape;
 use toml::Value;
 
 use super::Subject;
-use crate::databases::live::Existing;
-use crate::databases::settings::DatabaseConfig;
-use crate::support::escape;
 
 const HEAD: &str = r#"# A workload says which cluster Quorate tests, what the clients do, and which faults strike.
 #   quorate run quorate.toml                   one run

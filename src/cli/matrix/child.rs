@@ -7,18 +7,18 @@ use std::time::Duration;
 use std::{env, fs, thread};
 
 use clap::FromArgMatches as _;
+use quorate_engine::campaigns::compare::verdict::Compared;
+use quorate_engine::campaigns::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
+use quorate_engine::model::protocol::Object;
+use quorate_engine::runs::run::STAND_IN;
+use quorate_engine::workloads::{File, RunSpec};
+use quorate_engine::worlds::World;
 use rustix::process::{Signal, getpid, kill_process};
 
 use super::faults::Flawed;
 use super::objects::Journal;
 use super::stores::{DESIGNS, Moment, Store};
-use crate::campaigns::compare::verdict::Compared;
-use crate::campaigns::compare::{Backend, Benchmark, Length, Rates, Row, Scenario};
 use crate::cli::{Cli, Exit, help, interrupt, print, run_command};
-use crate::model::protocol::Object;
-use crate::runs::run::STAND_IN;
-use crate::workloads::{File, RunSpec};
-use crate::worlds::World;
 
 const ARGUMENTS: &str = "QUORATE_MATRIX_ARGUMENTS";
 const ENDING: &str = "QUORATE_MATRIX_ENDING";

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use quorate_engine::runs::verdict::VerdictFile;
 use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
-use crate::runs::verdict::VerdictFile;
 
 const TEST: &str = "cli::matrix::endings::all_commands_agree_on_every_ending";
 

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::{env, fs};
 
+use quorate_engine::model::client::{Action, KnownError, Operation, Response, stored_value};
+use quorate_engine::model::nemesis::Change;
+use quorate_engine::model::protocol::{Key, NodeId, NodeSet};
+use quorate_engine::support::time::{Nanos, SECOND};
+use quorate_engine::worlds::live::LiveError;
+use quorate_engine::worlds::{Completion, Traffic, World, WorldError};
 use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
 use super::stores::{DESIGNS, Store};
-use crate::model::client::{Action, KnownError, Operation, Response, stored_value};
-use crate::model::nemesis::Change;
-use crate::model::protocol::{Key, NodeId, NodeSet};
-use crate::support::time::{Nanos, SECOND};
-use crate::worlds::live::LiveError;
-use crate::worlds::{Completion, Traffic, World, WorldError};
 
 const TEST: &str = "cli::matrix::faults::bad_news_reaches_every_headline";
 

@@ -15,9 +15,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::{env, fs};
 
-use rayon::prelude::*;
-
 use child::{Ending, obey_parent, quorate};
+use rayon::prelude::*;
 use stores::{DESIGNS, Design, Property};
 
 const TEST: &str = "cli::matrix::no_command_passes_a_broken_store_or_accuses_a_correct_one";

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs;
 
 use quorate_checker::Datum;
+use quorate_engine::model::client::{Action, Operation, Response, Transaction, Version};
+use quorate_engine::model::nemesis::Change;
+use quorate_engine::model::protocol::{Key, NodeId, Object, Value};
+use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::worlds::{Completion, Traffic, World};
 use rayon::prelude::*;
 
 use super::child::{Ending, obey_parent, quorate};
-use crate::model::client::{Action, Operation, Response, Transaction, Version};
-use crate::model::nemesis::Change;
-use crate::model::protocol::{Key, NodeId, Object, Value};
-use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::worlds::{Completion, Traffic, World};
 
 const TEST: &str = "cli::matrix::objects::a_write_is_lost_only_if_the_store_returns_a_later_one";
 

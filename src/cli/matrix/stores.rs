@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::client::{Action, Operation, Response, Version};
-use crate::model::nemesis::Change;
-use crate::model::protocol::{Key, NodeId, Value};
-use crate::support::time::{MILLISECOND, Nanos, SECOND};
-use crate::worlds::{Completion, Traffic, World};
+use quorate_engine::model::client::{Action, Operation, Response, Version};
+use quorate_engine::model::nemesis::Change;
+use quorate_engine::model::protocol::{Key, NodeId, Value};
+use quorate_engine::support::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::worlds::{Completion, Traffic, World};
 
 /// A property that a store has by its construction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

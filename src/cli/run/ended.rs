@@ -1,25 +1,25 @@
 //! Prints the outcome of `quorate run`, and writes its page.
 
 use anyhow::{Context, Result};
+use quorate_engine::model::promise::Condition;
+use quorate_engine::model::protocol::Object;
+use quorate_engine::runs::judge::{Headline, checked_as};
+use quorate_engine::runs::life::Checked;
+use quorate_engine::runs::run::{Cut, Run};
+use quorate_engine::runs::store::{RunDir, RunInfo};
+use quorate_engine::support::escape::shell_path;
+use quorate_engine::support::time::show_duration;
+use quorate_engine::workloads::RunSpec;
+use quorate_engine::worlds::WorldKind;
+use quorate_engine::worlds::live::LiveError;
+use quorate_output::report::{
+    Contexts, Document, RunText, TraceBuilder, VerdictFile, counted, entry, judged_with_timing,
+    last_faults, wrap,
+};
 
 use super::{RunArgs, again};
 use crate::cli::database::Modelled;
 use crate::cli::{Exit, failure_page, print, report};
-use crate::model::promise::Condition;
-use crate::model::protocol::Object;
-use crate::output::report::{
-    Contexts, Document, RunText, TraceBuilder, VerdictFile, counted, entry, judged_with_timing,
-    last_faults, wrap,
-};
-use crate::runs::judge::{Headline, checked_as};
-use crate::runs::life::Checked;
-use crate::runs::run::{Cut, Run};
-use crate::runs::store::{RunDir, RunInfo};
-use crate::support::escape::shell_path;
-use crate::support::time::show_duration;
-use crate::workloads::RunSpec;
-use crate::worlds::WorldKind;
-use crate::worlds::live::LiveError;
 
 pub(super) struct Ended<'a> {
     pub(super) args: &'a RunArgs,

@@ -4,15 +4,15 @@ use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use quorate_checker::{Budget, Verdict};
+use quorate_engine::model::nemesis::FaultKind;
+use quorate_engine::runs::life::Observer;
+use quorate_engine::runs::run::{self, GRACE, Run, Stage};
+use quorate_engine::workloads::RunSpec;
+use quorate_engine::worlds::WorldKind;
 
 use super::RunArgs;
 use crate::cli::interrupt::{Interrupt, TimeLimit};
 use crate::cli::progress::Progress;
-use crate::model::nemesis::FaultKind;
-use crate::runs::life::Observer;
-use crate::runs::run::{self, GRACE, Run, Stage};
-use crate::workloads::RunSpec;
-use crate::worlds::WorldKind;
 
 pub(super) struct Watch<'a> {
     args: &'a RunArgs,

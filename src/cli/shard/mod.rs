@@ -6,10 +6,9 @@ mod bucket;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
-
-use crate::support::leftovers::TempDir;
 #[cfg(feature = "object-storage")]
 use bucket::download;
+use quorate_engine::support::leftovers::TempDir;
 
 /// The store of a shard, as a local directory.
 pub(super) enum Shard {
@@ -44,5 +43,5 @@ impl Shard {
 
 #[cfg(not(feature = "object-storage"))]
 fn download(_url: &str, _into: &Path) -> Result<()> {
-    Err(crate::support::feature::MissingFeature("object-storage").into())
+    Err(quorate_engine::support::feature::missing_feature("object-storage").into())
 }

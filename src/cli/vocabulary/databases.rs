@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use quorate_engine::databases::live::{self, Existing, Release};
+use quorate_engine::databases::settings::{DatabaseSetting, System};
+use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
+
 use super::line::{Line, Word};
-use crate::databases::live::{self, Existing, Release};
-use crate::databases::settings::{DatabaseSetting, System};
-use crate::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
-use crate::workloads::BuiltIn;
+use crate::cli::builtin::BuiltIn;
 
 /// The commands whose first argument is a database.
 const OF_A_DATABASE: [&str; 3] = ["explain", "recommend", "init"];
@@ -44,8 +45,10 @@ fn real_name(typed: &str) -> Option<String> {
 
 /// Whether a path is a directory or a file of a database, as `--from` reads them, and so no workload.
 fn describes_cluster(path: &Path) -> bool {
-    let is_toml =
-        || crate::support::text::read(path).is_ok_and(|text| text.parse::<toml::Table>().is_ok());
+    let is_toml = || {
+        quorate_engine::support::text::read(path)
+            .is_ok_and(|text| text.parse::<toml::Table>().is_ok())
+    };
     path.is_dir() && !path.join("run.json").exists()
         || path.is_file() && path.extension().is_some_and(|it| it != "toml") && !is_toml()
 }
@@ -58,7 +61,7 @@ fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
         return Some("connect");
     }
     if is_workload && is_database && line.takes("system") && line.takes("like") && !path.is_file() {
-        crate::support::text::warn_once(&format!(
+        quorate_engine::support::text::warn_once(&format!(
             "{text} is the name of a built-in workload; --like {text} simulates the database, and --system {text} starts it"
         ));
     }

@@ -5,8 +5,9 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+use quorate_engine::campaigns::nightly::has_nights;
+
 use super::line::{Line, Word};
-use crate::campaigns::nightly::has_nights;
 
 /// The commands that take the latest run if none is named.
 const OF_A_RUN: [&str; 4] = ["report", "replay", "shrink", "verify"];

@@ -2,9 +2,10 @@
 //!
 //! Where a word could count in two ways, a warning says how it was taken.
 
+use quorate_engine::support::text::warn_once;
+
 use super::databases::named;
 use super::line::{Line, Word};
-use crate::support::text::warn_once;
 
 /// Guessed options that count or name data centres.
 const DATA_CENTRES: [&str; 6] =

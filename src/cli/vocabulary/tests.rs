@@ -1,9 +1,9 @@
+use quorate_engine::databases::MODELLED_SYSTEMS;
+use quorate_engine::support::rng::Seed;
 use rand::seq::IndexedRandom as _;
 
 use super::*;
 use crate::cli::help;
-use crate::databases::MODELLED_SYSTEMS;
-use crate::support::rng::Seed;
 
 fn arguments(line: &str) -> Vec<OsString> {
     ["quorate"].into_iter().chain(line.split(' ')).map(Into::into).collect()

@@ -3,12 +3,12 @@
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command, Error};
+use quorate_engine::databases::settings::System;
+use quorate_engine::support::escape::shell_word;
+use quorate_engine::support::wording::list;
 
 use super::line::{Line, option_of};
 use super::{databases, synonyms};
-use crate::databases::settings::System;
-use crate::support::escape::shell_word;
-use crate::support::wording::list;
 
 const FAULTS: &str = "--nemesis takes partition, crash (or kill), power-failure, wipe, pause, slow-links, clock-skew, slow-disks and \
                       full-disks; `quorate systems NAME` lists the further faults of a real database";

@@ -6,15 +6,15 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use quorate_checker::{BinaryWriter, Datum, Event, write_edn, write_jsonl};
+use quorate_engine::runs::source::Source;
+use quorate_engine::runs::trace::Trace;
+use quorate_engine::support::feature::missing_feature;
+use quorate_engine::support::wording::counted;
 
 use super::{OperationsTable, write_trace_events};
-use crate::runs::source::Source;
-use crate::runs::trace::Trace;
-use crate::support::feature::MissingFeature;
-use crate::support::wording::counted;
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Target {
+pub enum Target {
     Jsonl,
     Edn,
     Binary,
@@ -26,7 +26,7 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    pub(crate) fn of(path: &Path) -> Result<Self> {
+    pub fn of(path: &Path) -> Result<Self> {
         const ALL: &[(&str, Target)] = &[
             (".jsonl", Target::Jsonl),
             (".edn", Target::Edn),
@@ -39,7 +39,7 @@ impl Target {
         let name = path.to_string_lossy();
         let lower = name.to_ascii_lowercase();
         if !cfg!(feature = "parquet") && lower.ends_with(".parquet") {
-            bail!("{name}: {}", MissingFeature("parquet"));
+            bail!("{name}: {}", missing_feature("parquet"));
         }
         let target = ALL.iter().find(|(end, _)| lower.ends_with(end)).map(|(_, target)| *target);
         target.with_context(|| {
@@ -49,7 +49,7 @@ impl Target {
 }
 
 /// Writes all events. Returns their number as text.
-pub(crate) fn write(
+pub fn write(
     source: &mut Source,
     from: &Path,
     to: Target,

@@ -1,6 +1,6 @@
 //! Export of histories for external tools: as CSV, as Parquet, and as trace events.
 
-pub(crate) mod convert;
+pub mod convert;
 mod exact;
 mod operations;
 #[cfg(feature = "parquet")]
@@ -8,7 +8,8 @@ mod parquet;
 mod rows;
 mod trace_events;
 
-#[cfg(feature = "parquet")]
-pub use self::parquet::{ParquetTable, ParquetTableError};
 pub use operations::{OperationsTable, TableError};
 pub use trace_events::write_trace_events;
+
+#[cfg(feature = "parquet")]
+pub use self::parquet::{ParquetTable, ParquetTableError};

@@ -5,10 +5,10 @@ use std::io::Write;
 use std::{array, mem};
 
 use quorate_checker::{Datum, Event, Process};
+use quorate_engine::compat::release::before_0_2;
 
 use super::exact::Exact;
 use super::rows::{Row, Rows, VALUES, text};
-use crate::compat::release::before_0_2;
 
 const COLUMNS: [&str; 13] = [
     "process",
@@ -100,7 +100,7 @@ impl<W: Write> OperationsTable<W> {
         let mut exact = Exact::default();
         let mut cell = |name, datum: Option<&Datum>| {
             let mut cell = datum.and_then(text).unwrap_or_default();
-            if !self.is_raw && crate::support::escape::is_formula(&cell) {
+            if !self.is_raw && quorate_engine::support::escape::is_formula(&cell) {
                 cell.insert(0, '\'');
             }
             exact.of_cell(name, &cell, datum);

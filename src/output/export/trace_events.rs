@@ -6,7 +6,7 @@ use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
 
-use crate::output::report::{FaultSpan, Operation, Trace};
+use crate::report::{FaultSpan, Operation, Trace};
 
 /// Process ids in the trace.
 const CLIENTS: u32 = 1;

@@ -1,19 +1,15 @@
 //! The result of a calibration as text and JSON.
 
+use quorate_engine::campaigns::calibrate::{DetectionRate, Power, false_alarms, survivors};
+use quorate_engine::model::protocol::Mutant;
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::workloads::RunSpec;
 use serde_json::{Value as Json, json};
 
 use super::text::{counted, entry, title, wrap};
-use crate::campaigns::calibrate::{DetectionRate, Power, false_alarms, survivors};
-use crate::model::protocol::Mutant;
-use crate::runs::judge::Headline;
-use crate::workloads::RunSpec;
 
 /// A calibration as plain text: the probability that a run of each workload catches each mutant.
-pub(crate) fn calibrated(
-    workloads: &[RunSpec],
-    all: &[DetectionRate],
-    headline: &Headline,
-) -> String {
+pub fn calibrated(workloads: &[RunSpec], all: &[DetectionRate], headline: &Headline) -> String {
     let mut out = wrap(&headline.to_string(), 0, 2);
     out.push('\n');
     for (workload_index, workload) in workloads.iter().enumerate() {

@@ -1,20 +1,22 @@
 //! The result of a campaign as text, JSON, JUnit XML and Markdown.
 
+use quorate_engine::campaigns::torture::live::{NearMisses, Scope};
+use quorate_engine::campaigns::torture::{
+    CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped,
+};
+use quorate_engine::runs::judge::{Headline, Mark};
+use quorate_engine::runs::verdict::Tested;
+use quorate_engine::support::escape;
+use quorate_engine::support::time::show_duration;
+use quorate_engine::workloads::RunSpec;
 use serde_json::{Value as Json, json};
 
 use super::Document;
 use super::ci::suite;
 use super::text::{command_entry, counted, entry, subject, wrap};
-use crate::campaigns::torture::live::{NearMisses, Scope};
-use crate::campaigns::torture::{CampaignManifest, Group, Inconclusive, PLATEAU, Tally, grouped};
-use crate::runs::judge::{Headline, Mark};
-use crate::runs::verdict::Tested;
-use crate::support::escape;
-use crate::support::time::show_duration;
-use crate::workloads::RunSpec;
 
 /// The result of a campaign as plain text. `missing` says why it is incomplete, if it is.
-pub(crate) fn campaign_text(
+pub fn campaign_text(
     workloads: &[RunSpec],
     tally: &Tally,
     headline: &Headline,
@@ -111,16 +113,12 @@ pub fn campaign_json(manifest: &CampaignManifest, tally: &Tally, headline: &Head
     let is_known = headline.mark != Mark::Inconclusive;
     result["as_expected"] = json!(is_known.then_some(headline.as_expected));
     result["plateau"] = json!({ "after": PLATEAU, "reached": tally.is_plateau() });
-    crate::output::report::earlier::json::campaign(result, manifest, tally)
+    crate::report::earlier::json::campaign(result, manifest, tally)
 }
 
 /// The result of a campaign as JUnit XML, with a test case for each workload. `missing` says why the campaign is
 /// incomplete, if it is; no test case passes then.
-pub(crate) fn campaign_junit(
-    workloads: &[RunSpec],
-    tally: &Tally,
-    missing: Option<&str>,
-) -> String {
+pub fn campaign_junit(workloads: &[RunSpec], tally: &Tally, missing: Option<&str>) -> String {
     let cases =
         workloads.iter().enumerate().map(|(workload_index, workload)| {
             let headline = tally.workload_headline(workloads, workload_index, missing);
@@ -144,7 +142,7 @@ fn reproduction(workloads: &[RunSpec], group: &Group) -> String {
 }
 
 /// The system of a campaign and what its runs have tested, as entries of its text.
-pub(crate) fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> String {
+pub fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> String {
     let mut out = String::new();
     if let Some(choice) = workload.real().filter(|_| workload.own_server().is_none()) {
         super::tested::write(
@@ -191,11 +189,7 @@ pub fn near_misses_text(misses: NearMisses) -> String {
 }
 
 /// The result of a campaign as Markdown.
-pub(crate) fn campaign_markdown(
-    workloads: &[RunSpec],
-    tally: &Tally,
-    headline: &Headline,
-) -> String {
+pub fn campaign_markdown(workloads: &[RunSpec], tally: &Tally, headline: &Headline) -> String {
     let mut out =
         format!("### {}\n\n{}\n\n", escape::markdown(&headline.to_string()), coverage(tally));
     if !tally.groups.is_empty() {

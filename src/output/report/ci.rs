@@ -1,12 +1,12 @@
 //! Results for continuous integration: as one line, as JUnit XML, and as Markdown for a job summary.
 
 use maud::{Markup, PreEscaped, html};
+use quorate_engine::compat::release::before_0_2;
+use quorate_engine::runs::verdict::{Counterexample, VerdictFile};
+use quorate_engine::support::escape;
+use quorate_engine::support::fit::{fit, fit_lines};
 
 use super::Document;
-use crate::compat::release::before_0_2;
-use crate::runs::verdict::{Counterexample, VerdictFile};
-use crate::support::escape;
-use crate::support::fit::{fit, fit_lines};
 
 /// A summary shows at most this many counterexamples.
 const COUNTEREXAMPLES_MAX: usize = 3;
@@ -65,7 +65,7 @@ pub(super) fn suite(name: &str, cases: &[TestCase]) -> String {
 }
 
 /// JUnit XML with one test, which is skipped since nothing was judged.
-pub(crate) fn skipped_junit(name: Name) -> String {
+pub fn skipped_junit(name: Name) -> String {
     suite(
         name.0,
         &[TestCase::skipped(name, 0.0, "nothing was required; --failures 1 is a requirement")],
@@ -122,10 +122,10 @@ pub(super) fn block(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use quorate_engine::runs::judge::Headline;
     use serde_json::json;
 
     use super::*;
-    use crate::runs::judge::Headline;
 
     fn result(headline: &Headline) -> VerdictFile {
         let json = json!({

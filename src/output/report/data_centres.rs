@@ -2,19 +2,19 @@
 
 use std::fmt::Write;
 
+use quorate_engine::model::promise::{
+    DataCentreGuarantee, Hazards, data_centre_guarantees, goes_on_without, promise,
+};
+use quorate_engine::model::protocol::{Configuration, Level, Levels};
+use quorate_engine::model::quorum::{
+    Explanation, QuorumProperties, ReadWriteSystem, Rule, Subject, Zone, fewest_in_common,
+};
+use quorate_engine::runs::judge::{InDataCentre, Judgement};
+use quorate_engine::support::time::show_duration;
 use serde_json::{Value, json};
 
 use super::quorum::{availability, or_many};
 use super::text::{counted, entry};
-use crate::model::promise::{
-    DataCentreGuarantee, Hazards, data_centre_guarantees, goes_on_without, promise,
-};
-use crate::model::protocol::{Configuration, Level, Levels};
-use crate::model::quorum::{
-    Explanation, QuorumProperties, ReadWriteSystem, Rule, Subject, Zone, fewest_in_common,
-};
-use crate::runs::judge::{InDataCentre, Judgement};
-use crate::support::time::show_duration;
 
 /// The guarantee within each data centre, one per line; empty if none differs from the guarantee across them.
 pub(super) fn guaranteed(config: &Configuration, hazards: Hazards) -> Vec<String> {

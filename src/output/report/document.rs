@@ -2,17 +2,17 @@
 //! of them gets every caveat.
 
 use maud::{Markup, html};
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::runs::verdict::VerdictFile;
+use quorate_engine::support::escape;
+use quorate_engine::support::fit::{fit, fit_line, fit_lines};
+use quorate_engine::workloads::Caveats;
 
 use super::ci::{Name, TestCase, suite};
 use super::layout::{items, wrap};
-use crate::runs::judge::Headline;
-use crate::runs::verdict::VerdictFile;
-use crate::support::escape;
-use crate::support::fit::{fit, fit_line, fit_lines};
-use crate::workloads::Caveats;
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Document<'d> {
+pub struct Document<'d> {
     headline: &'d Headline,
     /// Plain text that explains the headline. It may state caveats in their context, and those are not repeated.
     body: &'d str,
@@ -25,11 +25,12 @@ fn unwrapped(text: &str) -> String {
 }
 
 impl<'d> Document<'d> {
-    pub(crate) fn new(headline: &'d Headline, caveats: &'d Caveats) -> Self {
+    pub fn new(headline: &'d Headline, caveats: &'d Caveats) -> Self {
         Self { headline, body: "", caveats }
     }
 
-    pub(crate) fn with_body(self, body: &'d str) -> Self {
+    #[must_use]
+    pub fn with_body(self, body: &'d str) -> Self {
         Self { body, ..self }
     }
 
@@ -52,12 +53,12 @@ impl<'d> Document<'d> {
     }
 
     /// For a terminal.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         wrap(&self.headline.to_string(), 0, 2) + &self.details()
     }
 
     /// The text below the headline.
-    pub(crate) fn details(&self) -> String {
+    pub fn details(&self) -> String {
         let mut out = self.body.to_owned();
         self.entries().iter().for_each(|(label, texts)| items(&mut out, label, texts));
         out
@@ -73,7 +74,7 @@ impl<'d> Document<'d> {
     }
 
     /// Texts from a history are in a code block, where markup has no effect.
-    pub(crate) fn markdown(&self) -> String {
+    pub fn markdown(&self) -> String {
         format!(
             "### {}\n\n{}",
             escape::markdown(&fit(&self.headline.to_string())),
@@ -101,7 +102,7 @@ impl<'d> Document<'d> {
     }
 
     /// JUnit XML with one test.
-    pub(crate) fn junit(&self, name: Name<'_>) -> String {
+    pub fn junit(&self, name: Name<'_>) -> String {
         suite(name.0, &[self.test_case(name, 0.0, &self.headline.to_string())])
     }
 

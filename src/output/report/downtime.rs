@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::fmt::Write as _;
 
-use crate::model::nemesis::FaultKind;
-use crate::runs::judge::{FaultCost, Outage};
-use crate::support::sort::StableSort as _;
-use crate::support::time::SECOND;
-use crate::support::wording::counted;
+use quorate_engine::model::nemesis::FaultKind;
+use quorate_engine::runs::judge::{FaultCost, Outage};
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::SECOND;
+use quorate_engine::support::wording::counted;
 
 const ROWS_MAX: usize = 12;
 

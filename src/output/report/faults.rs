@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use quorate_engine::runs::trace::FaultSpan;
+
 use super::chart::{Colour, places};
-use crate::runs::trace::FaultSpan;
 
 /// The kinds of these faults in the order of their appearance, each with its colour.
 pub(super) fn kinds(faults: &[FaultSpan]) -> Vec<(&str, Colour)> {

@@ -36,7 +36,7 @@ pub(crate) fn items(out: &mut String, name: &str, items: &[String]) {
 }
 
 /// Like [`entry`], for a command: it stays on one line, so that it can be pasted.
-pub(crate) fn command_entry(out: &mut String, name: &str, command: &str) {
+pub fn command_entry(out: &mut String, name: &str, command: &str) {
     let _ = writeln!(out, "{name:MARGIN$}{command}");
 }
 

@@ -12,10 +12,11 @@ mod deployment;
 mod diagram;
 mod document;
 mod downtime;
-pub(crate) mod earlier;
+pub mod earlier;
 mod faults;
 mod frame;
 mod html;
+mod keys;
 mod layout;
 mod nights;
 mod plots;
@@ -31,49 +32,51 @@ mod staleness;
 mod tested;
 mod text;
 
-pub(crate) use crate::runs::trace::Builder as TraceBuilder;
-pub use crate::runs::trace::{FaultSpan, Faults, Operation, Trace};
-pub use crate::runs::verdict::{
-    ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
-};
-pub use crate::support::fit::fit;
-pub use crate::workloads::name::configuration;
-pub(crate) use calibration::calibrated;
+pub use calibration::calibrated;
 pub use calibration::{calibrated_json, detection_power};
 pub use campaign::{campaign_json, near_misses_text};
-pub(crate) use campaign::{campaign_junit, campaign_markdown, campaign_text, scope_text};
-pub(crate) use ci::skipped_junit;
+pub use campaign::{campaign_junit, campaign_markdown, campaign_text, scope_text};
+pub use ci::skipped_junit;
 pub use ci::{junit, markdown, one_line};
-pub(crate) use compare::{Answer as PageAnswer, ComparisonReport, HDR_HEADER, hdr_lines};
-pub(crate) use context::{Contexts, last_faults};
+pub use compare::{Answer as PageAnswer, ComparisonReport, HDR_HEADER, hdr_lines};
+pub use context::{Contexts, last_faults};
 pub use data_centres::explained_by_data_centre;
-pub(crate) use deployment::{Explained, assumed, required};
-pub(crate) use diagram::Drawn;
-pub(crate) use document::Document;
+pub(crate) use deployment::assumed;
+pub use deployment::{Explained, required};
+pub use diagram::Drawn;
+pub use document::Document;
 pub(crate) use frame::Head;
+pub(crate) use html::policy_of;
 pub use html::{SpaceTimePicture, Subject, fingerprint, page, policy};
-pub(crate) use html::{diagram_count, page_with, policy_of};
-pub(crate) use layout::{command_entry, items};
+pub use html::{diagram_count, page_with};
+pub use keys::{documents_json, keys_json};
+pub use layout::command_entry;
+pub(crate) use layout::items;
 pub use layout::{entry, entry_at, set_columns, wrap};
-pub(crate) use nights::{
+pub(crate) use nights::trend_policy;
+pub use nights::{
     NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,
-    trend_policy,
 };
 pub use plots::{AxisUnit, Plot, Series, plots};
-pub(crate) use promise::{guarantee_json, guarantee_text, survival};
-pub(crate) use quorum::quorum_headline;
+pub use promise::{guarantee_json, guarantee_text, survival};
+pub use quorate_engine::runs::trace::Builder as TraceBuilder;
+pub use quorate_engine::runs::trace::{FaultSpan, Faults, Operation, Trace};
+pub use quorate_engine::runs::verdict::{
+    ConditionResult, StalenessResult, VerdictFile, conditions, isolation_levels, key_of_consistency,
+};
+pub use quorate_engine::support::fit::fit;
+pub use quorate_engine::workloads::name::configuration;
+pub use quorum::quorum_headline;
 pub use quorum::{explained, explained_json};
 pub use quorum_svg::drawing;
-pub(crate) use recommend::{
-    Background, RecommendationReport, measured_requirements, unmet_in_simulation,
-};
-pub(crate) use repository::Linted;
-pub(crate) use run_gaps::gaps_of_run;
-pub(crate) use runs::{ListedRun, href, runs_junit, runs_page};
+pub use recommend::{Background, RecommendationReport, measured_requirements, unmet_in_simulation};
+pub use repository::Linted;
+pub use run_gaps::gaps_of_run;
+pub use runs::{ListedRun, href, runs_junit, runs_page};
 pub use spacetime::Diagram;
-pub(crate) use spacetime::{behind, script_picture};
+pub use spacetime::{behind, script_picture};
 pub use staleness::staleness;
-pub(crate) use text::{RunText, judged, judged_with_timing, title};
+pub use text::{RunText, judged, judged_with_timing, title};
 pub use text::{counted, explanation, hierarchy, isolation, not_linearizable_either};
 
 /// The style sheet that all pages share.

@@ -1,17 +1,17 @@
 //! The guarantee of a configuration, as text and as JSON.
 
+use quorate_engine::model::promise::{Condition, Promise, keeps_acknowledged};
+use quorate_engine::model::quorum::Explanation;
+use quorate_engine::workloads::name::configuration;
+use quorate_engine::workloads::{Remedy, RunSpec};
 use serde_json::{Value, json};
 
 use super::data_centres::{data_centres_json, guaranteed};
 use super::quorum::explained_json;
 use super::text::{entry, guarantee};
-use crate::model::promise::{Condition, Promise, keeps_acknowledged};
-use crate::model::quorum::Explanation;
-use crate::workloads::name::configuration;
-use crate::workloads::{Remedy, RunSpec};
 
 /// The guarantee as plain text: its reason, its source, how to strengthen it, and caveats (`remarks`).
-pub(crate) fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&str]) -> String {
+pub fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&str]) -> String {
     let mut out = match &workload.like {
         Some(_) => workload.name.clone(),
         None => configuration(&workload.config),
@@ -45,7 +45,7 @@ pub(crate) fn guarantee_text(workload: &RunSpec, promise: &Promise, remarks: &[&
 }
 
 /// How many failures reads and writes tolerate, for systems that are not described by quorums; else empty.
-pub(crate) fn survival(workload: &RunSpec) -> String {
+pub fn survival(workload: &RunSpec) -> String {
     let Some(survived) = workload.survived() else { return String::new() };
     let row = |name: &str, reads: &str, writes: &str| format!("{name:27}{reads:24}{writes}\n");
     let (reads, writes) = (survived.reads.to_string(), survived.writes.to_string());
@@ -63,7 +63,7 @@ pub(super) fn remedy_json(remedy: &Remedy) -> Value {
 }
 
 /// The guarantee as JSON, with the analysis of `quorums` if there are any.
-pub(crate) fn guarantee_json(
+pub fn guarantee_json(
     workload: &RunSpec,
     promise: &Promise,
     remarks: &[&str],

@@ -2,15 +2,15 @@
 
 use std::fmt::Write;
 
-use serde_json::{Value, json};
-
-use super::text::{counted, entry, wrap};
-use crate::model::quorum::{
+use quorate_engine::model::quorum::{
     BestStrategy, Explanation, Intersection, Names, NoStrategy, NodeSet, QuorumDistribution,
     QuorumProperties, ReadWriteSystem, Rule, TooMany, warnings,
 };
-use crate::support::time::show_duration;
-use crate::support::wording::percent;
+use quorate_engine::support::time::show_duration;
+use quorate_engine::support::wording::percent;
+use serde_json::{Value, json};
+
+use super::text::{counted, entry, wrap};
 
 /// At most this many quorums of a strategy are listed.
 const LISTED_MAX: usize = 12;
@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 12;
 const EACH_MAX: usize = 4;
 
 /// Whether reads can miss writes and how many failures are survived, as a first line.
-pub(crate) fn quorum_headline(explanation: &Explanation<'_>) -> String {
+pub fn quorum_headline(explanation: &Explanation<'_>) -> String {
     let reads = match explanation.reads_meet_writes {
         Ok(found) if !found.always() => "A read can miss the last write",
         Ok(_) => "Every read asks a node that has the last write",
@@ -207,7 +207,7 @@ pub fn explained_json(explanation: &Explanation<'_>) -> Value {
     let system = &explanation.subject.system;
     let names = &system.names;
     let warnings = warnings(explanation);
-    crate::output::report::earlier::json::explanation(json!({
+    crate::report::earlier::json::explanation(json!({
         "nodes": names.iter().collect::<Vec<_>>(),
         "r": system.as_thresholds().map(|(r, _)| r),
         "w": system.as_thresholds().map(|(_, w)| w),

@@ -2,11 +2,13 @@
 //! intersection. Follows the reader's preference for dark or light.
 
 use maud::{Markup, html};
+use quorate_engine::model::quorum::{
+    Explanation, Intersection, Names, NodeSet, QuorumProperties, TooMany,
+};
+use quorate_engine::support::wording::percent;
 
 use super::chart::svg::{Picture, circle, line, path, rect, text};
 use super::chart::{THEME, Xy};
-use crate::model::quorum::{Explanation, Intersection, Names, NodeSet, QuorumProperties, TooMany};
-use crate::support::wording::percent;
 
 /// At most this many read quorums are drawn, and as many write quorums.
 const ROWS_MAX: usize = 14;

@@ -2,35 +2,37 @@
 
 use std::ops::Deref;
 
+use quorate_engine::campaigns::recommend::{
+    Candidate, Missed, Ranked, Recommendation, Requirements, named,
+};
+use quorate_engine::databases::settings::{Assumption, is_assumption};
+use quorate_engine::explain::{self, Requirement, Unmet};
+use quorate_engine::model::topology::Domain;
+use quorate_engine::support::escape::shell_word;
+use quorate_engine::support::time::{Nanos, show_duration};
+use quorate_engine::support::wording::{millis, percent_as_option, percent_in_table, percentile};
 use serde_json::{Value as Json, json};
 
 use super::text::guarantee;
 use super::{assumed, entry, required, wrap};
-use crate::campaigns::recommend::{Candidate, Missed, Ranked, Recommendation, Requirements, named};
-use crate::databases::settings::{Assumption, is_assumption};
-use crate::explain::{self, Requirement, Unmet};
-use crate::model::topology::Domain;
-use crate::support::escape::shell_word;
-use crate::support::time::{Nanos, show_duration};
-use crate::support::wording::{millis, percent_as_option, percent_in_table, percentile};
 
 /// The width of the column with settings.
 const NAME: usize = 31;
 
 /// What a recommendation is for, beyond its requirements.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Background {
+pub struct Background {
     /// What the guarantee of the best settings takes for granted.
-    pub(crate) assumptions: Vec<Assumption>,
-    pub(crate) notes: Vec<String>,
+    pub assumptions: Vec<Assumption>,
+    pub notes: Vec<String>,
     /// The faults that were assumed.
-    pub(crate) nemesis: Vec<String>,
+    pub nemesis: Vec<String>,
     /// Whether the loss of a rack must be survived.
-    pub(crate) loses_rack: bool,
+    pub loses_rack: bool,
 }
 
 /// The requirements that only a simulation can check, in words.
-pub(crate) fn measured_requirements(requirements: &Requirements) -> Vec<String> {
+pub fn measured_requirements(requirements: &Requirements) -> Vec<String> {
     let at = percentile(requirements.quantile);
     let latency =
         requirements.latency.map(|latency| format!("at most {} at {at}", show_duration(latency)));
@@ -45,7 +47,7 @@ pub(crate) fn measured_requirements(requirements: &Requirements) -> Vec<String> 
 }
 
 /// The requirements that settings have missed in a simulation.
-pub(crate) fn unmet_in_simulation(
+pub fn unmet_in_simulation(
     one: &Ranked,
     candidate: &Candidate,
     requirements: &Requirements,
@@ -60,14 +62,14 @@ pub(crate) fn unmet_in_simulation(
             }
             _ => (Requirement::Consistency, "the guarantee was violated".to_owned()),
         };
-        Unmet { requirement, why: format!("in the simulation, {why}") }
+        Unmet::new(requirement, format!("in the simulation, {why}"))
     };
     one.missed.iter().map(unmet).collect()
 }
 
 /// Writes a recommendation in each format.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct RecommendationReport<'r>(pub(crate) Recommendation<'r>);
+pub struct RecommendationReport<'r>(pub Recommendation<'r>);
 
 impl<'r> Deref for RecommendationReport<'r> {
     type Target = Recommendation<'r>;
@@ -78,7 +80,7 @@ impl<'r> Deref for RecommendationReport<'r> {
 }
 
 impl RecommendationReport<'_> {
-    pub(crate) fn text(&self, background: &Background) -> String {
+    pub fn text(&self, background: &Background) -> String {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
         entry(&mut out, "required", &self.required(background));
         if let Some((best, _)) = self.best() {
@@ -131,12 +133,8 @@ impl RecommendationReport<'_> {
         let zones = [(Domain::Rack, background.loses_rack), (Domain::Region, data_centre)];
         let zones =
             zones.into_iter().filter_map(|(domain, is_asked)| is_asked.then_some(domain)).collect();
-        let theory = required(&explain::Requirements {
-            condition: Some(condition),
-            durability,
-            failures,
-            zones,
-        });
+        let theory =
+            required(&explain::Requirements::new(Some(condition), durability, failures, zones));
         let goal = format!("fastest for {} reads", percent_as_option(reads));
         [theory, measured_requirements(self.requirements), vec![goal]].concat().join(", ")
     }
@@ -209,7 +207,7 @@ impl RecommendationReport<'_> {
     }
 
     /// Times are in nanoseconds.
-    pub(crate) fn json(&self, background: &Background) -> Json {
+    pub fn json(&self, background: &Background) -> Json {
         let requirements = self.requirements;
         let candidate = |one: &Ranked| {
             let candidate = &self.candidates[one.candidate];
@@ -260,7 +258,8 @@ fn instead(
 ) -> String {
     match missed {
         Missed::Consistency
-            if candidate.promise.condition == crate::model::promise::Condition::Linearizable =>
+            if candidate.promise.condition
+                == quorate_engine::model::promise::Condition::Linearizable =>
         {
             "linearizability needs perfect clocks".to_owned()
         }

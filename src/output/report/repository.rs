@@ -3,23 +3,23 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use quorate_engine::explain::{Examined, Finding, Gate, Level, Report, State};
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::support::escape;
+use quorate_engine::support::wording::{abridged, capitalised, counted};
 use serde_json::{Value, json};
 
 use super::{entry, wrap};
-use crate::explain::{Examined, Finding, Gate, Level, Report, State};
-use crate::runs::judge::Headline;
-use crate::support::escape;
-use crate::support::wording::{abridged, capitalised, counted};
 
 /// So many clusters and skipped files are listed, unless all details are asked for.
 const LISTED_MAX: usize = 12;
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Linted<'a> {
-    pub(crate) report: &'a Report,
+pub struct Linted<'a> {
+    pub report: &'a Report,
     /// What was required, in words.
-    pub(crate) required: &'a str,
-    pub(crate) is_detailed: bool,
+    pub required: &'a str,
+    pub is_detailed: bool,
 }
 
 fn place(finding: &Finding) -> String {
@@ -59,7 +59,7 @@ fn in_short(cluster: &Examined) -> String {
 
 impl Linted<'_> {
     #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
-    pub(crate) fn verdict(&self) -> Headline {
+    pub fn verdict(&self) -> Headline {
         let report = self.report;
         let clusters = match report.gate() {
             Gate::Failed { first, count } => {
@@ -133,7 +133,7 @@ impl Linted<'_> {
         ]
     }
 
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let mut out = wrap(&escape::line(&self.verdict().to_string()), 0, 2) + "\n";
         for finding in self.open() {
             let _ = writeln!(
@@ -157,7 +157,7 @@ impl Linted<'_> {
         out
     }
 
-    pub(crate) fn markdown(&self) -> String {
+    pub fn markdown(&self) -> String {
         let mut out = format!("# {}\n\n", escape::markdown(&self.verdict().to_string()));
         if self.open().next().is_some() {
             out += "| where | kind | what | fix |\n|---|---|---|---|\n";
@@ -180,7 +180,7 @@ impl Linted<'_> {
         out
     }
 
-    pub(crate) fn json(&self) -> Value {
+    pub fn json(&self) -> Value {
         let Report { clusters, findings, skipped, notes, .. } = self.report;
         let skipped: Vec<Value> =
             skipped.iter().map(|(path, why)| json!({ "path": path, "why": why })).collect();
@@ -188,7 +188,7 @@ impl Linted<'_> {
     }
 
     /// Commands for a workflow of GitHub, which shows each at its line of a pull request.
-    pub(crate) fn annotations(&self) -> String {
+    pub fn annotations(&self) -> String {
         let data = |text: &str| text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
         let property =
             |text: &str| data(&escape::line(text)).replace(':', "%3A").replace(',', "%2C");
@@ -208,7 +208,7 @@ impl Linted<'_> {
     }
 
     /// A log of SARIF 2.1.0, without the findings that the base branch has.
-    pub(crate) fn sarif(&self) -> Value {
+    pub fn sarif(&self) -> Value {
         let findings = || self.report.findings.iter().filter(|it| it.state != State::Old);
         let result = |finding: &Finding| {
             let level = match finding.level {

@@ -3,12 +3,12 @@
 use std::fs;
 
 use quorate_checker::{Gap, StoredGaps};
+use quorate_engine::runs::store::RunDir;
 
-use crate::output::report::earlier;
-use crate::runs::store::RunDir;
+use crate::report::earlier;
 
 /// The gaps of a run. Notes that cannot be read are one.
-pub(crate) fn gaps_of_run(dir: &RunDir) -> Vec<Gap> {
+pub fn gaps_of_run(dir: &RunDir) -> Vec<Gap> {
     match fs::read(dir.file(StoredGaps::FILE)) {
         Ok(content) => StoredGaps::parse(&content),
         Err(_) => earlier::run::gaps(dir)

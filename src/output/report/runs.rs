@@ -13,22 +13,22 @@ use super::{Document, VerdictFile, fit, one_line};
 const IN_PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
 
 /// The link to a file.
-pub(crate) fn href(path: &Path) -> String {
+pub fn href(path: &Path) -> String {
     utf8_percent_encode(&path.to_string_lossy(), IN_PATH).to_string()
 }
 
 /// One of several runs.
-pub(crate) struct ListedRun {
+pub struct ListedRun {
     /// The name of its directory.
-    pub(crate) name: String,
-    pub(crate) result: VerdictFile,
-    pub(crate) is_simulated: bool,
+    pub name: String,
+    pub result: VerdictFile,
+    pub is_simulated: bool,
     /// The path of its own report, from the page.
-    pub(crate) report: Option<PathBuf>,
+    pub report: Option<PathBuf>,
 }
 
 /// A page that links to the report of each run, the failed ones first.
-pub(crate) fn runs_page(runs: &[ListedRun]) -> String {
+pub fn runs_page(runs: &[ListedRun]) -> String {
     let groups =
         [(1, "not as expected"), (2, "inconclusive"), (0, "as expected")].map(|(code, name)| {
             (
@@ -62,6 +62,6 @@ pub(crate) fn runs_page(runs: &[ListedRun]) -> String {
 }
 
 /// The runs as JUnit XML, with one test for each.
-pub(crate) fn runs_junit(runs: &[ListedRun]) -> String {
+pub fn runs_junit(runs: &[ListedRun]) -> String {
     suite("runs", &runs.iter().map(|run| run_case(&run.name, &run.result)).collect::<Vec<_>>())
 }

@@ -3,11 +3,10 @@
 use std::fmt::Write;
 
 use quorate_checker::{Atomicity, Visibility};
-
-use crate::runs::judge::OverallStaleness;
-use crate::support::statistics::quantile;
-use crate::support::time::{Nanos, show_duration};
-use crate::support::wording::{counted, percent};
+use quorate_engine::runs::judge::OverallStaleness;
+use quorate_engine::support::statistics::quantile;
+use quorate_engine::support::time::{Nanos, show_duration};
+use quorate_engine::support::wording::{counted, percent};
 
 /// How many reads were stale, and how stale they were.
 pub(super) fn stale_reads(staleness: &OverallStaleness) -> String {

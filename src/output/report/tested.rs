@@ -1,7 +1,8 @@
 //! The real system of a run, as entries of a text.
 
+use quorate_engine::runs::verdict::{Member, Tested};
+
 use super::layout::entry;
-use crate::runs::verdict::{Member, Tested};
 
 /// Adds the entries to a text.
 pub(super) fn write(tested: &Tested, out: &mut String) {

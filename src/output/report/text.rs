@@ -4,32 +4,32 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use quorate_checker::{Anomaly, Conclusion, Decision, Explanation, Gap, Isolation, Verdict};
+use quorate_engine::databases::live::Existing;
+use quorate_engine::model::client::Action;
+use quorate_engine::model::nemesis::FaultKind;
+use quorate_engine::model::promise::{Condition, Promise};
+use quorate_engine::model::protocol::Object;
+use quorate_engine::runs::judge::{
+    DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Mark,
+    Outcomes,
+};
+use quorate_engine::runs::run::{FinalReads, Recovery};
+use quorate_engine::runs::timing::{ReplicaComparison, StoreEvidence, Timing};
+use quorate_engine::runs::verdict::Tested;
+use quorate_engine::runs::verdict::{caveats_of_run, symptom};
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{Nanos, show_duration};
+pub use quorate_engine::support::wording::counted;
+use quorate_engine::support::wording::plural;
+use quorate_engine::workloads::name::configuration;
+use quorate_engine::workloads::{Caveats, DurabilityPromise, Expectation, RunSpec, Symptom};
+use quorate_engine::worlds::program::Interface;
+use quorate_engine::worlds::{Failovers, Target, Traffic, WorldKind};
 
 use super::Document;
 use super::data_centres::held;
 pub(super) use super::layout::{command_entry, entry, items, wrap};
 use super::staleness::{in_detail, stale_reads};
-use crate::databases::live::Existing;
-use crate::model::client::Action;
-use crate::model::nemesis::FaultKind;
-use crate::model::promise::{Condition, Promise};
-use crate::model::protocol::Object;
-use crate::runs::judge::{
-    DurabilityResult, Evidence, FaultEvidence, Grounds, Hierarchy, Judged, Judgement, Mark,
-    Outcomes,
-};
-use crate::runs::run::{FinalReads, Recovery};
-use crate::runs::timing::{ReplicaComparison, StoreEvidence, Timing};
-use crate::runs::verdict::Tested;
-use crate::runs::verdict::{caveats_of_run, symptom};
-use crate::support::rng::Seed;
-use crate::support::time::{Nanos, show_duration};
-pub use crate::support::wording::counted;
-use crate::support::wording::plural;
-use crate::workloads::name::configuration;
-use crate::workloads::{Caveats, DurabilityPromise, Expectation, RunSpec, Symptom};
-use crate::worlds::program::Interface;
-use crate::worlds::{Failovers, Target, Traffic, WorldKind};
 
 /// What follows the consistency models that a run did not violate.
 const NOT_PROMISED: &str = ". That is no guarantee: it only covers this run, each key by itself, and clients that \
@@ -48,7 +48,7 @@ const ERROR_AS_VALUE: &str = "if an unwritten value is really an error of your s
                               fail = [...] in [server].";
 
 /// The result of a run, headline first.
-pub(crate) fn judged(
+pub fn judged(
     workload: &RunSpec,
     seed: Seed,
     duration: Nanos,
@@ -62,18 +62,18 @@ pub(crate) fn judged(
 
 /// What the text of a run has besides its result.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct RunText<'a> {
-    pub(crate) caveats: &'a Caveats,
-    pub(crate) grounds: Option<&'a Grounds>,
-    pub(crate) world: Option<WorldKind>,
+pub struct RunText<'a> {
+    pub caveats: &'a Caveats,
+    pub grounds: Option<&'a Grounds>,
+    pub world: Option<WorldKind>,
     /// What the levels in the name of a simulated database stand for.
-    pub(crate) levels: &'a str,
+    pub levels: &'a str,
     /// Whether to leave nothing out. Otherwise the text is meant for one screen.
-    pub(crate) is_detailed: bool,
+    pub is_detailed: bool,
 }
 
 /// Like [`judged`], and with the faults that were not seen to take effect, and the lost writes.
-pub(crate) fn judged_with_timing(
+pub fn judged_with_timing(
     workload: &RunSpec,
     seed: Seed,
     (duration, traffic, timing): (Nanos, Traffic, &Timing),
@@ -258,7 +258,7 @@ fn servers(out: &mut String, workload: &RunSpec, store: &StoreEvidence) {
 }
 
 fn error_counts(out: &mut String, label: &str, errors: &[(&str, u64)]) {
-    for (place, line) in crate::runs::verdict::error_counts(errors).iter().enumerate() {
+    for (place, line) in quorate_engine::runs::verdict::error_counts(errors).iter().enumerate() {
         entry(out, if place == 0 { label } else { "" }, line);
     }
 }
@@ -324,7 +324,7 @@ fn recovered(recovery: &Recovery) -> String {
 }
 
 /// The name of a workload, followed by the system under test unless the name already says it.
-pub(crate) fn title(workload: &RunSpec) -> String {
+pub fn title(workload: &RunSpec) -> String {
     if workload.is_named_after_cluster() {
         return workload.name.clone();
     }

@@ -18,7 +18,7 @@ use serde_json::Value as Json;
 use tokio::io::AsyncReadExt as _;
 
 use super::{Answered, Refused, page};
-use crate::output::report::policy_of;
+use crate::report::policy_of;
 
 /// A response, whose body may be a file that is still being read.
 pub(super) type Response = hyper::Response<UnsyncBoxBody<Bytes, io::Error>>;

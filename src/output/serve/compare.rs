@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use quorate_engine::runs::judge::Outcomes;
+use quorate_engine::runs::timing::Quantiles;
+use quorate_engine::support::time::{SECOND, show_duration};
 
 use super::address_of;
 use super::index::Entry;
 use super::page::{Page, badge, headline, legend, way_back};
-use crate::output::report::{VerdictFile, counted, fit};
-use crate::runs::judge::Outcomes;
-use crate::runs::timing::Quantiles;
-use crate::support::time::{SECOND, show_duration};
+use crate::report::{VerdictFile, counted, fit};
 
 pub(super) fn page(left: &Entry, right: &Entry) -> Page {
     let both = [left, right];

@@ -8,7 +8,7 @@ use quorate_checker::{
     Event, EventKind, Format, Process, Reader, RegisterOptions, Stream, Verdict,
 };
 
-use crate::output::report::Faults;
+use crate::report::Faults;
 
 /// Maximum number of bytes read at once, which limits the time of a request.
 const BYTES_MAX: u64 = 8 << 20;

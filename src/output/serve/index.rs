@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use quorate_checker::Verdict;
+use quorate_engine::runs::judge::Mark;
+use quorate_engine::runs::store::{RunDir, RunInfo, Status};
+use quorate_engine::workloads::{File as WorkloadFile, RunSpec};
 
-use crate::output::report::{Contexts, VerdictFile, configuration, title};
-use crate::runs::judge::Mark;
-use crate::runs::store::{RunDir, RunInfo, Status};
-use crate::workloads::{File as WorkloadFile, RunSpec};
+use crate::report::{Contexts, VerdictFile, configuration, title};
 
 /// Maximum depth of the directories in a run directory.
 const DEPTH_MAX: usize = 4;
@@ -152,7 +152,8 @@ impl RunIndex {
             };
         }
         match info.process {
-            Some(process) if crate::support::process::exists(process) => match info.status {
+            Some(process) if quorate_engine::support::process::exists(process) => match info.status
+            {
                 Status::Running => RunState::Running,
                 Status::Interrupted | Status::Finished => RunState::Checking,
             },

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use quorate_engine::support::time::show_duration;
+use quorate_engine::workloads::RunSpec;
 
 use super::index::Entry;
 use super::page::{Page, badge, headline, legend};
 use super::{address_of, counted_by, encoded};
-use crate::output::report::fit;
-use crate::support::time::show_duration;
-use crate::workloads::RunSpec;
+use crate::report::fit;
 
 /// Number of runs per page.
 const PAGE_LENGTH: usize = 100;

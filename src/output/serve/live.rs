@@ -1,11 +1,11 @@
 //! The state of a run in progress, as read from its directory.
 
+use quorate_engine::runs::run::{Progress, Stage};
 use serde_json::{Value as Json, json};
 
 use super::follow::{Follower, Followers};
 use super::index::{Entry, RunIndex};
-use crate::output::report::fit;
-use crate::runs::run::{Progress, Stage};
+use crate::report::fit;
 
 /// The progress of a run. Times are in nanoseconds of its world.
 pub(super) fn told(entry: &Entry, index: &RunIndex, followers: &mut Followers) -> Json {

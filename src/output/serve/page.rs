@@ -1,10 +1,10 @@
 //! The common parts of all pages. `maud` escapes all text, and `fit` makes it safe for display.
 
 use maud::{Markup, PreEscaped, html};
+use quorate_engine::runs::judge::Mark;
 
 use super::index::{Entry, RunState};
-use crate::output::report::{Head, STYLE, fingerprint, fit};
-use crate::runs::judge::Mark;
+use crate::report::{Head, STYLE, fingerprint, fit};
 
 /// Additional styles besides those of reports.
 const OWN_STYLE: &str = include_str!("page.css");

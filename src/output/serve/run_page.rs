@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use maud::{Markup, html};
+use quorate_engine::support::escape::shell_path;
+use quorate_engine::worlds::WorldKind;
 
 use super::index::{Entry, RunState};
 use super::page::{Page, badge, headline, way_back};
 use super::{address_of, compare, encoded};
-use crate::output::report::{Document, fit};
-use crate::support::escape::shell_path;
-use crate::worlds::WorldKind;
+use crate::report::{Document, fit};
 
 const LIVE: &str = include_str!("live.js");
 

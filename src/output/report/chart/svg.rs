@@ -6,9 +6,9 @@
 use std::fmt;
 
 use maud::{Markup, html};
+use quorate_engine::support::escape;
 
 use super::{Colour, Xy, dark_style};
-use crate::support::escape;
 
 const NAMESPACE: &str = "http://www.w3.org/2000/svg";
 const FONT: &str = "system-ui, 'DejaVu Sans', sans-serif";

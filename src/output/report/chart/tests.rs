@@ -1,10 +1,10 @@
 use maud::html;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use quorate_engine::support::escape;
 
 use super::svg::{self, Picture, Px};
 use super::*;
-use crate::support::escape;
 
 pub(crate) fn seeded(cases: u32) -> ProptestConfig {
     let rng_seed = RngSeed::Fixed(1);

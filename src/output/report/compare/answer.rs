@@ -1,11 +1,12 @@
 //! What stands below the headline of a comparison.
 
+use quorate_engine::campaigns::compare::verdict::database;
+use quorate_engine::campaigns::compare::{Capacity, Scenario};
+use quorate_engine::support::time::show_duration;
+
 use super::choice::ChoiceReport;
 use super::{ComparisonReport, percentile, rate};
-use crate::campaigns::compare::verdict::database;
-use crate::campaigns::compare::{Capacity, Scenario};
-use crate::output::report::text::guarantee;
-use crate::support::time::show_duration;
+use crate::report::text::guarantee;
 
 impl ComparisonReport<'_> {
     /// The entries below the headline, each with its label.

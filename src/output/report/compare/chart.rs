@@ -1,10 +1,10 @@
 //! The frame and the marks of the charts of a comparison. Their looks are in `heat.css`.
 
 use maud::{Markup, html};
+use quorate_engine::campaigns::statistics::Estimate;
 
-use crate::campaigns::statistics::Estimate;
-use crate::output::report::chart::svg::{Picture, Px, circle, line, path, steps, text};
-use crate::output::report::chart::{Axis, Colour, Xy};
+use crate::report::chart::svg::{Picture, Px, circle, line, path, steps, text};
+use crate::report::chart::{Axis, Colour, Xy};
 
 pub(super) fn dot(at: Xy, is_filled: bool) -> Markup {
     circle(if is_filled { "dot" } else { "dot hollow" }, at, 3.5)

@@ -2,15 +2,16 @@
 
 use std::ops::Deref;
 
+use quorate_engine::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
+use quorate_engine::campaigns::compare::{Placed, Point, Scenario};
+use quorate_engine::campaigns::ranking::{Entry, Loss};
+use quorate_engine::campaigns::recommend::Missed;
+use quorate_engine::databases::settings::{DatabaseSetting, Value};
+use quorate_engine::support::time::Nanos;
+use quorate_engine::support::wording::percent_as_option;
+
 use super::{millis_in_table, percent_in_table, rate};
-use crate::campaigns::compare::verdict::{Choice, Of, READS, WRITES, reasons};
-use crate::campaigns::compare::{Placed, Point, Scenario};
-use crate::campaigns::ranking::{Entry, Loss};
-use crate::campaigns::recommend::Missed;
-use crate::databases::settings::{DatabaseSetting, Value};
-use crate::output::report::{counted, required};
-use crate::support::time::Nanos;
-use crate::support::wording::percent_as_option;
+use crate::report::{counted, required};
 
 /// The share of errors that a recommendation mentions.
 const ERRORS_LEAST: f64 = 0.01;

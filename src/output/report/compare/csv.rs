@@ -1,14 +1,15 @@
 //! A comparison as CSV: a row for each configuration, and one for each zone of its clients.
 
+use quorate_engine::campaigns::compare::verdict::{full_name, row_name};
+use quorate_engine::campaigns::compare::{Benchmark, ClientStats, Point, Row, stale_bound};
+use quorate_engine::campaigns::statistics::Estimate;
+use quorate_engine::compat::release::{Release, before_0_2};
+use quorate_engine::runs::judge::Judgement;
+use quorate_engine::support::time::Nanos;
+
 use super::ComparisonReport;
 use super::json::{bottleneck, verdict};
-use crate::campaigns::compare::verdict::{full_name, row_name};
-use crate::campaigns::compare::{Benchmark, ClientStats, Point, Row, stale_bound};
-use crate::campaigns::statistics::Estimate;
-use crate::compat::release::{Release, before_0_2};
-use crate::output::report::earlier::json::comparison_columns;
-use crate::runs::judge::Judgement;
-use crate::support::time::Nanos;
+use crate::report::earlier::json::comparison_columns;
 
 /// The data of a row.
 struct Line<'a> {
@@ -99,8 +100,8 @@ const COLUMNS: &[(&str, Field)] = &[
 
 impl ComparisonReport<'_> {
     /// With a confidence interval beside each estimate. `cell` escapes each field.
-    pub(crate) fn csv(&self, cell: fn(&str) -> String) -> String {
-        let cell = if before_0_2() { crate::support::escape::raw_csv_cell } else { cell };
+    pub fn csv(&self, cell: fn(&str) -> String) -> String {
+        let cell = if before_0_2() { quorate_engine::support::escape::raw_csv_cell } else { cell };
         let names: Vec<&str> = COLUMNS.iter().map(|(name, _)| *name).collect();
         let (headings, names): (Vec<&str>, Vec<&str>) =
             comparison_columns(&names).into_iter().unzip();

@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
+use quorate_engine::campaigns::compare::Check;
+use quorate_engine::campaigns::compare::verdict::{Gated, Regressions, change, value};
 use serde_json::{Value as Json, json};
 
 use super::rate;
-use crate::campaigns::compare::Check;
-use crate::campaigns::compare::verdict::{Gated, Regressions, change, value};
-use crate::output::report::wrap;
+use crate::report::wrap;
 
 pub(super) const COLUMNS: [&str; 7] = ["", "old", "new", "change", "bounds", "detectable", ""];
 

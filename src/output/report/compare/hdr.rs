@@ -4,18 +4,18 @@ use std::time::Duration;
 
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
+use quorate_engine::campaigns::compare::{Point, Sample};
+use quorate_engine::support::time::MILLISECOND;
 
 use super::{Compared, rate};
-use crate::campaigns::compare::{Point, Sample};
-use crate::support::time::MILLISECOND;
 
 /// The lines before the first interval.
-pub(crate) const HDR_HEADER: &str = "#[Histogram log format version 1.3]\n\
+pub const HDR_HEADER: &str = "#[Histogram log format version 1.3]\n\
     #[Latencies in nanoseconds, from the intended start; Interval_Max in milliseconds]\n\
     \"StartTimestamp\",\"Interval_Length\",\"Interval_Max\",\"Interval_Compressed_Histogram\"\n";
 
 /// The intervals of a run that began so long after the first, with tags such as `QUORUM/ONE:healthy:200:read`.
-pub(crate) fn hdr_lines(
+pub fn hdr_lines(
     compared: Compared<'_>,
     point: &Point,
     sample: &Sample,
@@ -27,7 +27,7 @@ pub(crate) fn hdr_lines(
         .with_max_value_divisor(MILLISECOND as f64)
         .begin_log_with(&mut out, &mut serializer)?;
     // A tag has neither commas nor spaces.
-    let name = crate::support::escape::line(&compared.name(point.row))
+    let name = quorate_engine::support::escape::line(&compared.name(point.row))
         .replace(" = ", "=")
         .replace(", ", ";")
         .replace([',', ' '], ";");

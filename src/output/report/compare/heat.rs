@@ -1,14 +1,14 @@
 //! Heat maps over R and W, as SVG that uses the style sheet around it. All maps of a quantity have the same scale.
 
 use maud::{Markup, html};
+use quorate_engine::campaigns::compare::verdict::Group;
+use quorate_engine::campaigns::compare::{Point, Scenario};
+use quorate_engine::model::protocol::Configuration;
+use quorate_engine::support::wording;
 
 use super::ComparisonReport;
-use crate::campaigns::compare::verdict::Group;
-use crate::campaigns::compare::{Point, Scenario};
-use crate::model::protocol::Configuration;
-use crate::output::report::chart::Xy;
-use crate::output::report::chart::svg::{Picture, text};
-use crate::support::wording;
+use crate::report::chart::Xy;
+use crate::report::chart::svg::{Picture, text};
 
 const TILE: f64 = 50.0;
 const LEFT: f64 = 42.0;

@@ -9,7 +9,7 @@ use super::ComparisonReport;
 
 impl ComparisonReport<'_> {
     /// Writes that history as JSON lines, if there is one.
-    pub(crate) fn write_violation(&self, mut out: &mut dyn Write) -> io::Result<()> {
+    pub fn write_violation(&self, mut out: &mut dyn Write) -> io::Result<()> {
         let Some((_, (history, events, _))) = &self.results.violation else { return Ok(()) };
         events.iter().try_for_each(|event| write_jsonl(&mut out, event))?;
         // Each event by its position, with the index of its key and its operation.

@@ -1,18 +1,18 @@
 //! A comparison as JSON.
 
+use quorate_engine::campaigns::compare::verdict::{database, full_name, row_name};
+use quorate_engine::campaigns::compare::{
+    Bottleneck, Capacity, ClientStats, Placed, Point, Row, Scenario, Standing, Times, stale_bound,
+};
+use quorate_engine::model::protocol::Setting;
 use serde_json::{Value as Json, json};
 
 use super::choice::ChoiceReport;
 use super::{ComparisonReport, gate};
-use crate::campaigns::compare::verdict::{database, full_name, row_name};
-use crate::campaigns::compare::{
-    Bottleneck, Capacity, ClientStats, Placed, Point, Row, Scenario, Standing, Times, stale_bound,
-};
-use crate::model::protocol::Setting;
 
 impl ComparisonReport<'_> {
     /// Times are in nanoseconds; estimates have 95 % confidence intervals.
-    pub(crate) fn json(&self) -> Json {
+    pub fn json(&self) -> Json {
         let (plan, results) = (self.plan, self.results);
         let capacity = |(scenario, row): (Scenario, usize)| {
             let Capacity { rate, failed_at } =
@@ -25,7 +25,7 @@ impl ComparisonReport<'_> {
             .iter()
             .flat_map(|scenario| (0..plan.rows.len()).map(|row| (*scenario, row)));
         json!({
-            "version": crate::campaigns::compare::verdict::FORMAT.version,
+            "version": quorate_engine::campaigns::compare::verdict::FORMAT.version,
             "quorate": env!("CARGO_PKG_VERSION"),
             "date": self.provenance.map(|it| &it.date),
             "command": self.provenance.map(|it| &it.command),
@@ -74,7 +74,7 @@ impl ComparisonReport<'_> {
             let predicted = point.predicted_in(row, &zone.name).map(seen);
             json!({ "zone": zone.name, "nodes": nodes, "seen": seen(zone_seen), "predicted": predicted })
         });
-        crate::output::report::earlier::json::cell(json!({
+        crate::report::earlier::json::cell(json!({
             "name": full_name(row),
             "configuration": configuration(row),
             "condition": point.scenario.name(),

@@ -17,18 +17,17 @@ mod picture;
 mod plots;
 mod table;
 
-pub(crate) use hdr::{HDR_HEADER, hdr_lines};
-pub(crate) use page::Answer;
-
 use std::ops::Deref;
 
-use crate::campaigns::compare::verdict::{Compared, rate};
-use crate::campaigns::statistics::Estimate;
-use crate::support::wording::{millis_in_table, percent_in_table, percentile};
+pub use hdr::{HDR_HEADER, hdr_lines};
+pub use page::Answer;
+use quorate_engine::campaigns::compare::verdict::{Compared, rate};
+use quorate_engine::campaigns::statistics::Estimate;
+use quorate_engine::support::wording::{millis_in_table, percent_in_table, percentile};
 
 /// Writes a comparison in each format.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct ComparisonReport<'r>(pub(crate) Compared<'r>);
+pub struct ComparisonReport<'r>(pub Compared<'r>);
 
 impl<'r> Deref for ComparisonReport<'r> {
     type Target = Compared<'r>;

@@ -1,14 +1,15 @@
 //! What the rows of a comparison are called, and how it was measured, in words.
 
+use quorate_engine::campaigns::compare::verdict::{database, row_name};
+use quorate_engine::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
+use quorate_engine::databases::live::RealCluster;
+use quorate_engine::model::protocol::Object;
+use quorate_engine::runs::verdict::Tested;
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::{Nanos, SECOND, show_duration};
+
 use super::{ComparisonReport, millis_in_table, percent_in_table, rate};
-use crate::campaigns::compare::verdict::{database, row_name};
-use crate::campaigns::compare::{Bottleneck, Point, Row, Scenario, Standing};
-use crate::databases::live::RealCluster;
-use crate::model::protocol::Object;
-use crate::output::report::counted;
-use crate::runs::verdict::Tested;
-use crate::support::sort::StableSort as _;
-use crate::support::time::{Nanos, SECOND, show_duration};
+use crate::report::counted;
 
 impl ComparisonReport<'_> {
     /// A condition and what it means.

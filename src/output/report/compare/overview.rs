@@ -1,16 +1,16 @@
 //! The first chart of a comparison: a line for each configuration, with its speed and its safety.
 
 use maud::{Markup, html};
+use quorate_engine::campaigns::compare::verdict::Of;
+use quorate_engine::campaigns::compare::{Point, Scenario};
+use quorate_engine::campaigns::ranking::Safety;
 
 use super::chart::{bar_across, dot, inked};
 use super::choice::ChoiceReport;
 use super::plots::{FUNCTIONS, in_millis, quantile};
 use super::{ComparisonReport, percent_in_table, shown};
-use crate::campaigns::compare::verdict::Of;
-use crate::campaigns::compare::{Point, Scenario};
-use crate::campaigns::ranking::Safety;
-use crate::output::report::chart::svg::{Picture, cross, rect, text};
-use crate::output::report::chart::{Axis, LETTER, name_within};
+use crate::report::chart::svg::{Picture, cross, rect, text};
+use crate::report::chart::{Axis, LETTER, name_within};
 
 const LINE: f64 = 30.0;
 const LOSS_LINE: f64 = 17.0;

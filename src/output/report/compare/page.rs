@@ -2,6 +2,13 @@
 //! condition.
 
 use maud::{Markup, html};
+use quorate_engine::campaigns::compare::verdict::{Provenance, Regressions, row_name};
+use quorate_engine::campaigns::compare::{ClientStats, Point, Scenario};
+use quorate_engine::campaigns::recommend::{Candidate, Missed, Ranked};
+use quorate_engine::campaigns::statistics::Estimate;
+use quorate_engine::model::promise::Condition;
+use quorate_engine::runs::judge::Mark;
+use quorate_engine::support::escape;
 
 use super::chart::inked;
 use super::choice::ChoiceReport;
@@ -9,22 +16,15 @@ use super::heat::{LEGEND, METRICS};
 use super::names::troubles;
 use super::overview::Loss;
 use super::{ComparisonReport, gate, margin, millis_in_table, percent_in_table, rate, shown};
-use crate::campaigns::compare::verdict::{Provenance, Regressions, row_name};
-use crate::campaigns::compare::{ClientStats, Point, Scenario};
-use crate::campaigns::recommend::{Candidate, Missed, Ranked};
-use crate::campaigns::statistics::Estimate;
-use crate::model::promise::Condition;
-use crate::output::report::chart::dark_style;
-use crate::output::report::chart::svg::{Picture, path};
-use crate::output::report::{Head, STYLE};
-use crate::runs::judge::Mark;
-use crate::support::escape;
+use crate::report::chart::dark_style;
+use crate::report::chart::svg::{Picture, path};
+use crate::report::{Head, STYLE};
 
 const OWN_STYLE: &str = concat!(include_str!("page.css"), include_str!("heat.css"));
 
 /// The top of a page.
 #[derive(Debug, Clone)]
-pub(crate) struct Answer {
+pub struct Answer {
     title: String,
     body: Markup,
     /// The row that is marked in the charts.
@@ -34,7 +34,7 @@ pub(crate) struct Answer {
 
 impl Answer {
     /// From a text for the terminal: a headline, an empty line, and entries whose labels stand in a margin.
-    pub(crate) fn of_text(text: &str, chosen: Option<usize>) -> Self {
+    pub fn of_text(text: &str, chosen: Option<usize>) -> Self {
         let (title, rest) = text.split_once("\n\n").unwrap_or((text, ""));
         let mut entries: Vec<(&str, String)> = Vec::new();
         for line in rest.lines().filter(|line| !line.trim().is_empty()) {
@@ -48,7 +48,8 @@ impl Answer {
     }
 
     /// The same with the reason why each other candidate of a recommendation lost.
-    pub(crate) fn with_losses(self, ranked: &[Ranked], candidates: &[Candidate]) -> Self {
+    #[must_use]
+    pub fn with_losses(self, ranked: &[Ranked], candidates: &[Candidate]) -> Self {
         let best = ranked.iter().find(|one| Some(one.candidate) == self.chosen);
         let others = ranked.iter().filter(|one| Some(one.candidate) != self.chosen);
         let losses = others.map(|one| (one.candidate, loss(one, &candidates[one.candidate], best)));
@@ -109,7 +110,7 @@ fn gate(regressions: &Regressions) -> Markup {
 
 impl ComparisonReport<'_> {
     /// `answer` replaces the headline and the recommendation.
-    pub(crate) fn page(&self, answer: Option<Answer>) -> String {
+    pub fn page(&self, answer: Option<Answer>) -> String {
         let Answer { title, body, chosen, losses } = answer.unwrap_or_else(|| self.answer());
         let body = html! {
             main {
@@ -301,10 +302,11 @@ fn line(class: &str, name: &str, rates: [String; 2], seen: &ClientStats, remark:
 
 #[cfg(test)]
 mod tests {
+    use quorate_engine::campaigns::recommend::{Requirements, candidates};
+    use quorate_engine::databases::settings::DatabaseConfig;
+    use quorate_engine::model::promise::Hazards;
+
     use super::*;
-    use crate::campaigns::recommend::{Requirements, candidates};
-    use crate::databases::settings::DatabaseConfig;
-    use crate::model::promise::Hazards;
 
     #[test]
     fn each_other_candidate_has_a_reason() {

@@ -4,8 +4,8 @@ use maud::html;
 
 use super::ComparisonReport;
 use super::heat::METRICS;
-use crate::output::report::chart::svg::{Picture, moved, text};
-use crate::output::report::chart::{LETTER, THEME};
+use crate::report::chart::svg::{Picture, moved, text};
+use crate::report::chart::{LETTER, THEME};
 
 /// Space around the picture and between its parts.
 const MARGIN: f64 = 12.0;
@@ -13,7 +13,7 @@ const HEADING: f64 = 30.0;
 
 impl ComparisonReport<'_> {
     /// For each condition, a row of heat maps for each protocol and N. Other configurations have their overview.
-    pub(crate) fn picture(&self) -> String {
+    pub fn picture(&self) -> String {
         let (groups, chosen) = (self.groups(), self.choice().row());
         let mut rows: Vec<(String, Vec<Picture>)> = Vec::new();
         for scenario in &self.plan.scenarios {

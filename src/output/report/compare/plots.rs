@@ -1,15 +1,15 @@
 //! The charts of a comparison. A configuration has the same colour and number in all of them.
 
 use maud::{Markup, html};
+use quorate_engine::campaigns::compare::verdict::{Of, READS, WRITES};
+use quorate_engine::campaigns::compare::{ClientStats, Point, Scenario, Times};
+use quorate_engine::campaigns::statistics::Estimate;
+use quorate_engine::support::time::MILLISECOND;
 
 use super::chart::{Chart, bar_across, dot};
 use super::{ComparisonReport, percentile};
-use crate::campaigns::compare::verdict::{Of, READS, WRITES};
-use crate::campaigns::compare::{ClientStats, Point, Scenario, Times};
-use crate::campaigns::statistics::Estimate;
-use crate::output::report::chart::svg::circle;
-use crate::output::report::chart::{Axis, Scale};
-use crate::support::time::MILLISECOND;
+use crate::report::chart::svg::circle;
+use crate::report::chart::{Axis, Scale};
 
 pub(super) const FUNCTIONS: [(&str, Of); 2] = [("Reads", READS), ("Writes", WRITES)];
 

@@ -2,16 +2,19 @@
 
 use std::fmt::Write;
 
+use quorate_engine::campaigns::compare::verdict::row_name;
+use quorate_engine::campaigns::compare::{
+    ClientStats, Point, Rates, Scenario, Standing, stale_bound,
+};
+use quorate_engine::campaigns::statistics::Estimate;
+use quorate_engine::support::time::show_duration;
+
 use super::choice::ChoiceReport;
 use super::names::troubles;
 use super::{
     ComparisonReport, gate, margin, millis_in_table, percent_in_table, percentile, rate, shown,
 };
-use crate::campaigns::compare::verdict::row_name;
-use crate::campaigns::compare::{ClientStats, Point, Rates, Scenario, Standing, stale_bound};
-use crate::campaigns::statistics::Estimate;
-use crate::output::report::{counted, entry, entry_at, items, wrap};
-use crate::support::time::show_duration;
+use crate::report::{counted, entry, entry_at, items, wrap};
 
 /// The width of the first column, and of the whole table.
 const NAME: usize = 20;
@@ -21,7 +24,7 @@ const REMARK: usize = 6;
 
 impl ComparisonReport<'_> {
     /// The headline, the recommendation, and a table for each condition.
-    pub(crate) fn table(&self) -> String {
+    pub fn table(&self) -> String {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
         for (label, text) in self.summary().into_iter().chain(self.facts()) {
             entry(&mut out, label, &text);
@@ -57,7 +60,7 @@ impl ComparisonReport<'_> {
     }
 
     /// What would be measured.
-    pub(crate) fn plan_as_text(&self) -> String {
+    pub fn plan_as_text(&self) -> String {
         let (plan, mut out) = (self.plan, String::new());
         let Some(row) = plan.rows.first() else { return out };
         if let Some(existing) = row.workload.existing() {

@@ -15,20 +15,20 @@ use std::path::Path;
 
 use maud::Markup;
 use quorate_checker::{Certificate, KeyProof, Outcome};
+use quorate_engine::runs::judge::Mark;
+use quorate_engine::runs::trace::{NONE, Trace};
+use quorate_engine::runs::verdict::VerdictFile;
+use quorate_engine::support::fit::fit;
+use quorate_engine::support::text::without_middle;
+use quorate_engine::support::time::{Nanos, SECOND};
+use quorate_engine::worlds::live::{
+    Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG, NEMESIS,
+};
 
 use self::select::{Frequencies, Selection};
 use super::html::place_of_key;
 use super::spacetime::{letter, of_logged_messages};
 use super::text::{entry, wrap};
-use crate::runs::judge::Mark;
-use crate::runs::trace::{NONE, Trace};
-use crate::runs::verdict::VerdictFile;
-use crate::support::fit::fit;
-use crate::support::text::without_middle;
-use crate::support::time::{Nanos, SECOND};
-use crate::worlds::live::{
-    Fate, LEADER, LOGS, LogLine, LoggedMessage, MERGED_LOG, MESSAGE_LOG, NEMESIS,
-};
 
 /// Only so many counterexamples have a context, since each has hundreds of lines.
 const CONTEXTS_MAX: usize = 5;
@@ -42,7 +42,7 @@ const BODY_CHARS_MAX: usize = 500;
 
 /// The contexts of a run. It has none unless it has a merged log.
 #[derive(Debug, Default)]
-pub(crate) struct Contexts {
+pub struct Contexts {
     all: Vec<Context>,
     /// The names of its logs, and the paths by which the page links to them.
     links: Vec<(String, String)>,
@@ -97,7 +97,7 @@ struct Line {
 
 impl Contexts {
     /// Reads the files in the directory of a run. `base` is the path from the page to that directory.
-    pub(crate) fn read(
+    pub fn read(
         dir: &Path,
         base: &Path,
         result: &VerdictFile,
@@ -131,7 +131,7 @@ impl Contexts {
     }
 
     /// The first counterexample with its nodes, leaders and faults, for the terminal; empty if there is none.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         const OPERATIONS_MAX: usize = 6;
         let Some(context) = self.all.first().filter(|it| it.violation == Some(0)) else {
             return String::new();
@@ -220,7 +220,7 @@ impl Context {
 }
 
 /// The last events of the nemesis in the run in this directory, for the terminal. They often explain a crash.
-pub(crate) fn last_faults(dir: &Path) -> String {
+pub fn last_faults(dir: &Path) -> String {
     const SHOWN: usize = 4;
     let mut last = VecDeque::new();
     each_line(dir, |line| {

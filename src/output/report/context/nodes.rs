@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use quorate_engine::runs::store::RunDir;
+use quorate_engine::support::fit::fit;
+use quorate_engine::worlds::WorldKind;
+use quorate_engine::worlds::live::MERGED_LOG;
+
 use super::Contexts;
-use crate::runs::store::RunDir;
-use crate::support::fit::fit;
-use crate::worlds::WorldKind;
-use crate::worlds::live::MERGED_LOG;
 
 /// What the files in a directory say about its nodes; `None` if no run has made it.
 pub(super) fn of_directory(dir: &Path, names: &[String]) -> Option<String> {

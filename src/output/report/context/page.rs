@@ -1,20 +1,20 @@
 //! Contexts as HTML templates, which the script of a report copies into place.
 
 use maud::{Markup, html};
+use quorate_engine::model::nemesis::FaultKind;
+use quorate_engine::support::fit::{fit, fit_line};
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::Nanos;
+use quorate_engine::support::wording::counted;
+use quorate_engine::worlds::live::{LEADER, MERGED_LOG, NEMESIS};
 
 use super::{Context, Contexts, labelled, seconds};
-use crate::model::nemesis::FaultKind;
-use crate::support::fit::{fit, fit_line};
-use crate::support::sort::StableSort as _;
-use crate::support::time::Nanos;
-use crate::support::wording::counted;
-use crate::worlds::live::{LEADER, MERGED_LOG, NEMESIS};
 
 /// The source of the rows that mark the operations among the lines.
 const CLIENT: &str = "(client)";
 
 impl Contexts {
-    pub(in crate::output::report) fn templates(&self) -> Markup {
+    pub(in crate::report) fn templates(&self) -> Markup {
         html! {
             @for context in &self.all {
                 template id={ "context" @if let Some(index) = context.violation { "-" (index) } } {

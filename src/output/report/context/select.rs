@@ -7,13 +7,13 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::hash::BuildHasher as _;
 use std::ops::RangeInclusive;
 
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::text::without_numbers;
+use quorate_engine::support::time::Nanos;
+use quorate_engine::worlds::live::{Fate, LEADER, LoggedMessage, NEMESIS};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::{Cited, Line};
-use crate::support::sort::StableSort as _;
-use crate::support::text::without_numbers;
-use crate::support::time::Nanos;
-use crate::worlds::live::{Fate, LEADER, LoggedMessage, NEMESIS};
 
 /// Lines of further kinds count as frequent.
 const KINDS_MAX: usize = 100_000;

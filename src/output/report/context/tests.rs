@@ -1,8 +1,8 @@
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::MILLISECOND;
 use rand::RngExt as _;
 
 use super::*;
-use crate::support::rng::Seed;
-use crate::support::time::MILLISECOND;
 
 #[test]
 fn a_rare_line_and_a_line_with_the_value_are_found_wherever_they_are_among_many() {

@@ -1,9 +1,10 @@
 //! The parts of an answer, so that text and Markdown say the same.
 
-use crate::output::report::text::command_entry;
-use crate::output::report::{entry, items, wrap};
-use crate::support::escape;
-use crate::support::wording::capitalised;
+use quorate_engine::support::escape;
+use quorate_engine::support::wording::capitalised;
+
+use crate::report::text::command_entry;
+use crate::report::{entry, items, wrap};
 
 #[derive(Debug, Clone)]
 pub(super) enum Block {

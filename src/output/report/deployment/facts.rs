@@ -1,11 +1,11 @@
 //! The facts that an answer rests on, and their origins.
 
+use quorate_engine::explain::{Fact, Group};
+use quorate_engine::model::topology::{Node, Origin};
 use serde_json::{Value, json};
 
 use super::Explained;
 use super::blocks::Block;
-use crate::explain::{Fact, Group};
-use crate::model::topology::{Node, Origin};
 
 /// Facts in a line. Neighbours with the same origin name it once.
 fn line(facts: &[Fact]) -> String {

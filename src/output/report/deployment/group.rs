@@ -1,12 +1,13 @@
 //! What holds for a group of datasets.
 
+use quorate_engine::databases::settings::{Assumption, System, is_assumption};
+use quorate_engine::explain::{Group, Guarantee, Within, operations};
+use quorate_engine::model::topology::{Clients, Domain, Service, Tolerance, some_of};
+
 use super::{Block, Explained};
-use crate::databases::settings::{Assumption, System, is_assumption};
-use crate::explain::{Group, Guarantee, Within, operations};
-use crate::model::topology::{Clients, Domain, Service, Tolerance, some_of};
-use crate::output::report::counted;
-use crate::output::report::quorum::availability;
-use crate::output::report::text::guarantee;
+use crate::report::counted;
+use crate::report::quorum::availability;
+use crate::report::text::guarantee;
 
 /// More zones than this are only listed with all details.
 const ZONES_LISTED: usize = 5;
@@ -78,7 +79,7 @@ impl Explained<'_> {
         let reason =
             Some(promise.reason.clone()).filter(|_| is_long && tolerance.clients.len() == 1);
         let keeps = group.answer.guarantee.keeps_acknowledged.filter(|keeps| {
-            *keeps && promise.condition > crate::model::promise::Condition::WrittenValues
+            *keeps && promise.condition > quorate_engine::model::promise::Condition::WrittenValues
         });
         let remedies = &group.remedies;
         let mut remedies: Vec<String> = remedies

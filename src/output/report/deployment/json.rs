@@ -1,11 +1,11 @@
 //! An answer as JSON.
 
+use quorate_engine::cluster::Unknown;
+use quorate_engine::explain::{Answer, Change, Group, Within};
+use quorate_engine::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure};
 use serde_json::{Map, Value, json};
 
 use super::Explained;
-use crate::cluster::Unknown;
-use crate::explain::{Answer, Change, Group, Within};
-use crate::model::topology::{BlockingSets, Clients, Domain, Service, ZoneFailure};
 
 fn service(service: Service) -> Value {
     json!({ "reads": service.reads, "writes": service.writes })
@@ -41,7 +41,7 @@ fn zone(zone: &ZoneFailure) -> Value {
     })
 }
 
-fn answer(Answer { guarantee, tolerance }: &Answer) -> Value {
+fn answer(Answer { guarantee, tolerance, .. }: &Answer) -> Value {
     let within = |one: &Within| json!({ "region": one.region, "condition": one.condition, "finds_writes_of": one.writers });
     json!({
         "name": guarantee.title,
@@ -66,12 +66,12 @@ fn merged(mut into: Value, fields: Value) -> Value {
 
 impl Explained<'_> {
     /// The whole answer. At the top are the fields of the worst group, over those of `model`, its simulated cluster.
-    pub(crate) fn json(&self, model: Value) -> Value {
+    pub fn json(&self, model: Value) -> Value {
         let group = |(place, group): (usize, &Group)| {
             let own = json!({
                 "datasets": group.datasets,
                 "weaknesses": group.weaknesses,
-                "remedies": group.remedies.changes.iter().map(crate::output::report::promise::remedy_json).collect::<Vec<_>>(),
+                "remedies": group.remedies.changes.iter().map(crate::report::promise::remedy_json).collect::<Vec<_>>(),
                 "unmet": self.answers.unmet.as_ref().map(|unmet| &unmet[place]),
                 "only_availability": group.is_only_needed,
             });
@@ -96,7 +96,7 @@ impl Explained<'_> {
             |(name, problem): &(String, String)| json!({ "dataset": name, "problem": problem });
         let ([may_stop, needed], now) = (self.stoppable(), self.review.now());
         let nodes = self.deployment.topology.nodes.iter();
-        let member = |node: &crate::model::topology::Node| {
+        let member = |node: &quorate_engine::model::topology::Node| {
             let roles: Vec<&str> = node.roles.iter().map(|role| role.name()).collect();
             json!({ "name": node.name, "region": node.region, "rack": node.rack, "roles": roles, "down": node.is_down })
         };

@@ -7,15 +7,15 @@ mod json;
 mod plans;
 
 use blocks::Block;
+use quorate_engine::cluster::{Deployment, Unknown};
+use quorate_engine::databases::settings::Assumption;
+use quorate_engine::explain::{Answers, Conclusion, Outcome, Requirements, Review, operations};
+use quorate_engine::model::promise::Condition;
+use quorate_engine::model::topology::{Domain, some_of};
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::support::wording::capitalised;
 
 use super::counted;
-use crate::cluster::{Deployment, Unknown};
-use crate::databases::settings::Assumption;
-use crate::explain::{Answers, Conclusion, Outcome, Requirements, Review, operations};
-use crate::model::promise::Condition;
-use crate::model::topology::{Domain, some_of};
-use crate::runs::judge::Headline;
-use crate::support::wording::capitalised;
 
 /// So many groups of datasets are described in full, unless all details are asked for.
 const GROUPS_IN_FULL: usize = 1;
@@ -24,20 +24,20 @@ const STATED_MAX: usize = 3;
 
 /// The answers to a user's questions about a deployment.
 #[derive(Debug, Clone)]
-pub(crate) struct Explained<'a> {
-    pub(crate) deployment: &'a Deployment,
-    pub(crate) review: &'a Review,
+pub struct Explained<'a> {
+    pub deployment: &'a Deployment,
+    pub review: &'a Review,
     /// What was required, in words; `None` if nothing was.
-    pub(crate) required: Option<String>,
-    pub(crate) answers: Answers,
+    pub required: Option<String>,
+    pub answers: Answers,
     /// `None` if nothing was asked that may be answered with no.
-    pub(crate) conclusion: Option<Conclusion>,
+    pub conclusion: Option<Conclusion>,
     /// Whether to leave nothing out.
-    pub(crate) is_detailed: bool,
+    pub is_detailed: bool,
 }
 
 /// Requirements in words.
-pub(crate) fn required(requirements: &Requirements) -> Vec<String> {
+pub fn required(requirements: &Requirements) -> Vec<String> {
     let mut parts: Vec<String> =
         requirements.condition.iter().map(|condition| condition.name().to_owned()).collect();
     if requirements.durability {
@@ -82,7 +82,7 @@ fn assuming(all: &[Unknown]) -> String {
 impl Explained<'_> {
     /// The result, if something was asked that may be answered with no.
     #[expect(clippy::disallowed_methods, reason = "it follows from a rule, and is no test")]
-    pub(crate) fn verdict(&self) -> Option<Headline> {
+    pub fn verdict(&self) -> Option<Headline> {
         let assuming = assuming(&self.assumed());
         Some(match self.conclusion.as_ref()?.outcome() {
             Outcome::Passed(text) => Headline::holds(format!("{text}{assuming}")),
@@ -226,13 +226,13 @@ impl Explained<'_> {
         blocks
     }
 
-    pub(crate) fn text(&self) -> String {
-        super::wrap(&crate::support::escape::line(&self.headline()), 0, 2)
+    pub fn text(&self) -> String {
+        super::wrap(&quorate_engine::support::escape::line(&self.headline()), 0, 2)
             + &blocks::text(&[vec![Block::Break], self.blocks()].concat())
     }
 
     /// A page for a design review.
-    pub(crate) fn markdown(&self) -> String {
+    pub fn markdown(&self) -> String {
         let whole = Self { is_detailed: true, ..self.clone() };
         blocks::markdown(&self.headline(), &whole.blocks())
     }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use quorate_engine::explain::{Action, Answer, Change, Restart, Step};
+
 use super::{Block, Explained, group};
-use crate::explain::{Action, Answer, Change, Restart, Step};
-use crate::output::report::counted;
+use crate::report::counted;
 
 /// A longer restart leaves out rounds that repeat earlier ones, unless all details are asked for.
 const STEPS_IN_FULL: usize = 16;
@@ -71,8 +72,8 @@ impl Explained<'_> {
 
     pub(super) fn change(&self) -> Vec<Block> {
         let Some(change) = &self.answers.change else { return Vec::new() };
-        let Change { before, after, hazard, weakness, steps, plan, notes, is_blocked } = change;
-        let state = |Answer { guarantee, tolerance }: &Answer| {
+        let Change { before, after, hazard, weakness, steps, plan, notes, is_blocked, .. } = change;
+        let state = |Answer { guarantee, tolerance, .. }: &Answer| {
             let (reads, writes) = tolerance.survived();
             let failures = counted(reads.min(writes) as u64, "failure");
             [format!(

@@ -1,10 +1,10 @@
 //! Nodes in the boxes of their racks, and these in the boxes of their regions.
 
 use maud::{Markup, html};
+use quorate_engine::model::topology::{Node, Role, Topology};
 
 use super::super::chart::svg::{circle, moved, rect, text};
 use super::super::chart::{LETTER, Xy, name_within};
-use crate::model::topology::{Node, Role, Topology};
 
 const GAP: f64 = 12.0;
 /// The room for the name of a box.

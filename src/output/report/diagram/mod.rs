@@ -3,6 +3,10 @@
 mod boxes;
 
 use maud::{Markup, html};
+use quorate_engine::explain::{Diagram, Group, Ruled};
+use quorate_engine::model::topology::{BlockingSets, Clients, Domain, Rules, some_of};
+use quorate_engine::support::escape;
+use quorate_engine::support::wording::counted;
 use serde_json::{Value, json};
 
 use super::chart::svg::{Picture, moved, text};
@@ -10,10 +14,6 @@ use super::chart::{LETTER, THEME};
 use super::frame::{self, Head};
 use super::nights::tone;
 use super::{Explained, fingerprint};
-use crate::explain::{Diagram, Group, Ruled};
-use crate::model::topology::{BlockingSets, Clients, Domain, Rules, some_of};
-use crate::support::escape;
-use crate::support::wording::counted;
 
 const STYLE: &str = include_str!("../style/diagram.css");
 const PAGE_STYLE: &str = include_str!("page.css");
@@ -34,9 +34,9 @@ struct Loss {
 
 /// A deployment with what is drawn of it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Drawn<'a> {
-    pub(crate) explained: &'a Explained<'a>,
-    pub(crate) diagram: &'a Diagram,
+pub struct Drawn<'a> {
+    pub explained: &'a Explained<'a>,
+    pub diagram: &'a Diagram,
 }
 
 impl Drawn<'_> {
@@ -111,13 +111,13 @@ impl Drawn<'_> {
         Picture { class: "diagram", label: headline, size: (width, y + MARGIN), content }
     }
 
-    pub(crate) fn svg(&self) -> String {
+    pub fn svg(&self) -> String {
         self.picture(true).file(&format!("{THEME}{STYLE}"))
     }
 
     /// What the script of the page computes with.
     fn data(&self, datasets: &[Ruled]) -> Value {
-        let rules = |Rules { reads, writes, holders }: &Rules| {
+        let rules = |Rules { reads, writes, holders, .. }: &Rules| {
             json!([reads.to_json(), writes.to_json(), holders.to_json()]).to_string()
         };
         // Thousands of topics have only a few kinds of rules.
@@ -141,7 +141,7 @@ impl Drawn<'_> {
     }
 
     /// One file that needs no server.
-    pub(crate) fn page(&self) -> String {
+    pub fn page(&self) -> String {
         let style = format!("{THEME}{}{STYLE}{PAGE_STYLE}", include_str!("../style/base.css"));
         let policy = format!(
             "default-src 'none'; script-src '{}'; style-src '{}'; base-uri 'none'",

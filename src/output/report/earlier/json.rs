@@ -3,12 +3,11 @@
 //! An old JSON field stands beside the one that replaced it. Where releases disagree on the value of one field or on the
 //! place of one column, no output suits both, and `QUORATE_COMPAT` chooses the release.
 
+use quorate_engine::campaigns::earlier;
+use quorate_engine::campaigns::torture::{CampaignManifest, Tally, UNDECIDED};
+use quorate_engine::compat::json::copy;
+use quorate_engine::compat::release::Release;
 use serde_json::Value as Json;
-
-use crate::campaigns::earlier;
-use crate::campaigns::torture::{CampaignManifest, Tally, UNDECIDED};
-use crate::compat::json::copy;
-use crate::compat::release::Release;
 
 /// Adds the old fields to the figures of a quorum system.
 pub(crate) fn explanation(mut explanation: Json) -> Json {

@@ -1,4 +1,4 @@
 //! Results in the shapes that earlier releases printed and stored.
 
-pub(crate) mod json;
-pub(crate) mod run;
+pub mod json;
+pub mod run;

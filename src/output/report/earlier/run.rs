@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 use quorate_checker::Gap;
+use quorate_engine::runs::store::{RunDir, Status};
 
-use crate::output::report::VerdictFile;
-use crate::runs::store::{RunDir, Status};
+use crate::report::VerdictFile;
 
 /// The gaps of a run without `evidence.json`. Version 1 has the first one in its verdict, and none if it was only recorded.
 pub(crate) fn gaps(dir: &RunDir) -> Result<Vec<Gap>> {

@@ -13,22 +13,22 @@ use std::fmt::Write as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use column::column;
 use maud::{PreEscaped, html};
+use proofs::{Proofs, cited};
 use quorate_checker::{Certificate, Datum, KeyCertificate, KeyProof, Object, Value};
+use quorate_engine::runs::trace::{FaultSpan, NONE, Operation, Trace};
+use quorate_engine::runs::verdict::VerdictFile;
+use quorate_engine::support::fit::{fit, fit_lines};
+use quorate_engine::worlds::{TrafficTimeline, WorldKind};
+use sample::{OPERATIONS_MAX, Sample};
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
+use texts::Texts;
 
 use super::faults::kinds;
 use super::plots::{epoch, plots};
 use super::{Contexts, Document, Head};
-use crate::runs::trace::{FaultSpan, NONE, Operation, Trace};
-use crate::runs::verdict::VerdictFile;
-use crate::support::fit::{fit, fit_lines};
-use crate::worlds::{TrafficTimeline, WorldKind};
-use column::column;
-use proofs::{Proofs, cited};
-use sample::{OPERATIONS_MAX, Sample};
-use texts::Texts;
 
 /// The version of the JSON document in the page.
 const VERSION: u32 = 1;
@@ -92,7 +92,7 @@ pub fn page(subject: &Subject) -> String {
 }
 
 /// The same, with what happened in a real cluster around its counterexamples.
-pub(crate) fn page_with(subject: &Subject, contexts: &Contexts) -> String {
+pub fn page_with(subject: &Subject, contexts: &Contexts) -> String {
     let mut document = document(subject, OPERATIONS_MAX);
     document["nodes"] = json!(contexts.nodes.as_deref().or_else(|| nodes_by_origin(subject)));
     let document = inside_script(&document.to_string());
@@ -144,7 +144,7 @@ pub fn policy() -> String {
 
 /// The policy of a report that this or an earlier release wrote; `None` for any other page.
 pub(crate) fn policy_of(page: &str) -> Option<String> {
-    let earlier = crate::compat::run::REPORT_FINGERPRINTS.map(policy_for);
+    let earlier = quorate_engine::compat::run::REPORT_FINGERPRINTS.map(policy_for);
     std::iter::once(policy()).chain(earlier).find(|policy| page.contains(policy))
 }
 
@@ -156,7 +156,7 @@ fn policy_for([script, style]: [&str; 2]) -> String {
 }
 
 /// The number of space-time diagrams in a report of any release.
-pub(crate) fn diagram_count(page: &str) -> usize {
+pub fn diagram_count(page: &str) -> usize {
     page.matches("<template id=\"spacetime-").count()
         + page.matches("<figure class=\"behind\">").count()
 }

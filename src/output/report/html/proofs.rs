@@ -2,12 +2,12 @@
 //! each step, or the operations of its counterexample.
 
 use quorate_checker::{Certificate, CitedCall, KeyCertificate, KeyProof, Outcome, Value};
+use quorate_engine::runs::trace::{NONE, Trace, shown, shown_value};
 use serde_json::{Value as Json, json};
 
 use super::column::column;
 use super::sample::Sample;
 use super::texts::Texts;
-use crate::runs::trace::{NONE, Trace, shown, shown_value};
 
 /// The operations of all counterexamples, as indices into the trace.
 pub(super) fn cited(trace: &Trace, certificate: &Certificate) -> Vec<u32> {

@@ -1,9 +1,8 @@
 //! Selects the operations of a page: all of them, or a sample if there are too many for a browser.
 
+use quorate_engine::runs::trace::NONE;
+use quorate_engine::support::rng::Seed;
 use rand::seq::index;
-
-use crate::runs::trace::NONE;
-use crate::support::rng::Seed;
 
 /// Maximum number of operations in a page.
 pub(super) const OPERATIONS_MAX: usize = 110_000;

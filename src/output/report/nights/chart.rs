@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
+use quorate_engine::campaigns::nightly::{Night, Status};
+use quorate_engine::campaigns::torture::grouped;
+use quorate_engine::support::fit::fit;
 
 use super::page::tone;
 use super::{runs, sighting};
-use crate::campaigns::nightly::{Night, Status};
-use crate::campaigns::torture::grouped;
-use crate::support::fit::fit;
 
 /// The picture has the latest nights, and the first findings.
 const NIGHTS_MAX: usize = 90;

@@ -7,21 +7,22 @@ mod regressions;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub use page::trend_page;
+pub(crate) use page::trend_policy;
 pub(super) use page::{document, tone};
-pub(crate) use page::{trend_page, trend_policy};
-pub(crate) use regressions::{regressions_junit, regressions_markdown, regressions_text};
+use quorate_engine::campaigns::nightly::{Finding, Night, OfWorkload, Regression, Saved, Status};
+use quorate_engine::campaigns::torture::grouped;
+use quorate_engine::support::escape;
+use quorate_engine::support::fit::fit;
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::toml_text::TomlText as _;
+use quorate_engine::support::wording;
+use quorate_engine::workloads::Caveats;
+pub use regressions::{regressions_junit, regressions_markdown, regressions_text};
 
 use super::Document;
 use super::ci::{TestCase, block, suite};
 use super::text::{counted, entry, wrap};
-use crate::campaigns::nightly::{Finding, Night, OfWorkload, Regression, Saved, Status};
-use crate::campaigns::torture::grouped;
-use crate::support::escape;
-use crate::support::fit::fit;
-use crate::support::sort::StableSort as _;
-use crate::support::toml_text::TomlText as _;
-use crate::support::wording;
-use crate::workloads::Caveats;
 
 /// The text and the Markdown name at most this many findings that were not seen, the latest ones.
 const NOT_SEEN_MAX: usize = 10;
@@ -29,11 +30,11 @@ const NOT_SEEN_MAX: usize = 10;
 const COUNTEREXAMPLES_MAX: usize = 10;
 
 /// A night, with what reproduces its findings.
-pub(crate) struct NightReport<'a> {
-    pub(crate) night: &'a Night,
-    pub(crate) saved: &'a BTreeMap<String, Saved>,
+pub struct NightReport<'a> {
+    pub night: &'a Night,
+    pub saved: &'a BTreeMap<String, Saved>,
     /// The folder in which they are saved.
-    pub(crate) folder: &'a Path,
+    pub folder: &'a Path,
 }
 
 const PROVISIONAL: &str = "The night was interrupted, so the names of these findings may still change. Repeat the command to \
@@ -102,7 +103,7 @@ fn tested(workload: &OfWorkload) -> impl Iterator<Item = (&'static str, String)>
 
 impl NightReport<'_> {
     /// What was tested, found and assumed, as entries of a text.
-    pub(crate) fn caveats(&self) -> String {
+    pub fn caveats(&self) -> String {
         self.of_each_workload(|document| document.details())
     }
 
@@ -164,7 +165,7 @@ impl NightReport<'_> {
     }
 
     /// The identifiers of the findings, for a campaign that was compared with nothing.
-    pub(crate) fn identifiers(&self) -> String {
+    pub fn identifiers(&self) -> String {
         let mut out = String::new();
         for finding in self.night.seen() {
             out += &format!("\nfinding      {}\n", finding.id);
@@ -174,7 +175,7 @@ impl NightReport<'_> {
     }
 
     /// The findings as text, the most urgent first.
-    pub(crate) fn text(&self, is_interrupted: bool) -> String {
+    pub fn text(&self, is_interrupted: bool) -> String {
         let mut out = String::new();
         if let Some(regressions) = self.regressions() {
             entry(&mut out, "regressions", &regressions);
@@ -242,7 +243,7 @@ impl NightReport<'_> {
     }
 
     /// The night as Markdown.
-    pub(crate) fn markdown(&self) -> String {
+    pub fn markdown(&self) -> String {
         let Night { headline, about, covered, missing, .. } = self.night;
         let mut facts = vec![
             runs(self.night.runs()),
@@ -278,7 +279,7 @@ impl NightReport<'_> {
     }
 
     /// The caveats and the counterexamples, as Markdown.
-    pub(crate) fn details(&self) -> String {
+    pub fn details(&self) -> String {
         format!(
             "\n{}{}",
             self.of_each_workload(|document| document.markdown_details()),
@@ -309,7 +310,7 @@ impl NightReport<'_> {
     }
 
     /// The night as JUnit XML: a test for each workload and regression test. Known findings are skipped tests.
-    pub(crate) fn junit(&self) -> String {
+    pub fn junit(&self) -> String {
         let Night { workloads, regressions, about, .. } = self.night;
         let seconds =
             (about.seconds - regressions.iter().map(|test| test.seconds).sum::<f64>()).max(0.0);

@@ -5,16 +5,18 @@ use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use maud::{Markup, html};
+use quorate_engine::campaigns::nightly::{
+    Finding, Night, Saved, Sightings, Status, Trend, sightings,
+};
+use quorate_engine::campaigns::torture::grouped;
+use quorate_engine::runs::judge::Headline;
+use quorate_engine::support::fit::{fit, fit_line, fit_lines};
+use quorate_engine::support::time::{SECOND, show_duration};
+use quorate_engine::workloads::File;
 
 use super::chart::chart;
 use super::{acceptance, known_entry, runs, sighting, tested};
-use crate::campaigns::nightly::{Finding, Night, Saved, Sightings, Status, Trend, sightings};
-use crate::campaigns::torture::grouped;
-use crate::output::report::{Document, Head, fingerprint, script_picture};
-use crate::runs::judge::Headline;
-use crate::support::fit::{fit, fit_line, fit_lines};
-use crate::support::time::{SECOND, show_duration};
-use crate::workloads::File;
+use crate::report::{Document, Head, fingerprint, script_picture};
 
 const STYLE: &str = concat!(
     include_str!("../style/theme.css"),
@@ -31,12 +33,12 @@ pub(crate) fn trend_policy() -> String {
 }
 
 /// The class that colours a result.
-pub(in crate::output::report) fn tone(headline: &Headline) -> &'static str {
+pub(in crate::report) fn tone(headline: &Headline) -> &'static str {
     ["good", "bad", "open"][usize::from(headline.exit_code())]
 }
 
 /// A page in this style.
-pub(in crate::output::report) fn document(title: &str, body: &Markup) -> String {
+pub(in crate::report) fn document(title: &str, body: &Markup) -> String {
     Head { title: &format!("Quorate: {title}"), style: STYLE, policy: Some(&trend_policy()) }
         .page(&html! { main { (body) } })
 }
@@ -50,7 +52,7 @@ struct Row<'a> {
 }
 
 /// `report` gives the link to the report of a finding, if it has one.
-pub(crate) fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> String {
+pub fn trend_page(trend: &Trend, report: &dyn Fn(&str) -> Option<String>) -> String {
     let Trend { nights, saved } = trend;
     let Some(last) = nights.last() else {
         return document("nights", &html! { header { h1 { "No nights yet" } } });

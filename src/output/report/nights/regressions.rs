@@ -1,13 +1,14 @@
 //! The results of regression tests as text, Markdown and JUnit XML.
 
-use crate::campaigns::nightly::Regression;
-use crate::output::report::Document;
-use crate::output::report::ci::{TestCase, suite};
-use crate::output::report::text::wrap;
-use crate::runs::judge::{Headline, Mark};
-use crate::support::escape;
-use crate::support::fit::{fit, fit_lines};
-use crate::support::wording::percent;
+use quorate_engine::campaigns::nightly::Regression;
+use quorate_engine::runs::judge::{Headline, Mark};
+use quorate_engine::support::escape;
+use quorate_engine::support::fit::{fit, fit_lines};
+use quorate_engine::support::wording::percent;
+
+use crate::report::Document;
+use crate::report::ci::{TestCase, suite};
+use crate::report::text::wrap;
 
 const CONFIDENCE: f64 = 0.95;
 
@@ -30,7 +31,7 @@ pub(super) fn case(test: &Regression) -> TestCase {
     document(test).test_case(("regressions", &test.id), test.seconds, &test.headline.text)
 }
 
-pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> String {
+pub fn regressions_text(headline: &Headline, tests: &[Regression]) -> String {
     let mut out = wrap(&fit(&headline.to_string()), 0, 2);
     for test in tests {
         out += &format!("\n{}", wrap(&line(test), 0, 2));
@@ -46,7 +47,7 @@ pub(crate) fn regressions_text(headline: &Headline, tests: &[Regression]) -> Str
     out
 }
 
-pub(crate) fn regressions_markdown(headline: &Headline, tests: &[Regression]) -> String {
+pub fn regressions_markdown(headline: &Headline, tests: &[Regression]) -> String {
     let mut out = format!("### {}\n\n", escape::markdown(&fit(&headline.to_string())));
     for test in tests {
         out += &format!("{}\n\n", escape::markdown(&line(test)));
@@ -55,6 +56,6 @@ pub(crate) fn regressions_markdown(headline: &Headline, tests: &[Regression]) ->
     out
 }
 
-pub(crate) fn regressions_junit(tests: &[Regression]) -> String {
+pub fn regressions_junit(tests: &[Regression]) -> String {
     suite("regress", &tests.iter().map(case).collect::<Vec<_>>())
 }

@@ -6,12 +6,11 @@ mod picture;
 mod series;
 mod traffic;
 
-use quorate_checker::Outcome;
-use serde_json::{Value as Json, json};
-
-use crate::runs::trace::Trace;
-use crate::worlds::TrafficTimeline;
 use pen::Pen;
+use quorate_checker::Outcome;
+use quorate_engine::runs::trace::Trace;
+use quorate_engine::worlds::TrafficTimeline;
+use serde_json::{Value as Json, json};
 use series::{Buckets, clocks, concurrency, latencies};
 
 /// Maximum number of points in a series of dots.

@@ -3,7 +3,7 @@
 use quorate_checker::Outcome;
 
 use super::{Plot, Series};
-use crate::output::report::chart::{Colour, places};
+use crate::report::chart::{Colour, places};
 
 const USUAL: f64 = 1.8;
 const THIN: f64 = 0.9;

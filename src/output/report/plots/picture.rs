@@ -1,18 +1,18 @@
 //! Plots as SVG and PNG files, which show the same shapes.
 
 use maud::html;
+use quorate_engine::runs::trace::Trace;
+use quorate_engine::support::escape;
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::{SECOND, show_duration};
+use quorate_engine::support::wording::percent;
 
 use super::{AxisUnit, Pen, Plot, epoch};
-use crate::output::report::chart::svg::Picture;
-use crate::output::report::chart::{
+use crate::report::chart::svg::Picture;
+use crate::report::chart::{
     Anchor, Axis, Colour, LETTER, Scale, Shape, Xy, name_within, tick_label,
 };
-use crate::output::report::faults::kinds;
-use crate::runs::trace::Trace;
-use crate::support::escape;
-use crate::support::sort::StableSort as _;
-use crate::support::time::{SECOND, show_duration};
-use crate::support::wording::percent;
+use crate::report::faults::kinds;
 
 const SIZE: Xy = (960.0, 320.0);
 /// The edges of the area with the data. Its right edge depends on the legend.
@@ -51,7 +51,7 @@ impl Plot {
     /// If the font cannot be read, or the picture cannot be encoded.
     #[cfg(feature = "png")]
     pub fn png(&self, trace: &Trace) -> Result<Vec<u8>, Undrawable> {
-        crate::output::report::chart::bitmap::png(SIZE, &self.shapes(trace))
+        crate::report::chart::bitmap::png(SIZE, &self.shapes(trace))
             .map_err(|error| Undrawable(error.to_string()))
     }
 

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use quorate_checker::Outcome;
+use quorate_engine::runs::judge::quantile;
+use quorate_engine::runs::trace::{Operation, Trace};
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::SECOND;
 use rand::seq::index;
 
 use super::{POINTS_MAX, Series};
-use crate::runs::judge::quantile;
-use crate::runs::trace::{Operation, Trace};
-use crate::support::rng::Seed;
-use crate::support::time::SECOND;
 
 /// The number of equal intervals into which a run is divided.
 const BUCKET_COUNT: i64 = 120;

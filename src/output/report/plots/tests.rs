@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 use quorate_checker::{Format, Reader};
+use quorate_engine::worlds::TrafficSample;
 
 use super::*;
-use crate::output::report::chart::tests::{hostile_names, seeded, texts};
-use crate::worlds::TrafficSample;
+use crate::report::chart::tests::{hostile_names, seeded, texts};
 
 fn trace(lines: &str) -> Trace {
     let events = Reader::new(lines.as_bytes(), Some(Format::Jsonl)).unwrap();
@@ -108,7 +108,7 @@ proptest! {
         trace.end = end;
         let plot = plot_of(unit, vec![Series { is_line, points, ..series_of(&name, None) }]);
         let shown = texts(&plot.svg(&trace).unwrap());
-        let name = crate::support::escape::line(&name);
+        let name = quorate_engine::support::escape::line(&name);
         prop_assert!(name.ends_with(shown.last().unwrap().trim_start_matches('…')), "{shown:?}");
         #[cfg(feature = "png")]
         prop_assert!(plot.png(&trace).unwrap().starts_with(b"\x89PNG"));

@@ -1,8 +1,9 @@
 //! Traffic between nodes over time.
 
+use quorate_engine::support::time::{Nanos, SECOND};
+use quorate_engine::worlds::{NodeTraffic, TrafficTimeline};
+
 use super::Series;
-use crate::support::time::{Nanos, SECOND};
-use crate::worlds::{NodeTraffic, TrafficTimeline};
 
 /// With more nodes than this, only the maximum, the median and the minimum are plotted.
 const LINES_MAX: usize = 6;

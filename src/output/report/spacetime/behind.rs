@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_checker::{Budget, Certificate, Datum, KeyProof};
+use quorate_engine::model::protocol::Key;
+use quorate_engine::runs::judge::judge;
+use quorate_engine::runs::run::simulate_recording;
+use quorate_engine::runs::trace::Trace;
+use quorate_engine::runs::verdict::VerdictFile;
+use quorate_engine::support::rng::Seed;
+use quorate_engine::support::time::{MILLISECOND, Nanos};
+use quorate_engine::workloads::RunSpec;
+use quorate_engine::worlds::trace::{Recording, SpaceTime};
 
 use super::Diagram;
-use crate::model::protocol::Key;
-use crate::output::report::html::{SpaceTimePicture, place_of_key};
-use crate::output::report::title;
-use crate::runs::judge::judge;
-use crate::runs::run::simulate_recording;
-use crate::runs::trace::Trace;
-use crate::runs::verdict::VerdictFile;
-use crate::support::rng::Seed;
-use crate::support::time::{MILLISECOND, Nanos};
-use crate::workloads::RunSpec;
-use crate::worlds::trace::{Recording, SpaceTime};
+use crate::report::html::{SpaceTimePicture, place_of_key};
+use crate::report::title;
 
 /// At most this many counterexamples have a diagram.
 const PICTURES_MAX: usize = 8;
@@ -43,7 +43,7 @@ struct Cited {
 ///
 /// # Panics
 /// If the workload has an impossible script.
-pub(crate) fn behind(
+pub fn behind(
     workload: &RunSpec,
     seed: Seed,
     result: &VerdictFile,
@@ -83,7 +83,7 @@ pub(crate) fn behind(
 ///
 /// # Panics
 /// If the script is impossible.
-pub(crate) fn script_picture(workload: &RunSpec) -> Option<String> {
+pub fn script_picture(workload: &RunSpec) -> Option<String> {
     workload.script.as_ref()?;
     let recorded = simulate_recording(workload, Seed(0), &mut |_| true);
     let (run, recording) = recorded.expect("nothing is written, and the script was resolved");
@@ -134,7 +134,7 @@ impl Cited {
         }
         let operations = places.iter().map(|place| &trace.operations[*place]);
         let until = operations.clone().map(|op| op.to.unwrap_or(trace.end)).max()?;
-        let id = |op: &crate::output::report::Operation| {
+        let id = |op: &crate::report::Operation| {
             Some((trace.processes[op.process as usize].0, Nanos::try_from(op.from).ok()?))
         };
         let operations = operations.map(id).collect::<Option<_>>()?;

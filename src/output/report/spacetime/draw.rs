@@ -2,20 +2,20 @@
 
 use maud::{Markup, html};
 use quorate_checker::{EventKind, Outcome};
+use quorate_engine::model::client::{Action, classify};
+use quorate_engine::model::protocol::{NodeId, Value};
+use quorate_engine::support::fit::{fit, fit_line};
+use quorate_engine::support::sort::StableSort as _;
+use quorate_engine::support::time::Nanos;
+use quorate_engine::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
 use super::labels::{Area, Obstacles};
 use super::layout::{CHARACTER, FAULT_HEIGHT, LEFT, Layout, label_width};
 use super::line::Line;
 use super::scene::{Band, Outage, OutageKind, Scene};
 use super::{duration, letter};
-use crate::model::client::{Action, classify};
-use crate::model::protocol::{NodeId, Value};
-use crate::output::report::chart::Xy;
-use crate::output::report::chart::svg::{Picture, cross, line, moved, rect, text};
-use crate::support::fit::{fit, fit_line};
-use crate::support::sort::StableSort as _;
-use crate::support::time::Nanos;
-use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
+use crate::report::chart::Xy;
+use crate::report::chart::svg::{Picture, cross, line, moved, rect, text};
 
 /// Half the height of an operation's bar, and of the band that shows a replica's value.
 const HALF_BAR: f64 = 14.0;

@@ -1,7 +1,7 @@
 //! Places the labels of messages where they cross the fewest lines.
 
 use super::line::Line;
-use crate::output::report::chart::Xy;
+use crate::report::chart::Xy;
 
 /// Half the height of a label.
 const HALF_HEIGHT: f64 = 6.0;

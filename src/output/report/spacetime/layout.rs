@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use quorate_engine::model::protocol::NodeId;
+use quorate_engine::support::time::Nanos;
+
 use super::letter;
 use super::scene::Scene;
-use crate::model::protocol::NodeId;
-use crate::support::time::Nanos;
 
 /// Space left of the first moment.
 pub(super) const LEFT: f64 = 104.0;

@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use crate::output::report::chart::Xy;
-use crate::output::report::chart::svg::{line, path, steps};
+use crate::report::chart::Xy;
+use crate::report::chart::svg::{line, path, steps};
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Line {

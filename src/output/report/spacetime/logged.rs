@@ -4,23 +4,23 @@
 use std::collections::BTreeSet;
 
 use maud::Markup;
+use quorate_engine::compat::interned;
+use quorate_engine::model::client::{Action, Operation, Response};
+use quorate_engine::model::protocol::NodeId;
+use quorate_engine::support::fit::fit;
+use quorate_engine::support::time::Nanos;
+use quorate_engine::worlds::live::{Fate, LoggedMessage};
+use quorate_engine::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
 
 use super::draw;
 use super::scene::Scene;
-use crate::compat::interned;
-use crate::model::client::{Action, Operation, Response};
-use crate::model::protocol::NodeId;
-use crate::output::report::context::Cited;
-use crate::support::fit::fit;
-use crate::support::time::Nanos;
-use crate::worlds::live::{Fate, LoggedMessage};
-use crate::worlds::trace::{Ending, LossReason, MessageSpan, OperationSpan};
+use crate::report::context::Cited;
 
 /// Each fault takes a row above the lanes. The table beside the diagram has all.
 const FAULTS_MAX: usize = 6;
 
 /// An SVG element; `None` without messages. `names` are the nodes that clients have used.
-pub(in crate::output::report) fn of_logged_messages(
+pub(in crate::report) fn of_logged_messages(
     cited: &[Cited],
     messages: &[(usize, LoggedMessage)],
     faults: &[(String, Nanos, Nanos)],

@@ -9,13 +9,12 @@ mod line;
 mod logged;
 mod scene;
 
-pub(crate) use behind::{behind, script_picture};
+pub use behind::{behind, script_picture};
 pub(super) use logged::of_logged_messages;
-
-use crate::model::client::{Action, Response};
-use crate::model::protocol::Key;
-use crate::support::time::{Nanos, show_duration};
-use crate::worlds::trace::{OperationSpan, SpaceTime};
+use quorate_engine::model::client::{Action, Response};
+use quorate_engine::model::protocol::Key;
+use quorate_engine::support::time::{Nanos, show_duration};
+use quorate_engine::worlds::trace::{OperationSpan, SpaceTime};
 use scene::Scene;
 
 /// The style of pictures in their own files.

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_engine::model::nemesis::{FaultAction, Link};
+use quorate_engine::model::protocol::{NodeId, Value};
+use quorate_engine::support::time::Nanos;
+use quorate_engine::worlds::trace::{
+    Incident, MessageSpan, OperationSpan, ReplicaValue, SpaceTime,
+};
+
 use super::{Diagram, duration, told};
-use crate::model::nemesis::{FaultAction, Link};
-use crate::model::protocol::{NodeId, Value};
-use crate::support::time::Nanos;
-use crate::worlds::trace::{Incident, MessageSpan, OperationSpan, ReplicaValue, SpaceTime};
 
 /// Maximum number of messages shown for an operation, which matters if it is never answered.
 const MESSAGES_MAX: usize = 64;

@@ -1,11 +1,11 @@
 use std::path::Path;
 
 use proptest::prelude::*;
+use quorate_engine::workloads::{File, RunSpec};
 
 use super::script_picture;
-use crate::output::report::chart::tests::{hostile_names, seeded, texts};
-use crate::output::report::fit;
-use crate::workloads::{File, RunSpec};
+use crate::report::chart::tests::{hostile_names, seeded, texts};
+use crate::report::fit;
 
 /// Nodes whose names are markup, and a read that misses a write.
 const STALE: &str = r#"

@@ -1,0 +1,92 @@
+//! The example workloads, which are built into the program so that it needs no checkout.
+
+use std::path::Path;
+
+use quorate_engine::workloads::{File, WorkloadError};
+
+/// The files of `workloads/`, by their path in the repository.
+const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/workloads.rs"));
+
+/// An example workload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BuiltIn {
+    path: &'static str,
+    text: &'static str,
+}
+
+impl BuiltIn {
+    /// All of them, by folder and name.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let is_workload = |path: &str| Path::new(path).extension() == Some("toml".as_ref());
+        Self::files()
+            .filter(move |(path, _)| is_workload(path))
+            .map(|(path, text)| Self { path, text })
+    }
+
+    /// The path and text of every file of `workloads/`, including the programs that some workloads start.
+    pub fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
+        FILES.iter().copied()
+    }
+
+    /// Those with this name in any letter case, which may begin with the folder.
+    pub fn named(name: &str) -> Vec<Self> {
+        Self::all()
+            .filter(|one| {
+                [one.name(), one.full_name()].iter().any(|own| own.eq_ignore_ascii_case(name))
+            })
+            .collect()
+    }
+
+    /// Its folder and name, such as `first-steps/stale-read`.
+    pub fn full_name(self) -> &'static str {
+        self.path.trim_start_matches("workloads/").trim_end_matches(".toml")
+    }
+
+    /// Its name, such as `stale-read`. Two folders may have the same.
+    pub fn name(self) -> &'static str {
+        self.full_name().rsplit('/').next().unwrap_or_default()
+    }
+
+    /// The shortest name that selects it.
+    pub fn unique_name(self) -> &'static str {
+        if Self::named(self.name()).len() == 1 { self.name() } else { self.full_name() }
+    }
+
+    /// The text of its file.
+    pub fn text(self) -> &'static str {
+        self.text
+    }
+
+    /// Its field `about`.
+    pub fn about(self) -> String {
+        self.parse().and_then(|file| file.get_or("about", String::new())).unwrap_or_default()
+    }
+
+    /// The file of `workloads/` that its nodes run, if any.
+    pub fn program(self) -> Option<&'static str> {
+        let file = self.parse().ok()?;
+        let start =
+            |table| file.get_or(&format!("{table}.start"), String::new()).unwrap_or_default();
+        let command = start("maelstrom") + &start("http");
+        Self::files().map(|(path, _)| path).find(|path| command.contains(path))
+    }
+
+    /// Parses it.
+    pub fn parse(self) -> Result<File, WorkloadError> {
+        File::parse(Path::new(self.path), self.text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_has_a_description_and_a_name_that_selects_it() {
+        assert!(BuiltIn::all().count() > 100);
+        for one in BuiltIn::all() {
+            assert_eq!(BuiltIn::named(one.unique_name()), [one]);
+            assert!(!one.about().is_empty(), "{}", one.full_name());
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! The public modules: those of the engine, and those that need more than the engine.
+
+pub use quorate_engine::compat::api::paths::*;
+
+pub mod report;
+
+/// Export of histories for external tools: as CSV, as Parquet, and as trace events.
+pub mod export {
+    pub use quorate_output::export::{OperationsTable, TableError, write_trace_events};
+    #[cfg(feature = "parquet")]
+    pub use quorate_output::export::{ParquetTable, ParquetTableError};
+}
+
+/// A local, read-only website of the runs in a store: a list, run pages, comparisons, reports, archives, and runs in
+/// progress.
+pub mod serve {
+    pub use quorate_output::serve::Serving;
+}
+
+/// Workloads: which cluster runs, what clients do, which faults are injected, and the expected outcome.
+pub mod workload {
+    pub use quorate_engine::compat::api::paths::workload::*;
+
+    pub use crate::cli::builtin::BuiltIn;
+}

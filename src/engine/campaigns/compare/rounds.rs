@@ -1,0 +1,220 @@
+//! The order of the runs of a benchmark. All configurations take turns within each round, so that a machine whose speed
+//! drifts affects them alike.
+
+use std::sync::{Mutex, PoisonError};
+
+use quorate_checker::Cancel;
+use rayon::iter::{IntoParallelIterator, ParallelIterator};
+
+use super::plan::Trial;
+use super::real::BenchmarkCluster;
+use super::sample::Sample;
+use super::{Backend, Benchmark, Point, Rates, Results, Row, Scenario};
+use crate::runs::run::RunError;
+use crate::support::rng::Seed;
+use crate::worlds::WorldError;
+
+/// Minimum number of rounds for a meaningful confidence interval.
+const ROUNDS_LEAST: u32 = 3;
+/// Probes must not wait in queues.
+const PROBE_RATE_MOST: f64 = 200.0;
+
+/// What a benchmark does.
+#[derive(Debug, Clone, Copy)]
+pub enum Step<'s> {
+    /// A run begins, in a round that is counted from 1, or in round 0, which only warms up.
+    Begins { point: &'s Point, round: u32 },
+    /// A run is added to the results.
+    Measured { point: &'s Point, sample: &'s Sample },
+}
+
+/// Gets each step, and ends the benchmark by returning false.
+type Watch<'w> = &'w mut (dyn FnMut(Step<'_>) -> bool + Send);
+
+struct Rounds<'b, 'w> {
+    plan: &'b Benchmark,
+    cancel: Cancel,
+    watch: Mutex<Watch<'w>>,
+    real: Option<BenchmarkCluster<'b>>,
+    results: Results,
+}
+
+impl Benchmark {
+    /// The most runs that it takes; `None` for a sweep.
+    pub fn run_count(&self) -> Option<u64> {
+        let warm_up = u64::from(self.is_real());
+        let of_row = |row: &Row| {
+            let rates = match &self.rates {
+                Rates::Usual => vec![self.usual_rate(row)],
+                Rates::These(rates) => rates.clone(),
+                Rates::Sweep { .. } => return None,
+            };
+            Some(
+                warm_up
+                    + rates
+                        .iter()
+                        .map(|rate| u64::from(self.rounds) * self.runs(row, *rate).0)
+                        .sum::<u64>(),
+            )
+        };
+        let probes = self.probes.len() as u64 * (warm_up + u64::from(self.rounds));
+        Some(
+            self.rows.iter().map(of_row).sum::<Option<u64>>()? * self.scenarios.len() as u64
+                + probes,
+        )
+    }
+
+    /// Runs all rounds. If that is cancelled or fails, the results have those that were complete.
+    pub fn run(&self, cancel: Cancel, watch: Watch<'_>) -> Results {
+        let real = match &self.backend {
+            Backend::Processes { program, scratch } if self.is_real() => {
+                Some(BenchmarkCluster::new(self, program, scratch, cancel))
+            }
+            _ => None,
+        };
+        let results = Results { is_tight: true, ..Results::default() };
+        let mut rounds = Rounds { plan: self, cancel, watch: Mutex::new(watch), real, results };
+        let ended = rounds.all();
+        let Rounds { real, mut results, .. } = rounds;
+        if let Some(real) = real {
+            (results.victims, results.unconfirmed) = (real.victims, real.unconfirmed);
+        }
+        results.is_cut_short = !matches!(ended, Ok(true));
+        results.is_tight &= !results.is_cut_short;
+        results.failure = ended.err().filter(|_| !cancel.is_requested());
+        results.finish(self);
+        results
+    }
+}
+
+impl Rounds<'_, '_> {
+    /// Returns false if it was stopped.
+    fn all(&mut self) -> Result<bool, RunError> {
+        let plan = self.plan;
+        // A real cluster is in one condition at a time.
+        let together = if self.real.is_some() { 1 } else { plan.scenarios.len().max(1) };
+        let probe = |place: usize| {
+            let first = plan.rows.first().and_then(|row| plan.rates.next(plan, row, &[]));
+            let rate = first.unwrap_or_else(|| plan.usual_rate(plan.row(place)));
+            Point::new(plan, place, Scenario::Healthy, rate.min(PROBE_RATE_MOST))
+        };
+        let mut probes: Vec<Point> =
+            (plan.rows.len()..).take(plan.probes.len()).map(probe).collect();
+        for scenarios in plan.scenarios.chunks(together) {
+            let mut warms_up = self.real.is_some();
+            loop {
+                let mut points = self.results.next_points(plan, scenarios);
+                points.append(&mut probes);
+                if points.is_empty() {
+                    break;
+                }
+                if plan.is_paced {
+                    super::paced::set_rates(plan, &mut points, self.cancel)?;
+                }
+                let goes_on = self.measure(&mut points, std::mem::take(&mut warms_up));
+                self.results.points.append(&mut points);
+                if !goes_on? {
+                    return Ok(false);
+                }
+            }
+            self.real.as_mut().map_or(Ok(()), BenchmarkCluster::heal).map_err(WorldError::from)?;
+        }
+        Ok(true)
+    }
+
+    /// Measures points in turn. Returns false if it was stopped.
+    fn measure(&mut self, points: &mut [Point], warms_up: bool) -> Result<bool, RunError> {
+        let plan = self.plan;
+        let runs: Vec<u64> =
+            points.iter().map(|point| plan.runs(plan.row(point.row), point.rate).0).collect();
+        let (mut is_tight, mut number) = (false, 0);
+        let most = plan.gate.as_ref().map_or(plan.rounds, |gate| gate.rounds_most);
+        let needs_all = plan.gate.is_some() || plan.is_saved;
+        for round in u32::from(!warms_up)..=most {
+            let parts = if round == 0 { 1 } else { runs.iter().copied().max().unwrap_or(1) };
+            for part in 0..parts {
+                let mut places: Vec<usize> =
+                    (0..points.len()).filter(|place| part < runs[*place]).collect();
+                if round.is_multiple_of(2) {
+                    places.reverse();
+                }
+                let seed = Seed(plan.seed.0.wrapping_add(number));
+                number += u64::from(round > 0);
+                if !self.round(points, &places, round, seed)? {
+                    return Ok(false);
+                }
+            }
+            self.results.rounds = self.results.rounds.max(round);
+            is_tight =
+                round >= ROUNDS_LEAST && points.iter().all(|point| point.measured.is_tight());
+            // Real runs that happen to agree would end early, with intervals that are too narrow.
+            if is_tight && self.real.is_none() && !needs_all {
+                break;
+            }
+            // Each look at the results is a further chance of a wrong answer, so there is only one after each set of rounds.
+            let is_look = round > 0 && round.is_multiple_of(plan.rounds);
+            if is_look && !plan.gate.as_ref().is_some_and(|gate| gate.is_undecided(plan, points)) {
+                break;
+            }
+        }
+        self.results.is_tight &= is_tight;
+        Ok(true)
+    }
+
+    /// Runs some of the points once. Their figures only count if all are done, but a violation always does.
+    fn round(
+        &mut self,
+        points: &mut [Point],
+        places: &[usize],
+        round: u32,
+        seed: Seed,
+    ) -> Result<bool, RunError> {
+        let Self { plan, cancel, watch, real, results } = self;
+        let (plan, cancel, watch) = (*plan, *cancel, &*watch);
+        let tell = |step: Step<'_>| watch.lock().unwrap_or_else(PoisonError::into_inner)(step);
+        let trial = |place: usize| {
+            let point = &points[place];
+            let row = plan.row(point.row);
+            let (victim, is_awaited) = (row.workload.config.n - 1, point.was_ready);
+            (!cancel.is_requested() && tell(Step::Begins { point, round })).then_some(Trial {
+                row,
+                scenario: point.scenario,
+                rate: point.rate,
+                seed,
+                victim,
+                is_awaited,
+            })
+        };
+        let own = |trial: Trial<'_>| plan.backend.run(plan, &trial, plan.service, cancel);
+        let mut samples: Vec<Result<Option<Sample>, RunError>> = Vec::new();
+        if plan.is_simulated() {
+            samples =
+                places.into_par_iter().map(|place| trial(*place).map_or(Ok(None), own)).collect();
+        }
+        while samples.len() < places.len()
+            && samples.iter().all(|sample| matches!(sample, Ok(Some(_))))
+        {
+            samples.push(match (trial(places[samples.len()]), real.as_mut()) {
+                (None, _) => Ok(None),
+                (Some(trial), Some(real)) => real.run(trial),
+                (Some(trial), None) => own(trial),
+            });
+        }
+        let mut goes_on = samples.iter().all(|sample| matches!(sample, Ok(Some(_))));
+        let counts = goes_on && round > 0;
+        for (place, sample) in places.iter().zip(samples) {
+            let (point, Some(mut sample)) = (&mut points[*place], sample?) else { continue };
+            point.was_ready = sample.was_ready;
+            if counts {
+                point.measured.add(&sample);
+                goes_on &= tell(Step::Measured { point, sample: &sample });
+            } else if sample.history.is_some() {
+                point.measured.add_verdict(&sample);
+            }
+            if let Some(history) = sample.history.take() {
+                results.violation.get_or_insert((point.row, history));
+            }
+        }
+        Ok(goes_on)
+    }
+}

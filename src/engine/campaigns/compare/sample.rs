@@ -1,0 +1,221 @@
+//! The measurements and the verdict of one run.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use quorate_checker::{Anomaly, Assessment, Cancel};
+
+use super::missed::missed;
+use super::plan::Trial;
+use super::{Scenario, Times};
+use crate::model::generator::Arrivals;
+use crate::model::protocol::{NodeId, Object};
+use crate::runs::judge::Judgement;
+use crate::runs::life::{Recorded, conclude_benchmark};
+use crate::runs::run::{Ended, Load, Observed, Run, Served};
+use crate::support::machine::State;
+use crate::support::statistics::Estimate;
+use crate::support::time::{Nanos, SECOND};
+use crate::workloads::RunSpec;
+
+/// A load is not sustained if the throughput falls short of it by this share.
+const SHORTFALL: f64 = 0.05;
+/// A thread that computes for this share of the time has no reserve.
+const BUSY: f64 = 0.85;
+
+/// What has kept a run from sustaining its load.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Bottleneck {
+    /// Operations waited for the cluster, or for a connection to it.
+    Cluster,
+    /// The threads of the clients were busy.
+    Client,
+}
+
+/// The measurements of a group of clients in one run.
+#[derive(Debug, Clone)]
+pub struct Group {
+    pub(super) sent: u64,
+    pub(super) ok: u64,
+    /// Reads whose staleness can be determined.
+    pub(super) read: u64,
+    pub(super) stale: u64,
+    pub reads: Times,
+    pub writes: Times,
+    pub(super) ages: Times,
+}
+
+/// The measurements of one run.
+#[derive(Debug)]
+pub struct Sample {
+    pub all: Group,
+    pub(super) zones: Vec<Group>,
+    /// The time that the measured operations took.
+    pub duration: Nanos,
+    pub(super) throughput: f64,
+    /// Messages and bytes per operation, if they are known.
+    pub(super) traffic: Option<[f64; 2]>,
+    pub(super) behind: u32,
+    pub(super) bottleneck: Option<Bottleneck>,
+    pub(super) errors: BTreeMap<&'static str, u64>,
+    pub(super) was_ready: bool,
+    /// How this machine was just before it.
+    pub(super) machine: Option<State>,
+    pub(super) judgement: Judgement,
+    pub(super) anomalies: Vec<Anomaly>,
+    pub(super) assessment: Assessment,
+    /// Kept if the guarantee was violated.
+    pub(super) history: Option<Recorded>,
+}
+
+/// A read that succeeded: its node, and how stale it was.
+type Read = (NodeId, Option<Nanos>);
+
+fn is_ok(served: &Served) -> bool {
+    matches!(served.ended, Ended::Ok | Ended::Stale(_))
+}
+
+impl Group {
+    fn of(served: &[Served], reads: &[Read], has: impl Fn(NodeId) -> bool) -> Self {
+        let sent = || served.iter().filter(|one| has(one.node) && one.ended != Ended::Unsent);
+        let times = |is_write| {
+            Times::of(
+                sent().filter(|one| is_ok(one) && one.is_write == is_write).map(|one| one.latency),
+            )
+        };
+        let own = || reads.iter().filter(|(node, _)| has(*node));
+        let ages = Times::of(own().filter_map(|(_, age)| *age));
+        let [reads, writes] = [false, true].map(times);
+        Self {
+            sent: sent().count() as u64,
+            ok: reads.count() + writes.count(),
+            read: own().count() as u64,
+            stale: ages.count(),
+            ages,
+            reads,
+            writes,
+        }
+    }
+}
+
+impl Sample {
+    /// Measures and checks a run; `None` if it was cancelled.
+    pub(super) fn of(
+        trial: &Trial<'_>,
+        (workload, load): (&RunSpec, &Load),
+        run: Run,
+        observed: &Observed,
+        cancel: Cancel,
+    ) -> Option<Self> {
+        if run.stopped_at.is_some() {
+            return None;
+        }
+        let served = &observed.served[load.arrivals.warm_up..];
+        let (reads, behind) = staleness(workload, &run, served, &observed.window);
+        let all = Group::of(served, &reads, |_| true);
+        let zones = trial.row.zones.iter();
+        let zones =
+            zones.map(|zone| Group::of(served, &reads, |node| zone.nodes.contains(node.into())));
+        let is_behind = is_behind(trial.scenario, served, load);
+        let mut errors = BTreeMap::new();
+        for one in served {
+            match one.ended {
+                Ended::Failed(error) => *errors.entry(error).or_default() += 1,
+                Ended::TimedOut => *errors.entry("timeout").or_default() += 1,
+                Ended::Ok | Ended::Stale(_) | Ended::Unsent => {}
+            }
+        }
+        let of_each = |sum: u64| sum as f64 / load.arrivals.all.len() as f64;
+        let traffic = [observed.traffic.messages, observed.traffic.bytes].map(of_each);
+        let (summary, assessment, history) = conclude_benchmark(workload, run, cancel)?;
+        Some(Self {
+            zones: zones.collect(),
+            duration: observed.window.end.saturating_sub(observed.window.start),
+            throughput: throughput(observed, load, is_behind),
+            all,
+            traffic: (!workload.target.is_database()).then_some(traffic),
+            behind,
+            bottleneck: is_behind.then_some(Bottleneck::Cluster),
+            errors,
+            was_ready: observed.was_ready,
+            machine: None,
+            judgement: summary.judgement,
+            anomalies: summary.anomalies,
+            assessment,
+            history,
+        })
+    }
+
+    /// Blames the clients instead of the cluster if their threads were busy.
+    pub(super) fn blame(&mut self, observed: &Observed, threads: usize) {
+        let [own, others] = observed.busy;
+        let is_busy = own > BUSY || threads > 1 && others / (threads - 1) as f64 > BUSY;
+        if self.bottleneck.is_some() && is_busy {
+            self.bottleneck = Some(Bottleneck::Client);
+        }
+    }
+}
+
+/// The measured reads whose staleness can be determined, and the most writes that one of them has missed.
+fn staleness(
+    workload: &RunSpec,
+    run: &Run,
+    served: &[Served],
+    window: &Range<Nanos>,
+) -> (Vec<Read>, u32) {
+    if workload.clients.registers.object == Object::Log {
+        let polls = served.iter().filter(|one| is_ok(one) && !one.is_write);
+        let age = |one: &Served| if let Ended::Stale(age) = one.ended { Some(age) } else { None };
+        let reads: Vec<Read> = polls.map(|one| (one.node, age(one))).collect();
+        let behind = reads.iter().any(|(_, age)| age.is_some());
+        return (reads, behind.into());
+    }
+    let (mut reads, mut behind) = (Vec::new(), 0);
+    for (read, missed) in run.history.keys.iter().filter_map(missed).flatten() {
+        if let Some(node) = run.asked.node(read)
+            && window.contains(&(read.call_time as Nanos))
+        {
+            reads.push((node, (missed.versions > 0).then_some(missed.age)));
+            behind = behind.max(missed.versions);
+        }
+    }
+    (reads, behind)
+}
+
+/// Whether operations have piled up: some were never sent, the last ones waited much longer than the first, or many timed
+/// out without a fault.
+fn is_behind(scenario: Scenario, served: &[Served], load: &Load) -> bool {
+    let window = (load.arrivals.window.end - load.arrivals.window.start) as f64;
+    let share =
+        |ended| served.iter().filter(|one| one.ended == ended).count() as f64 / served.len() as f64;
+    let tenth = served.len().div_ceil(10);
+    let latency = |part: &[Served]| {
+        let times: Vec<f64> =
+            part.iter().filter(|one| is_ok(one)).map(|one| one.latency as f64).collect();
+        Estimate::mean(&times)
+    };
+    let ends = latency(&served[..tenth]).zip(latency(&served[served.len() - tenth..]));
+    share(Ended::Unsent) > SHORTFALL / 5.0
+        || scenario == Scenario::Healthy && share(Ended::TimedOut) > SHORTFALL
+        || ends.is_some_and(|(first, last)| last.low - first.high > SHORTFALL * window)
+}
+
+/// Successful operations per second. If operations have piled up, those of the warm-up that ended after it count, too,
+/// since the measured ones may not even have been sent.
+fn throughput(observed: &Observed, load: &Load, is_behind: bool) -> f64 {
+    let Arrivals { all, warm_up, window, .. } = &load.arrivals;
+    let ok = || observed.served.iter().zip(all).filter(|(one, _)| is_ok(one));
+    let (count, time) = if is_behind {
+        let ends = || {
+            ok().map(|(one, arrival)| arrival.due + one.latency).filter(|end| *end >= window.start)
+        };
+        let first = ends().min().unwrap_or(0);
+        (ends().count(), ends().max().unwrap_or(0).max(window.end) - first)
+    } else {
+        (
+            observed.served[*warm_up..].iter().filter(|one| is_ok(one)).count(),
+            window.end - window.start,
+        )
+    };
+    count as f64 * SECOND as f64 / time.max(1) as f64
+}

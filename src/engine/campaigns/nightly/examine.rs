@@ -1,0 +1,299 @@
+//! From the failed runs of a campaign to their signatures.
+//!
+//! Runs have different faults, so the faults that a bug needs are the fewest with which it was seen. Failures that have
+//! these and more are attributed to the same bug.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use quorate_checker::{Anomaly, Budget, Cancel};
+use serde::{Deserialize, Serialize};
+
+use super::Campaign;
+use super::saved::{Failure, Saved, without_bug};
+use super::signature::Signature;
+use crate::campaigns::shrink::{Unshrinkable, shrink};
+use crate::campaigns::torture::live::saved_as;
+use crate::campaigns::torture::{
+    AssessedRow, Row, evidence, evidence_of, failures_with, reproduction,
+};
+use crate::model::promise::{Hazards, promise};
+use crate::runs::judge::summarize_with_grounds;
+use crate::runs::run::simulate;
+use crate::support::rng::Seed;
+use crate::support::sort::StableSort as _;
+use crate::workloads::{File, RunSpec, slug};
+use crate::worlds::scheduler::{Script, ScriptLine};
+
+/// The number of simulated failures with the same anomaly that are repeated to see their faults. The others count for
+/// the most frequent finding among these.
+const EXAMINED_MAX: usize = 200;
+/// The search for a more general signature takes as long as this many trials, at least and at most.
+const SEARCHED: (u64, u64) = (8, 200);
+const SEARCHED_OPS_MIN: u64 = 300;
+/// Time limit for shrinking a failure.
+const SHRINKING_MAX: Duration = Duration::from_secs(30);
+
+/// Failures with the same signature.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Observed {
+    pub(super) signature: Signature,
+    /// The seeds of the campaign's runs; none if a regression test failed.
+    pub(super) failures: BTreeSet<u64>,
+    /// The seed of the run that was saved.
+    pub(super) seed: Seed,
+    /// `None` if this version of Quorate cannot reproduce it.
+    pub(super) saved: Option<Saved>,
+    /// The directory with the history and logs of a real run.
+    #[serde(skip)]
+    pub(super) run: Option<PathBuf>,
+}
+
+impl Observed {
+    /// One failure with this row, to which the run of `base` with this seed has led.
+    pub(super) fn new(
+        base: &RunSpec,
+        (seed, ops): (Seed, u64),
+        (row, anomaly): (&Row, &str),
+        failure: Failure,
+    ) -> Self {
+        let failure = Failure {
+            evidence: evidence_of(&failure.evidence, row, anomaly).to_owned(),
+            ..failure
+        };
+        let signature = Signature::new(&base.name, &failure.workload, anomaly, &failure.evidence);
+        let saved = Saved::new(signature.clone(), failure, base, seed, ops);
+        Self { signature, failures: [seed.0].into(), seed, saved: Some(saved), run: None }
+    }
+
+    /// A failure of which only its row and its variant of the workload are known.
+    fn unsaved(base: &RunSpec, variant: &RunSpec, seed: Seed, anomaly: &str) -> Self {
+        let signature = Signature::new(&base.name, variant, anomaly, "");
+        Self { signature, failures: [seed.0].into(), seed, saved: None, run: None }
+    }
+}
+
+/// The failures of a campaign by signature. The result does not depend on the order of its rows.
+pub(super) fn examine(campaign: &Campaign, cancel: Cancel) -> Result<Vec<Observed>> {
+    let mut groups: BTreeMap<(usize, &str), Vec<&Row>> = BTreeMap::new();
+    for row in &campaign.failed {
+        for anomaly in row.failures(&campaign.workloads[row.workload]) {
+            groups.entry((row.workload, anomaly)).or_default().push(row);
+        }
+    }
+    let mut all = Vec::new();
+    for ((workload, anomaly), mut rows) in groups {
+        rows.stable_sort_by_key(|row| row.trial);
+        let (base, ops) = (&campaign.workloads[workload], campaign.manifest.ops);
+        let mut found: Vec<Observed> = Vec::new();
+        for (nth, row) in rows.iter().enumerate() {
+            if base.is_real() {
+                add(&mut found, of_real_run(campaign, base, row, anomaly)?);
+                continue;
+            }
+            let explains_all =
+                |one: &Observed| one.signature.needs.is_empty() && one.saved.is_some();
+            if nth >= EXAMINED_MAX
+                || nth > 0 && cancel.is_requested()
+                || found.iter().any(explains_all)
+            {
+                let most = found.iter_mut().max_by_key(|one| one.failures.len());
+                most.expect("the first failure was examined").failures.insert(row.seed.0);
+                continue;
+            }
+            let variant = reproduction(base, row.seed, ops);
+            let unsaved = Observed::unsaved(base, &variant.0, row.seed, anomaly);
+            if found
+                .iter()
+                .any(|one| one.saved.is_some() && one.signature.explains(&unsaved.signature))
+            {
+                add(&mut found, unsaved);
+                continue;
+            }
+            let name = format!("{}-{anomaly}-{}-shrunk.toml", slug(&base.name), row.seed);
+            let shrunk = Some(campaign.dir.join(name)).filter(|path| campaign.has_whole(path));
+            let shrunk = shrunk.and_then(|path| read_workload(&path).ok());
+            let observed =
+                of_simulated_run(base, (row.seed, ops), anomaly, variant, shrunk, cancel);
+            add(&mut found, observed.unwrap_or(unsaved));
+        }
+        // A rare bug takes longer to find again.
+        let trials = SEARCHED.0 * campaign.tally.runs_of(workload) / rows.len() as u64;
+        let effort = (trials.clamp(SEARCHED.0, SEARCHED.1), ops.max(SEARCHED_OPS_MIN));
+        all.extend(found.into_iter().map(|one| generalised(base, one, effort, cancel)));
+    }
+    Ok(all)
+}
+
+/// A simulated finding with the most general signature that a search can show of it. Which faults a few failures had,
+/// and which anomaly came first, depends on their seeds; this search does not.
+fn generalised(base: &RunSpec, one: Observed, effort: (u64, u64), cancel: Cancel) -> Observed {
+    let Some(saved) = one.saved.as_ref().filter(|_| !base.is_real()) else { return one };
+    let mut candidates = one.signature.explained_by(false).split_off(1);
+    candidates.stable_sort_by_key(|candidate| (candidate.needs.len(), candidate.rank()));
+    let shown = candidates.iter().find_map(|wanted| {
+        let mut failures = failures_with(base, |kind| wanted.allows(kind), effort, cancel);
+        let (anomaly, variant, seed) = failures.find(|(anomaly, ..)| *anomaly == wanted.anomaly)?;
+        of_simulated_run(
+            base,
+            (one.seed, saved.finding.ops),
+            anomaly,
+            (variant, seed),
+            None,
+            cancel,
+        )
+    });
+    match shown {
+        Some(shown) => Observed { failures: one.failures, ..shown },
+        None => one,
+    }
+}
+
+/// Adds a failure to the finding that explains it, or else as a finding that takes over those that it explains.
+fn add(found: &mut Vec<Observed>, mut new: Observed) {
+    if let Some(known) = found.iter_mut().find(|it| it.signature.explains(&new.signature)) {
+        known.failures.append(&mut new.failures);
+        if known.saved.is_none() && known.signature == new.signature && new.saved.is_some() {
+            *known = Observed { failures: std::mem::take(&mut known.failures), ..new };
+        }
+        return;
+    }
+    let explained = found.extract_if(.., |it| new.signature.explains(&it.signature));
+    new.failures.extend(explained.flat_map(|it| it.failures));
+    found.push(new);
+}
+
+/// The smallest reproduction of a simulated failure; `None` if its variant does not fail. `shrunk` may be known already.
+pub(super) fn of_simulated_run(
+    base: &RunSpec,
+    trial: (Seed, u64),
+    anomaly: &str,
+    (variant, seed): (RunSpec, Seed),
+    shrunk: Option<RunSpec>,
+    cancel: Cancel,
+) -> Option<Observed> {
+    let shrunk = shrunk.or_else(|| shrink_to_script(&variant, seed, anomaly, &mut |_| {}, cancel));
+    // The row of a reproduction, and its finding, if it fails.
+    let observed = |workload: RunSpec| {
+        let expecting =
+            RunSpec { expect: without_bug(base), like: base.like.clone(), ..workload.clone() };
+        let (row, evidence) = simulated(&expecting, seed, cancel);
+        let failure = row.is_failure().then_some(Failure { workload, seed, evidence })?;
+        Some((Observed::new(base, trial, (&row, anomaly), failure), row))
+    };
+    // A script that an earlier release shrank may show a lost write as a stale read, and without its cause.
+    let keeps_loss = |(_, row): &(Observed, AssessedRow)| {
+        anomaly != Anomaly::LostWrite.name() || row.found.iter().any(|found| found == anomaly)
+    };
+    let is_sound = !shrunk.as_ref().is_some_and(outruns_clocks);
+    let whole = || observed(variant).map(|(whole, _)| whole);
+    match shrunk.and_then(observed).filter(keeps_loss) {
+        Some((shrunk, _)) if is_sound => Some(shrunk),
+        Some((shrunk, _)) => whole().map(|whole| Observed { signature: shrunk.signature, ..whole }),
+        None => whole(),
+    }
+}
+
+/// Whether a script fires timers in a cluster whose guarantee relies on time, as with leases. A script can fire them
+/// early, so it may fail without any bug.
+fn outruns_clocks(workload: &RunSpec) -> bool {
+    let with = |clock_skew| {
+        promise(&workload.config, Hazards { clock_skew, ..workload.hazards() }).condition
+    };
+    let mut lines = workload.script.iter().flat_map(Script::lines);
+    lines.any(|line| matches!(line, ScriptLine::Timer { .. })) && with(true) != with(false)
+}
+
+/// The smallest script for a run with this anomaly; `None` if no script can show it. `watch` gets the steps left.
+pub fn shrink_to_script(
+    workload: &RunSpec,
+    seed: Seed,
+    anomaly: &str,
+    watch: &mut dyn FnMut(u64),
+    cancel: Cancel,
+) -> Option<RunSpec> {
+    let anomaly = Anomaly::REGISTER.into_iter().find(|it| it.name() == anomaly)?;
+    let begun = Instant::now();
+    let mut attempt = |anomaly| {
+        shrink(workload, seed, anomaly, cancel, &mut |size| {
+            watch(size.steps as u64);
+            begun.elapsed() < SHRINKING_MAX
+        })
+    };
+    let shrunk = match attempt(Some(anomaly)) {
+        // The trial stopped at the first violation; the complete run may report a different anomaly.
+        Err(Unshrinkable::Another { .. }) if anomaly != Anomaly::LostWrite => attempt(None),
+        shrunk => shrunk,
+    };
+    shrunk.ok().map(|shrunk| shrunk.workload)
+}
+
+/// Simulates a workload as it is. Returns the result, and its evidence.
+pub(super) fn simulated(workload: &RunSpec, seed: Seed, cancel: Cancel) -> (AssessedRow, String) {
+    let run = simulate(workload, seed, None, &mut |_| !cancel.is_requested());
+    let run = run.expect("no file to write to");
+    let ops = run.op_count() as u64;
+    let (summary, grounds, explanations) =
+        summarize_with_grounds(workload, run, Budget { cancel, ..Budget::GENEROUS });
+    (AssessedRow::of(&summary, &grounds, seed, ops), evidence(&summary, &explanations))
+}
+
+/// A failure of real nodes, from its files. Its workload is saved as far as it was shrunk.
+fn of_real_run(campaign: &Campaign, base: &RunSpec, row: &Row, anomaly: &str) -> Result<Observed> {
+    let dir = &campaign.dir;
+    // A run is shrunk for its first finding.
+    let (seed, is_first) = (row.seed, row.finding() == Some(anomaly));
+    let [whole, shrunk] =
+        ["", "-shrunk"].map(|suffix| dir.join(saved_as(&base.name, seed, suffix)));
+    if !campaign.has_whole(&whole) {
+        return Ok(Observed::unsaved(base, base, seed, anomaly));
+    }
+    let run = dir.join(format!("runs/{seed}"));
+    let evidence = fs::read_to_string(whole.with_extension("txt"));
+    let evidence =
+        evidence.or_else(|_| fs::read_to_string(run.join("error.txt"))).unwrap_or_default();
+    let smallest = if is_first && campaign.has_whole(&shrunk) { shrunk } else { whole };
+    let failure = Failure { workload: read_workload(&smallest)?, seed, evidence };
+    Ok(Observed { run: Some(run), ..Observed::new(base, (seed, 0), (row, anomaly), failure) })
+}
+
+fn read_workload(path: &Path) -> Result<RunSpec> {
+    Ok(File::parse(path, &fs::read_to_string(path)?)?.to_spec()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::signature::tests::signature;
+    use super::*;
+
+    #[test]
+    fn findings_are_the_smallest_sets_of_faults_in_any_order() {
+        let mut needs: [&[&str]; 4] =
+            [&["crash", "wipe"], &["crash"], &["clock-skew", "wipe"], &["crash"]];
+        for _ in 0..needs.len() {
+            needs.rotate_left(1);
+            let mut found = Vec::new();
+            for (seed, needs) in (0..).zip(needs) {
+                let signature = signature("lost-write", needs);
+                add(
+                    &mut found,
+                    Observed {
+                        signature,
+                        failures: [seed].into(),
+                        seed: Seed(0),
+                        saved: None,
+                        run: None,
+                    },
+                );
+            }
+            let found: BTreeMap<_, _> =
+                found.iter().map(|it| (it.signature.id(), it.failures.len())).collect();
+            let expected =
+                [("a-b.lost-write.after-clock-skew+wipe", 1), ("a-b.lost-write.after-crash", 3)];
+            assert_eq!(found, expected.map(|(id, count)| (id.to_owned(), count)).into());
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The row of a run together with its assessment, from which the result of a campaign follows.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::ops::Deref;
+
+use quorate_checker::{Assessment, Conclusion, Verdict};
+use serde::{Deserialize, Serialize};
+
+use super::trial::is_zero;
+use super::{Row, UNAVAILABLE};
+use crate::runs::judge::{Grounds, Judgement, Summary};
+use crate::support::rng::Seed;
+use crate::workloads::{Caveats, RunSpec};
+
+/// A line of the store. The words of its [`Row`] are for people and other programs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct AssessedRow {
+    #[serde(flatten)]
+    pub(crate) row: Row,
+    /// Whether the run was as expected. Rows of earlier releases, and those that library users make, have none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    assessment: Option<Assessment>,
+    /// Rows before version 6 have none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) circumstances: Option<Circumstances>,
+}
+
+/// What the headline of a campaign has to know of a run besides its result.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Circumstances {
+    /// The kinds of faults in its workload.
+    pub(super) faults: BTreeSet<String>,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) lost_writes: u64,
+    /// How often its cluster did not start, and was started again.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) failed_starts: u64,
+    /// Only real runs have their own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) caveats: Option<Caveats>,
+}
+
+impl Deref for AssessedRow {
+    type Target = Row;
+
+    fn deref(&self) -> &Row {
+        &self.row
+    }
+}
+
+impl From<Row> for AssessedRow {
+    fn from(row: Row) -> Self {
+        Self { row, assessment: None, circumstances: None }
+    }
+}
+
+/// The rows without their assessments.
+pub fn plain(rows: Vec<AssessedRow>) -> Vec<Row> {
+    rows.into_iter().map(|assessed| assessed.row).collect()
+}
+
+/// The rows of the runs that failed.
+pub fn failures(mut rows: Vec<AssessedRow>) -> Vec<Row> {
+    rows.retain(|row| row.is_failure());
+    plain(rows)
+}
+
+impl AssessedRow {
+    /// The result of a run with `ops` operations, as the first trial of the first workload.
+    pub(in crate::campaigns) fn of(
+        summary: &Summary,
+        grounds: &Grounds,
+        seed: Seed,
+        ops: u64,
+    ) -> Self {
+        let mut found: Vec<String> =
+            grounds.corruption.iter().map(|it| it.finding.to_owned()).collect();
+        found.extend(summary.anomalies.iter().map(ToString::to_string));
+        found.extend(
+            (summary.is_stuck || grounds.has_too_much_downtime).then(|| UNAVAILABLE.to_owned()),
+        );
+        let is_kept = summary.verdict == Verdict::Valid && summary.judgement != Judgement::Broken;
+        let row = Row {
+            trial: 0,
+            seed,
+            workload: 0,
+            ops,
+            branches: 0,
+            judgement: (!is_kept).then(|| summary.judgement.name().to_owned()),
+            found,
+            expected: summary.as_expected.filter(|as_expected| !as_expected),
+            inconclusive: None,
+            new: Vec::new(),
+        };
+        let (faults, lost_writes) = (grounds.faults.clone(), grounds.durability.lost_writes);
+        let circumstances =
+            Some(Circumstances { faults, lost_writes, failed_starts: 0, caveats: None });
+        Self { circumstances, ..row.into() }.assessed(grounds.expectation.clone())
+    }
+
+    /// The same run with this assessment, from which its words on an inconclusive run follow.
+    pub(super) fn assessed(self, assessment: Assessment) -> Self {
+        let Self { mut row, circumstances, .. } = self;
+        row.inconclusive = match assessment.conclusion() {
+            Conclusion::Pass(_) | Conclusion::Violation => None,
+            Conclusion::Inconclusive(gap) => Some(gap.to_string()),
+            Conclusion::Undecided(why) => {
+                row.judgement = Some(Judgement::Undecided.name().to_owned());
+                Some(why.to_owned())
+            }
+        };
+        Self { row, assessment: Some(assessment), circumstances }
+    }
+
+    /// Reads a line of the store, which any release may have written.
+    pub(super) fn parse(line: &[u8]) -> serde_json::Result<Self> {
+        let mut fields: serde_json::Value = serde_json::from_slice(line)?;
+        crate::campaigns::earlier::migrate_row(&mut fields);
+        let mut take = |name| fields.as_object_mut()?.remove(name);
+        let assessment = take("assessment").map(serde_json::from_value).transpose()?;
+        let circumstances = take("circumstances").map(serde_json::from_value).transpose()?;
+        Ok(Self { row: serde_json::from_value(fields)?, assessment, circumstances })
+    }
+
+    /// Whether the run of this workload was as expected.
+    pub(crate) fn assessment(&self, workload: &RunSpec) -> Cow<'_, Assessment> {
+        match &self.assessment {
+            Some(assessment) => Cow::Borrowed(assessment),
+            None => {
+                Cow::Owned(crate::campaigns::earlier::assessment_of(&self.row, workload.is_real()))
+            }
+        }
+    }
+
+    /// Whether it has the same result as another row, which may have covered other behaviours first.
+    pub(super) fn has_result_of(&self, other: &Self) -> bool {
+        self.row == Row { new: self.new.clone(), ..other.row.clone() }
+    }
+}

@@ -1,0 +1,426 @@
+//! Campaigns of real systems and external programs. Each run starts a new cluster, and takes real time.
+//!
+//! A seed does not determine such a run, so the store keeps more than its row: `runs/SEED/` has the variant of the
+//! workload and its near misses and, unless all was well, all other files of a run.
+
+mod election;
+mod near;
+mod run;
+mod scenarios;
+mod scope;
+mod shrink;
+mod swarm;
+mod variant;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::channel;
+use std::thread;
+
+use anyhow::{Context, Result};
+use quorate_checker::Cancel;
+use rand::seq::IndexedRandom as _;
+use rustc_hash::FxHashSet;
+
+pub(in crate::campaigns) use election::Election;
+pub use near::NearMisses;
+pub use scope::Scope;
+
+use super::trial::{SEPARATOR, evidence_of};
+use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
+use crate::runs::store::{RunDir, workload_file};
+use crate::support::rng::Seed;
+use crate::support::text::warn_once;
+use crate::workloads::{Aspect, File, RunSpec};
+use crate::worlds::Target;
+use crate::worlds::live::{
+    LOGS, LiveError, MERGED_LOG, MESSAGE_LOG, can_slow_disks, has_own_mounts,
+};
+
+/// Finding: a node exited by itself, or violated the protocol of its interface.
+pub const NODE_FAILURE: &str = "node-failure";
+/// One in this many runs of a workload varies an earlier run with a nearest miss.
+const STEER_EVERY: u64 = 5;
+
+const WORKLOAD: &str = "workload.toml";
+const NEAR_MISSES: &str = "near-misses.json";
+
+/// How to carry out real runs.
+#[derive(Debug, Clone)]
+pub struct LiveCampaign {
+    /// This program, which supervises the nodes.
+    pub program: PathBuf,
+    /// Number of parallel runs; see `can_run_in_parallel`.
+    pub jobs: usize,
+    /// Whether near misses steer later runs. If not, runs are independent of each other.
+    pub is_steered: bool,
+    /// Drops the runs in progress.
+    pub cancel: Cancel,
+}
+
+/// A finished run.
+pub(in crate::campaigns) struct Finished {
+    pub(in crate::campaigns) row: AssessedRow,
+    covered: FxHashSet<u64>,
+    /// The counterexample, or what a node did wrong; empty if there is neither.
+    pub(in crate::campaigns) evidence: String,
+}
+
+impl Finished {
+    /// Leaves out the anomalies that the guarantee of this variant allows. Nothing else knows that guarantee later.
+    fn only_failures(mut self, variant: &RunSpec) -> Self {
+        let failures = self.row.failures(variant);
+        if !failures.is_empty() {
+            let parts =
+                failures.iter().map(|finding| evidence_of(&self.evidence, &self.row, finding));
+            self.evidence = parts.collect::<Vec<_>>().join(SEPARATOR);
+        }
+        self.row.row.found = failures.into_iter().map(str::to_owned).collect();
+        self
+    }
+}
+
+/// Whether a process can run several clusters of a workload at once. Others might share addresses or files.
+pub fn can_run_in_parallel(workload: &RunSpec) -> bool {
+    variant::has_messages(workload) || cores_per_cluster(workload).is_some()
+}
+
+/// The cores that a cluster of a real system needs; `None` unless its clusters are known to keep to their namespaces.
+pub fn cores_per_cluster(workload: &RunSpec) -> Option<usize> {
+    let Target::Installed(choice) = &workload.target else { return None };
+    Some(choice.system.internals.campaign?.cores)
+}
+
+impl LiveCampaign {
+    /// Runs the trials of a plan that are not among `rows` yet, adds them there and to the store, and calls `watch`
+    /// after each.
+    ///
+    /// # Errors
+    /// If a cluster cannot be started, or the store cannot be written.
+    ///
+    /// # Panics
+    /// If a run panics.
+    pub(crate) fn run_plan(
+        &self,
+        plan: &Plan,
+        store: &mut CampaignStore,
+        rows: &mut Vec<Row>,
+        watch: &mut dyn FnMut(&Tally),
+    ) -> Result<Tally> {
+        self.continue_from(
+            Tally::of_rows(&plan.workloads, rows),
+            plan,
+            store,
+            rows,
+            &|_| true,
+            watch,
+        )
+    }
+
+    /// Like [`Self::run_plan`], with the tally of these rows. Further trials only begin while `goes_on` says so.
+    #[doc(hidden)]
+    pub fn continue_from(
+        &self,
+        mut tally: Tally,
+        plan: &Plan,
+        store: &mut CampaignStore,
+        rows: &mut Vec<Row>,
+        goes_on: &dyn Fn(&Tally) -> bool,
+        watch: &mut dyn FnMut(&Tally),
+    ) -> Result<Tally> {
+        let done = tally.numbers().clone();
+        let mut left = plan.trials().filter(|trial| !done.contains(trial));
+        let (sender, results) = channel();
+        let mut elections: Vec<Option<Election>> = vec![None; plan.workloads.len()];
+        thread::scope(|scope| {
+            let mut running = 0;
+            loop {
+                while running < self.jobs
+                    && !self.cancel.is_requested()
+                    && goes_on(&tally)
+                    && let Some(trial) = left.next()
+                {
+                    let (workload, seed) = plan.trial(trial);
+                    let election = match &mut elections[workload] {
+                        Some(election) => *election,
+                        // Independent runs are those of a calibration, which times them.
+                        _ if !self.is_steered => Election::default(),
+                        unknown => {
+                            let dir = store.file("runs/election");
+                            let measured = self.measure_election(&plan.workloads[workload], &dir);
+                            *unknown.insert(
+                                measured.with_context(|| {
+                                    format!("the run in {} failed", dir.display())
+                                })?,
+                            )
+                        }
+                    };
+                    let drawn = self.draw(plan, (trial, election), store, rows)?;
+                    let (sender, dir) = (sender.clone(), run_dir(store, seed));
+                    let has_started = rows.iter().any(|row| row.workload == workload);
+                    scope.spawn(move || {
+                        let run = || self.run_trial(plan, trial, drawn, &dir, has_started);
+                        let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
+                        let _ = sender.send((trial, workload, result));
+                    });
+                    running += 1;
+                }
+                if running == 0 {
+                    tally.sort();
+                    return Ok(tally);
+                }
+                let (trial, workload, result) = results.recv()?;
+                running -= 1;
+                let result = result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+                let Some(Finished { mut row, covered, evidence }) = result? else { continue };
+                row.row = Row { trial, workload, new: tally.new_in(trial, &covered), ..row.row };
+                keep(store, &plan.workloads[workload], &row, &evidence)?;
+                tally.add(&row, &plan.workloads);
+                rows.push(row.row);
+                watch(&tally);
+            }
+        })
+    }
+
+    /// Runs the variant of a trial. `has_started` says whether a cluster of its workload has started before.
+    fn run_trial(
+        &self,
+        plan: &Plan,
+        trial: u64,
+        mut variant: RunSpec,
+        dir: &Path,
+        has_started: bool,
+    ) -> Result<Option<Finished>> {
+        let (place, seed) = plan.trial(trial);
+        let base = &plan.workloads[place];
+        let mut run = self.run(&variant, seed, dir);
+        let lacks_read_mode =
+            variant.real().is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());
+        match run.as_ref().err().and_then(|error| error.downcast_ref()) {
+            Some(LiveError::Unprepared { why, .. })
+                if lacks_read_mode && base.varied.contains(&Aspect::Read) =>
+            {
+                warn_once(&format!("runs go without a mode: {why}"));
+                let mut fixed = base.clone();
+                fixed.vary(base.varied.iter().copied().filter(|it| *it != Aspect::Read).collect());
+                variant = draw_varied(plan, &fixed, (trial, Election::default()));
+                let _ = fs::remove_dir_all(dir);
+                run = self.run(&variant, seed, dir);
+            }
+            // One slow start must not end a night of runs.
+            Some(error) if has_started => {
+                tracing::warn!(
+                    "the cluster for seed {seed} did not start, and is started again: {error}"
+                );
+                run = self.run(&variant, seed, dir);
+                if let Ok(Some(Finished { row, .. })) = &mut run {
+                    row.circumstances.get_or_insert_default().failed_starts += 1;
+                }
+            }
+            _ => {}
+        }
+        Ok(run?.map(|run| if base.varied.is_empty() { run } else { run.only_failures(&variant) }))
+    }
+
+    /// The variant for a trial: a new one, or one like that of a nearest miss so far.
+    fn draw(
+        &self,
+        plan: &Plan,
+        (trial, election): (u64, Election),
+        store: &CampaignStore,
+        rows: &[Row],
+    ) -> Result<RunSpec> {
+        let (place, seed) = plan.trial(trial);
+        if plan.workloads[place].existing().is_some() {
+            // The load and the faults of a cluster that already runs are the user's decision.
+            return Ok(plan.workloads[place].clone());
+        }
+        if !plan.workloads[place].varied.is_empty() {
+            return Ok(draw_varied(plan, &plan.workloads[place], (trial, election)));
+        }
+        let turn = trial / plan.workloads.len() as u64;
+        let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
+        if is_steered(turn) {
+            // Variants of variants would drift away from the workload.
+            let is_drawn = |row: &&Row| !is_steered(row.trial / plan.workloads.len() as u64);
+            let own = rows.iter().filter(|row| row.workload == place).filter(is_drawn);
+            let misses: Vec<_> = near_misses(store, own).collect();
+            if let Some(parent) = nearest_runs(&misses).choose(&mut seed.fork("steering")) {
+                return Ok(election.pace(variant::mutate(read_variant(store, *parent)?, seed)));
+            }
+        }
+        Ok(election.pace(variant::draw(&plan.workloads[place], turn, seed)))
+    }
+
+    /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
+    /// workload that had the same finding. Does nothing if that was done before.
+    ///
+    /// # Errors
+    /// As for [`torture`](Self::torture).
+    pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
+        self.shrink_watched(store, group, runs, &mut |_| {})
+    }
+
+    /// Like [`Self::shrink`], and calls `watch` with each workload that it is about to try.
+    #[doc(hidden)]
+    pub fn shrink_watched(
+        &self,
+        store: &CampaignStore,
+        group: &Group,
+        runs: u64,
+        watch: &mut dyn FnMut(&RunSpec),
+    ) -> Result<()> {
+        let name = saved_as(&group.workload, group.seed, "-shrunk");
+        if runs == 0 || store.file(&name).exists() {
+            return Ok(());
+        }
+        let (workload, dir) = (read_variant(store, group.seed)?, store.file("runs/shrinking"));
+        if workload.target.is_existing() {
+            // That would be more runs in the user's cluster than were asked for.
+            return Ok(());
+        }
+        let shrunk = shrink::shrink(&workload, runs, &mut |smaller| {
+            if self.cancel.is_requested() {
+                return Ok(false);
+            }
+            watch(smaller);
+            // The finding must be reported even if it cannot be shrunk.
+            let run = self.run(smaller, group.seed, &dir).unwrap_or(None);
+            fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
+            Ok(run
+                .is_some_and(|run| run.row.is_failure() && run.row.found.contains(&group.finding)))
+        })?;
+        // If it was stopped before it had found anything smaller, the next command tries again.
+        if let Some(smallest) = shrunk.or((!self.cancel.is_requested()).then_some(workload)) {
+            store.save(&name, &workload_file::text(&smallest, Some(group.seed)))?;
+        }
+        Ok(())
+    }
+}
+
+/// The variant for a trial of a workload that leaves some aspects open.
+fn draw_varied(plan: &Plan, base: &RunSpec, (trial, election): (u64, Election)) -> RunSpec {
+    // Counting from the first seed lets short campaigns with other seeds have other scenarios.
+    let turn = plan.first.0.wrapping_add(trial / plan.workloads.len() as u64);
+    draw_turn(base, turn, plan.trial(trial).1, election)
+}
+
+/// The variant for a turn: one with a scenario if the workload leaves aspects open, and else one with its own faults.
+pub(in crate::campaigns) fn draw_turn(
+    base: &RunSpec,
+    turn: u64,
+    seed: Seed,
+    election: Election,
+) -> RunSpec {
+    let machine =
+        scenarios::Machine { has_own_disks: has_own_mounts(), can_slow_disks: can_slow_disks() };
+    let drawn = (!base.varied.is_empty()).then(|| swarm::draw(base, turn, seed, machine, election));
+    drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(base, turn, seed)))
+}
+
+/// Stores the result of a run. The row comes last, so that a run with a row has all its files.
+fn keep(
+    store: &mut CampaignStore,
+    workload: &RunSpec,
+    row: &AssessedRow,
+    evidence: &str,
+) -> Result<()> {
+    if row.is_failure() || !row.found.is_empty() {
+        let (variant, name) =
+            (read_variant(store, row.seed)?, saved_as(&workload.name, row.seed, ""));
+        store.save(&name, &workload_file::text(&variant, Some(row.seed)))?;
+        store.save(&(name.trim_end_matches("toml").to_owned() + "txt"), evidence)?;
+    } else if row.inconclusive.is_none() {
+        // A night of these would fill the disk.
+        let dir = run_dir(store, row.seed);
+        RunDir::open(&dir)?.remove_results();
+        let _ = [MERGED_LOG, MESSAGE_LOG].map(|name| fs::remove_file(dir.join(name)));
+        let _ = fs::remove_dir_all(dir.join(LOGS));
+    }
+    store.append(row)
+}
+
+fn run_dir(store: &CampaignStore, seed: Seed) -> PathBuf {
+    store.file(&format!("runs/{seed}"))
+}
+
+/// The name of the file with the workload of a run that had a finding. Its evidence is beside it, as `.txt`.
+pub(in crate::campaigns) fn saved_as(workload: &str, seed: Seed, suffix: &str) -> String {
+    format!("{}-{seed}{suffix}.toml", crate::campaigns::earlier::prefix_of_run(workload))
+}
+
+fn read_variant(store: &CampaignStore, seed: Seed) -> Result<RunSpec> {
+    let path = run_dir(store, seed).join(WORKLOAD);
+    let text =
+        fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(File::parse(&path, &text)?.to_spec()?)
+}
+
+/// The arguments with which `quorate run` repeats the first run of a group, shrunk if it was.
+pub fn reproduction(store: &CampaignStore, group: &Group) -> String {
+    let [shrunk, whole] =
+        ["-shrunk", ""].map(|suffix| store.file(&saved_as(&group.workload, group.seed, suffix)));
+    format!("{} --seed {}", if shrunk.exists() { shrunk } else { whole }.display(), group.seed)
+}
+
+/// The near misses of the runs without findings, unless their directories were removed.
+fn near_misses<'r>(
+    store: &CampaignStore,
+    rows: impl Iterator<Item = &'r Row>,
+) -> impl Iterator<Item = (Seed, NearMisses)> {
+    rows.filter(|row| row.found.is_empty()).filter_map(|row| {
+        let text = fs::read(run_dir(store, row.seed).join(NEAR_MISSES)).ok()?;
+        Some((row.seed, serde_json::from_slice(&text).ok()?))
+    })
+}
+
+/// For each kind of near miss that occurred, the run with the nearest.
+fn nearest_runs(misses: &[(Seed, NearMisses)]) -> Vec<Seed> {
+    let nearest = |kind: usize| {
+        let scores = misses.iter().map(|(seed, misses)| (misses.scores()[kind], *seed));
+        scores.filter(|(score, _)| *score > 0).max_by_key(|(score, _)| *score)
+    };
+    (0..NearMisses::default().scores().len()).filter_map(nearest).map(|(_, seed)| seed).collect()
+}
+
+/// The nearest misses of all runs without findings.
+pub fn nearest_misses(store: &CampaignStore, rows: &[Row]) -> NearMisses {
+    near_misses(store, rows.iter()).fold(NearMisses::default(), |all, (_, one)| all.nearer(one))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{CampaignManifest, Shard};
+    use super::*;
+
+    pub(super) const RAFT: &str = include_str!("../../../../../workloads/maelstrom/raft.toml");
+
+    pub(super) fn parsed(text: &str) -> RunSpec {
+        File::parse(Path::new("w.toml"), text).unwrap().to_spec().unwrap()
+    }
+
+    #[test]
+    fn the_nearest_miss_is_varied() {
+        let (workloads, dir) = (vec![parsed(RAFT)], tempfile::tempdir().unwrap());
+        let plan = Plan { workloads, first: Seed(0), trials: None, shard: Shard::WHOLE, ops: 0 };
+        let (store, mut rows) =
+            CampaignStore::open_for(dir.path(), &CampaignManifest::of_plan(&plan), &plan.workloads)
+                .unwrap();
+        for (trial, margin) in [(0, 900), (1, 700), (2, 800)] {
+            let (mut variant, dir) = (parsed(RAFT), run_dir(&store, Seed(trial)));
+            variant.about = margin.to_string();
+            let misses = NearMisses { stale_margin_ns: Some(margin), ..NearMisses::default() };
+            fs::create_dir_all(&dir).unwrap();
+            fs::write(dir.join(WORKLOAD), variant.to_toml()).unwrap();
+            fs::write(dir.join(NEAR_MISSES), serde_json::to_string(&misses).unwrap()).unwrap();
+            rows.push(Row { trial, found: Vec::new(), ..run::node_failure(Seed(trial)).row.row });
+        }
+        let is_varied = |trial, is_steered| {
+            let (program, cancel) = (PathBuf::new(), Cancel::NEVER);
+            let campaign = LiveCampaign { program, jobs: 1, is_steered, cancel };
+            campaign.draw(&plan, (trial, Election::default()), &store, &rows).unwrap().about
+                == "700"
+        };
+        assert!(is_varied(4, true) && !is_varied(3, true) && !is_varied(4, false));
+    }
+}

@@ -1,0 +1,141 @@
+//! The cluster of a real run. The code of a database gets it as an argument, or as `Cluster::spec`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use super::own_server::{ErrorRule, OwnServer};
+use super::site::Site;
+use super::view::{Discovered, View};
+use crate::model::client::KnownError;
+use crate::model::promise::Condition;
+use crate::model::topology::Node;
+
+/// The nodes, the settings and the clients of a real cluster. `workloads/cluster_fields.rs` reads and writes them.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterSpec {
+    /// The nodes of the run, in order; empty if neither regions nor roles are known.
+    pub(crate) nodes: Vec<Node>,
+    /// The number of replicas of the test data by region, where an empty name stands for all; empty for the default.
+    pub replicas: Vec<(String, u16)>,
+    /// The settings that the code of the database interprets, by their names in the system.
+    pub settings: BTreeMap<String, String>,
+    /// The settings that are passed to the servers as they are.
+    pub(crate) server_settings: BTreeMap<String, String>,
+    /// Whether the latencies of the workload's links are added to the real ones.
+    pub delays_links: bool,
+    /// Whether members leave and join, for which some servers must be configured.
+    pub(crate) changes_members: bool,
+    pub(crate) programs: Programs,
+    pub clients: ClientOptions,
+    /// The description of a server of the user; `None` for a built-in system.
+    pub(crate) server: Option<Arc<OwnServer>>,
+    /// The guarantee that the user declares for a system that Quorate does not know.
+    pub(crate) promised: Option<Condition>,
+    pub site: Site,
+    /// Whether no test data will be created, so that discovery must not even try the right to do so.
+    pub(crate) is_read_only: bool,
+    /// What a cluster that already runs has reported.
+    pub discovered: Option<Discovered>,
+    pub(crate) observed: Observed,
+}
+
+/// The programs that Quorate starts instead of the installed ones.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Programs {
+    /// The program of the server, or a folder with the programs.
+    pub(crate) path: Option<PathBuf>,
+    /// A release such as `etcd@3.7`.
+    pub(crate) release: Option<String>,
+    /// The release that nodes run once they have been upgraded.
+    pub(crate) upgrade_to: Option<String>,
+}
+
+/// How clients talk to the nodes, besides their modes.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct ClientOptions {
+    /// Whether clients are timed, so that they must send nothing but their operations.
+    pub is_timed: bool,
+    /// The size of a value in bytes; 0 for a bare number.
+    pub value_size: usize,
+    /// The number of further keys that each write sets in the same request.
+    pub(crate) extra_keys: usize,
+    /// The shell command of a program that replaces Quorate's client.
+    pub(crate) program: Option<String>,
+    /// The SQL statements for a server of the user, by the names of their fields.
+    pub(crate) statements: BTreeMap<&'static str, String>,
+    /// The errors that the user has classified; the first match counts.
+    pub(crate) error_rules: Vec<ErrorRule>,
+}
+
+/// What the cluster has shown when it was started.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Observed {
+    /// The version of the programs.
+    pub(crate) version: OnceLock<String>,
+    /// How the test data is replicated.
+    pub(crate) replication: OnceLock<String>,
+    /// The read mode that was asked for, if its version lacks that.
+    pub(crate) missing_read_mode: OnceLock<&'static str>,
+}
+
+/// Clusters are equal if they were given and discovered alike, however they are reached and whatever their runs have shown.
+impl PartialEq for ClusterSpec {
+    fn eq(&self, other: &Self) -> bool {
+        let Self {
+            nodes,
+            replicas,
+            settings,
+            server_settings,
+            delays_links,
+            programs,
+            clients,
+            server,
+            promised,
+            discovered,
+            changes_members: _,
+            site: _,
+            is_read_only: _,
+            observed: _,
+        } = self;
+        (nodes, replicas, discovered) == (&other.nodes, &other.replicas, &other.discovered)
+            && (settings, server_settings) == (&other.settings, &other.server_settings)
+            && (delays_links, programs, clients)
+                == (&other.delays_links, &other.programs, &other.clients)
+            && (server, promised) == (&other.server, &other.promised)
+    }
+}
+
+impl ClusterSpec {
+    /// The value of a setting of the user.
+    pub(crate) fn setting(&self, name: &str) -> Option<&str> {
+        self.settings.get(name).map(String::as_str)
+    }
+
+    /// What the user says that an error with this text means, if anything.
+    pub(crate) fn classified(&self, text: &str) -> Option<&'static KnownError> {
+        self.clients
+            .error_rules
+            .iter()
+            .find(|rule| rule.pattern.matches(text))
+            .map(|rule| rule.error(text))
+    }
+
+    /// What an error with this text means: what the user says, or else what the table of the system says. An unknown error
+    /// keeps its text.
+    pub(crate) fn meaning(&self, in_table: &'static KnownError, text: &str) -> &'static KnownError {
+        self.classified(text).unwrap_or_else(|| {
+            if *in_table == KnownError::UNKNOWN { in_table.with_text(text) } else { in_table }
+        })
+    }
+
+    /// What the cluster has reported; `None` if Quorate starts it, or has not asked yet.
+    pub fn view(&self) -> Option<&View> {
+        self.discovered.as_ref().map(|discovered| &discovered.merged)
+    }
+
+    /// The value that the cluster has reported for a setting.
+    pub(crate) fn reported(&self, name: &str) -> Option<&str> {
+        self.view()?.settings.get(name).map(String::as_str)
+    }
+}

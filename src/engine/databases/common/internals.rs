@@ -1,0 +1,161 @@
+//! What Quorate knows of the inside of a server that it starts: its files, its log and its settings.
+//! None of this is used on a cluster that already runs.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::live::{Cluster, Pending};
+use crate::cluster::spec::ClusterSpec;
+use crate::databases::live::RealCluster;
+use crate::databases::live::capabilities::{MemberRequest, Members};
+
+use crate::model::nemesis::{FaultKind, Maintenance, Moment};
+use crate::support::process::Signal;
+
+/// The part of a row that says so. Each field may be left as in [`Self::UNKNOWN`].
+pub struct Internals {
+    /// Why it lacks a kind of fault, as a clause.
+    pub(crate) why_lacking: &'static str,
+    /// The signal that shuts it down.
+    pub(crate) stop_signal: Signal,
+    /// The patterns of the files in which it keeps checksums, so that it can notice their damage.
+    pub checksummed_files: &'static [&'static str],
+    /// The moments at which campaigns kill it. Those with the same cause are in the order in which they come.
+    pub(crate) moments: &'static [Moment],
+    /// When a follower needs a snapshot.
+    pub(crate) snapshot_transfer: Option<SnapshotTransfer>,
+    /// Parts of the log lines in which it reports corruption or a failed assertion.
+    pub(crate) corruption_reports: &'static [&'static str],
+    /// When such a report does not mean that data is damaged.
+    pub(crate) false_alarms: Option<FalseAlarms>,
+
+    /// The settings of its servers that leave its guarantee as it is; `None` if no setting can be passed to them.
+    pub settings: Option<&'static [ServerSetting]>,
+    /// Whether it may acknowledge a write before even the kernel has it, so that a plain kill loses it.
+    pub(crate) defers_writes: fn(&ClusterSpec) -> bool,
+    /// Whether each major version has its own format of data, so that it cannot be upgraded in place.
+    pub(crate) has_data_per_major: bool,
+    /// Whether its client can write values of a given size.
+    pub(crate) has_value_sizes: bool,
+    /// The most keys that its client can write in one request.
+    pub(crate) batch_size_max: usize,
+    /// How campaigns vary it; `None` if they only vary the workload that they are given.
+    pub(crate) campaign: Option<CampaignScale>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct SnapshotTransfer {
+    /// The number of writes after which the log of the leader no longer has what a follower lacks.
+    pub(crate) writes: fn(&ClusterSpec) -> u64,
+    /// A part of the line that a follower logs when it gets a snapshot.
+    pub(crate) logged: &'static str,
+}
+
+/// A phase in which a healthy server may report corruption. Each field has parts of lines of its log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FalseAlarms {
+    /// The phase begins.
+    pub(crate) from: &'static str,
+    /// The phase ends, or has been interrupted.
+    pub(crate) until: &'static [&'static str],
+    /// How the server reports corruption once it has made its first report.
+    pub(crate) repeated_as: &'static str,
+}
+
+/// A setting of the servers, for `--set`.
+#[derive(Debug)]
+pub struct ServerSetting {
+    pub name: &'static str,
+    pub about: &'static str,
+    /// The values from which campaigns choose. They make rare events common.
+    pub(crate) small: &'static [&'static str],
+}
+
+/// How large and how quick the runs of a campaign can be.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CampaignScale {
+    /// The factor on the times of faults and runs: about the seconds that a node takes to restart or to fail over.
+    pub(crate) slowness: u64,
+    /// The cores that one cluster needs.
+    pub(crate) cores: usize,
+}
+
+impl fmt::Debug for Internals {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Internals").finish_non_exhaustive()
+    }
+}
+
+impl Internals {
+    pub(crate) const UNKNOWN: Self = Self {
+        why_lacking: "Quorate has no such operation for it",
+        stop_signal: Signal::TERM,
+        checksummed_files: &[],
+        moments: &[],
+        snapshot_transfer: None,
+        corruption_reports: &[],
+        false_alarms: None,
+
+        settings: None,
+        defers_writes: |_| false,
+        has_data_per_major: false,
+        has_value_sizes: false,
+        batch_size_max: 1,
+        campaign: None,
+    };
+
+    /// The setting of the servers that has this name.
+    pub(crate) fn setting(&self, name: &str) -> Option<&'static ServerSetting> {
+        let is_called = |setting: &&ServerSetting| super::settings::table::same(setting.name, name);
+        self.settings?.iter().find(is_called)
+    }
+}
+
+/// A server of the user has these internals in its description, and a built-in system in its row.
+impl RealCluster {
+    pub(crate) fn checksummed_files(&self) -> Vec<&str> {
+        match &self.spec.server {
+            Some(server) => server.files.iter().map(String::as_str).collect(),
+            None => self.system.internals.checksummed_files.to_vec(),
+        }
+    }
+
+    pub(crate) fn moments(&self) -> &[Moment] {
+        self.spec.server.as_ref().map_or(self.system.internals.moments, |server| &server.moments)
+    }
+
+    /// The writes after which a follower needs a snapshot, and a part of the line that it logs when it gets one.
+    pub(crate) fn snapshot_transfer(&self) -> Option<(u64, &str)> {
+        if let Some(server) = &self.spec.server {
+            let (writes, logged) = server.snapshot_transfer.as_ref()?;
+            return Some((*writes, logged));
+        }
+        let SnapshotTransfer { writes, logged } = self.system.internals.snapshot_transfer?;
+        Some((writes(&self.spec), logged))
+    }
+
+    pub(crate) fn maintenance(&self, what: Maintenance) -> Option<MemberRequest> {
+        self.system.maintenance?.request(what, &self.spec)
+    }
+
+    pub(crate) fn members(&self) -> Option<&'static dyn Members> {
+        self.system.members.filter(|members| members.can_change(&self.spec))
+    }
+
+    /// Why a kind of fault cannot be injected into this cluster, as a clause; `None` if it can.
+    pub fn lacks(&self, kind: &FaultKind) -> Option<&'static str> {
+        let is_missing = kind.maintenance.is_some_and(|what| self.maintenance(what).is_none())
+            || *kind == FaultKind::REMOVE_MEMBER && self.members().is_none()
+            || *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && self.snapshot_transfer().is_none();
+        is_missing.then_some(self.system.internals.why_lacking)
+    }
+}
+
+/// A request to a cluster, with its error as text.
+pub(crate) fn pending<T, E: ToString, F: Future<Output = Result<T, E>> + Send + 'static>(
+    cluster: &Arc<Cluster>,
+    request: impl FnOnce(Arc<Cluster>) -> F,
+) -> Pending<Result<T, String>> {
+    let answer = request(Arc::clone(cluster));
+    Box::pin(async move { answer.await.map_err(|error| error.to_string()) })
+}

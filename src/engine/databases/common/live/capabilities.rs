@@ -1,0 +1,182 @@
+//! What a system can do, with one small trait for each capability. Every system has the four traits of [`Db`]. Its
+//! [row](super::System) names the others that it has.
+//!
+//! A system has no state: each method gets the cluster that it is about. Requests run in the clients' network.
+
+use std::collections::BTreeMap;
+use std::future::ready;
+use std::io;
+use std::sync::Arc;
+
+use super::{
+    AnyClient, Cluster, DataLossHazard, IsolationMode, Modes, Pending, Role, Service, Setting,
+    Start, SystemInfo,
+};
+use crate::cluster::spec::ClusterSpec;
+use crate::model::nemesis::Maintenance;
+use crate::model::promise::Promise;
+use crate::model::protocol::NodeId;
+
+/// The answer to a request without a result. The error is for the user; no caller decides by its text.
+pub(crate) type Done = Pending<Result<(), String>>;
+
+/// A request about one member of a cluster.
+pub(crate) type MemberRequest = fn(&Arc<Cluster>, NodeId) -> Done;
+
+/// What every system has.
+pub trait Db: Facts + Guarantees + Health + Clients {}
+
+impl<T: Facts + Guarantees + Health + Clients> Db for T {}
+
+/// What a user can choose.
+pub trait Facts: Sync {
+    fn facts(&self) -> &SystemInfo;
+
+    /// The settings besides the modes. Their values are in [`ClusterSpec::settings`].
+    fn settings(&self) -> &'static [Setting] {
+        &[]
+    }
+
+    /// The isolation levels of its transactions, the default first; empty if it has none.
+    fn isolations(&self) -> &'static [IsolationMode] {
+        &[]
+    }
+
+    /// Why the clocks of its nodes cannot be skewed; `None` if libfaketime works.
+    fn clock_skew_unsupported(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Checks that these modes can be tested on so many nodes. The error says what would be right. A cluster that already
+    /// runs is checked before and after it is discovered.
+    fn check(&self, _modes: Modes, _spec: &ClusterSpec, _nodes: usize) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+/// What the vendor documents.
+pub trait Guarantees: Sync {
+    fn promise(&self, modes: Modes, spec: &ClusterSpec) -> Promise;
+
+    /// Why a power failure loses acknowledged writes; `None` if they are synced before they are acknowledged.
+    fn unsynced(&self, _modes: Modes, _spec: &ClusterSpec) -> Option<DataLossHazard> {
+        None
+    }
+
+    /// Why acknowledged writes can be lost with the disk of a single node; `None` if they cannot.
+    fn disk_loss_hazard(&self, _modes: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
+        DataLossHazard::of_single_replica(&spec.replicas)
+    }
+
+    /// Why its replicas may disagree until an operator repairs them; `None` if they converge by themselves.
+    fn needs_repair(&self, _modes: Modes) -> Option<&'static str> {
+        None
+    }
+}
+
+/// Which nodes are up, and which one leads.
+pub trait Health: Sync {
+    /// The role that a node reports, or why it is not healthy.
+    fn health(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<Result<Role, String>>;
+
+    /// Whether its nodes can be asked for the leader.
+    fn has_leader(&self, _spec: &ClusterSpec) -> bool {
+        true
+    }
+
+    /// Whether a node considers itself the leader.
+    fn leads(&self, cluster: &Arc<Cluster>, node: NodeId) -> Pending<bool> {
+        let health = self.health(cluster, node);
+        Box::pin(async move { health.await == Ok(Role::Leader) })
+    }
+}
+
+pub trait Clients: Sync {
+    /// Creates a client. Each request goes only to the node that it names.
+    fn client(&self, cluster: &Arc<Cluster>) -> AnyClient;
+}
+
+/// How Quorate starts a cluster. The world stops, kills and pauses the programs with signals.
+pub(crate) trait Lifecycle: Health {
+    /// Writes the configuration of a node, and returns its programs in the order in which they must start. The node's
+    /// directory exists and is empty, unless `start` says otherwise. All paths in the commands are absolute.
+    fn services(&self, cluster: &Cluster, node: NodeId, start: Start) -> io::Result<Vec<Service>>;
+
+    /// Whether a node is ready for clients when the whole cluster has just started.
+    fn ready(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done {
+        let health = self.health(cluster, node);
+        Box::pin(async move { health.await.map(drop) })
+    }
+
+    /// Prepares the cluster, once, after all nodes have become ready and before clients start.
+    fn prepare(&self, _cluster: &Arc<Cluster>) -> Done {
+        Box::pin(ready(Ok(())))
+    }
+
+    /// Checks that the version of a prepared cluster has the mode of its reads.
+    fn check_read_mode(&self, _cluster: &Arc<Cluster>) -> Pending<Result<(), MissingReadMode>> {
+        Box::pin(ready(Ok(())))
+    }
+}
+
+/// The version of a server lacks a read mode. A campaign goes on without that mode.
+#[derive(Debug, thiserror::Error)]
+#[error("the server lacks the read mode {mode}, since {reason}")]
+pub(crate) struct MissingReadMode {
+    pub(crate) mode: &'static str,
+    pub(crate) reason: String,
+}
+
+/// What a node with an empty disk needs from the other members. Without this trait, such a node just starts.
+pub(crate) trait Admission: Sync {
+    /// Makes the other members forget a node that has lost its disk; `None` if they are not told.
+    fn dismiss(&self, _cluster: &Arc<Cluster>, _node: NodeId) -> Option<Done> {
+        None
+    }
+
+    /// Prepares for the start of the node.
+    fn admit(&self, cluster: &Arc<Cluster>, node: NodeId, start: Start) -> Done;
+
+    /// The request to take the node in once it runs; `None` if it joins by itself.
+    fn join(&self, _spec: &ClusterSpec) -> Option<MemberRequest> {
+        None
+    }
+}
+
+/// How an operator changes the members.
+pub(crate) trait Members: Sync {
+    fn can_change(&self, _spec: &ClusterSpec) -> bool {
+        true
+    }
+
+    /// Removes a member, which may still run.
+    fn remove(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done;
+
+    /// Adds a member, which then starts with an empty disk.
+    fn add(&self, cluster: &Arc<Cluster>, node: NodeId) -> Done;
+}
+
+/// What an operator can ask a running node to do.
+pub(crate) trait Maintain: Sync {
+    /// `None` if the system has no such maintenance.
+    fn request(&self, what: Maintenance, spec: &ClusterSpec) -> Option<MemberRequest>;
+}
+
+/// How to read the data of one node, to compare it with that of the others.
+pub(crate) trait Replicas: Sync {
+    /// `None` for a node that is not meant to have a copy.
+    fn read(
+        &self,
+        cluster: &Arc<Cluster>,
+        node: NodeId,
+    ) -> Pending<Result<Option<Replica>, String>>;
+}
+
+/// The copy of the test data on one node. Copies at the same position must have the same contents.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Replica {
+    /// How much of the replicated log it has applied, in the words of the system.
+    pub(crate) position: String,
+    /// What it has, by name: keys with their versions, or digests.
+    pub(crate) contents: BTreeMap<String, String>,
+}

@@ -1,0 +1,214 @@
+//! What Quorate knows of a database: its row in [`DATABASES`].
+
+use std::{fmt, io};
+
+use super::files::Format;
+use super::internals::Internals;
+use super::live::release::Product;
+use super::live::{Modes, UnderLoad};
+use super::settings::behaviour::Given;
+use super::settings::{self, Assumption, DatabaseConfig};
+use crate::cluster::spec::ClusterSpec;
+use crate::cluster::view::View;
+use crate::databases::DATABASES;
+use crate::databases::live::capabilities::{Admission, Db, Lifecycle, Maintain, Members, Replicas};
+use crate::databases::live::{RealCluster, SystemInfo, TestData};
+use crate::support::time::{Nanos, SECOND};
+
+/// The failover time of a database whose row states none. Its runs then need a failover, so an omission is no pass.
+const ASSUMED_FAILOVER: Nanos = 60 * SECOND;
+
+/// A database, or a family of databases that share their settings. Each part may be missing.
+pub(crate) struct Database {
+    /// The settings and the rule of each product, for `explain` and `--like`. The first describes its servers.
+    pub(crate) settings: &'static [&'static settings::System],
+    /// How to read its own files, for `--from`.
+    pub(crate) files: Option<&'static Format>,
+    /// How to find it in a repository.
+    pub(crate) manifests: Option<&'static super::manifests::Manifests>,
+    /// The files or folders that show where it keeps its data and its write-ahead log, as patterns of `find -path`.
+    pub(crate) data_files: &'static [&'static str],
+    /// The ways in which it runs, for `--system` and `--connect`.
+    pub(crate) servers: &'static [System],
+    /// Where its releases come from, for `NAME@VERSION`.
+    pub(crate) releases: &'static [Product],
+}
+
+impl Database {
+    /// Whether two products belong to one database, and so have the same files and tools.
+    pub(crate) fn has_both(one: &settings::System, other: &settings::System) -> bool {
+        DATABASES.iter().any(|database| {
+            let has = |name: &str| database.settings.iter().any(|system| system.name == name);
+            has(one.name) && has(other.name)
+        })
+    }
+
+    pub(crate) fn data_files_of(system: &System) -> &'static [&'static str] {
+        system.database().map_or(&[], |database| database.data_files)
+    }
+
+    /// A database without any part.
+    pub(crate) const BASE: Self = Self {
+        settings: &[],
+        files: None,
+        manifests: None,
+        data_files: &[],
+        servers: &[],
+        releases: &[],
+    };
+}
+
+/// One way in which a database runs, such as Redis with Sentinel.
+#[derive(Clone, Copy)]
+pub struct System {
+    pub db: &'static dyn Db,
+    /// `None` if Quorate cannot start it.
+    pub(crate) lifecycle: Option<&'static dyn Lifecycle>,
+    /// `None` if Quorate cannot test a cluster that already runs.
+    pub test_data: Option<&'static dyn TestData>,
+    pub(crate) admission: Option<&'static dyn Admission>,
+    pub(crate) members: Option<&'static dyn Members>,
+    pub(crate) maintenance: Option<&'static dyn Maintain>,
+    pub(crate) replicas: Option<&'static dyn Replicas>,
+    /// What campaigns and the faults of servers need to know.
+    pub internals: &'static Internals,
+    /// What a benchmark needs to know.
+    pub under_load: UnderLoad,
+    /// How its client talks to another server with its protocol; `None` if it cannot.
+    pub(crate) compatible: Option<Compatible>,
+    /// Whether its clients send SQL, which a user may replace.
+    pub(crate) has_sql: bool,
+    /// The names that packages give its unit of systemd, the most specific first, separated by spaces. The argument is
+    /// what the cluster has reported. `None` if the unit is named like the system.
+    pub(crate) units: fn(Option<&View>) -> Option<String>,
+    /// The programs or main classes by which its containers are recognised.
+    pub(crate) programs: &'static [&'static str],
+    /// The other processes that may elect its leader.
+    pub(crate) helpers: &'static [HelperKind],
+    /// How long a cluster that has reported this takes to replace its leader. `None` if it has no leader, or nothing
+    /// replaces the leader: only then can a run with faults pass without a failover.
+    pub(crate) failover: fn(&View) -> Option<Nanos>,
+    /// Whether its users name the modes of reads and writes together, as in `QUORUM/ONE`.
+    pub has_levels: bool,
+    /// The settings with which Quorate starts a number of nodes, besides those that these modes stand for; `None` if the
+    /// settings of the database cannot describe such a cluster.
+    pub(crate) started_with: fn(Modes, &ClusterSpec, u16) -> Option<Given>,
+    /// How many of a number of nodes that Quorate starts have a replica of the test data; `None` if the settings of the
+    /// database do not describe how the data is placed.
+    pub(crate) replica_count: fn(Modes, &ClusterSpec, u16) -> Option<u16>,
+    /// Further settings that describe the cluster which Quorate starts, such as the lack of a failover.
+    pub(crate) surroundings: &'static [(&'static str, &'static str)],
+    /// The configuration of a number of nodes, as far as the cluster has reported it.
+    pub(crate) reported_config: fn(&RealCluster, u16) -> Option<DatabaseConfig>,
+    /// By write mode, what the system relies on if it promises more than its settings do.
+    pub(crate) relies_on: &'static [(&'static str, Assumption)],
+}
+
+/// A kind of process that elects the leader of a database.
+#[derive(Debug)]
+pub(crate) struct HelperKind {
+    /// Such processes, where they do not run beside a node.
+    pub(crate) what: &'static str,
+    /// Words of which its command line has one.
+    pub(crate) words: &'static [&'static str],
+    /// Its usual port, if it speaks the protocol of the database.
+    pub(crate) port: Option<u16>,
+    /// Whether it is the program of the nodes in another role. Otherwise a container may be both a node and a helper.
+    pub(crate) is_same_program: bool,
+}
+
+/// What the client of a system needs on another server with its protocol.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Compatible {
+    /// The modes of reads and writes that send nothing but the operation; `None` if the user chooses them.
+    pub(crate) modes: Option<(&'static str, &'static str)>,
+    /// Whether the test data must be created before the first write.
+    pub(crate) needs_table: bool,
+}
+
+impl System {
+    /// A server of which nothing else is known.
+    pub(crate) const fn new(db: &'static dyn Db) -> Self {
+        Self {
+            db,
+            lifecycle: None,
+            test_data: None,
+            admission: None,
+            members: None,
+            maintenance: None,
+            replicas: None,
+            internals: &Internals::UNKNOWN,
+            under_load: UnderLoad::UNKNOWN,
+            compatible: None,
+            has_sql: false,
+            units: |_| None,
+            programs: &[],
+            helpers: &[],
+            failover: |_| Some(ASSUMED_FAILOVER),
+            has_levels: false,
+            started_with: |_, _, _| Some(Given::new()),
+            replica_count: |_, _, nodes| Some(nodes),
+            surroundings: &[],
+            reported_config: super::config_in_modes,
+            relies_on: &[],
+        }
+    }
+
+    pub(crate) fn all() -> impl Iterator<Item = &'static Self> {
+        DATABASES.iter().flat_map(|database| database.servers)
+    }
+
+    pub(crate) fn called(name: &str) -> Option<&'static Self> {
+        Self::all().find(|system| system.facts().name == name)
+    }
+
+    pub fn facts(&self) -> &'static SystemInfo {
+        self.db.facts()
+    }
+
+    /// The error for a system without a [`Lifecycle`].
+    pub(crate) fn cannot_start(&self) -> io::Error {
+        io::Error::other(format!("Quorate does not start {self:?}; expected --connect"))
+    }
+
+    pub(crate) fn default_modes(&self) -> Modes {
+        let facts = self.facts();
+        Modes { read: facts.reads[0].name, write: facts.writes[0].name, isolation: None }
+    }
+
+    /// `None` for a server of the user.
+    pub(super) fn database(&self) -> Option<&'static Database> {
+        DATABASES.iter().copied().find(|database| database.servers.contains(self))
+    }
+}
+
+impl PartialEq for System {
+    fn eq(&self, other: &Self) -> bool {
+        self.facts().name == other.facts().name
+    }
+}
+
+impl fmt::Debug for System {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.facts().name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_database_with_a_url_states_its_failover() {
+        let mut exempt = Vec::new();
+        for server in System::all().filter(|server| server.test_data.is_some()) {
+            let name = server.facts().name;
+            match (server.failover)(&View::default()) {
+                Some(time) => assert_ne!(time, ASSUMED_FAILOVER, "{name} states no failover time"),
+                None => exempt.push(name),
+            }
+        }
+        // The first two have no leader. The others only fail over if discovery finds a group or a tool for that.
+        assert_eq!(exempt, ["cassandra", "galera", "mysql", "postgresql"]);
+    }
+}

@@ -1,0 +1,155 @@
+//! The outcome of a gate. It passes only if it holds for every cluster that the input may describe.
+
+#[cfg(test)]
+mod damage;
+
+use super::{Answers, Asked, Question};
+use crate::cluster::{Blocks, Deployment, Otherwise, Unknown};
+use crate::databases::settings::System;
+use crate::model::topology::Origin;
+
+/// With more combinations of unknown facts, the gate is inconclusive.
+const COMBINATIONS_MAX: usize = 2000;
+
+/// The result of a gate. Only [`Deployment::conclude`] makes one, so no pass can skip the unknown facts.
+#[derive(Debug, Clone)]
+pub struct Conclusion {
+    outcome: Outcome,
+    /// The assumptions that decide the outcome, and that no gate waits for.
+    assumed: Vec<Unknown>,
+}
+
+#[derive(Debug, Clone)]
+pub enum Outcome {
+    Passed(String),
+    Failed(String),
+    /// It would pass, unless one of these is wrong. There is at least one.
+    Inconclusive(Vec<Unknown>),
+}
+
+impl Conclusion {
+    pub fn outcome(&self) -> &Outcome {
+        &self.outcome
+    }
+
+    pub fn assumed(&self) -> &[Unknown] {
+        &self.assumed
+    }
+}
+
+/// Asks the same of other clusters.
+struct Trial<'a> {
+    system: &'static System,
+    question: &'a Question,
+    asked: &'a Asked<'a>,
+}
+
+impl Trial<'_> {
+    /// Whether a cluster passes; `None` if the system has no such cluster.
+    fn passes(&self, other: &Deployment) -> Option<bool> {
+        let review = other.survey(self.question).ok()?;
+        let answers = other.answers(&review, self.question, self.asked).ok()?;
+        Some(answers.result(&review)?.is_ok()).filter(|_| review.invalid.is_empty())
+    }
+
+    /// Whether an unknown alone could turn a result into its opposite. One without alternatives could only spoil a pass.
+    fn decides(&self, deployment: &Deployment, unknown: &Unknown, has_passed: bool) -> bool {
+        match deployment.alternatives(self.system, &unknown.otherwise) {
+            Some(others) => others.iter().any(|other| self.passes(other) == Some(!has_passed)),
+            None => has_passed,
+        }
+    }
+
+    /// Whether an assumed setting or size of the servers is to blame for one of so many misses.
+    fn aggravates(&self, deployment: &Deployment, unknown: &Unknown, misses: usize) -> bool {
+        let misses_of = |other: &Deployment| {
+            let review = other.survey(self.question).ok().filter(|it| it.invalid.is_empty())?;
+            Some(other.answers(&review, self.question, self.asked).ok()?.misses(&review).len())
+        };
+        // A single node is only the least that the files allow.
+        let is_alone = deployment.topology.members("").len() == 1;
+        if is_alone && misses > 0 && matches!(unknown.otherwise, Otherwise::Replicas) {
+            return unknown.blocks != Blocks::Nothing;
+        }
+        let is_fact = matches!(unknown.otherwise, Otherwise::Setting(_) | Otherwise::Replicas);
+        let others = (is_fact && misses > 1 && unknown.blocks != Blocks::Nothing)
+            .then(|| deployment.alternatives(self.system, &unknown.otherwise));
+        others.flatten().iter().flatten().filter_map(misses_of).any(|count| count < misses)
+    }
+
+    /// Whether every combination of the alternatives passes, with at most `left` tries.
+    fn all_pass(&self, deployment: &Deployment, open: &[Unknown], left: &mut usize) -> bool {
+        let Some((first, rest)) = open.split_first() else {
+            *left = left.saturating_sub(1);
+            return *left > 0 && self.passes(deployment) != Some(false);
+        };
+        let others = deployment.alternatives(self.system, &first.otherwise);
+        others.is_some_and(|others| {
+            // The values of a setting include the assumed one, unless no table lists it.
+            others.iter().chain([deployment]).all(|other| self.all_pass(other, rest, left))
+        })
+    }
+}
+
+impl Deployment {
+    /// The outcome of the answers for this cluster; `None` if nothing was asked.
+    #[doc(hidden)]
+    pub fn conclude(
+        &self,
+        review: &super::Review,
+        answers: &Answers,
+        question: &Question,
+        asked: &Asked<'_>,
+    ) -> Option<Conclusion> {
+        let (result, system) = (answers.result(review)?, System::named(&self.system)?);
+        // Probabilities belong to the nodes of this cluster, and decide no gate.
+        let question = &Question { failure: None, ..question.clone() };
+        let (trial, unknowns) = (Trial { system, question, asked }, self.unknowns(system));
+        let deciding = |all: &[Unknown]| -> Vec<Unknown> {
+            all.iter().filter(|one| trial.decides(self, one, true)).cloned().collect()
+        };
+        let text = match result {
+            Ok(text) => text,
+            Err(text) => {
+                // Other settings before a change would make it another change.
+                let mut assumed = if asked.change.is_empty() { unknowns } else { Vec::new() };
+                let misses = answers.misses(review).len();
+                assumed.retain(|one| {
+                    trial.decides(self, one, false) || trial.aggravates(self, one, misses)
+                });
+                return Some(Conclusion { outcome: Outcome::Failed(text), assumed });
+            }
+        };
+        let (blocking, stated): (Vec<_>, Vec<_>) =
+            unknowns.into_iter().partition(|one| match one.blocks {
+                Blocks::Every => true,
+                Blocks::Requirements => asked.requirements.is_some(),
+                Blocks::Nothing => false,
+            });
+        let mut open = deciding(&blocking);
+        let mut left = COMBINATIONS_MAX;
+        if open.is_empty() && blocking.len() > 1 && !trial.all_pass(self, &blocking, &mut left) {
+            open = blocking;
+        }
+        let outcome =
+            if open.is_empty() { Outcome::Passed(text) } else { Outcome::Inconclusive(open) };
+        Some(Conclusion { outcome, assumed: deciding(&stated) })
+    }
+
+    /// What may make any answer wrong, for a user who has asked for no gate.
+    #[doc(hidden)]
+    pub fn caveats(&self) -> Vec<Unknown> {
+        let is_grave = |one: &&Unknown| {
+            matches!(one.otherwise, Otherwise::Anything) && one.blocks == Blocks::Every
+        };
+        self.knowledge.unknowns.iter().filter(is_grave).cloned().collect()
+    }
+
+    /// The number of replicas, if it is a guess about nodes that the user has given.
+    #[doc(hidden)]
+    pub fn guessed_factor(&self) -> Option<Unknown> {
+        let system = System::named(&self.system).filter(|system| !system.is_sized_in_nodes())?;
+        let has_nodes = self.topology.nodes.iter().any(|it| it.origins.member != Origin::Assumed);
+        self.unknown_replicas(system).filter(|_| has_nodes)
+    }
+}

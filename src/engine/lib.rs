@@ -1,0 +1,20 @@
+//! Everything that Quorate knows and does, without its output and its command line.
+//!
+//! **This crate is internal.** Any item may change in any release. Depend on `quorate`, which exports the stable ones.
+
+#![expect(
+    missing_docs,
+    clippy::missing_panics_doc,
+    reason = "most public items are only for the other crates of Quorate"
+)]
+
+pub mod campaigns;
+pub mod cluster;
+pub mod compat;
+pub mod databases;
+pub mod explain;
+pub mod model;
+pub mod runs;
+pub mod support;
+pub mod workloads;
+pub mod worlds;

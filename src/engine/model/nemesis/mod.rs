@@ -1,0 +1,22 @@
+//! Faults as data, and the schedules that decide when faults happen and which nodes they affect. Worlds apply the
+//! changes that faults consist of.
+
+mod change;
+mod directions;
+mod draw;
+mod earlier;
+mod faults;
+mod schedule;
+mod words;
+
+pub use change::Change;
+pub(crate) use change::{Damage, DamageKind, Maintenance};
+pub use change::{Link, MessageAction, Staleness};
+pub(crate) use directions::{After, Cause, Directions, Moment, NodeRole, Trigger, remove_fault};
+pub use draw::Targets;
+pub use earlier::FaultAction;
+pub use faults::NodeKind;
+pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
+
+pub(crate) use schedule::{Fault, FaultSchedule, Nemesis};
+pub(crate) use words::targets_in_words;

@@ -1,0 +1,631 @@
+//! Draws from the seed when faults happen and how long they last.
+
+use std::ops::Range;
+
+use quorate_checker::Datum;
+use rand::RngExt as _;
+
+use super::change::{Change, Link};
+use super::directions::{After, Directions, NodeRole};
+use super::draw::{Draw, Targets};
+use super::faults::{FaultKind, Rolling};
+use crate::model::protocol::{Configuration, NodeId, NodeSet};
+use crate::support::rng::{Rng, Seed};
+use crate::support::time::{Nanos, SECOND};
+
+/// The time of a fault that waits for another one, or that does not recur.
+const NEVER: Nanos = Nanos::MAX;
+
+/// A fault that recurs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FaultSchedule {
+    /// The kind of fault.
+    pub kind: &'static FaultKind,
+    /// Its targets. Each occurrence draws one of them.
+    pub targets: Vec<Targets>,
+    /// The value of its setting; 0 if it has none.
+    pub value: u64,
+    /// The mean time between faults; each interval is drawn from 50 % to 150 % of it.
+    pub interval: Nanos,
+    /// The mean duration of a fault; each duration is drawn from 50 % to 150 % of it.
+    pub duration: Nanos,
+    /// Whether faults begin and end right after a message has arrived, rather than at a random time. Its kind is drawn
+    /// from those seen so far, so that the few messages of an election count as much as thousands of heartbeats.
+    pub(crate) at_message: bool,
+    pub directions: Directions,
+}
+
+/// A fault that begins or ends.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Fault {
+    /// The kind of fault.
+    pub(crate) kind: &'static FaultKind,
+    /// The targets that were drawn.
+    pub(crate) targets: Targets,
+    /// Whether it ends.
+    pub(crate) is_end: bool,
+    /// What changes.
+    pub(crate) change: Change,
+    /// The directions of its schedule.
+    pub(crate) directions: Directions,
+}
+
+impl Fault {
+    /// The end of this fault; `None` if this is an end.
+    pub(crate) fn undo(&self) -> Option<Self> {
+        let end = || Self {
+            is_end: true,
+            change: self.change.undo(),
+            directions: self.directions.clone(),
+            ..*self
+        };
+        (!self.is_end).then(end)
+    }
+
+    /// The name of its event in a history.
+    pub(crate) fn name(&self) -> &'static str {
+        self.kind.events[usize::from(self.is_end)]
+    }
+
+    /// The value of its event in a history, with nodes by name: what is affected and, at the beginning, how.
+    pub(crate) fn to_datum(&self, names: &[String]) -> Datum {
+        self.change.to_datum(self.targets, self.is_end, names)
+    }
+}
+
+/// The schedules of all recurring faults of a run.
+#[derive(Debug, Clone)]
+pub(crate) struct Nemesis {
+    config: Configuration,
+    plans: Vec<Plan>,
+}
+
+#[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the states are independent")]
+struct Plan {
+    schedule: FaultSchedule,
+    rng: Rng,
+    next_at: Nanos,
+    /// Until when the next fault was postponed.
+    held_until: Nanos,
+    /// Whether a fault has happened yet.
+    has_begun: bool,
+    /// Whether the next fault has yet to wait for a message.
+    needs_message: bool,
+    /// The link of that message, if one arrived.
+    link: Option<Link>,
+    /// Whether the next fault begins as soon as the current one ends.
+    is_replaced: bool,
+    /// The end of the current fault.
+    undo: Option<Fault>,
+    /// The nodes that crashed after the last operation.
+    crashed: NodeSet,
+    /// The number of its faults so far.
+    count: u64,
+    /// The nodes that the last one has hit.
+    hit: NodeSet,
+    /// Whether its first fault hits the leader, if that is among its targets.
+    begins_with_leader: bool,
+}
+
+impl Plan {
+    /// Draws a duration from 50 % to 150 % of `mean`.
+    fn spread(&mut self, mean: Nanos) -> Nanos {
+        mean / 2 + self.rng.random_range(0..=mean)
+    }
+
+    /// How it follows the plan before it; `None` unless it is a later step of a sequence.
+    fn after(&self) -> Option<After> {
+        self.schedule.directions.after
+    }
+
+    fn is_timed_kill(&self) -> bool {
+        self.undo.is_some() && self.schedule.directions.trigger.is_some()
+    }
+
+    /// The only nodes that its next fault may affect; `None` for all. `earlier` is what each earlier step of its
+    /// sequence has hit.
+    fn candidates(
+        &self,
+        n: u16,
+        earlier: &[NodeSet],
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Option<NodeSet> {
+        let kind = self.schedule.kind;
+        if kind.rolling.is_some() {
+            return Some([(self.count % u64::from(n)) as NodeId].into_iter().collect());
+        }
+        let with_role = self.schedule.directions.role.map(|role| match role {
+            NodeRole::Follower => {
+                leader().map_or(NodeSet::first(n), |leader| NodeSet::first(n).without(leader))
+            }
+            NodeRole::Same => earlier.first().copied().unwrap_or(NodeSet::EMPTY),
+            NodeRole::Others => {
+                (0..n).filter(|node| !earlier.iter().any(|hit| hit.contains(*node))).collect()
+            }
+        });
+        if !kind.damages_files {
+            return with_role;
+        }
+        // These are the last nodes, since a system without failover has its primary on the first.
+        let minority = n / 2 + 1..n;
+        Some(minority.filter(|node| with_role.is_none_or(|nodes| nodes.contains(*node))).collect())
+    }
+
+    /// Draws an occurrence of the fault.
+    fn draw(
+        &mut self,
+        config: &Configuration,
+        earlier: &[NodeSet],
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Fault {
+        let candidates = self.candidates(config.n, earlier, leader);
+        let FaultSchedule { kind, targets, value, .. } = &self.schedule;
+        let is_aimed =
+            self.begins_with_leader && self.count == 0 && targets.contains(&Targets::Leader);
+        let targets: &[Targets] = if is_aimed { &[Targets::Leader] } else { targets };
+        let (drawn, last) = (targets[0], self.crashed);
+        let (rng, value) = (&mut self.rng, *value);
+        let first = self.link.map(|(from, to)| if rng.random_ratio(1, 2) { from } else { to });
+        let (directions, hit) = (&self.schedule.directions, NodeSet::EMPTY);
+        let mut draw = Draw {
+            config,
+            rng,
+            leader,
+            first,
+            last,
+            targets,
+            value,
+            directions,
+            candidates,
+            drawn,
+            hit,
+        };
+        let change = (kind.draw)(&mut draw);
+        (self.hit, self.count) = (draw.hit, self.count + 1);
+        Fault { kind, targets: draw.drawn, is_end: false, change, directions: directions.clone() }
+    }
+
+    /// Whether nodes still have to crash after the last operation: each of them once, or one leader if no others are
+    /// targets. Disks are only wiped if all of them are: the others may not have received yet what the last wipe lost.
+    fn is_final_crash_due(&self, n: u16) -> bool {
+        let FaultSchedule { kind, targets, .. } = &self.schedule;
+        let (is_crash, is_wipe) = (*kind == &FaultKind::CRASH, *kind == &FaultKind::WIPE);
+        if kind.damages_files {
+            // A write that follows may make a node notice a gap, and repair it by chance.
+            self.after().is_none() && self.crashed.is_empty()
+        } else if self.schedule.directions != Directions::NONE {
+            false
+        } else if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
+            self.crashed.len() < n
+        } else {
+            (is_crash || is_wipe && targets.contains(&Targets::All)) && self.crashed.is_empty()
+        }
+    }
+}
+
+impl Nemesis {
+    /// Creates the schedules for a cluster.
+    pub(crate) fn new(schedules: &[FaultSchedule], config: &Configuration, seed: Seed) -> Self {
+        let plan = |(i, schedule): (usize, &FaultSchedule)| {
+            let name = format!("nemesis/{i}/{}", schedule.kind.name);
+            let mut plan = Plan {
+                schedule: schedule.clone(),
+                rng: seed.fork(&name),
+                next_at: 0,
+                held_until: 0,
+                // Only the step before it may start a later step.
+                has_begun: schedule.directions.after.is_some(),
+                needs_message: schedule.at_message,
+                link: None,
+                is_replaced: false,
+                undo: None,
+                crashed: NodeSet::EMPTY,
+                count: 0,
+                hit: NodeSet::EMPTY,
+                begins_with_leader: false,
+            };
+            plan.next_at = if plan.has_begun { NEVER } else { plan.spread(schedule.interval) };
+            plan
+        };
+        Self { config: config.clone(), plans: schedules.iter().enumerate().map(plan).collect() }
+    }
+
+    /// For a run with so few faults that chance might spare the leader.
+    pub(crate) fn begin_with_leader(&mut self) {
+        self.plans.iter_mut().for_each(|plan| plan.begins_with_leader = true);
+    }
+
+    /// When the next fault starts or ends; `None` if there are no more.
+    pub(crate) fn next_at(&self) -> Option<Nanos> {
+        self.plans.iter().map(|plan| plan.next_at).min()
+    }
+
+    /// The kind of message that the next fault waits for, drawn from `kinds`; `None` if it is due now. The wait is at
+    /// most 1.5 times the longer of `interval` and `duration`.
+    pub(crate) fn message_to_await(&mut self, kinds: &[&'static str]) -> Option<&'static str> {
+        let plan = self.plans.iter_mut().min_by_key(|plan| plan.next_at)?;
+        if !std::mem::take(&mut plan.needs_message) || kinds.is_empty() {
+            return None;
+        }
+        let FaultSchedule { interval, duration, .. } = plan.schedule;
+        plan.next_at += plan.spread(interval.max(duration)).max(1);
+        Some(kinds[plan.rng.random_range(0..kinds.len())])
+    }
+
+    /// The awaited message has arrived over this link: all faults that wait for one are due.
+    pub(crate) fn message_arrived(&mut self, now: Nanos, link: Link) {
+        let waits = |plan: &&mut Plan| plan.schedule.at_message && !plan.needs_message;
+        for plan in self.plans.iter_mut().filter(waits) {
+            (plan.next_at, plan.link) = (now, Some(link));
+        }
+    }
+
+    /// The next fault, or the end of one, and when it is due. `leader` is called if the fault targets the leader.
+    pub(crate) fn take_next(
+        &mut self,
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Option<(Nanos, Fault)> {
+        let index = (0..self.plans.len()).min_by_key(|index| self.plans[*index].next_at)?;
+        let sequence = self.sequence_of(index);
+        let earlier: Vec<NodeSet> =
+            self.plans[sequence.start..index].iter().map(|plan| plan.hit).collect();
+        let plan = &mut self.plans[index];
+        let at = Some(plan.next_at).filter(|at| *at != NEVER)?;
+        plan.has_begun = true;
+        let fault = if let Some(undo) = plan.undo.take() {
+            let is_replaced = std::mem::take(&mut plan.is_replaced);
+            if is_replaced || plan.schedule.at_message && plan.schedule.interval == 0 {
+                // The next fault replaces this one.
+                return Some((at, undo));
+            }
+            plan.next_at = NEVER;
+            undo
+        } else {
+            let fault = plan.draw(&self.config, &earlier, leader);
+            plan.undo = fault.undo();
+            plan.next_at = at + plan.spread(plan.schedule.duration).max(1);
+            fault
+        };
+        (plan.needs_message, plan.link) = (plan.schedule.at_message, None);
+        self.continue_sequence(index, if fault.is_end { After::End } else { After::Start }, at);
+        Some((at, fault))
+    }
+
+    /// The plans of the sequence to which one belongs. Most plans are a sequence by themselves.
+    fn sequence_of(&self, index: usize) -> Range<usize> {
+        let is_first = |plan: &Plan| plan.after().is_none();
+        let start = self.plans[..=index].iter().rposition(is_first).unwrap_or(0);
+        let later = self.plans[index + 1..].iter().take_while(|plan| !is_first(plan));
+        start..index + 1 + later.count()
+    }
+
+    /// Schedules what follows the start or the end of a fault: the next step, or the first one if all steps are over.
+    fn continue_sequence(&mut self, index: usize, event: After, at: Nanos) {
+        let sequence = self.sequence_of(index);
+        let first = &self.plans[sequence.start];
+        let is_finished = first.schedule.kind.rolling == Some(Rolling::Once)
+            && first.count >= self.config.n.into();
+        let next = if self.plans.get(index + 1).is_some_and(|next| next.after() == Some(event)) {
+            index + 1
+        } else if !is_finished && self.plans[sequence.clone()].iter().all(|it| it.next_at == NEVER)
+        {
+            sequence.start
+        } else {
+            return;
+        };
+        let plan = &mut self.plans[next];
+        plan.next_at = at + plan.spread(plan.schedule.interval).max(1);
+    }
+
+    /// Moves the ends of the active faults of this kind forward to `now`.
+    pub(crate) fn end_early(&mut self, kind: &FaultKind, now: Nanos) {
+        for plan in self.plans.iter_mut().filter(|it| it.schedule.kind == kind && it.undo.is_some())
+        {
+            plan.next_at = plan.next_at.min(now);
+        }
+    }
+
+    /// Whether a crash is waiting for its moment.
+    pub(crate) fn has_timed_kill(&self) -> bool {
+        self.plans.iter().any(Plan::is_timed_kill)
+    }
+
+    /// Ends the timed crashes that have struck all their nodes.
+    pub(crate) fn end_timed_kills(&mut self, struck: NodeSet, now: Nanos) {
+        for plan in self.plans.iter_mut().filter(|plan| plan.is_timed_kill()) {
+            if plan.hit.iter().all(|node| struck.contains(node)) {
+                plan.next_at = plan.next_at.min(now);
+            }
+        }
+    }
+
+    /// Makes the schedule with this index due now. Its current fault ends; if there is none, or it `is_replaced`, a new
+    /// one begins, which affects `node`.
+    pub(crate) fn aim(&mut self, schedule: usize, now: Nanos, node: NodeId, is_replaced: bool) {
+        let plan = &mut self.plans[schedule];
+        (plan.next_at, plan.link, plan.needs_message) = (now, Some((node, node)), false);
+        plan.is_replaced = is_replaced && plan.undo.is_some();
+    }
+
+    /// Draws all further faults from another source of randomness.
+    pub(crate) fn reseed(&mut self, rng: &mut Rng) {
+        for plan in &mut self.plans {
+            plan.rng = rng.split();
+        }
+    }
+
+    /// Moves the first fault of each schedule that has not begun forward to `now`.
+    pub(crate) fn start_pending(&mut self, now: Nanos) {
+        for plan in self.plans.iter_mut().filter(|plan| !plan.has_begun) {
+            plan.next_at = plan.next_at.min(now.max(plan.held_until));
+        }
+    }
+
+    /// The schedule of the next fault, if that is due, a beginning, and no later step of a sequence.
+    pub(crate) fn due_to_begin(&self, now: Nanos) -> Option<&FaultSchedule> {
+        let plan = self.plans.iter().min_by_key(|plan| plan.next_at)?;
+        (plan.next_at <= now && plan.undo.is_none() && plan.after().is_none())
+            .then_some(&plan.schedule)
+    }
+
+    /// Postpones the next fault.
+    pub(crate) fn postpone_next(&mut self, until: Nanos) {
+        if let Some(plan) = self.plans.iter_mut().min_by_key(|plan| plan.next_at) {
+            (plan.next_at, plan.held_until) = (until, until);
+        }
+    }
+
+    /// Whether there are schedules of this kind, and none of them has begun.
+    pub(crate) fn has_pending(&self, kind: &FaultKind) -> bool {
+        let mut plans = self.plans.iter().filter(|plan| plan.schedule.kind == kind).peekable();
+        plans.peek().is_some() && plans.all(|plan| !plan.has_begun)
+    }
+
+    pub(crate) fn has_active(&self) -> bool {
+        self.plans.iter().any(|plan| plan.undo.is_some())
+    }
+
+    /// Moves the first fault of this kind forward to `now`.
+    pub(crate) fn start_pending_of(&mut self, kind: &FaultKind, now: Nanos) {
+        if let Some(plan) = self.plans.iter_mut().find(|plan| plan.schedule.kind == kind) {
+            plan.next_at = plan.next_at.min(now);
+        }
+    }
+
+    /// Postpones all faults if they are long overdue. If real faults take longer to inject than their schedule allows,
+    /// one would otherwise always be due, and the run would neither begin an operation nor end.
+    pub(crate) fn postpone_overdue(&mut self, now: Nanos) {
+        let late = self.next_at().map_or(0, |at| now.saturating_sub(at));
+        if late > 2 * SECOND {
+            for plan in &mut self.plans {
+                plan.next_at = plan.next_at.saturating_add(late + SECOND / 2);
+            }
+        }
+    }
+
+    /// Stops all schedules, and returns the ends of the current faults.
+    pub(crate) fn stop(&mut self) -> Vec<Fault> {
+        self.plans.iter_mut().filter_map(|plan| plan.undo.take()).collect()
+    }
+
+    /// The next crash after the last operation, of as many nodes as the schedule allows; `None` if there are no more.
+    /// If clients wrote again after a crash, they may have replaced everything that it lost.
+    pub(crate) fn take_final_crash(
+        &mut self,
+        leader: &mut dyn FnMut() -> Option<NodeId>,
+    ) -> Option<Fault> {
+        let config = &self.config;
+        let plan = self.plans.iter_mut().find(|plan| plan.is_final_crash_due(config.n))?;
+        let mut nodes: Vec<NodeId> = (0..config.n).collect();
+        let most = plan
+            .schedule
+            .targets
+            .iter()
+            .max_by_key(|it| (it.count(config, &mut nodes), **it != Targets::Leader));
+        plan.schedule.targets = most.copied().into_iter().collect();
+        let fault = plan.draw(config, &[], leader);
+        fault.change.down().iter().for_each(|node| plan.crashed.insert(*node));
+        if fault.kind.damages_files || fault.change.down().is_empty() {
+            // Its role may have left no node to damage, and fewer than three nodes have no minority to crash.
+            plan.crashed = NodeSet::first(config.n);
+        }
+        Some(fault)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::model::protocol::Protocol;
+    use crate::support::time::MILLISECOND;
+
+    #[test]
+    fn the_steps_of_a_sequence_keep_their_order_and_their_roles() {
+        let step = |kind: &'static FaultKind, after, role| FaultSchedule {
+            kind,
+            directions: Directions { after, role: Some(role), ..Directions::NONE },
+            targets: vec![Targets::One],
+            value: 0,
+            interval: MILLISECOND,
+            duration: 100 * MILLISECOND,
+            at_message: false,
+        };
+        let sequence = [
+            step(&FaultKind::PAUSE, None, NodeRole::Follower),
+            step(&FaultKind::CRASH, Some(After::End), NodeRole::Same),
+            step(&FaultKind::COMPACT, Some(After::Start), NodeRole::Others),
+        ];
+        for (seed, n) in (0..200).zip((2..=5).cycle()) {
+            let config = Configuration::new(Protocol::Abd, n, n, n);
+            let mut nemesis = Nemesis::new(&sequence, &config, Seed(seed));
+            for leader in (0..n).cycle().take(10) {
+                let mut next = || nemesis.take_next(&mut || Some(leader)).unwrap().1;
+                let round: Vec<Fault> = (0..6).map(|_| next()).collect();
+                let [
+                    Change::Pause(paused),
+                    Change::Resume(_),
+                    Change::Kill { nodes, .. },
+                    Change::Maintain(asked, _),
+                ] = [0, 1, 2, 3].map(|step| &round[step].change)
+                else {
+                    panic!("{round:?}");
+                };
+                assert!(paused != &[leader] && nodes == paused && asked != paused, "{round:?}");
+                assert!(round[4].is_end && round[5].is_end, "{round:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_fault_ends_and_schedules_are_independent() {
+        let schedule = |kind: &'static FaultKind, interval, duration| FaultSchedule {
+            directions: kind.directions.clone(),
+            kind,
+            targets: Targets::of(kind.usual, false, false),
+            value: 1,
+            interval: interval * MILLISECOND,
+            duration: duration * MILLISECOND,
+            at_message: false,
+        };
+        let partition = schedule(&FaultKind::PARTITION, 100, 50);
+        let crash = schedule(&FaultKind::CRASH, 70, 30);
+        let run = |schedules: &[FaultSchedule]| {
+            let config = Configuration::new(Protocol::Abd, 5, 3, 3);
+            let mut nemesis = Nemesis::new(schedules, &config, Seed(7));
+            let mut faults = Vec::new();
+            while nemesis.next_at().is_some_and(|at| at < 10 * SECOND) {
+                faults.extend(nemesis.take_next(&mut || None));
+            }
+            faults.extend(nemesis.stop().into_iter().map(|fault| (10 * SECOND, fault)));
+            faults
+        };
+        let of = |faults: &[(Nanos, Fault)], kind: &FaultKind| -> Vec<(Nanos, Fault)> {
+            faults.iter().filter(|(_, fault)| fault.kind == kind).cloned().collect()
+        };
+        let both = run(&[partition.clone(), crash]);
+        assert!(both.is_sorted_by_key(|(at, _)| *at));
+        assert_eq!(of(&both, &FaultKind::PARTITION), run(&[partition]));
+        for kind in [&FaultKind::PARTITION, &FaultKind::CRASH] {
+            let faults = of(&both, kind);
+            assert!(faults.len() > 50);
+            for pair in faults.chunks(2) {
+                assert_eq!(pair[0].1.undo().as_ref(), Some(&pair[1].1));
+            }
+        }
+        let crashed: BTreeSet<_> =
+            of(&both, &FaultKind::CRASH).iter().map(|f| format!("{:?}", f.1)).collect();
+        assert!(crashed.len() > 10, "always the same nodes");
+    }
+
+    #[test]
+    fn faults_wait_for_a_message_and_affect_its_nodes() {
+        const KINDS: &[&str] = &["request-vote", "vote-granted"];
+        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
+        let (interval, duration) = (0, MILLISECOND);
+        let schedule = FaultSchedule {
+            directions: kind.directions.clone(),
+            kind,
+            targets,
+            value: 0,
+            interval,
+            duration,
+            at_message: true,
+        };
+        let config = Configuration::new(Protocol::Raft, 5, 3, 3);
+        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+        let (mut crashed, mut awaited) = (BTreeSet::new(), BTreeSet::new());
+        for round in 1..=40 {
+            let due = nemesis.next_at().expect("there is always a next fault");
+            awaited.extend(nemesis.message_to_await(KINDS));
+            assert!(nemesis.next_at() > Some(due), "it does not wait");
+            let now = round * SECOND;
+            nemesis.message_arrived(now, (2, 4));
+            // Each fault but the first replaces the one before.
+            for is_end in [true, false].into_iter().skip(usize::from(round == 1)) {
+                assert_eq!(nemesis.message_to_await(KINDS), None, "the message has arrived");
+                let (at, fault) = nemesis.take_next(&mut || None).expect("a fault is due");
+                assert_eq!((at, fault.is_end), (now, is_end));
+                crashed.extend(fault.change.down().to_vec());
+            }
+        }
+        assert_eq!(crashed, BTreeSet::from([2, 4]));
+        assert_eq!(awaited, KINDS.iter().copied().collect::<BTreeSet<_>>());
+    }
+
+    #[test]
+    fn slow_faults_leave_time_for_operations() {
+        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
+        let schedule = FaultSchedule {
+            directions: kind.directions.clone(),
+            kind,
+            targets,
+            value: 0,
+            interval: 9,
+            duration: 9,
+            at_message: false,
+        };
+        let config = Configuration::new(Protocol::Abd, 3, 2, 2);
+        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+        for (now, is_due) in [(SECOND, true), (3 * SECOND, false)] {
+            nemesis.postpone_overdue(now);
+            assert_eq!(nemesis.next_at() <= Some(now), is_due);
+        }
+    }
+
+    #[test]
+    fn the_final_crashes_end_for_all_targets_and_cluster_sizes() {
+        for (kind, n) in FaultKind::KINDS.iter().flat_map(|kind| (1..=7).map(|n| (*kind, n))) {
+            let config = Configuration::new(Protocol::Abd, n, n, n);
+            for subset in 1..1_u64 << kind.targets.len() {
+                let chosen = kind.targets.iter().enumerate().filter(|(i, _)| subset >> i & 1 == 1);
+                let targets = chosen.map(|(_, targets)| *targets).collect();
+                let (value, at_message) = (0, false);
+                let schedules = [FaultSchedule {
+                    directions: kind.directions.clone(),
+                    kind,
+                    targets,
+                    value,
+                    interval: 1,
+                    duration: 1,
+                    at_message,
+                }];
+                let mut nemesis = Nemesis::new(&schedules, &config, Seed(subset));
+                let mut crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(0)));
+                assert_eq!(crashes.nth(n.into()), None, "{n} nodes: {schedules:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_node_crashes_after_the_last_operation() {
+        let nodes = |kind: &'static FaultKind, targets: &[Targets]| {
+            let targets = targets.to_vec();
+            let (value, at_message) = (0, false);
+            let schedule = FaultSchedule {
+                directions: kind.directions.clone(),
+                kind,
+                targets,
+                value,
+                interval: 1,
+                duration: 1,
+                at_message,
+            };
+            let config = Configuration::new(Protocol::Abd, 5, 3, 3);
+            let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
+            let crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(3)));
+            crashes.map(|crash| crash.change.down().to_vec()).collect::<Vec<_>>()
+        };
+        let mut each = nodes(&FaultKind::CRASH, &[Targets::One]);
+        each.sort_unstable();
+        assert_eq!(each, [[0], [1], [2], [3], [4]]);
+        let all = [vec![0, 1, 2, 3, 4]];
+        assert_eq!(nodes(&FaultKind::CRASH, &[Targets::One, Targets::All, Targets::Leader]), all);
+        assert_eq!(nodes(&FaultKind::CRASH, &[Targets::Leader]), [[3]]);
+        assert_eq!(nodes(&FaultKind::WIPE, &[Targets::One, Targets::All]), all);
+        assert!(nodes(&FaultKind::WIPE, &[Targets::Minority]).is_empty());
+        assert!(nodes(&FaultKind::PAUSE, &[Targets::One]).is_empty());
+    }
+}

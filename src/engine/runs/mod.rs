@@ -1,0 +1,11 @@
+//! One run: executing it, recording its history, judging it and storing it.
+
+pub mod judge;
+pub mod life;
+pub mod record;
+pub mod run;
+pub mod source;
+pub mod store;
+pub mod timing;
+pub mod trace;
+pub mod verdict;

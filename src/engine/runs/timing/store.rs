@@ -1,0 +1,204 @@
+//! What the responses of a store showed besides values: its versions, errors that say that the test data does not exist,
+//! and whether it was still catching up at the end. The history in memory has none of these.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::model::client::{Action, Version};
+use crate::model::protocol::{Key, NodeId, NodeSet, Value};
+use crate::support::escape;
+use crate::support::time::{Nanos, show_duration};
+use crate::support::wording::counted;
+use crate::worlds::servers::CorruptionReport;
+
+/// The evidence of a run that its values do not carry.
+#[derive(Debug, Clone, Default)]
+pub struct StoreEvidence {
+    /// The first contradiction of each register, in the order of their occurrence.
+    pub(crate) contradictions: Vec<Contradiction>,
+    /// `None` if all nodes ended at the same version, or if they were not compared.
+    pub(crate) disagreement: Option<Disagreement>,
+    /// `None` unless a node still denied at the end that the test data exists.
+    pub(crate) absence: Option<Absence>,
+    /// The objects, other than registers, that lacked an acknowledged write at the end while the store showed no later
+    /// one either.
+    pub(crate) lagging: BTreeSet<Key>,
+    /// For the lists and registers of transactions that were written and read at the end, what they lacked then.
+    pub(crate) remains: BTreeMap<Key, Remains>,
+    /// For each round of final reads, and by the name of a key, the nodes that said that another shard has it.
+    pub(crate) of_other_shards: Vec<BTreeMap<String, NodeSet>>,
+    /// Whether Quorate relayed the links between the nodes, and no node ever used one.
+    pub(crate) are_nodes_unconnected: bool,
+    pub replicas: ReplicaComparison,
+    pub(crate) corruption_reports: Vec<CorruptionReport>,
+    /// The nodes that were down at the end because they refused to run with a damaged file.
+    pub refusing: NodeSet,
+    /// Whether Quorate has started the nodes, and only one of them ever led.
+    pub(crate) has_kept_its_leader: bool,
+    /// What the run was waiting for when it was stopped.
+    pub missing_writes: Option<MissingWrites>,
+    /// `None` if the nodes were simulated, or if the run could not pass anyway.
+    pub final_writes: Option<FinalWrites>,
+    /// A node that could no longer read a key at the end, with its error.
+    pub(crate) unreadable: Option<(NodeId, Key, &'static str)>,
+}
+
+/// The writes through each node with which a run has ended.
+#[derive(Debug, Clone, Default)]
+pub struct FinalWrites {
+    pub accepting: NodeSet,
+    /// The last error of each node that returned one.
+    pub(crate) errors: BTreeMap<NodeId, &'static str>,
+    /// Whether the cluster accepts writes as it did before the faults.
+    pub is_complete: bool,
+    pub waited: Nanos,
+}
+
+impl FinalWrites {
+    /// The nodes that accepted no write with their errors, as in `n1, n2 (read-only); n3 (timed-out)`.
+    pub fn refusals(&self, names: &[String]) -> String {
+        let mut by_error = BTreeMap::<&str, Vec<&str>>::new();
+        for (node, error) in self.errors.iter().filter(|(node, _)| !self.accepting.contains(**node))
+        {
+            by_error.entry(error).or_default().push(&names[usize::from(*node)]);
+        }
+        let all = by_error
+            .iter()
+            .map(|(error, nodes)| format!("{} ({})", nodes.join(", "), escape::line(error)));
+        all.collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// The acknowledged writes that no node returned in the last complete round of final reads. They may still arrive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct MissingWrites {
+    /// One for each key that lacks a write.
+    pub(crate) count: u64,
+    /// The time without writes and faults before that round.
+    pub(crate) waited_ns: Nanos,
+}
+
+impl MissingWrites {
+    pub(crate) fn amount(self) -> String {
+        format!("at least {}", counted(self.count, "acknowledged write"))
+    }
+}
+
+impl fmt::Display for MissingWrites {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} still missing after {}", self.amount(), show_duration(self.waited_ns))
+    }
+}
+
+/// The result of reading the replicas by the means of the system.
+#[derive(Debug, Clone, Default)]
+pub enum ReplicaComparison {
+    #[default]
+    NotCompared,
+    /// So many replicas were read.
+    Equal(usize),
+    Diverged(Divergence),
+    /// A node did not reach the position of the others, or could not be read.
+    Unsettled {
+        node: NodeId,
+        why: String,
+        waited: Nanos,
+    },
+}
+
+/// Two replicas that have applied the same part of the log, and differ.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Divergence {
+    pub(crate) nodes: [NodeId; 2],
+    pub(crate) position: String,
+    /// What differs, with its value on each node.
+    pub(crate) differences: BTreeMap<String, [Option<String>; 2]>,
+}
+
+impl Divergence {
+    /// Whether the same nodes differ in the same names. Their position may move on without any write.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.nodes == other.nodes && self.differences.keys().eq(other.differences.keys())
+    }
+}
+
+/// What the final reads found of a list or a register of transactions.
+#[derive(Debug, Clone)]
+pub(crate) struct Remains {
+    /// The acknowledged values that no read returned.
+    pub(crate) missing: Vec<Value>,
+    pub(crate) is_empty: bool,
+}
+
+/// A successful operation that returned the version of the value that it read or wrote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct VersionedOp {
+    pub(crate) process: u32,
+    pub(crate) node: NodeId,
+    pub(crate) is_write: bool,
+    pub(crate) value: Value,
+    pub(crate) version: Version,
+    /// The positions of its invocation and its completion in the history.
+    pub(crate) call: u32,
+    pub(crate) ret: u32,
+    /// The time of its completion.
+    pub(crate) at: Nanos,
+}
+
+impl VersionedOp {
+    /// The value that a successful operation on a register wrote or read, and whether it wrote it.
+    pub(crate) fn value_of(action: Action, read: Option<Value>) -> Option<(Value, bool)> {
+        match action {
+            Action::Write(value) | Action::Cas { new: value, .. } => Some((value, true)),
+            _ => read.map(|value| (value, false)),
+        }
+    }
+}
+
+/// Two operations on a register whose versions cannot both be right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Contradiction {
+    pub(crate) key: Key,
+    pub(crate) rule: BrokenRule,
+    /// In the order of their completions.
+    pub(crate) ops: [VersionedOp; 2],
+}
+
+/// How two operations contradict each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BrokenRule {
+    /// They have the same version, but different values.
+    TwoValues,
+    /// They have the same value, which was written once, but different versions.
+    TwoVersions,
+    /// The second began after the first had completed, but has a lower version.
+    Decrease,
+}
+
+/// The last reads of the register with the highest version, which did not agree.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Disagreement {
+    pub(crate) key: Key,
+    /// The nodes through which it was read, with the version; `None` if the register was empty there.
+    pub(crate) versions: Vec<(NodeId, Option<Version>)>,
+    /// The nodes through which it could not be read.
+    pub(crate) unread: Vec<NodeId>,
+    /// How long clients repeated these reads.
+    pub(crate) waited: Nanos,
+}
+
+/// The last responses of all nodes to a read, of which some say that the table or stream with the test data does not
+/// exist.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Absence {
+    /// The name of that error.
+    pub(crate) error: &'static str,
+    /// The nodes that returned it.
+    pub(crate) denying: Vec<NodeId>,
+    /// The nodes that did not respond.
+    pub(crate) silent: Vec<NodeId>,
+    /// Whether a node returned another error instead, or data in this or an earlier round of these reads.
+    pub(crate) is_disputed: bool,
+    /// The time since the last fault was healed.
+    pub(crate) waited: Nanos,
+}

@@ -1,0 +1,97 @@
+//! What a run found, assumed and left untested.
+
+use std::collections::BTreeSet;
+
+use quorate_checker::Anomaly;
+
+use crate::databases::settings::DatabaseConfig;
+use crate::model::client::Action;
+use crate::model::protocol::Object;
+use crate::runs::judge::{Grounds, Judged};
+use crate::runs::timing::Timing;
+use crate::runs::verdict::Tested;
+use crate::support::fit::fit;
+use crate::support::wording::counted;
+use crate::workloads::{Caveats, Expectation, RunSpec, Symptom};
+
+/// The number of error texts that are listed.
+const ERRORS_MAX: usize = 5;
+
+/// `database` is what the cluster simulates, if that is known.
+pub fn caveats_of_run(
+    (workload, database): (&RunSpec, Option<&DatabaseConfig>),
+    timing: &Timing,
+    result: &Judged,
+    grounds: Option<&Grounds>,
+) -> Caveats {
+    let (mut caveats, service) = (workload.caveats(database), &timing.service);
+    let anomalies: BTreeSet<Anomaly> =
+        result.violations.iter().map(|found| found.anomaly).collect();
+    if !anomalies.is_empty() {
+        caveats
+            .found
+            .push(anomalies.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "));
+    }
+    let losses = grounds.map(|grounds| grounds.durability).filter(|found| found.lost_writes > 0);
+    caveats.found.extend(losses.map(|found| found.loss()));
+    caveats.found.extend(result.symptoms.iter().map(symptom));
+    caveats.found.extend(service.store.missing_writes.map(|missing| missing.to_string()));
+    caveats.failures = error_counts(&service.frequent_failures());
+    caveats.failures.extend(error_counts(&service.frequent_errors()));
+    let refusals =
+        service.store.final_writes.as_ref().map(|writes| writes.refusals(&workload.node_names));
+    if let Some(refusals) = refusals.filter(|refusals| !refusals.is_empty()) {
+        caveats.failures.push(format!("final writes failed through {refusals}"));
+    }
+    for (kind, count) in &service.unconfirmed {
+        let faults = counted(*count, "unconfirmed fault");
+        caveats
+            .not_tested
+            .push(format!("{kind}: {faults}, not seen to take effect, and not counted"));
+    }
+    caveats.not_tested.extend(workload.real().and_then(|real| Tested::of(real).left_out()));
+    let has_kept_its_leader = service.store.has_kept_its_leader
+        || service.failovers.is_some_and(|counts| counts.changes == 0);
+    if has_kept_its_leader && workload.config.n > 1 && !workload.nemesis.is_empty() {
+        caveats
+            .not_tested
+            .push("a failover, since no other node was seen to become the leader".to_owned());
+    }
+    caveats.not_tested.extend(unchecked(workload, result));
+    caveats
+}
+
+/// What the history of a run says nothing about.
+fn unchecked(workload: &RunSpec, Judged { evidence, object, .. }: &Judged) -> Vec<String> {
+    let mut all = Vec::new();
+    if !evidence.failing_nodes.is_empty() {
+        let nodes = evidence.failing_nodes.join(", ");
+        all.push(format!(
+            "{nodes}: no operation succeeded there, so only the answers of the other nodes were checked"
+        ));
+    }
+    let unknown_adds = evidence.outcomes.get(Action::Add(0).name()).map_or(0, |adds| adds.info);
+    if workload.expect == Expectation::DURABLE && *object == Object::Counter && unknown_adds > 0 {
+        let adds = counted(unknown_adds, "add");
+        all.push(format!("losses that {adds} of unknown outcome could make up for"));
+    }
+    if evidence.unexplained > 0 {
+        let rejected = counted(evidence.unexplained, "compare-and-set");
+        all.push(format!(
+            "whether {rejected} had to fail: the responses did not say which value was found"
+        ));
+    }
+    all
+}
+
+pub fn symptom((symptom, times): (Symptom, u64)) -> String {
+    format!("{}, {}: {}", symptom.name(), counted(times, "time"), symptom.meaning())
+}
+
+/// A line for each of the first errors.
+pub fn error_counts(errors: &[(&str, u64)]) -> Vec<String> {
+    let (listed, others) = errors.split_at(errors.len().min(ERRORS_MAX));
+    let others = (!others.is_empty())
+        .then(|| format!("and {}", counted(others.len() as u64, "other error")));
+    listed.iter().map(|(text, count)| format!("{count} × {}", fit(text))).chain(others).collect()
+}

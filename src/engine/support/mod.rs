@@ -1,0 +1,18 @@
+//! Helpers that know nothing of clusters or consistency.
+
+pub mod escape;
+pub mod feature;
+pub mod fit;
+pub(crate) mod format;
+pub mod leftovers;
+pub mod machine;
+pub mod memory;
+pub mod process;
+pub mod rng;
+pub mod sort;
+pub mod statistics;
+pub mod text;
+pub mod time;
+pub mod toml_text;
+pub mod version;
+pub mod wording;

@@ -1,0 +1,105 @@
+//! What a result leaves open. It is stored with the result, so that every command and page shows the same.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::RunSpec;
+use crate::databases::live::{Existing, RealCluster};
+use crate::databases::settings::{Assumption, DatabaseConfig};
+use crate::model::nemesis::FaultKind;
+use crate::model::promise::{Hazards, promise};
+use crate::model::protocol::Durability;
+use crate::worlds::Target;
+
+/// A power failure is a crash that tests more, so it is a kind of fault of its own.
+pub(crate) const POWER_FAILURE: &str = "power failure";
+
+const UNSYNCED_WRITES: &str = "power failures. They can lose writes here, because writes are acknowledged before they are on \
+                              disk. To test them, add --nemesis power-failure.";
+
+/// What a reader has to know besides the headline. These texts are for people, and decide nothing.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Caveats {
+    /// What went wrong, whether or not the guarantee allows it.
+    pub found: Vec<String>,
+    /// Why operations did not succeed.
+    pub failures: Vec<String>,
+    pub not_tested: Vec<String>,
+    pub assumes: Vec<String>,
+}
+
+impl Caveats {
+    pub const NONE: &Self = &Self {
+        found: Vec::new(),
+        failures: Vec::new(),
+        not_tested: Vec::new(),
+        assumes: Vec::new(),
+    };
+
+    pub fn lists_mut(&mut self) -> [&mut Vec<String>; 4] {
+        let Self { found, failures, not_tested, assumes } = self;
+        [found, failures, not_tested, assumes]
+    }
+}
+
+impl RunSpec {
+    /// The caveats that all runs of this workload have. `database` is what its cluster simulates, if that is known.
+    pub fn caveats(&self, database: Option<&DatabaseConfig>) -> Caveats {
+        let mut not_tested = Vec::new();
+        if self.config.durability != Durability::SyncBeforeAck && !self.hazards().lost_unsynced {
+            not_tested.push(UNSYNCED_WRITES.to_owned());
+        }
+        if self.nemesis.iter().any(|fault| *fault.kind == FaultKind::PARTITION)
+            && let Some(electors) = self.real().and_then(RealCluster::unreached_electors)
+        {
+            not_tested.push(format!("partitions from {electors}, which were out of reach"));
+        }
+        let assumes = self.assumptions(database).iter().map(ToString::to_string).collect();
+        Caveats { not_tested, assumes, ..Caveats::default() }
+    }
+
+    /// Whether the guarantee only holds if clocks agree.
+    pub(crate) fn needs_clocks(&self) -> bool {
+        self.assumptions(None).iter().any(|one| one.name == Assumption::CLOCKS)
+    }
+
+    /// What the guarantee takes for granted.
+    fn assumptions(&self, database: Option<&DatabaseConfig>) -> Vec<Assumption> {
+        let hazards = self.hazards();
+        let of_database = |config: &DatabaseConfig, hazards: Hazards| {
+            config.choice().map(|choice| choice.assumptions(hazards)).unwrap_or_default()
+        };
+        let mut all = match (&self.target, database) {
+            (Target::Simulated, Some(database)) => return of_database(database, hazards),
+            (Target::Simulated, None) => Assumption::general(hazards, |hazards| {
+                Some(promise(&self.config, hazards).condition)
+            }),
+            // Each run of a varied workload has a guarantee of its own.
+            (Target::Installed(real) | Target::Existing(Existing { real, .. }), _)
+                if self.varied.is_empty() =>
+            {
+                let of_settings =
+                    real.terms(self.config.n).map(|config| of_database(&config, hazards));
+                // The others are about the failures that a cluster survives, which a run shows by itself.
+                let of_guarantee =
+                    of_settings.into_iter().flatten().filter(|one| one.otherwise.is_some());
+                of_guarantee.chain(real.relied_on()).collect()
+            }
+            _ => Vec::new(),
+        };
+        let guarantee = self.promise_of_store().condition;
+        all.retain(|one| one.matters_for(guarantee));
+        all
+    }
+
+    /// The kinds of faults that it injects.
+    pub(crate) fn fault_kinds(&self) -> BTreeSet<String> {
+        let kinds = self.nemesis.iter().map(|fault| match fault.value {
+            1.. if *fault.kind == FaultKind::CRASH => POWER_FAILURE,
+            _ => fault.kind.name,
+        });
+        kinds.map(str::to_owned).collect()
+    }
+}

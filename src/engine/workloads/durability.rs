@@ -1,0 +1,201 @@
+//! Durability, a guarantee beside the consistency level: no acknowledged write is lost.
+
+use quorate_checker::{Anomaly, Isolation};
+
+use super::file::File;
+use super::{Expectation, RunSpec, WorkloadError};
+use crate::databases::live::Existing;
+use crate::model::nemesis::FaultKind;
+use crate::model::promise::{Condition, keeps_acknowledged, reads_meet_writes};
+use crate::model::protocol::{Configuration, Contact, Object, Protocol, Setting};
+use crate::worlds::Target;
+
+/// What a cluster says about acknowledged writes, under the faults of a workload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DurabilityPromise {
+    /// They survive, as `quorate explain` says.
+    Guaranteed,
+    /// A failover, a slow clock, or the loss of unsynced or wiped data may lose some.
+    NotGuaranteed,
+    /// Nothing is known, as of an external program that only declares eventual consistency.
+    Unstated,
+}
+
+/// How a run tests durability.
+#[derive(Debug, Clone, Copy)]
+pub struct DurabilityTest {
+    pub(crate) promise: DurabilityPromise,
+    /// Whether the workload has `expect = "durable"`.
+    pub(crate) is_expected: bool,
+    /// Whether the consistency level allows stale reads. If it does not, every loss also violates that level.
+    pub(crate) allows_stale_reads: bool,
+}
+
+impl DurabilityTest {
+    /// Whether a lost write fails the run.
+    pub(crate) fn is_required(self) -> bool {
+        self.is_expected || self.promise == DurabilityPromise::Guaranteed
+    }
+
+    /// Whether a lost write fails the run, and only the final reads can show one.
+    pub fn needs_final_reads(self) -> bool {
+        self.is_required() && self.allows_stale_reads
+    }
+}
+
+impl RunSpec {
+    /// What is guaranteed and expected of acknowledged writes.
+    pub fn durability(&self) -> DurabilityTest {
+        let condition = self.promise().condition;
+        DurabilityTest {
+            promise: self.durability_promise(condition),
+            is_expected: self.expect == Expectation::DURABLE,
+            allows_stale_reads: !condition.forbids(Anomaly::StaleRead)
+                || self.may_read_old_versions(condition),
+        }
+    }
+
+    /// Whether transactions on lists or registers have an isolation level that ignores real time.
+    fn may_read_old_versions(&self, condition: Condition) -> bool {
+        let real_time = [Isolation::StrictSerializable, Isolation::StrongSnapshotIsolation];
+        matches!(self.clients.registers.object, Object::List | Object::RwRegister)
+            && matches!(condition, Condition::Isolated(level) if !real_time.contains(&level))
+    }
+
+    fn durability_promise(&self, condition: Condition) -> DurabilityPromise {
+        let includes_it = matches!(condition, Condition::StrongEventual | Condition::AtLeastOnce)
+            || condition.forbids(Anomaly::LostWrite);
+        if includes_it && !self.may_read_old_versions(condition) {
+            return DurabilityPromise::Guaranteed;
+        }
+        if self.has_declared_guarantee() {
+            return DurabilityPromise::Unstated;
+        }
+        let hazards = self.hazards();
+        let has_guarantee = condition > Condition::WrittenValues;
+        let has_timestamps =
+            !self.is_real() && matches!(self.config.protocol, Protocol::Lww | Protocol::Sloppy);
+        match self.modelled_config().as_ref().and_then(keeps_acknowledged) {
+            Some(true) if has_guarantee && self.model_has_guarantee() => {
+                DurabilityPromise::Guaranteed
+            }
+            Some(_) => DurabilityPromise::NotGuaranteed,
+            None if !has_guarantee && (hazards.wiped || hazards.lost_unsynced) => {
+                DurabilityPromise::NotGuaranteed
+            }
+            // A write with the timestamp of a slow clock loses to an older one.
+            None if hazards.clock_skew && has_timestamps => DurabilityPromise::NotGuaranteed,
+            None => DurabilityPromise::Unstated,
+        }
+    }
+
+    /// The simulated cluster, or the one by which `quorate explain` answers for a real system.
+    fn modelled_config(&self) -> Option<Configuration> {
+        match &self.target {
+            Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
+                real.terms(self.config.n)?.choice().ok()?.config().ok()
+            }
+            Target::Program(_) => None,
+            Target::Simulated => Some(self.config.clone()),
+        }
+    }
+
+    /// Whether `quorate explain` guarantees anything. A real system may document more, such as convergence after a
+    /// crash that loses writes.
+    fn model_has_guarantee(&self) -> bool {
+        let mut hazards = self.hazards();
+        hazards.lost_unsynced |= self.kills_deferred_writes();
+        let explained = || self.real()?.terms(self.config.n)?.choice().ok()?.promise(hazards);
+        explained().is_none_or(|promise| promise.condition > Condition::WrittenValues)
+    }
+
+    fn kills(&self) -> bool {
+        let kills = |kind: &FaultKind| {
+            *kind == FaultKind::CRASH || *kind == FaultKind::FULL_DISKS || kind.damages_files
+        };
+        self.nemesis.iter().any(|fault| kills(fault.kind))
+    }
+
+    /// Whether it kills nodes of a real system whose settings let it keep the latest writes in memory.
+    pub(crate) fn kills_buffered_writes(&self) -> bool {
+        let buffers = || {
+            let config = self.real()?.terms(self.config.n)?;
+            Some(config.choice().ok()?.translate().ok()?.differences.buffers_writes)
+        };
+        self.kills_deferred_writes() || self.kills() && buffers() == Some(true)
+    }
+
+    /// Whether it kills nodes of a real system that may not have handed an acknowledged write to the kernel yet.
+    fn kills_deferred_writes(&self) -> bool {
+        self.kills()
+            && self.real().is_some_and(|real| (real.system.internals.defers_writes)(real.spec()))
+    }
+
+    /// Whether every read finds what a write quorum holds, whichever node it goes through.
+    pub(crate) fn every_read_reaches_a_copy(&self) -> bool {
+        let config = &self.config;
+        let has_plain_quorums = config.protocol.has(Setting::R)
+            && config.protocol != Protocol::Sloppy
+            && config.levels.is_none();
+        !self.is_real()
+            && (has_plain_quorums && reads_meet_writes(config)
+                || self.promise().condition.forbids(Anomaly::StaleRead))
+    }
+
+    /// Whether reads through all nodes find a write that only one replica holds. Without a leader, each node may ask
+    /// other replicas than that one.
+    pub(crate) fn reads_reach_every_replica(&self) -> bool {
+        let Some(config) = self.modelled_config() else { return true };
+        // A simulated node that asks all replicas gets its own answer first.
+        let asks_itself = !self.is_real() && config.contact == Contact::All;
+        !config.protocol.has(Setting::R)
+            || config.protocol != Protocol::Sloppy && (asks_itself || reads_meet_writes(&config))
+    }
+}
+
+/// Rejects `expect = "durable"` for a workload whose runs could not show a loss.
+pub(super) fn check(file: &File, workload: &RunSpec) -> Result<(), WorkloadError> {
+    why_untestable(workload).map_or(Ok(()), |problem| Err(file.error("expect", problem)))
+}
+
+pub(super) fn why_untestable(workload: &RunSpec) -> Option<String> {
+    if workload.expect != Expectation::DURABLE {
+        return None;
+    }
+    let problem = match workload.clients.registers.object {
+        Object::Queue | Object::Log => return None,
+        Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister
+            if workload.clients.final_reads =>
+        {
+            return None;
+        }
+        Object::Register | Object::Counter | Object::Set | Object::List | Object::RwRegister => {
+            "only final reads can show a lost write; expected final_reads = true in [clients]"
+                .to_owned()
+        }
+        object => format!(
+            "durability is not checked for object = \"{}\"; expected a register, counter, set, queue, log, list or rw-register",
+            object.name()
+        ),
+    };
+    Some(problem)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_kill_in_a_mode_that_buffers_writes_may_take_all_data() {
+        let may = |write: &str, fault: &str| {
+            let text = format!(
+                "[system]\nname = \"postgresql\"\nwrite = \"{write}\"\n[[nemesis]]\nfault = \"{fault}\""
+            );
+            let file = File::parse(std::path::Path::new("test.toml"), &text).unwrap();
+            file.to_spec().unwrap().kills_buffered_writes()
+        };
+        assert!(may("off", "crash"));
+        assert!(!may("off", "pause") && !may("local", "crash") && !may("on", "crash"));
+    }
+}

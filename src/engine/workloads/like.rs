@@ -1,0 +1,143 @@
+//! The simulated cluster that models a database with its settings, and what that cluster guarantees.
+
+use super::{File, Remedies, RunSpec};
+use crate::databases::config_in_modes;
+use crate::databases::live::RealCluster;
+use crate::databases::settings::{Assumption, DatabaseConfig, DatabaseSettings, Differences};
+use crate::model::nemesis::{FaultKind, Targets};
+use crate::model::promise::{Condition, Hazards, Promise, Survived};
+use crate::model::protocol::Configuration;
+
+/// The properties of a system's configuration that the cluster of a workload models.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ModeledSystem {
+    /// The settings as users of the system write them.
+    pub settings: String,
+    /// The changes that would strengthen its guarantee.
+    pub remedies: Remedies,
+    /// How many failures it survives; `None` if it has too many quorums to compute this.
+    pub survived: Option<Survived>,
+    /// How it differs from the cluster that models it.
+    pub differences: Differences,
+}
+
+impl DatabaseSettings<'_> {
+    /// The cluster as the simulator configures it.
+    ///
+    /// # Errors
+    /// If the configuration is impossible.
+    pub fn config(&self) -> Result<Configuration, String> {
+        let workload =
+            File::of_model(self.system.name.to_owned(), &self.model()?).to_simulated_spec();
+        workload.map(|workload| workload.config).map_err(|error| error.to_string())
+    }
+
+    /// What it guarantees under these hazards; `None` if it is impossible.
+    pub fn promise(&self, hazards: Hazards) -> Option<Promise> {
+        Some(self.promise_of(&self.config().ok()?, self.model().ok()?.differences, hazards))
+    }
+
+    /// What its guarantee under these hazards, and its rule, take for granted if each replica has a node.
+    pub fn assumptions(&self, hazards: Hazards) -> Vec<Assumption> {
+        self.assumptions_of(&self.topology(), hazards, |hazards| {
+            Some(self.promise(hazards)?.condition)
+        })
+    }
+}
+
+impl RunSpec {
+    /// Names the workload after the configuration that its cluster models, and takes over the suggested changes.
+    pub(super) fn set_like(&mut self, terms: &DatabaseConfig) {
+        if let Ok(choice) = terms.choice()
+            && let Ok(model) = choice.model()
+        {
+            let (remedies, survived) = (choice.remedies(self.hazards()), choice.survived());
+            self.name = choice.to_string();
+            let (settings, differences) = (choice.settings(), model.differences);
+            self.like = Some(ModeledSystem { settings, remedies, survived, differences });
+        }
+    }
+
+    /// The simulated cluster that models this workload's real system, under the same kinds of faults.
+    ///
+    /// # Errors
+    /// If there is no such model, with the reason as a clause.
+    pub fn model(&self) -> Result<Self, String> {
+        let Some(real @ RealCluster { system, modes, .. }) = self.real() else {
+            return Err("the protocol of an external program is unknown".to_owned());
+        };
+        let name = system.facts().name;
+        let terms = config_in_modes(real, self.config.n).ok_or_else(|| {
+            format!("{name} with read = {} and write = {} has no model", modes.read, modes.write)
+        })?;
+        let mut file = File::default();
+        let model = file.like(&terms).and_then(|_| file.to_simulated_spec());
+        let mut model = model.map_err(|error| error.to_string())?;
+        let buffers = model.like.as_ref().is_some_and(|like| like.differences.buffers_writes);
+        model.nemesis.clone_from(&self.nemesis);
+        for fault in &mut model.nemesis {
+            // The search finds the leader by its steps.
+            for targets in fault.targets.iter_mut().filter(|it| **it == Targets::Leader) {
+                *targets = Targets::One;
+            }
+            fault.value |= u64::from(buffers && fault.kind == &FaultKind::CRASH);
+        }
+        Ok(model)
+    }
+}
+
+impl RealCluster {
+    /// The strongest guarantee that the system documents or its settings allow, and the assumption on which the one
+    /// differs from the other; `None` if they are the same.
+    pub fn conditional_guarantee(&self) -> Option<(Condition, Assumption)> {
+        let (config, own) =
+            (self.database_config()?, self.system.db.promise(self.modes, &self.spec).condition);
+        let choice = config.choice().ok()?;
+        let explained = choice.promise(Hazards::default())?.condition;
+        if let Some(assumption) = self.relied_on().filter(|_| own > explained) {
+            return Some((own, assumption.or_else(explained)));
+        }
+        let mut assumptions = choice.assumptions(Hazards::default()).into_iter();
+        Some((explained, assumptions.find(|one| one.otherwise == Some(own))?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::databases::MODELLED_SYSTEMS;
+    use crate::databases::settings::DatabaseSetting;
+
+    #[test]
+    fn every_system_means_something_that_runs() {
+        for system in MODELLED_SYSTEMS {
+            for n in ["1", "2", "3", "5"] {
+                let (name, replicas) = (system.name.to_owned(), n.parse().unwrap());
+                let config = DatabaseConfig { system: name, replicas, settings: Vec::new() };
+                config
+                    .choice()
+                    .unwrap()
+                    .config()
+                    .unwrap_or_else(|error| panic!("{config:?}: {error}"));
+            }
+        }
+    }
+
+    #[test]
+    fn the_text_of_a_translation_is_the_same_cluster() {
+        for system in MODELLED_SYSTEMS {
+            for replicas in ["3", "east=2,the west=3"] {
+                let (name, replicas) = (system.name.to_owned(), replicas.parse().unwrap());
+                let config = DatabaseConfig { system: name, replicas, settings: Vec::new() };
+                let levels = |setting: &DatabaseSetting| matches!(setting.option, "read" | "write");
+                for choice in config.choice().unwrap().variations(levels) {
+                    let Ok(translation) = choice.translate() else { continue };
+                    let text = format!("[cluster]\n{}", translation.cluster);
+                    let workload = File::parse("".as_ref(), &text).unwrap().to_simulated_spec();
+                    let config = workload.ok().map(|workload| workload.config);
+                    assert_eq!(config, choice.config().ok(), "{choice}");
+                }
+            }
+        }
+    }
+}

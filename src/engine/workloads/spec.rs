@@ -1,0 +1,177 @@
+//! The description of a run.
+
+use std::collections::BTreeSet;
+
+use super::{Aspect, Clients, Expectation, ModeledSystem, NeedsRegisters, Schedule, name, objects};
+use crate::cluster::own_server::OwnServer;
+use crate::databases::live::{Existing, RealCluster};
+use crate::model::generator::Writers;
+use crate::model::nemesis::{FaultKind, FaultSchedule};
+use crate::model::promise::{Hazards, Promise, Survived, promise, survived};
+use crate::model::protocol::{Configuration, Object};
+use crate::support::time::Nanos;
+use crate::worlds::live::{LiveSettings, LiveSpec};
+use crate::worlds::program::Program;
+use crate::worlds::scheduler::{Script, ScriptLine};
+use crate::worlds::sim::SimSettings;
+use crate::worlds::{Target, WorldKind};
+
+/// Everything about a run but its seed, with a value for every setting. [`File::to_spec`](super::File::to_spec) makes one
+/// from what a user has written, and campaigns change copies of it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RunSpec {
+    /// From the file, the file name, or the configuration that was requested.
+    pub name: String,
+    pub about: String,
+
+    // The cluster.
+    pub target: Target,
+    /// The protocol and its quorums. For real nodes, only their number and their data centres matter.
+    pub config: Configuration,
+    /// The database that a simulated cluster models, if any.
+    pub like: Option<ModeledSystem>,
+    pub node_names: Vec<String>,
+
+    // Where it runs.
+    /// The network and the disks. Real ones may be slower.
+    pub sim: SimSettings,
+    pub live: LiveSettings,
+
+    // The load and the faults.
+    pub clients: Clients,
+    pub nemesis: Vec<FaultSchedule>,
+    /// Whether faults of different kinds may be active at once on a cluster that already runs; `None` for the default.
+    pub overlap: Option<bool>,
+    /// What steers the simulator besides the seed.
+    pub schedule: Schedule,
+    /// A script of the whole run. If there is one, clients, simulator settings and faults are ignored.
+    pub script: Option<Script>,
+    /// What each run of a campaign draws anew; empty unless Quorate starts a real system.
+    pub varied: BTreeSet<Aspect>,
+
+    // What counts as a pass.
+    pub expect: Expectation,
+    /// The longest time without a successful read, or without a successful write.
+    pub max_downtime: Option<Nanos>,
+}
+
+impl RunSpec {
+    /// The cluster of a real system, whoever starts it.
+    pub fn real(&self) -> Option<&RealCluster> {
+        self.target.real()
+    }
+
+    pub fn existing(&self) -> Option<&Existing> {
+        self.target.existing()
+    }
+
+    pub fn program(&self) -> Option<&Program> {
+        self.target.program()
+    }
+
+    /// The server of the user that the table `server` describes, if any.
+    pub fn own_server(&self) -> Option<&OwnServer> {
+        self.real()?.spec.server.as_deref()
+    }
+
+    /// The command of the user's client, if it replaces Quorate's.
+    pub fn client_program(&self) -> Option<&str> {
+        self.real()?.spec.clients.program.as_deref()
+    }
+
+    /// Whether the user declares the guarantee, since Quorate does not know the system.
+    pub fn has_declared_guarantee(&self) -> bool {
+        self.target.is_program() || self.real().is_some_and(|real| real.spec.promised.is_some())
+    }
+
+    pub(crate) fn has_fault(&self, kind: &FaultKind) -> bool {
+        self.nemesis.iter().any(|fault| fault.kind == kind)
+    }
+
+    /// The part that a world of processes needs. `world` only matters for Quorate's own nodes.
+    pub(crate) fn for_world(&self, world: WorldKind) -> LiveSpec<'_> {
+        LiveSpec {
+            target: &self.target,
+            world,
+            node_names: &self.node_names,
+            hazards: self.hazards_to_prepare(),
+            clients: self.clients.count,
+            settings: &self.sim,
+            live: self.live,
+        }
+    }
+
+    /// The guarantee of the configuration: by theory, by the system's documentation, or as the workload states it.
+    pub fn promise(&self) -> Promise {
+        objects::promise(&self.clients, self.promise_of_store())
+    }
+
+    pub(super) fn promise_of_store(&self) -> Promise {
+        match &self.target {
+            Target::Installed(system) | Target::Existing(Existing { real: system, .. }) => {
+                self.promise_of_system(system)
+            }
+            Target::Program(program) => program.promise(),
+            Target::Simulated => {
+                let promise = promise(&self.config, self.hazards());
+                let remedy = self.like.as_ref().map(|like| like.remedies.to_string());
+                let remedy = remedy.filter(|_| self.config.levels.is_none());
+                let differences = self.like.as_ref().map(|like| like.differences);
+                let promise = differences.unwrap_or_default().apply(promise);
+                Promise { remedy: remedy.unwrap_or(promise.remedy), ..promise }
+            }
+        }
+    }
+
+    /// Whether the nodes are those of a real system or an external program, which cannot be simulated.
+    pub fn is_real(&self) -> bool {
+        !matches!(&self.target, Target::Simulated)
+    }
+
+    /// How many failures the cluster survives; `None` if it has too many quorums to compute this.
+    pub fn survived(&self) -> Option<Survived> {
+        self.like.as_ref().map_or_else(|| survived(&self.config), |like| like.survived)
+    }
+
+    /// Whether the name already describes the cluster, so that a title need not repeat it.
+    pub fn is_named_after_cluster(&self) -> bool {
+        self.like.is_some() || self.name == name::of_cluster(&self.config)
+    }
+
+    /// Fails if clients operate on anything but registers. `what` names the feature that needs them.
+    pub fn need_registers(&self, what: &str) -> Result<(), NeedsRegisters> {
+        match self.clients.registers.object {
+            Object::Register => Ok(()),
+            object => Err(NeedsRegisters { what: what.to_owned(), object: object.name() }),
+        }
+    }
+
+    /// The hazards that a real system is started for. Disks can only fill up if each node has its own, as for power
+    /// failures.
+    pub fn hazards_to_prepare(&self) -> Hazards {
+        let (hazards, fills) =
+            (self.hazards(), self.nemesis.iter().any(|it| *it.kind == FaultKind::FULL_DISKS));
+        Hazards { lost_unsynced: hazards.lost_unsynced || fills, ..hazards }
+    }
+
+    /// The hazards in this workload that affect what is guaranteed.
+    pub fn hazards(&self) -> Hazards {
+        let many_writers = self.clients.registers.writers == Writers::All;
+        let object = self.clients.registers.object;
+        let lost_unsynced = self.like.as_ref().is_some_and(|like| like.differences.buffers_writes)
+            || self.kills_buffers();
+        let mut hazards = Hazards { lost_unsynced, many_writers, object, ..Hazards::default() };
+        for line in self.script.iter().flat_map(Script::lines) {
+            match line {
+                ScriptLine::Crash { lose_unsynced, .. } => hazards.lost_unsynced |= lose_unsynced,
+                ScriptLine::Wipe(_) => hazards.wiped = true,
+                ScriptLine::SetClock { .. } => hazards.clock_skew = true,
+                _ => {}
+            }
+        }
+        for fault in &self.nemesis {
+            (fault.kind.endangers)(&mut hazards, fault.value);
+        }
+        hazards
+    }
+}

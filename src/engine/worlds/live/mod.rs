@@ -1,0 +1,511 @@
+//! Live worlds: real processes, disks, links and time.
+//!
+//! One thread drives the run and never waits for a client: it passes each operation to the client's task.
+//! Clients and links run on other threads. A completion gets its timestamp where it arrives.
+
+mod alarm;
+mod background;
+mod certificates;
+mod client_program;
+mod clients;
+mod cluster_network;
+mod connection;
+mod delay;
+mod direct;
+mod error;
+mod existing;
+mod external_store;
+mod faketime;
+mod filter;
+mod first_requests;
+mod hosts;
+mod http;
+mod installed;
+mod leaders;
+mod links;
+mod maelstrom;
+mod merged_log;
+pub mod netns;
+mod nodes;
+mod patient;
+mod power;
+mod programs;
+mod remote;
+mod rootless;
+mod shared_ledger;
+mod stdout;
+mod testbed;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::time::{Duration, Instant};
+
+pub use clients::Clients;
+pub use error::LiveError;
+pub use existing::{
+    Found, PodFault, Search, check_nodes_exist, current_context, discover, measure,
+    remove_registers,
+};
+pub use existing::{Members, NodeLatencies};
+pub use external_store::ExternalStore;
+pub use hosts::LOGS;
+pub(crate) use installed::can_slow_disks;
+pub use links::{Cut, Links};
+pub use maelstrom::{Fate, LoggedMessage, MESSAGE_LOG};
+pub use merged_log::{LEADER, LogLine, MERGED_LOG, NEMESIS};
+pub use power::enter_own_mounts;
+pub(crate) use power::has_own_mounts;
+pub use power::missing_for_own_disks;
+pub use remote::RemoteSettings;
+pub use rootless::{enter_user_namespace, is_rootless};
+pub(crate) use testbed::Testbed;
+
+use connection::NodeClient;
+use existing::ExistingNodes;
+use hosts::Hosts;
+use http::HttpNodes;
+use installed::Installed;
+use maelstrom::Maelstrom;
+use merged_log::MergedLog;
+use nodes::EmbeddedNodes;
+use patient::PatientClient;
+
+use quorate_checker::Cancel;
+
+use super::servers::Servers;
+use super::sim::SimSettings;
+use super::{Completion, Target, Traffic, TrafficTimeline, World, WorldError, WorldKind};
+use crate::model::client::{Client, Operation, Request, Response};
+use crate::model::nemesis::{Change, Link};
+use crate::model::promise::Hazards;
+use crate::model::protocol::{NodeId, NodeSet};
+use crate::support::leftovers::{self, TempDir};
+use crate::support::process::end_orphans;
+use crate::support::rng::Seed;
+use crate::support::time::{MILLISECOND, Nanos, SECOND};
+use crate::worlds::program::Interface;
+
+/// The directory of the nodes' disks, relative to the run directory.
+pub const DISKS: &str = "disks";
+/// The longest wait before polling for other work.
+const PULSE: Nanos = 20 * MILLISECOND;
+
+/// The threads for the clients of a cluster that already runs. A login hashes the password, and after a failover all
+/// clients log in at once. On one thread of a busy machine, they would hold each other up for seconds.
+const LOGIN_THREADS: usize = 16;
+
+/// Paths that the nodes of a run need.
+#[derive(Debug, Clone)]
+pub struct RunPaths {
+    /// This program, which runs a node if called with `node`.
+    pub program: PathBuf,
+    /// The run directory, for logs and disks. Created if missing.
+    pub dir: PathBuf,
+    /// The workload file.
+    pub workload: PathBuf,
+    /// The hosts of the nodes, for the `remote` world.
+    pub remote: Option<RemoteSettings>,
+    /// Ends the wait for nodes that are starting.
+    pub cancel: Cancel,
+}
+
+impl RunPaths {
+    /// Uses `dir` as the run directory, with the workload in `workload.toml`.
+    pub fn new(program: PathBuf, dir: PathBuf) -> Self {
+        let workload = dir.join("workload.toml");
+        Self { program, dir, workload, remote: None, cancel: Cancel::NEVER }
+    }
+}
+
+/// Settings of live worlds only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LiveSettings {
+    /// Whether to fsync. Without it, no write survives a power failure.
+    pub fsync: bool,
+    /// How links are cut.
+    pub cut: Cut,
+    /// Whether embedded nodes and their clients use mutual TLS.
+    pub tls: bool,
+    /// Time limit for a node to become ready, in nanoseconds.
+    pub start_timeout: Nanos,
+}
+
+impl LiveSettings {
+    /// The defaults.
+    pub const USUAL: Self =
+        Self { fsync: true, cut: Cut::Drop, tls: false, start_timeout: 120 * SECOND };
+
+    fn start_timeout(self) -> Duration {
+        Duration::from_nanos(self.start_timeout)
+    }
+}
+
+/// Removes what killed runs have left on this machine: processes, network namespaces, and node data, in `store`
+/// and in any other directory of a run. Returns what was removed.
+pub fn remove_left_behind(store: &Path) -> Vec<String> {
+    let mut left = end_orphans();
+    left.extend(netns::remove_left_behind());
+    let dirs = leftovers::remove_left_behind(store);
+    left.extend(dirs.into_iter().map(|dir| dir.display().to_string()));
+    left
+}
+
+/// Creates the directory for node data, after removing the leftovers of killed runs.
+fn make_disks(dir: &Path) -> Result<TempDir, LiveError> {
+    for left in remove_left_behind(dir.parent().unwrap_or(dir)) {
+        tracing::info!(left, "removed leftovers of a killed run");
+    }
+    let disks = dir.join(DISKS);
+    hosts::make_dir(dir)?;
+    TempDir::new(&disks).map_err(|error| LiveError::Dir { dir: disks, error })
+}
+
+/// An event from a background thread.
+#[derive(Debug)]
+enum Event {
+    /// An operation completed.
+    Learned(Nanos, Completion),
+    /// The response to an operation that had timed out.
+    Late(Operation, Response),
+    /// A node is listening.
+    Listens(NodeId),
+    /// A process has exited or closed its standard output.
+    Ended(NodeId, u32),
+    /// A node has sent the first message of this kind.
+    MessageKind(&'static str),
+    /// The awaited message has arrived over this link.
+    Awaited(Link),
+}
+
+/// The part of a run's description that a live world needs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LiveSpec<'r> {
+    pub(crate) target: &'r Target,
+    /// Where Quorate's own nodes run.
+    pub(crate) world: WorldKind,
+    pub(crate) node_names: &'r [String],
+    /// The hazards to prepare for: clocks are skewed by a library, and power failures need separate disks.
+    pub(crate) hazards: Hazards,
+    /// The number of clients.
+    pub(crate) clients: u32,
+    /// Its latencies are minimums: real links and disks may be slower.
+    pub(crate) settings: &'r SimSettings,
+    pub(crate) live: LiveSettings,
+}
+
+/// What a run records besides its history.
+#[derive(Debug)]
+struct Story {
+    log: MergedLog,
+    /// The wall-clock time at which the history begins.
+    origin: String,
+    names: Vec<String>,
+    /// The nodes that led at the last look.
+    leaders: NodeSet,
+}
+
+impl Story {
+    fn note_leaders(&mut self, leaders: NodeSet) {
+        if std::mem::replace(&mut self.leaders, leaders) != leaders {
+            let names: Vec<&str> = leaders.iter().map(|id| &*self.names[usize::from(id)]).collect();
+            self.log.note(
+                LEADER,
+                if names.is_empty() { "none".to_owned() } else { names.join(" and ") },
+            );
+        }
+    }
+}
+
+/// A cluster of live processes under fault injection.
+#[derive(Debug)]
+pub struct Live {
+    began: Instant,
+    clients: Clients,
+    hosts: Box<dyn Hosts>,
+    /// The nodes' data, removed after the nodes have stopped.
+    _disks: TempDir,
+    /// It ends after the nodes, so that it has their last lines. Benchmarks have none.
+    story: Option<Story>,
+    events: Receiver<Event>,
+    /// The number of changes so far.
+    applied: usize,
+    /// When the nodes were last checked for unexpected exits.
+    looked_at: Nanos,
+    failure: Option<LiveError>,
+    message_kinds: Vec<&'static str>,
+    /// The link over which the awaited message has arrived.
+    awaited: Option<Link>,
+    late_responses: Vec<(Nanos, Operation, Response)>,
+}
+
+impl Live {
+    /// Starts a cluster and its clients.
+    pub(crate) fn launch(
+        place: &RunPaths,
+        spec: LiveSpec<'_>,
+        seed: Seed,
+    ) -> Result<Self, LiveError> {
+        let disks = make_disks(&place.dir)?;
+        let log = MergedLog::start(&place.dir);
+        let log = log.map_err(|error| LiveError::Dir { dir: place.dir.clone(), error })?;
+        let mut world = Self::start_nodes((place, disks), spec, seed)?;
+        let origin = log.begin(world.began);
+        let mut story =
+            Story { log, origin, names: spec.node_names.to_vec(), leaders: NodeSet::EMPTY };
+        // The first operations may end before the first look.
+        story.note_leaders(world.hosts.leaders().unwrap_or(NodeSet::EMPTY));
+        world.story = Some(story);
+        Ok(world)
+    }
+
+    fn start_nodes(
+        (place, disks): (&RunPaths, TempDir),
+        spec: LiveSpec<'_>,
+        seed: Seed,
+    ) -> Result<Self, LiveError> {
+        let LiveSpec { target, world, node_names, hazards, clients, settings, live } = spec;
+        let (sender, events) = channel();
+        let (network, max_wait) = (&settings.network, settings.timeout);
+        match target {
+            Target::Simulated => {
+                let ends = (&sender, &events);
+                let nodes =
+                    EmbeddedNodes::start(place, world, node_names, settings, live, seed, ends)?;
+                let (addresses, namespace) = (nodes.addresses(), nodes.of_clients());
+                let outbound = nodes.outbound();
+                let all = (0..clients).map(|_| NodeClient::new(&addresses, outbound.clone()));
+                let hosts = (disks, Box::new(nodes) as Box<dyn Hosts>);
+                Self::of(hosts, all, (1, namespace.as_deref()), max_wait, sender, events)
+            }
+            Target::Installed(real) => {
+                let nodes = Installed::start(real, place, node_names, network, live, hazards)?;
+                let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
+                let namespace = nodes.of_clients();
+                Self::of(
+                    (disks, Box::new(nodes)),
+                    all,
+                    (1, Some(&namespace)),
+                    max_wait,
+                    sender,
+                    events,
+                )
+            }
+            Target::Existing(existing) => {
+                let nodes = ExistingNodes::start(existing, place, live)?;
+                let all = (0..clients).map(|_| nodes.client()).collect();
+                let all = PatientClient::all(all, max_wait, sender.clone());
+                Self::of(
+                    (disks, Box::new(nodes)),
+                    all,
+                    (LOGIN_THREADS, None),
+                    max_wait,
+                    sender,
+                    events,
+                )
+            }
+            Target::Program(program) => match program.interface {
+                Interface::Maelstrom(workload) => {
+                    let (names, settings) = ((node_names, clients), (settings, live));
+                    let (nodes, all) = Maelstrom::start(
+                        program,
+                        workload,
+                        place,
+                        names,
+                        settings,
+                        seed,
+                        sender.clone(),
+                    )?;
+                    Self::of((disks, Box::new(nodes)), all, (1, None), max_wait, sender, events)
+                }
+                Interface::Http => {
+                    let nodes = HttpNodes::start(program, place, node_names, network, live, seed)?;
+                    let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
+                    Self::of((disks, Box::new(nodes)), all, (1, None), max_wait, sender, events)
+                }
+            },
+        }
+    }
+
+    fn of(
+        // Nodes must stop before their disks are removed.
+        (disks, mut hosts): (TempDir, Box<dyn Hosts>),
+        clients: impl IntoIterator<Item = impl Client>,
+        (threads, namespace): (usize, Option<&str>),
+        max_wait: Nanos,
+        sender: Sender<Event>,
+        events: Receiver<Event>,
+    ) -> Result<Self, LiveError> {
+        let began = Instant::now();
+        hosts.begin(began);
+        let tell = move |at, completion| sender.send(Event::Learned(at, completion)).is_ok();
+        let clients = Clients::on_threads(threads, clients, namespace, max_wait, began, tell)
+            .map_err(|error| LiveError::SetUp { what: "the clients", error })?;
+        Ok(Self {
+            began,
+            clients,
+            hosts,
+            _disks: disks,
+            story: None,
+            events,
+            applied: 0,
+            looked_at: 0,
+            failure: None,
+            message_kinds: Vec::new(),
+            awaited: None,
+            late_responses: Vec::new(),
+        })
+    }
+
+    /// The process id of a node; `None` if it is down.
+    pub fn process(&self, node: NodeId) -> Option<u32> {
+        self.hosts.process(node)
+    }
+
+    /// The client address of a node; `None` if it is not listening.
+    pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
+        self.hosts.address(node)
+    }
+
+    /// Fails if a change has failed, or a node has exited by itself.
+    fn check(&mut self) -> Result<(), LiveError> {
+        self.failure.take().or_else(|| self.hosts.failure()).map_or(Ok(()), Err)
+    }
+
+    /// Checks for unexpected exits, at most once per [`PULSE`].
+    fn look(&mut self) {
+        let now = self.now();
+        if now >= self.looked_at + PULSE {
+            self.looked_at = now;
+            self.failure = self.check().err();
+            if let Some(story) = &mut self.story
+                && let Some(leaders) = self.hosts.leaders()
+            {
+                story.note_leaders(leaders);
+            }
+        }
+    }
+}
+
+impl World for Live {
+    fn now(&self) -> Nanos {
+        self.began.elapsed().as_nanos() as Nanos
+    }
+
+    fn poll_interval(&self) -> Option<Nanos> {
+        Some(PULSE)
+    }
+
+    fn failure(&mut self) -> Option<WorldError> {
+        self.failure.take().map(WorldError::from)
+    }
+
+    fn invoke(&mut self, process: u32, node: NodeId, operation: Operation) {
+        self.clients.invoke(Request { process, node, operation });
+    }
+
+    fn apply(&mut self, change: &Change) -> bool {
+        let changed = self.hosts.apply(change).unwrap_or_else(|error| {
+            self.failure.get_or_insert(error);
+            false
+        });
+        self.hosts.watch(self.applied);
+        self.applied += 1;
+        changed
+    }
+
+    fn is_applying(&self) -> bool {
+        self.hosts.is_applying()
+    }
+
+    fn failovers(&self) -> Option<super::Failovers> {
+        self.hosts.failovers()
+    }
+
+    fn has_several_leaders(&self) -> bool {
+        self.story.as_ref().is_some_and(|story| story.leaders.len() > 1)
+    }
+
+    fn take_late_responses(&mut self) -> Vec<(Nanos, Operation, Response)> {
+        std::mem::take(&mut self.late_responses)
+    }
+
+    fn unconfirmed(&self) -> Vec<usize> {
+        self.hosts.unconfirmed()
+    }
+
+    fn next(&mut self, until: Nanos) -> Option<(Nanos, Completion)> {
+        loop {
+            self.look();
+            if self.failure.is_some() {
+                return None;
+            }
+            let wait = Duration::from_nanos(until.saturating_sub(self.now()));
+            match self.events.recv_timeout(wait) {
+                Ok(Event::Learned(at, completion)) => return Some((at, completion)),
+                Ok(Event::Late(operation, response)) => {
+                    self.late_responses.push((self.now(), operation, response));
+                }
+                Ok(Event::Listens(node)) => tracing::debug!(node, "listening again"),
+                Ok(Event::Ended(node, process)) => self.failure = self.hosts.ended(node, process),
+                Ok(Event::MessageKind(kind)) => self.message_kinds.push(kind),
+                Ok(Event::Awaited(link)) => {
+                    self.awaited = Some(link);
+                    return None;
+                }
+                Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => return None,
+            }
+        }
+    }
+
+    fn leader(&mut self) -> Option<NodeId> {
+        let mut leader = self.hosts.leader();
+        if leader.is_none() && self.hosts.failovers().is_some() {
+            // A busy leader may answer too late, and the run needs a fault that hits it.
+            leader = self.hosts.leaders().and_then(|claimants| claimants.iter().next());
+        }
+        // Some nodes are only asked when a fault needs to know.
+        if let Some(story) = self.story.as_mut().filter(|_| self.hosts.leaders().is_none()) {
+            story.note_leaders(leader.into_iter().collect());
+        }
+        leader
+    }
+
+    fn origin(&self) -> Option<&str> {
+        self.story.as_ref().map(|story| story.origin.as_str())
+    }
+
+    fn note_fault(&mut self, text: String) {
+        if let Some(story) = &self.story {
+            story.log.note(NEMESIS, text);
+        }
+    }
+
+    fn message_kinds(&self) -> &[&'static str] {
+        &self.message_kinds
+    }
+
+    fn await_message(&mut self, kind: Option<&'static str>) {
+        self.hosts.await_message(kind);
+    }
+
+    fn take_awaited(&mut self) -> Option<Link> {
+        self.awaited.take()
+    }
+
+    fn are_nodes_unconnected(&self) -> bool {
+        self.hosts.are_unconnected()
+    }
+
+    fn servers(&mut self) -> Option<&mut dyn Servers> {
+        self.hosts.servers()
+    }
+
+    fn traffic(&self) -> Traffic {
+        self.hosts.traffic()
+    }
+
+    fn traffic_timeline(&self) -> Option<TrafficTimeline> {
+        self.hosts.traffic_timeline()
+    }
+}
