@@ -1,22 +1,20 @@
 # shellcheck shell=bash
-# What .ci/run and .ci/nightly share. A step is a function `step_NAME`.
+# What .ci/run, .ci/nightly and .ci/weekly share. A step is a function `step_NAME`.
 set -euo pipefail
 shopt -s inherit_errexit
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # A test that lacks something fails, instead of being skipped.
 export CI=true
-export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1 PYTHONDONTWRITEBYTECODE=1
+export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 export RUSTC_WRAPPER=${RUSTC_WRAPPER-$PWD/.ci/rustc}
 unset CARGO_TARGET_DIR
 
-# Relative to the root of the project: logs of steps, tools for Python, programs for the tests, and the optimised build.
+# Relative to the root of the project: logs of steps, tools for Python, programs for the tests, and the program itself.
 logs=target/ci/logs
 venv=target/ci/venv
 bin=target/ci/bin
-optimised=target/ci/optimised
-quorate=$optimised/debug/quorate
-clone=''
+quorate=target/debug/quorate
 # The time limit of each attempt of `retry`.
 attempt_seconds=1200
 # The process of each lane of steps in the background, with `true` if the lane is idle.
@@ -24,22 +22,41 @@ declare -A lanes=()
 
 ## Running steps
 
-# Forgets earlier logs. With `clone`, goes on in a clean clone of the last commit.
+# Goes on in a clean clone of the last commit, inside this folder. Its `target` stays, as the cache of later calls.
+enter_clone() {
+    local project=$PWD state=$1 wanted
+    wanted=$(git rev-parse HEAD)
+    mkdir -p "$state"
+    exec {lock}> "$state/lock"
+    # Calls on the same commit share the clone. Only a call that is alone may change it.
+    if flock --nonblock "$lock"; then
+        # No other compiler can use what is built there.
+        [ "$(rustc --version)" = "$(cat "$state/rustc" 2> /dev/null)" ] || rm -rf "$state/quorate"
+        [ -d "$state/quorate/.git" ] || git clone --quiet . "$state/quorate"
+        rustc --version > "$state/rustc"
+        # The corpus of other projects' histories stands beside the project, if there is one.
+        [ ! -d ../shared ] || ln -sfn "$(realpath ../shared)" "$state/shared"
+        git -C "$state/quorate" fetch --quiet "$project" HEAD
+        git -C "$state/quorate" checkout --quiet --force --detach FETCH_HEAD
+        git -C "$state/quorate" clean --quiet -dffx --exclude /target
+        rm -rf "${state:?}/quorate/$logs"
+    fi
+    flock --shared "$lock"
+    cd "$state/quorate"
+    [ "$(git rev-parse HEAD)" = "$wanted" ] || fail "another call is using $state for another commit"
+    git log -1 --format='%h %s'
+}
+
+# Forgets earlier logs.
 begin() {
     trap end EXIT
-    if [ "${1-}" = clone ]; then
-        clone=$(mktemp -d)
-        git clone --quiet . "$clone/quorate"
-        # The corpus of other projects' histories stands beside the project, if there is one.
-        [ ! -d ../shared ] || ln -s "$(realpath ../shared)" "$clone/shared"
-        cd "$clone/quorate"
-        git log -1 --format='%h %s'
-        export CARGO_INCREMENTAL=0
-    fi
     rm -rf "$logs"
     mkdir -p "$logs" "$bin"
-    export PATH=$PATH:$PWD/$bin
+    export PATH=$PATH:$PWD/$bin PYTHONPYCACHEPREFIX=$PWD/target/ci/pycache
 }
+
+# For a subshell that may start servers. One that stays behind must not keep the clone locked.
+forget_lock() { [ -z "${lock-}" ] || exec {lock}>&-; }
 
 end() {
     local status=$? lane
@@ -48,7 +65,6 @@ end() {
         if "${lanes[$lane]}"; then kill -- "-$lane" 2> /dev/null || true; fi
         wait "$lane" || true
     done
-    [ -z "$clone" ] || rm -rf "$clone"
     [ "$status" = 0 ] || printf '\nfailed after %s s\n' "$SECONDS"
 }
 
@@ -62,7 +78,7 @@ step() {
     local name=${1%%:*} begun=$SECONDS arguments=()
     [ "$name" = "$1" ] || arguments=("${1#*:}")
     printf '\n== %s\n' "$1"
-    "step_$name" "${arguments[@]}" 2>&1 | tee "$logs/$1.log"
+    (forget_lock; "step_$name" "${arguments[@]}") 2>&1 | tee "$logs/$1.log"
     printf '%5s s  %s\n' $((SECONDS - begun)) "$1" | tee -a "$logs/times"
 }
 
@@ -110,13 +126,14 @@ join() {
     for lane in "${!lanes[@]}"; do join_lane "$lane"; done
 }
 
-# Prints the times of all steps, and the number of tests that cargo, pytest, Go and Maven have reported.
+# Prints the times of all steps, and the number of tests that cargo, nextest, pytest, Go and Maven have reported.
 summary() {
     printf '\n== times\n'
     cat "$logs/times"
     printf '%5s s  in all\n\n' "$SECONDS"
     awk '/^test result: ok/ { sum += $4 }
         /^[0-9]+ passed.* in [0-9.]+s/ { sum += $1 }
+        /^ *Summary .* tests? run: / { sub(/.* run: /, ""); sum += $1 }
         /^--- PASS/ { sum += 1 }
         /Tests run: [0-9]+, Failures: 0, Errors: 0, Skipped: 0$/ { sub(/.*Tests run: /, ""); sum += $0 }
         END { printf "%d passed, 0 failed\n", sum }' "$logs"/*.log
@@ -165,52 +182,30 @@ step_packages() {
 
 step_venv() {
     [ -x "$venv/bin/pip" ] || python3 -m venv "$venv"
-    retry "$venv/bin/pip" install --requirement .ci/requirements.txt
+    retry "$venv/bin/pip" install --no-compile --requirement .ci/requirements.txt
     ln -sf "$PWD/$venv/bin/moto_server" "$bin"
 }
 
 ## Rust
 
-# Prints the integration tests: of the program that `cargo test` leaves out (`program`), or of all other packages.
-suites() {
-    cargo metadata --no-deps --format-version 1 | python3 -c '
-import json, sys
-for package in json.load(sys.stdin)["packages"]:
-    is_program = package["name"] == "quorate"
-    for target in package["targets"]:
-        if target["kind"] == ["test"] and is_program == (sys.argv[1] == "program"):
-            if not (is_program and target["test"]):
-                print(target["name"])' "$1"
+step_nextest() {
+    local version=0.9.132
+    [ ! -x "$bin/cargo-nextest" ] || return 0
+    # A download is quicker than a build.
+    if command -v micromamba > /dev/null; then
+        conda_install nextest "cargo-nextest=$version"
+    else
+        retry cargo install --locked --debug --root target/ci/nextest "cargo-nextest@$version"
+    fi
+    ln -sf "$PWD/target/ci/nextest/bin/cargo-nextest" "$bin"
 }
 
-# Calls `cargo test` with an optimised program and libraries. They have a target directory of their own, so that other
-# builds neither lock it nor replace the program during a test.
-test_optimised() {
-    QUORATE_CARGO_CONFIG=.ci/optimised.toml \
-        cargo test --config .ci/optimised.toml --target-dir "$optimised" --workspace "$@"
-}
+# Calls a command of cargo-nextest with the project's profiles.
+nextest() { "$bin/cargo-nextest" nextest "$1" --config-file .ci/nextest.toml "${@:2}"; }
 
-# Dependencies are not optimised, so those that are built already can be copied to another target directory.
-step_seed() {
-    local target=target/ci/${1-optimised}
-    [ -d target/debug/deps ] && [ ! -e "$target" ] || return 0
-    mkdir -p "$target/debug"
-    cp -a target/debug/{.fingerprint,build,deps} "$target/debug"
-}
-
-# Builds the optimised program and its integration tests.
-step_build() {
-    local names name targets=()
-    names=$(suites program)
-    for name in $names; do targets+=(--test "$name"); done
-    test_optimised --no-run "${targets[@]}"
-}
-
-# The tests inside the checker, which `cargo test` leaves out; arguments go to their harness.
-run_units() {
-    cargo test --package quorate-checker --lib -- "$@"
-    cargo test --package quorate-checker --doc
-}
+# The options of Cargo for all tests. `--tests` would skip the suites that `cargo test` leaves out.
+# shellcheck disable=SC2034
+all_tests=(--workspace --exclude '*-dff405d' --lib --test '*')
 
 ## Python
 
@@ -225,14 +220,10 @@ step_module() {
     MATURIN_PEP517_ARGS="--profile dev" in_shared_target retry "$venv/bin/pip" install './checker/python[test]'
 }
 
-# Tests the bindings and the queries of docs/exporting-histories.md; arguments go to pytest.
+# For tests that skip themselves if a library is missing; arguments go to pytest.
 run_pytest() {
-    local tests
-    for tests in checker/python tests/analysts; do
-        QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider "$tests" "$@" \
-            | tee "$logs/pytest"
-        ! grep -q '^SKIPPED' "$logs/pytest" || fail "no test is skipped in CI"
-    done
+    QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider "$@" | tee "$logs/pytest"
+    ! grep -q '^SKIPPED' "$logs/pytest" || fail "no test is skipped in CI"
 }
 
 # Tests `--connect` on clusters with their vendors' defaults; arguments go to pytest.

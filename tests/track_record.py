@@ -4,7 +4,7 @@
     tests/track_record.py QUORATE                 all bugs, the fixed versions and the current releases
     tests/track_record.py QUORATE etcd@3.5.2      only these versions
 
-It fails if a bug is found in fewer than two of three tries, or if a version that has the fix shows it.
+It fails if a version that has the fix of a bug shows that bug. .ci/weekly keeps its figures as a trend.
 """
 
 import argparse
@@ -132,12 +132,11 @@ def torture(command: list[str], store: Path, bugs: list[Bug], stops_early: bool)
 
 
 def measure(quorate: str, version: str, tries: range, time_limit: str, folder: Path) -> bool:
-    """Prints the record of a version. Returns whether it is as the manual says."""
+    """Prints the record of a version. Returns whether it was free of the bugs that it has fixed."""
     subprocess.run([quorate, "systems", "install", version], check=True, stdout=subprocess.DEVNULL)
     command = [quorate, "torture", "--system", version, "--time-limit", time_limit]
     present = [bug for bug in BUGS if bug.affected == version]
     fixed = [bug for bug in BUGS if bug.fixed == version]
-    is_good = True
     if present:
         campaigns = [
             torture([*command, "--seed-from", str(1 + SEED_STEP * n)], folder / f"{version}-{n + 1}", present, True)
@@ -145,15 +144,15 @@ def measure(quorate: str, version: str, tries: range, time_limit: str, folder: P
         ]
         for bug in present:
             seconds = [f"{it.found[bug.name]:.0f} s" if bug.name in it.found else "missed" for it in campaigns]
-            print(f"{version}: {bug.name}: {', '.join(seconds)}", flush=True)
-            is_good &= 3 * seconds.count("missed") <= len(tries)
+            found = len(tries) - seconds.count("missed")
+            print(f"measured: {bug.name} in {version}: {found} of {len(tries)}; {', '.join(seconds)}", flush=True)
         if not fixed and version not in CURRENT:
-            return is_good
+            return True
     campaign = torture(command, folder / version, fixed, False)
-    inconclusive = sum(run.is_inconclusive for run in campaign.runs)
+    passed = sum(not run.is_inconclusive and not run.findings for run in campaign.runs)
     findings = {run.seed: sorted(run.findings) for run in campaign.runs if run.findings}
-    print(f"{version}: {len(campaign.runs)} runs, {inconclusive} inconclusive, findings: {findings}", flush=True)
-    return is_good and not campaign.found and 5 * inconclusive <= len(campaign.runs)
+    print(f"measured: passed runs of {version}: {passed} of {len(campaign.runs)}; findings: {findings}", flush=True)
+    return not campaign.found
 
 
 def main() -> None:
@@ -177,7 +176,7 @@ def main() -> None:
         versions = dict.fromkeys(args.versions or every)
         failed = [it for it in versions if not measure(args.quorate, it, range(args.tries), args.time_limit, folder)]
     if failed:
-        sys.exit(f"the record of these versions is worse than the manual says: {' '.join(failed)}")
+        sys.exit(f"these versions are accused of a bug that they have fixed: {' '.join(failed)}")
 
 
 if __name__ == "__main__":

@@ -22,4 +22,10 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
+      - id: rust
+        run: echo "version=$(rustc --version | cut -d ' ' -f 2)" >> "$GITHUB_OUTPUT"
+      - uses: actions/cache@v5
+        with:
+          path: ~/.cache
+          key: ci-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock', '.ci/requirements.txt') }}
       - run: .ci/run

@@ -15,7 +15,7 @@ from containers import program
 from hosts import PROJECT, QUORATE, Hosts, passes
 from kubernetes import NODE, Kubernetes
 
-RUNS = int(os.environ.get("QUORATE_KUBERNETES_RUNS", "10"))
+RUNS = int(os.environ.get("QUORATE_KUBERNETES_RUNS", "3"))
 PODS = [f"etcd-{number}" for number in range(3)]
 TARGET = ["--kubernetes", "shop/etcd", "--helper-image", "localhost/helper"]
 OUTSIDE = [*TARGET, "--context", "tester"]

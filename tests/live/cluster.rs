@@ -37,7 +37,11 @@ impl Cluster {
         let cluster = CLUSTERS.fetch_add(1, Ordering::Relaxed);
         // All of 127.0.0.0/8 is local; concurrent tests use different parts of it.
         let process = std::process::id();
-        let net = format!("127.{}.{}", 1 + process % 250, u32::from(cluster) * 8);
+        let net = format!(
+            "127.{}.{}",
+            1 + process % 250,
+            (process / 250 + u32::from(cluster) * 37) % 256
+        );
         let dir = tempfile::tempdir().expect("a temporary directory");
         let text = format!("[cluster]\nnodes = {count}\n{table}\n");
         std::fs::write(dir.path().join("cluster.toml"), text).expect("it is writable");

@@ -29,8 +29,6 @@ static LIBRARIES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     cargo.args(["build", "--workspace", "--lib", "--message-format=json", "--profile"]);
     cargo.arg(if directory == "debug" { "dev".as_ref() } else { directory });
     cargo.arg("--target-dir").arg(dependencies.ancestors().nth(2).expect("a target directory"));
-    // The configuration that this test was built with; another one would compile everything again.
-    cargo.args(std::env::var("QUORATE_CARGO_CONFIG").map(|file| format!("--config={file}")));
     // These describe this package to its test. Build scripts that watch them would run again.
     for (name, _) in std::env::vars() {
         let prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR", "QUORATE_COMMIT"];

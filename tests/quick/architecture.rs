@@ -1,4 +1,4 @@
-//! Dependencies between modules: each uses only those above it in the table of `ARCHITECTURE.md`.
+//! Dependencies between the modules of the engine: each uses only those above it in the table of `ARCHITECTURE.md`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,16 +11,21 @@ use quorate::nemesis::FaultKind;
 const COMPAT: &str = "compat";
 
 /// Modules that only group others. Their members must not use each other in a cycle either.
-const GROUPS: [&str; 5] = ["cluster", "model", "output", "runs", "support"];
+const GROUPS: [&str; 4] = ["cluster", "model", "runs", "support"];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
+fn engine() -> PathBuf {
+    root().join("src/engine")
+}
+
 /// The modules in the order of the table in `ARCHITECTURE.md`.
 fn table() -> Vec<String> {
     let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("it is readable");
-    let module = |line: &str| Some(line.strip_prefix("| `src/")?.split_once("/` |")?.0.to_owned());
+    let module =
+        |line: &str| Some(line.strip_prefix("| `src/engine/")?.split_once("/` |")?.0.to_owned());
     page.lines().filter_map(module).collect()
 }
 
@@ -123,14 +128,13 @@ fn imports(src: &Path) -> Vec<Import> {
         let file = path.strip_prefix(src).expect("it is inside").to_string_lossy();
         let Some(file) = file.strip_suffix(".rs") else { continue };
         let module: Vec<&str> = file.split('/').filter(|name| *name != "mod").collect();
-        let is_other =
-            |name: &&str| ["build", "facades", "lib", "main", "matrix", "tests"].contains(name);
+        let is_other = |name: &&str| ["build", "lib", "tests"].contains(name);
         if !module.iter().any(is_other) {
             let code = without_tests(&text);
             imports.extend(named(&module, &code).iter().map(|path| (owned(&module), owned(path))));
         }
     }
-    assert!(imports.len() > 500, "too few imports found");
+    assert!(imports.len() > 200, "too few imports found");
     imports
 }
 
@@ -157,7 +161,7 @@ fn declared(lib: &str) -> Vec<&str> {
 
 #[test]
 fn modules_use_only_what_is_above_them() {
-    let (src, layers) = (root().join("src"), table());
+    let (src, layers) = (engine(), table());
     let lib = fs::read_to_string(src.join("lib.rs")).expect("it is readable");
     let (mut listed, mut declared) = (layers.clone(), declared(&lib));
     listed.sort_unstable();
@@ -165,7 +169,6 @@ fn modules_use_only_what_is_above_them() {
     assert_eq!(listed, declared, "the table has every module once");
     assert!(fs::read_dir(&src).expect("it is readable").count() <= 20);
 
-    // The public modules at the root of the crate have no layer. They belong to `compat::api`.
     let layer = |path: &[String]| match path {
         [module, file, ..] if module == COMPAT && file == "api" => Some(2 * layers.len()),
         [module, ..] if module == COMPAT => Some(1),
@@ -183,6 +186,11 @@ fn modules_use_only_what_is_above_them() {
 }
 
 #[test]
+fn the_output_has_no_cyclic_dependencies() {
+    assert_acyclic(&graph(&imports(&root().join("src/output")), &[]));
+}
+
+#[test]
 fn the_checker_has_no_cyclic_dependencies() {
     let imports = imports(&root().join("checker/src"));
     let mut graph = graph(&imports, &[]);
@@ -193,7 +201,7 @@ fn the_checker_has_no_cyclic_dependencies() {
 #[test]
 fn only_its_folder_and_its_row_know_a_database() {
     let src = root().join("src");
-    let homes = [src.join("databases/mongodb"), src.join(COMPAT)];
+    let homes = [engine().join("databases/mongodb"), engine().join(COMPAT)];
     let others = files(&src).into_iter().filter(|(path, _)| {
         !homes.iter().any(|home| path.starts_with(home)) && !path.ends_with("tests.rs")
     });
@@ -204,7 +212,7 @@ fn only_its_folder_and_its_row_know_a_database() {
     };
     let naming: Vec<PathBuf> =
         others.filter(|(_, text)| is_naming(text)).map(|(path, _)| path).collect();
-    assert_eq!(naming, [src.join("databases/mod.rs")]);
+    assert_eq!(naming, [engine().join("databases/mod.rs")]);
 }
 
 #[test]
@@ -212,7 +220,7 @@ fn a_run_is_described_by_a_value() {
     let src = root().join("src");
     let writers = ["workloads/write.rs", "runs/store/workload_file.rs"];
     for (path, text) in files(&src) {
-        if path.starts_with(src.join(COMPAT)) || path.ends_with("tests.rs") {
+        if path.starts_with(engine().join(COMPAT)) || path.ends_with("tests.rs") {
             continue;
         }
         let mut forbidden = vec!["leak(", ".setup()"];
@@ -227,7 +235,7 @@ fn a_run_is_described_by_a_value() {
 
 #[test]
 fn protocols_perform_no_io() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let src = engine();
     let code = code(&src, "model/protocol");
     for word in ["std::net", "std::thread", "std::time", "std::fs", "tokio", "rand::", "::rng"] {
         assert!(!code.contains(word), "src/engine/model/protocol names {word}");
@@ -236,7 +244,7 @@ fn protocols_perform_no_io() {
 
 #[test]
 fn a_fault_is_one_file_and_one_row() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let src = engine();
     let files = fs::read_dir(src.join("model/nemesis/faults")).expect("it is readable").count();
     assert_eq!(
         files - 1,
@@ -352,7 +360,7 @@ fn only_a_protocol_knows_its_own_settings() {
             let end = place.find(|c: char| !c.is_alphanumeric() && c != '_' && c != '.');
             let (used, rest) = place.split_at(end.unwrap_or(place.len()));
             let protocol = used.split('.').next().unwrap_or_default();
-            let own = src.join("model/protocol").join(protocol);
+            let own = engine().join("model/protocol").join(protocol);
             let is_protocol = own.exists() || own.with_extension("rs").exists();
             if path.starts_with(&own) || path == own.with_extension("rs") {
                 known += 1;
@@ -373,8 +381,8 @@ const REPLACED: [&str; 8] =
 fn replaced_terms_are_not_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folders = ["src", "checker/src", "docs"].map(|part| files(&root.join(part)));
-    let sources = ["src", "checker/src"].map(|part| root.join(part).join(COMPAT));
-    let homes = [&sources[0], &sources[1], &root.join("docs/upgrading.md")];
+    let sources = ["src", "src/engine", "checker/src"].map(|part| root.join(part).join(COMPAT));
+    let homes = [&sources[0], &sources[1], &sources[2], &root.join("docs/upgrading.md")];
     let (mut found, mut read) = (Vec::new(), 0);
     for (path, text) in folders.into_iter().flatten() {
         let is_earlier = path.iter().any(|part| part == "earlier" || part == "earlier.rs");

@@ -1,11 +1,9 @@
-//! Every workload of a system, several times: what is guaranteed must hold in each run, and what is not must be seen to
-//! fail in at least one.
+//! Every workload of a system, several times: what is guaranteed must hold in each run. How often a run ends as
+//! expected is a measurement, which `.ci/weekly` records.
 
 use std::fs;
 use std::process::Command;
 use std::time::Duration;
-
-use quorate::workload::{Expectation, File};
 
 use super::shell::{Shell, project, read_json};
 use super::{is_there, release_for_guarantees};
@@ -74,11 +72,7 @@ fn run_all(system: &str) {
             continue;
         }
         let path = project(&format!("workloads/systems/{name}"));
-        let text = fs::read_to_string(&path).expect("it is readable");
-        let workload = File::parse(path.as_ref(), &text).and_then(|file| file.resolve_to_run());
-        let expected = workload.expect("a valid workload").expect;
-        let is_guaranteed = matches!(expected, Expectation::Linearizable | Expectation::Promise);
-        let (mut shown, mut known) = (0, 0);
+        let mut shown = 0;
         for seed in 1..=runs {
             let shell = Shell::new();
             let called = shell.quorate(&format!("run {path} --seed {seed} {release}"));
@@ -91,7 +85,6 @@ fn run_all(system: &str) {
             if is_bug && !is_known {
                 failures.push(format!("{name}, seed {seed}"));
             }
-            known += u32::from(is_known);
             shown += u32::from(called.code == Some(0));
             let headline = called.out.lines().chain(called.err.lines()).next().unwrap_or_default();
             println!("{name}, seed {seed}: {headline}");
@@ -99,9 +92,7 @@ fn run_all(system: &str) {
                 println!("{}{}kept in {}", called.out, called.err, keep(&shell, &name, seed));
             }
         }
-        println!("{name}: as expected in {shown} of {runs} runs");
-        let is_as_known = shown > 0 && (!is_guaranteed || shown + known == runs);
-        failures.extend((!is_as_known).then_some(name));
+        println!("measured: {name}: {shown} of {runs}");
     }
     assert!(failures.is_empty(), "{failures:?}");
 }

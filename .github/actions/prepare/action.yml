@@ -1,4 +1,4 @@
-name: Prepare for .ci/run and .ci/nightly
+name: Prepare for the scripts in .ci
 description: Adds Go, Python and micromamba to a Debian image with Rust. The scripts install the rest.
 
 runs:

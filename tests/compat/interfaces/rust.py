@@ -23,6 +23,9 @@ from .signatures import Json, Signatures, tagged
 # A crate, and the id of an item in its JSON.
 Key = tuple[str, int]
 
+# Programs only use these through what `quorate` exports of them.
+INTERNAL_CRATES = {"quorate_engine", "quorate_output"}
+
 # Traits that the compiler implements, but that stable Rust cannot name or that programs hardly rely on.
 IGNORED_TRAITS = {"Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin", "UnwindSafe"}
 
@@ -46,7 +49,7 @@ def document(root: Path) -> dict[str, Json]:
             file.unlink(missing_ok=True)
             # Cargo runs rustdoc only if this page is missing or the source has changed.
             (file.parent / name / "index.html").unlink(missing_ok=True)
-        command = ["cargo", "doc", "--quiet", "--workspace", "--no-deps", "--lib"]
+        command = ["cargo", "doc", "--quiet", "--workspace", "--no-deps", "--lib", "--all-features"]
         subprocess.run(command, cwd=root, env=environment, check=True)
     return {name: json.loads(file.read_bytes()) for name, file in files.items()}
 
@@ -70,8 +73,10 @@ class Crates:
             if summary["crate_id"] == 0
         }
         self.paths: dict[Key, list[str]] = defaultdict(list)
+        self.known = known
         for crate, content in documents.items():
-            self.export((crate, content["root"]), crate, ())
+            if crate not in INTERNAL_CRATES:
+                self.export((crate, content["root"]), crate, ())
         for key, paths in self.paths.items():
             name = f"::{self.item(key)['name']}" if self.item(key) else ""
             paths.sort(key=lambda path: (path not in known, not path.endswith(name), path.count("::"), path))
@@ -136,7 +141,7 @@ class Crates:
             return foreign(summary["path"]) if summary else "(private)"
         if key not in self.paths:
             # No program can name this type, but one can get a value of it, and use its members.
-            self.paths[key] = [f"{key[0]}::_::{item['name']}"]
+            self.paths[key] = [f"{'quorate' if key[0] in INTERNAL_CRATES else key[0]}::_::{item['name']}"]
             self.open.append(key)
         return self.paths[key][0]
 
@@ -152,6 +157,17 @@ class Crates:
                 else:
                     facts.add(Fact(path, f"is {name}"))
         return facts
+
+    def offered(self, crate: str, members: list[Json], path: str) -> list[Json]:
+        """Leaves out the fields and methods that are only public for Quorate's other crates."""
+        return [
+            member
+            for member in members
+            if crate not in INTERNAL_CRATES
+            or "doc(hidden)" not in str(member["attrs"])
+            or member["deprecation"]
+            or f"{path}::{member['name']}" in self.known
+        ]
 
     def describe(self, crate: str, item: Json, path: str) -> Iterator[Fact]:
         write = Signatures(partial(self.name, crate))
@@ -174,7 +190,7 @@ class Crates:
         elif kind in ("struct", "variant"):
             shape, content = tagged(inner["kind"])
             fields = content["fields"] if isinstance(content, dict) else content or []
-            members = self.items(crate, fields)
+            members = self.offered(crate, self.items(crate, fields), path)
             is_public = len(members) == len(fields) and not (
                 isinstance(content, dict) and content["has_stripped_fields"]
             )
@@ -216,7 +232,7 @@ class Crates:
             return
         if not block["trait"]:
             clause = write.generics(block["generics"])[1]
-            for member in members:
+            for member in self.offered(crate, members, path):
                 for fact in self.describe(crate, member, f"{path}::{member['name']}"):
                     yield Fact(fact.path, fact.says + (f" in impl{clause}" if clause else ""))
             return

@@ -247,7 +247,7 @@ wait $!
     }
 
     #[test]
-    #[ignore = "needs root and etcd; `.ci/run members` runs it"]
+    #[ignore = "needs root and etcd; .ci/nightly runs it"]
     fn members_of_etcd_leave_and_join_while_it_runs() {
         let dir = tempfile::tempdir().expect("there is a temporary directory");
         let program = dir.path().join("supervisor");

@@ -1,0 +1,309 @@
+# shellcheck shell=bash
+# The parts of .ci/nightly and .ci/weekly, and how they are run. .ci/parts.txt says when each one runs.
+script=.ci/$(basename "$0")
+# shellcheck source=.ci/common.sh
+source "$(dirname "$0")/common.sh"
+
+unset QUORATE_SAMPLE
+# Cargo's profile for the program and its tests.
+profile=${QUORATE_PROFILE:-long}
+quorate=target/${profile/#dev/debug}/quorate
+
+# Each has a page in the manual; a test checks that against the program.
+mapfile -t systems < <(git ls-files docs/systems | sed -n 's|^docs/systems/\([a-z]*\)\.md$|\1|p' | grep -vx mysql)
+
+install_podman() {
+    apt_install aardvark-dns iptables netavark podman runc uidmap
+    retry "$venv/bin/pip" install podman-compose
+    ln -sf "$PWD/$venv/bin/podman-compose" "$bin"
+}
+
+install_patroni() {
+    # Images get a copy of this environment, so it has nothing else.
+    python3 -m venv target/ci/patroni
+    retry target/ci/patroni/bin/pip install 'patroni[etcd3,psycopg2-binary]==4.1.5' pymongo
+    PATH=$PATH:$PWD/target/ci/patroni/bin
+}
+
+install_systems() {
+    local system
+    for system; do
+        # Otherwise Consul is built from its source, which takes ten minutes.
+        if [ "$system" = consul ] && command -v micromamba > /dev/null; then
+            retry micromamba create --yes --quiet --prefix "$PWD/target/ci/conda" --channel conda-forge consul
+            ln -sf "$PWD/target/ci/conda/bin/consul" "$bin"
+        fi
+        retry "$quorate" systems install "$system"
+    done
+}
+
+# Builds the program and all tests into an archive, unless that exists for this commit, and unpacks it. Another machine
+# can use the archive if its clone has the same path.
+step_build() (
+    archive=$state/build/$commit-$profile.tar.zst
+    exec 9> "$state/build.lock"
+    flock 9
+    step_nextest
+    [ "$(cat target/ci/unpacked 2> /dev/null)" != "$archive" ] || exit 0
+    if [ ! -e "$archive" ]; then
+        rm -rf "$state/build"
+        mkdir "$state/build"
+        nextest archive "${all_tests[@]}" --cargo-profile "$profile" --archive-file "$archive"
+    fi
+    nextest list --archive-file "$archive" --extract-to . --extract-overwrite > /dev/null
+    mkdir -p target/tmp
+    echo "$archive" > target/ci/unpacked
+)
+
+# Runs the tests that a filterset selects in a profile of nextest, and fails if there is none.
+run_tests() {
+    nextest run --profile "$1" --filterset "$2" --run-ignored all "${@:3}" \
+        --binaries-metadata target/nextest/binaries-metadata.json --cargo-metadata target/nextest/cargo-metadata.json
+}
+
+prepare_systems() {
+    step_packages
+    step_venv
+    step_build
+    install_podman
+    if [[ " ${systems[*]} " = *" $1 "* ]]; then install_systems "$1"; else install_systems "${systems[@]}"; fi
+}
+
+# The tests of tests/systems that have this word in their name. Those that name no system are `other`.
+step_systems() {
+    local tests="test($1)"
+    [ "$1" != other ] || tests="not test(/$(IFS='|' && echo "${systems[*]}")/)"
+    prepare_systems "$1"
+    run_tests night "binary(=systems) & $tests"
+}
+
+# Passes the output of a part on, and adds its measurements to the trend.
+record_trend() { python3 .ci/trend.py "$state/trend/${part//:/-}.jsonl" "$commit"; }
+
+# How often the workloads of a system end as they expect.
+step_workloads() {
+    prepare_systems "$1"
+    QUORATE_RUNS=${QUORATE_RUNS:-3} run_tests week "test(=at_length::$1)" --no-capture | record_trend
+}
+
+# The tests that compare times. Nothing else may run beside them, not even each other.
+step_timing() {
+    local status=0
+    prepare_systems postgresql
+    install_systems cassandra etcd kafka mongodb redis
+    QUORATE_RUNS=1 run_tests week "not test(at_length::) & test(${1-::})" --no-capture 2>&1 | tee "$logs/timing" || status=$?
+    # nextest exits with 100 if a test has failed. On a noisy machine, that is only a measurement.
+    [ "$status" = 0 ] || [ "$status" = 100 ] || exit "$status"
+    awk '$1 ~ /^(PASS|FAIL|TIMEOUT)$/ && !seen[$NF]++ { print "measured: " $NF ": " ($1 == "PASS") " of 1" }' "$logs/timing" \
+        | record_trend
+    ! grep '✗ BUG' "$logs/timing" || fail "a comparison has accused a correct system"
+}
+
+# Clusters that Quorate did not start, from one file of tests/connect.
+step_connect() {
+    step_packages
+    step_venv
+    step_build
+    apt_install etcd-client openssl
+    if [[ $1 = plan_* ]]; then
+        # Plans are followed on servers that systemd starts from Debian's units.
+        apt_install etcd-server postgresql redis-sentinel redis-server systemd zookeeper
+        install_patroni
+    else
+        install_systems cassandra galera kafka nats redis zookeeper
+    fi
+    run_connect "tests/connect/test_$1.py"
+}
+
+# `--compose`, `--kubernetes` or Patroni.
+step_containers() {
+    step_packages
+    step_venv
+    step_build
+    install_podman
+    apt_install busybox-static containerd containernetworking-plugins curl docker.io etcd-client haproxy \
+        openssl pgbouncer procps
+    install_systems etcd kafka mongodb postgresql redis
+    conda_install pods coredns docker-compose kubernetes-client=1.34 kubernetes-node=1.34 kubernetes-server=1.34
+    install_patroni
+    run_connect "tests/connect/test_$1.py"
+}
+
+step_slurm() {
+    step_venv
+    step_build
+    apt_install munge slurm-client slurmctld slurmd
+    run_recipes tests/recipes/test_slurm.py
+}
+
+step_kubernetes() {
+    step_venv
+    step_build
+    apt_install openssl
+    conda_install kubernetes etcd kubernetes-client=1.34 kubernetes-server=1.34
+    run_recipes tests/recipes/test_kubernetes.py
+}
+
+step_doc() { RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps; }
+
+# The lints and the messages of a build without features.
+step_minimal() {
+    cargo clippy --no-default-features -- -D warnings
+    step_nextest
+    nextest run --no-default-features --test command_line missing_features
+}
+
+step_python() {
+    step_packages
+    step_build
+    step_module
+    command -v java > /dev/null || apt_install default-jre-headless
+    retry "$venv/bin/pip" install pyspark ray
+    run_pytest checker/python
+    run_pytest tests/analysts
+}
+
+# The tests inside the crates. They crash programs in six languages, and judge every store of src/cli/matrix.
+step_units() {
+    step_packages
+    step_build
+    apt_install default-jdk-headless g++ nodejs
+    install_systems etcd
+    QUORATE_MATRIX=each run_tests night "kind(lib)${1:+ & test($1)}"
+}
+
+step_checker() {
+    step_build
+    run_tests night "package(=quorate-checker) & kind(test)${1:+ & binary($1)}"
+}
+
+# Every store of src/cli/matrix under every guarantee.
+step_matrix() {
+    step_build
+    QUORATE_MATRIX=all run_tests night 'test(cli::matrix::)'
+}
+
+# The examples of CONTRIBUTING.md, in a copy of the project.
+step_contributing() {
+    step_packages
+    rm -rf target/ci/contributing
+    git clone --quiet . target/ci/contributing
+    # Its build takes gigabytes.
+    trap 'rm -rf "$state/quorate/target/ci/contributing"' EXIT
+    cd target/ci/contributing
+    python3 tests/contributing.py
+    RUSTFLAGS='-D warnings' cargo build --no-default-features
+    target/debug/quorate explain logstore --failures 1 --consistency linearizable
+    target/debug/quorate run --nemesis deafen --seed 1
+    retry target/debug/quorate systems install etcd
+    target/debug/quorate run --system etcd --nemesis delete-file --seed 1
+    printf 'process,f,value,start,end\n0,set,,1,2\n1,is-set,true,3,4\n' | target/debug/quorate check - --model latch
+}
+
+# The published bugs of one version, or a campaign on a current release.
+step_track_record() {
+    local stores=$state/stores/$1
+    step_packages
+    step_build
+    rm -rf "$stores"
+    # Only the runs themselves explain a missed bug, an inconclusive run, or a finding on a current release.
+    echo "the runs of the campaigns are in $stores"
+    tests/track_record.py --keep "$stores" "$quorate" "$1" | record_trend
+}
+
+step_install() { tests/install --debug; }
+
+# An integration suite of the program.
+step_suite() {
+    step_packages
+    step_venv
+    step_build
+    case $1 in
+        command_line | live) retry "$quorate" systems install etcd postgresql redis ;;
+    esac
+    run_tests night "binary(=$1)${2:+ & test($2)}"
+}
+
+## Parts
+
+# Prints the parts whose schedule matches a regular expression.
+parts() { awk -v schedule="^($1)\$" '!/^#/ && $2 ~ schedule { print $1 }' .ci/parts.txt; }
+
+# Prints the parts that a name stands for: `systems` is all of its kind, and `long:promises` is a part with a filter.
+parts_of() {
+    local kind
+    kind=$(grep -E "^${1%%:*}(:|$)" <<< "$known_parts") || return 1
+    if [[ $1 = *:* ]]; then echo "$1"; else echo "$kind"; fi
+}
+
+# Prints the last result of a part: `passed` or `failed`, its seconds, and its commit.
+result_of() { awk -v part="$1" '$1 == part { last = $2 " " $3 " " $4 } END { print last }' "$results"; }
+
+has_passed() {
+    local outcome at
+    read -r outcome _ at <<< "$(result_of "$1")"
+    [ "$outcome" = passed ] && { [ "$at" = "$commit" ] || $keeps_earlier; }
+}
+
+print_status() {
+    local part outcome seconds at
+    for part in $all_parts; do
+        read -r outcome seconds at <<< "$(result_of "$part")"
+        printf '%-32s %-7s %s\n' "$part" "${outcome:-open}" "${seconds:+$seconds s at $at}"
+    done
+}
+
+# Runs a part, and records its result. A failure ends only this part.
+run_part() {
+    local part=$1 begun=$SECONDS name=${1%%:*} status outcome=passed
+    local call=("step_$name")
+    declare -F "${call[0]}" > /dev/null || call=(step_suite "$name")
+    [ "$name" = "$part" ] || call+=("${part#*:}")
+    printf '\n== %s\n' "$part"
+    # In a condition, the shell would ignore failures inside the part.
+    set +e
+    (set -e; forget_lock; "${call[@]}") 2>&1 | tee "$state/logs/$part.log"
+    status=${PIPESTATUS[0]}
+    set -e
+    [ "$status" = 0 ] || { outcome=failed; failed+=("$part"); }
+    echo "$part $outcome $((SECONDS - begun)) $commit" | tee -a "$results"
+}
+
+usage() {
+    sed -n '2,/^# shellcheck/s/^#\( \|$\)//p' "$script" | sed '$d'
+    echo "parts: $(xargs <<< "$known_parts")" | fold --spaces
+}
+
+state=$(realpath --canonicalize-missing "${QUORATE_NIGHTLY:-target/ci/nightly}")
+results=$state/results
+commit=$(git rev-parse --short HEAD)
+all_parts=$(parts "${schedule:?}")
+known_parts=$(parts "${schedules:?}")
+keeps_earlier=false
+mkdir -p "$state/logs"
+touch "$results"
+case ${1-} in
+    --help) usage; exit ;;
+    --list) echo "$all_parts"; exit ;;
+    --status) print_status; exit ;;
+    --again) : > "$results"; shift ;;
+    --after-fix) keeps_earlier=true; shift ;;
+esac
+
+chosen=()
+for name; do
+    found=$(parts_of "$name") || { usage; exit 2; }
+    mapfile -t -O "${#chosen[@]}" chosen <<< "$found"
+done
+if [ $# = 0 ]; then
+    for part in $all_parts; do has_passed "$part" || chosen+=("$part"); done
+fi
+
+enter_clone "$state"
+logs=$logs/$$
+begin
+failed=()
+for part in "${chosen[@]}"; do run_part "$part"; done
+printf '\n== all parts\n'
+print_status
+[ "${#failed[@]}" = 0 ] || fail "these parts have failed: ${failed[*]}; their logs are in $state/logs"
