@@ -52,7 +52,7 @@ fn only_entry(dir: &Path) -> String {
 fn assert_agreement(Case { store, promise, clients, ending, code }: Case) -> usize {
     let dir = tempfile::tempdir().unwrap();
     let workload = format!(
-        "about = \"{store}\"\n[http]\nstart = \"store\"\npromise = \"{promise}\"\n\
+        "about = \"{store}\"\nexpect = \"promise\"\n[http]\nstart = \"store\"\npromise = \"{promise}\"\n\
          [clients]\ncount = 6\nkeys = 2\nops = 600\n{clients}\n\
          [[nemesis]]\nfault = \"kill\"\ntargets = [\"one\"]\ninterval = \"500ms\"\nduration = \"100ms\"\n"
     );
