@@ -2,12 +2,13 @@
 
 mod brief;
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::sync::LazyLock;
 
 use clap::builder::{Resettable, Str};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
-use quorate_engine::support::sort::StableSort as _;
 use quorate_output::report::entry_at;
 
 use super::Cli;
@@ -121,23 +122,33 @@ fn by_task(command: &Command) -> String {
     text
 }
 
+/// The index of an option's subject in [`SUBJECTS`]. Every start of the program asks this thousands of times.
+fn subject_of(option: &Arg) -> Option<usize> {
+    static BY_OPTION: LazyLock<BTreeMap<&str, usize>> = LazyLock::new(|| {
+        let mut by_option = BTreeMap::new();
+        for (index, (_, names)) in SUBJECTS.iter().enumerate() {
+            for name in names.split(' ') {
+                by_option.entry(name).or_insert(index);
+            }
+        }
+        by_option
+    });
+    BY_OPTION.get(option.get_id().as_str()).copied()
+}
+
 /// Groups the options of a command that has many.
 fn by_subject(command: Command) -> Command {
     let is_large = command.get_arguments().count() >= MANY;
     let heading = |arg: &Arg| -> Resettable<Str> {
-        let name = arg.get_id().as_str();
-        let subject = SUBJECTS
-            .iter()
-            .find(|(_, names)| is_large && names.split(' ').any(|other| other == name));
-        subject.map_or(Resettable::Reset, |(subject, _)| Resettable::Value((*subject).into()))
+        match subject_of(arg) {
+            Some(index) if is_large => Resettable::Value(SUBJECTS[index].0.into()),
+            _ => Resettable::Reset,
+        }
     };
     // Headings appear in the order of their first options, so the options are added again in the order of the subjects.
-    let place = |arg: &Arg| {
-        SUBJECTS.iter().position(|(_, names)| names.split(' ').any(|it| it == arg.get_id()))
-    };
     let mut options: Vec<&Arg> =
         command.get_arguments().filter(|arg| is_large && !arg.is_positional()).collect();
-    options.stable_sort_by_key(|arg| place(arg));
+    options.sort_by_cached_key(|arg| subject_of(arg));
     let ids: Vec<String> = options.iter().map(|arg| arg.get_id().to_string()).collect();
     let command = ids.iter().fold(command, |command, id| command.mut_arg(id, |arg| arg));
     command.mut_args(|arg| {
