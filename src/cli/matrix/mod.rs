@@ -1,7 +1,7 @@
 //! No command passes a broken store, and none accuses a correct one: every store, under every guarantee, is judged by
 //! every command, however its runs end. What each must say follows from the properties of the store.
 //!
-//! `cargo test` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=each`, it judges every store under
+//! `cargo test --lib` judges a few stores, each under one guarantee. With `QUORATE_MATRIX=each`, it judges every store under
 //! one; with `all`, all pairs; and with the name of a design, such as `AllLag`, all pairs of that.
 
 mod child;

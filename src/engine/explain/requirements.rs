@@ -55,12 +55,14 @@ pub struct Unmet {
 }
 
 impl Unmet {
+    #[doc(hidden)]
     pub fn new(requirement: Requirement, why: String) -> Self {
         Self { requirement, why }
     }
 }
 
 impl Requirements {
+    #[doc(hidden)]
     pub fn new(
         condition: Option<Condition>,
         durability: bool,

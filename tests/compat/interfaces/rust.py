@@ -81,6 +81,7 @@ class Crates:
             name = f"::{self.item(key)['name']}" if self.item(key) else ""
             paths.sort(key=lambda path: (path not in known, not path.endswith(name), path.count("::"), path))
         self.open = list(self.paths)
+        self.exported = set(self.paths)
 
     def resolve(self, crate: str, number: int) -> Key:
         """The definition of an item, which may be in another of our crates."""
@@ -157,6 +158,9 @@ class Crates:
                 else:
                     facts.add(Fact(path, f"is {name}"))
         return facts
+
+    def is_internal(self, key: Key) -> bool:
+        return key[0] in INTERNAL_CRATES and bool(self.item(key)) and key not in self.exported
 
     def offered(self, crate: str, members: list[Json], path: str) -> list[Json]:
         """Leaves out the fields and methods that are only public for Quorate's other crates."""
@@ -235,6 +239,10 @@ class Crates:
             for member in self.offered(crate, members, path):
                 for fact in self.describe(crate, member, f"{path}::{member['name']}"):
                     yield Fact(fact.path, fact.says + (f" in impl{clause}" if clause else ""))
+            return
+        named = (block["trait"], block["for"].get("resolved_path"))
+        sides = [self.resolve(crate, side["id"]) for side in named if side]
+        if any(self.is_internal(side) and path not in self.paths.get(side, []) for side in sides):
             return
         trait, target = write.path(block["trait"]), write.type(block["for"])
         # The implementations for our own types are listed with these types.

@@ -25,6 +25,7 @@ use crate::model::protocol::{Object, Value};
 
 impl Object {
     /// The table of kinds.
+    #[doc(hidden)]
     pub fn kind(self) -> &'static ObjectKind {
         match self {
             Self::Register => &registers::REGISTER,
