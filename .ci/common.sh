@@ -190,7 +190,7 @@ step_venv() {
 
 step_nextest() {
     local version=0.9.132
-    [ ! -x "$bin/cargo-nextest" ] || return 0
+    [[ $("$bin/cargo-nextest" --version 2> /dev/null) != *" $version"* ]] || return 0
     # A download is quicker than a build.
     if command -v micromamba > /dev/null; then
         conda_install nextest "cargo-nextest=$version"

@@ -96,6 +96,7 @@ step_timing() {
     [ "$status" = 0 ] || [ "$status" = 100 ] || exit "$status"
     awk '$1 ~ /^(PASS|FAIL|TIMEOUT)$/ && !seen[$NF]++ { print "measured: " $NF ": " ($1 == "PASS") " of 1" }' "$logs/timing" \
         | record_trend
+    ! grep 'no test is skipped in CI' "$logs/timing" || fail "a test lacks what it needs"
     ! grep '✗ BUG' "$logs/timing" || fail "a comparison has accused a correct system"
 }
 
@@ -148,9 +149,10 @@ step_doc() { RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps; }
 
 # The lints and the messages of a build without features.
 step_minimal() {
+    export CARGO_TARGET_DIR=$PWD/target/ci/minimal
     cargo clippy --no-default-features -- -D warnings
     step_nextest
-    nextest run --no-default-features --test command_line missing_features
+    nextest run --no-default-features --test command_line --test report missing_feature
 }
 
 step_python() {
@@ -211,7 +213,7 @@ step_track_record() {
     tests/track_record.py --keep "$stores" "$quorate" "$1" | record_trend
 }
 
-step_install() { tests/install --debug; }
+step_install() { tests/install; }
 
 # An integration suite of the program.
 step_suite() {

@@ -152,6 +152,8 @@ def measure(quorate: str, version: str, tries: range, time_limit: str, folder: P
     passed = sum(not run.is_inconclusive and not run.findings for run in campaign.runs)
     findings = {run.seed: sorted(run.findings) for run in campaign.runs if run.findings}
     print(f"measured: passed runs of {version}: {passed} of {len(campaign.runs)}; findings: {findings}", flush=True)
+    is_conclusive = 5 * sum(run.is_inconclusive for run in campaign.runs) <= len(campaign.runs)
+    print(f"measured: at most a fifth of the runs of {version} inconclusive: {int(is_conclusive)} of 1", flush=True)
     return not campaign.found
 
 

@@ -109,3 +109,13 @@ jobs:
           name: trend-${{ steps.trend.outputs.file }}
           path: target/ci/nightly/trend/${{ steps.trend.outputs.file }}
           overwrite: true
+      # A real run cannot be replayed.
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: runs-${{ strategy.job-index }}
+          path: |
+            target/ci/nightly/stores
+            target/ci/nightly/quorate/target/tmp
+          if-no-files-found: ignore
+          overwrite: true

@@ -82,7 +82,8 @@ fn run_all(system: &str) {
                 && name == RARELY_STALE
                 && !has_lasting_damage(&shell)
                 && is_only_stale_after_heals(&shell);
-            if is_bug && !is_known {
+            let has_verdict = matches!(called.code, Some(0..=2));
+            if is_bug && !is_known || !has_verdict {
                 failures.push(format!("{name}, seed {seed}"));
             }
             shown += u32::from(called.code == Some(0));

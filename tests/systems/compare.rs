@@ -221,6 +221,7 @@ fn repeated_gates_on_postgresql_tell_noise_from_a_slow_down() {
             }
             let called = shell.quorate(&format!("{call} --latencies {file} --baseline b.json"));
             is_over.store(true, Ordering::Relaxed);
+            println!("{}", called.out.lines().next().unwrap_or_default());
             called.code
         })
     };
