@@ -7,6 +7,7 @@
     clippy::missing_panics_doc,
     reason = "most public items are only for the other crates of Quorate"
 )]
+#![allow(rustdoc::private_intra_doc_links, reason = "these docs are for readers of the source")]
 
 pub mod campaigns;
 pub mod cluster;

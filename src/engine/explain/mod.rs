@@ -1,17 +1,17 @@
 //! The cluster that a user has, and what holds for it.
 //!
-//! [`Options`] build a [`Deployment`] from the command line, a TOML file, or the system's own files. Its [`Review`]
+//! [`Options`] build a `Deployment` from the command line, a TOML file, or the system's own files. Its [`Review`]
 //! has the guarantee of each dataset, and the failures that it tolerates by the system's own rule.
 //!
 //! | question | answer |
 //! |---|---|
-//! | what holds, what stops it, what loses data | [`Deployment::review`] |
+//! | what holds, what stops it, what loses data | `Deployment::review` |
 //! | does it meet requirements | [`Requirements::unmet`] |
-//! | in which order can it be restarted | [`Deployment::restart`] |
-//! | is a change safe in every intermediate state | [`Deployment::change`] |
+//! | in which order can it be restarted | `Deployment::restart` |
+//! | is a change safe in every intermediate state | `Deployment::change` |
 //! | does a gate pass, whatever the unknown facts are | `Deployment::conclude` |
 //! | which lines of a repository are to blame | `Lint::report` |
-//! | which simulated cluster models it | [`Deployment::simulated`] |
+//! | which simulated cluster models it | `Deployment::simulated` |
 
 mod answer;
 mod asked;

@@ -2,7 +2,7 @@
 //!
 //! A discrete-event simulation of nodes with disks and clocks, of a network that delays, loses,
 //! duplicates and reorders messages, and of clients that are each connected to one node. The protocol
-//! code is the real one ([`crate::protocol`]); only its environment is simulated.
+//! code is the real one ([`crate::model::protocol`]); only its environment is simulated.
 
 mod coverage;
 mod faults;
