@@ -237,6 +237,20 @@ impl TargetArgs {
         }
     }
 
+    /// Applies the shares of reads and deletes.
+    fn set_mix(&self, file: &mut File) -> Result<()> {
+        let per_mille = |share: f64| (share * 1000.0).round() as u32;
+        match (self.delete_fraction, self.reads.map(per_mille)) {
+            (None, None) => {}
+            (None, Some(reads)) => file.set_mix("--read-fraction", reads, 1000 - reads),
+            (Some(share), reads) if per_mille(share) + reads.unwrap_or(0) >= 1000 => bail!(
+                "--delete-fraction {share}: no writes are left; expected reads and deletes to add up to less than 1"
+            ),
+            (Some(share), reads) => file.set_deletes(per_mille(share), reads),
+        }
+        Ok(())
+    }
+
     /// Adds the options that only a real system has.
     fn set_up_system(&self, file: &mut File, has_system: bool) -> Result<()> {
         file.set_of_system(
@@ -310,20 +324,7 @@ impl TargetArgs {
             expect: self.expect.clone().or(self.required(is_own)?),
             ..self.cluster.overrides(is_deployment)?
         });
-        if let Some(read) = self.reads.map(|share| (share * 1000.0).round() as u32) {
-            file.set_mix("--read-fraction", read, 1000 - read);
-        }
-        if let Some(share) = self.delete_fraction {
-            let [deletes, reads] =
-                [Some(share), self.reads].map(|share| share.map(|it| (it * 1000.0).round() as u32));
-            let deletes = deletes.unwrap_or(0);
-            if deletes + reads.unwrap_or(0) >= 1000 {
-                bail!(
-                    "--delete-fraction {share}: no writes are left; expected reads and deletes to add up to less than 1"
-                );
-            }
-            file.set_deletes(deletes, reads);
-        }
+        self.set_mix(&mut file)?;
         self.set_up_system(&mut file, has_system)?;
         if starts_deployment {
             self.database.start(self.cluster.counts(), &mut file)?;

@@ -63,7 +63,7 @@ fn three_regions_fit_a_screen() {
         "explain cassandra --rf us=3,eu=3,ap=2 --read LOCAL_QUORUM --write LOCAL_QUORUM";
     let out = Shell::new().quorate(arguments).ends(0).out;
     assert!(
-        out.lines().count() <= 34 && out.lines().all(|line| line.chars().count() <= 80),
+        out.lines().count() <= 30 && out.lines().all(|line| line.chars().count() <= 80),
         "{out}"
     );
 }

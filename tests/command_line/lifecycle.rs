@@ -52,7 +52,8 @@ fn run_random_runbooks(seeds: std::ops::Range<u64>) -> [u32; 2] {
         let is_spread =
             seed % 2 == 1 && !text.contains("replication-factor") && !text.contains("at ALL");
         let text = if is_spread {
-            text.replace("rf = 3", "rf = 'dc1=3,dc2=3'").replace("\"QUORUM", "\"LOCAL_QUORUM")
+            text.replace("rf = 3", "rf = { dc1 = 3, dc2 = 3 }")
+                .replace("\"QUORUM", "\"LOCAL_QUORUM")
         } else {
             text
         };

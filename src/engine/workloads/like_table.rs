@@ -44,7 +44,16 @@ impl File {
             ));
         }
         let replicas = rf.as_ref().map(|Field { value, place }| {
-            text(value)
+            let by_region = |table| {
+                flattened("", table)
+                    .iter()
+                    .map(|(region, count)| format!("{region}={count}"))
+                    .collect::<Vec<_>>()
+                    .join(",")
+            };
+            value
+                .as_table()
+                .map_or_else(|| text(value), by_region)
                 .parse()
                 .map_err(|problem: String| self.source.error(place, "like.rf", problem))
         });

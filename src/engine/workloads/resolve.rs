@@ -210,27 +210,8 @@ impl File {
         node_names: Vec<String>,
     ) -> Resolved<RunSpec> {
         let source = &self.source;
-        let mut traits = match &target {
-            Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
-                NodeTraits::installed(real)
-            }
-            Target::Program(program) => NodeTraits::program(program),
-            Target::Simulated => NodeTraits::own(config.protocol),
-        };
-        if let Target::Existing(existing) = &target {
-            super::existing::allow_for_failover(self, existing, &mut traits);
-        }
-        let has_runbook = self.has("runbook");
-        if has_runbook {
-            traits.ops = 1_000_000;
-        }
-        // A real store syncs that seldom, and the steps of a runbook take seconds.
-        let is_periodic = has_runbook && config.durability == Durability::AckBeforeSync;
-        let sync_latency = if is_periodic {
-            Latency::Constant(10 * SECOND)
-        } else {
-            Latency::Exponential(MILLISECOND / 2)
-        };
+        let traits = self.traits(&target, config.protocol);
+        let sync_latency = self.sync_latency(&config)?;
         let object = objects::object(self, &traits)?;
         let expect = match self.get("expect")? {
             None if object == Object::Register || object.has_invariant() => {
@@ -266,7 +247,7 @@ impl File {
                 network,
                 client_latency: self
                     .get_or("clients.latency", Latency::Constant(MILLISECOND / 5))?,
-                sync_latency: self.get_or("disk.sync", sync_latency)?,
+                sync_latency,
                 timeout,
             },
             live: live(self, tls::tls(self, &traits, &node_names)?)?,
@@ -303,6 +284,34 @@ impl File {
         super::client_program::check(self, &workload)?;
         super::servers::check(self, &workload)?;
         Ok(workload)
+    }
+
+    fn traits(&self, target: &Target, protocol: Protocol) -> NodeTraits {
+        let mut traits = match target {
+            Target::Installed(real) | Target::Existing(Existing { real, .. }) => {
+                NodeTraits::installed(real)
+            }
+            Target::Program(program) => NodeTraits::program(program),
+            Target::Simulated => NodeTraits::own(protocol),
+        };
+        if let Target::Existing(existing) = target {
+            super::existing::allow_for_failover(self, existing, &mut traits);
+        }
+        if self.has("runbook") {
+            traits.ops = 1_000_000;
+        }
+        traits
+    }
+
+    fn sync_latency(&self, config: &Configuration) -> Resolved<Latency> {
+        // A real store syncs that seldom, and the steps of a runbook take seconds.
+        let is_periodic = self.has("runbook") && config.durability == Durability::AckBeforeSync;
+        let usual = if is_periodic {
+            Latency::Constant(10 * SECOND)
+        } else {
+            Latency::Exponential(MILLISECOND / 2)
+        };
+        self.get_or("disk.sync", usual)
     }
 }
 

@@ -107,7 +107,7 @@ pub(super) fn assumptions(
     let disks = if is_scylla(choice) {
         "a node that loses its disk is replaced by a repair, as from version 4.6 on, and a restored node is repaired before clients read"
     } else {
-        "no client reads from a node that was replaced, restored or restarted empty until a repair has ended"
+        "a replaced, restored or emptied node serves no read until it is repaired"
     };
     let timestamps = match choice.word(&TIMESTAMPS) {
         "client" => "all clients take their timestamps from one clock, which never repeats one",

@@ -207,6 +207,15 @@ impl Explained<'_> {
         };
         let table = |domain: Domain| {
             let zones = tolerance.zones.iter().filter(|zone| zone.domain == domain);
+            let mut services = zones.clone().flat_map(|zone| [zone.without, zone.alone]);
+            if !self.is_detailed
+                && zones.clone().count() > 2
+                && services.all(|it| it.reads && it.writes)
+            {
+                let text =
+                    format!("Each {} serves reads and writes without the others.", domain.name());
+                return Some(Block::entry("partitions", [text]));
+            }
             let rows =
                 zones.map(|zone| vec![zone.name.clone(), serves(zone.without), serves(zone.alone)]);
             let header =
