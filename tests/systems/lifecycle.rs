@@ -91,7 +91,9 @@ fn deletes(system: &str) {
         return;
     }
     let release = Some(release_for_guarantees(system)).filter(|it| !it.is_empty());
-    let option = release.unwrap_or_else(|| format!("--system {system}"));
+    // The usual reads of Galera are stale even without faults.
+    let mode = if system == "galera" { " --read sync" } else { "" };
+    let option = release.unwrap_or_else(|| format!("--system {system}{mode}"));
     until_shown(|| {
         let shell = Shell::new();
         let called = shell.quorate(&format!(
