@@ -97,7 +97,7 @@ fn deletes(system: &str) {
     until_shown(|| {
         let shell = Shell::new();
         let called = shell.quorate(&format!(
-            "run {option} --delete-fraction 0.2 --nemesis none --time-limit 4s --json"
+            "run {option} --delete-fraction 0.2 --nemesis none --ops 1000 --time-limit 40s --json"
         ));
         assert_ne!(called.json()["judgement"], "broken", "{called:#?}");
         let history =
