@@ -1,6 +1,7 @@
 //! Options that describe a cluster of a database: its settings, such as Cassandra's consistency levels, and its nodes.
 
 mod lists;
+mod own;
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -8,6 +9,7 @@ use std::sync::OnceLock;
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 pub(super) use lists::{Factors, Vocabulary};
+pub(super) use own::{is_server_file, refuse_lists};
 use quorate_engine::cluster::Deployment;
 use quorate_engine::cluster::Platform;
 use quorate_engine::cluster::Replication;
@@ -183,6 +185,9 @@ impl DatabaseArgs {
         options.nodes.clone_from(&self.node);
         options.controllers.clone_from(&self.controllers);
         options.down.clone_from(&self.down);
+        if let Some(path) = system.filter(|name| is_server_file(name)) {
+            Self::describe_server(path, &mut options)?;
+        }
         Ok(options)
     }
 
@@ -429,7 +434,7 @@ mod tests {
         let hazards = Hazards { clock_skew, ..Hazards::default() };
         for system in MODELLED_SYSTEMS {
             let replicas = Replication::default();
-            let defaults = system.settings.iter().map(|setting| (setting.default)(3)).collect();
+            let defaults = system.settings.iter().map(|setting| setting.default_for(3)).collect();
             let usual = DatabaseSettings { system, replicas: &replicas, values: defaults };
             assert_remedies(&usual, hazards);
             for (place, setting) in system.settings.iter().enumerate() {

@@ -16,7 +16,7 @@ use quorate_engine::campaigns::torture::{
 use quorate_engine::runs::store::workload_file;
 use quorate_engine::support::escape;
 use quorate_engine::support::time::show_duration;
-use quorate_engine::workloads::{Aspect, RunSpec};
+use quorate_engine::workloads::RunSpec;
 use quorate_output::report::{
     NightReport, campaign_json, campaign_markdown, campaign_text, counted, entry, near_misses_text,
     scope_text,
@@ -115,7 +115,7 @@ impl Outcome {
             if let [one] = &self.campaign.workloads[..]
                 && !one.varied.is_empty()
             {
-                scope = live::Scope::of(&self.store, &rows, one.varied.contains(&Aspect::Faults));
+                scope = live::Scope::of(&self.store, &rows, one);
             }
         }
         self.unsaved.note(concluded.save_findings(&dir));

@@ -41,7 +41,7 @@ const FINALISTS: usize = 8;
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", all_settings()))]
 pub(super) struct RecommendArgs {
-    /// A database, such as cassandra, mongodb, postgresql, kafka or redis.
+    /// A database, such as cassandra, mongodb, postgresql, kafka or redis; or a workload file with [server.quorums].
     #[arg(value_name = "DATABASE", required_unless_present = "deployment")]
     system: Option<String>,
     /// Number of nodes, in total or per region, such as us=6,eu=6 (default: one for each replica).

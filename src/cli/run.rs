@@ -186,6 +186,8 @@ impl RunArgs {
 /// Runs a workload and checks its history.
 pub(super) fn run(args: &RunArgs) -> Result<Exit> {
     let Resolved { workload, modelled, seed, .. } = args.resolve()?;
+    let of_server = workload.real().filter(|_| workload.own_server().is_some());
+    super::database::refuse_lists(of_server.into_iter().flat_map(|real| &real.spec().settings))?;
     let seed = args.seed.or(seed).map_or_else(random_seed, Ok)?;
     let world = world_of(args.world, &workload)?;
     if args.keep.until_violation {

@@ -69,7 +69,7 @@ pub(super) struct TargetArgs {
     /// linearizable, or the one that Maelstrom checks). For any other cluster, only linearizable can be required.
     #[arg(long = "consistency", alias = "condition", value_name = "MODEL")]
     condition: Option<String>,
-    /// Simulate a database: cassandra, riak, etcd, redis, kafka, …; an unknown name lists all.
+    /// Simulate a database: cassandra, riak, etcd, redis, kafka, …, or a file with [server.quorums]; an unknown name lists all.
     #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["protocol", "r", "w"])]
     like: Option<String>,
     #[command(flatten)]

@@ -1,6 +1,7 @@
 //! `quorate compare`.
 
 mod calibration;
+mod files;
 mod load;
 mod real;
 mod session;
@@ -22,7 +23,6 @@ use quorate_engine::model::topology::Domain;
 use quorate_engine::support::leftovers::TempDir;
 use quorate_engine::support::rng::Seed;
 use quorate_engine::support::time::{MILLISECOND, Nanos, parse_duration};
-use quorate_engine::workloads::File;
 use quorate_engine::worlds::sim::ServiceTimes;
 use quorate_output::report::entry;
 pub(super) use session::provenance;
@@ -38,7 +38,6 @@ use super::number::{number, number_in};
 use super::output::{CiArgs, OutputArgs};
 use super::requirements::{SafetyArgs, share};
 use super::run::this_program;
-use super::workloads::load;
 use super::{Exit, find_named, print, reach};
 
 const EXAMPLES: &str = "Examples:
@@ -90,8 +89,9 @@ const ROUNDS: [u32; 2] = [20, 5];
 #[command(after_help = EXAMPLES, mut_arg("rf", |single| single.long("replication-factor").hide(true)))]
 pub(super) struct CompareArgs {
     /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply, but not its faults.
+    /// Several workloads of real stores are measured side by side.
     #[arg(value_name = "DATABASE|WORKLOAD")]
-    workload: Option<PathBuf>,
+    workload: Vec<PathBuf>,
 
     /// Numbers of nodes, such as 3 or 3,5.
     #[arg(long, visible_alias = "nodes", value_name = "LIST", value_delimiter = ',',
@@ -144,7 +144,7 @@ pub(super) struct CompareArgs {
     #[arg(long = "nemesis", alias = "conditions", value_name = "LIST", value_delimiter = ',', value_parser = condition)]
     conditions: Vec<Scenario>,
     /// Count the acknowledged writes that each configuration loses when its leader or a disk fails (default: in the
-    /// simulator, with the default faults).
+    /// simulator with the default faults, and for the settings of your own server).
     #[arg(long)]
     lost_writes: bool,
     /// CSV file of measured round-trip times: `rtt_ms` for all links, `from,to,rtt_ms` for single ones, or a matrix
@@ -250,17 +250,8 @@ impl CompareArgs {
     }
 
     fn plan(&self, scratch: &Path) -> Result<Benchmark> {
-        let file = self.workload.as_deref().map_or_else(|| Ok(File::default()), load)?;
-        if let Some(path) = self.workload.as_ref().filter(|_| file.has_script()) {
-            let path = path.display();
-            bail!("{path}: a script determines every event; expected a workload without a script");
-        }
-        if let Some(path) = self.workload.as_ref().filter(|_| file.has("runbook")) {
-            bail!(
-                "{}: a runbook determines every step; expected it in `quorate run`",
-                path.display()
-            );
-        }
+        let files = self.files()?;
+        let file = files.first().cloned().unwrap_or_default();
         if let Some(config) =
             file.database().filter(|_| !self.database.is_named(self.like.as_deref()))
         {
@@ -278,7 +269,11 @@ impl CompareArgs {
             || self.connect.is_some()
             || file.has_system();
         let mut plan = if is_real {
-            let [rows, probes] = self.rows_of_builds(&file, measured.as_ref())?;
+            let [rows, probes] = if files.len() > 1 {
+                [self.rows_of_files(&files, measured.as_ref())?, Vec::new()]
+            } else {
+                self.rows_of_builds(&file, measured.as_ref())?
+            };
             Benchmark { probes, nodes, ..Benchmark::new(rows, processes) }
         } else {
             self.refuse_options_of_systems()?;
@@ -359,6 +354,11 @@ impl CompareArgs {
             && plan.scenarios.len() > 1
             && plan.rows.iter().all(Row::has_writes)
             && Release::asked() == Release::Current;
+        let has_settings =
+            |row: &Row| row.workload.own_server().is_some_and(|it| !it.settings.is_empty());
+        let is_usual = is_usual
+            || plan.rows.iter().all(Row::has_writes)
+                && (self.workload.len() > 1 || plan.rows.iter().any(has_settings));
         match plan.rows.iter().find_map(obstacle) {
             Some(why) if self.lost_writes => bail!("--lost-writes: {why}"),
             obstacle => Ok(obstacle.is_none() && (self.lost_writes || is_usual)),

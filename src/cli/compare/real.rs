@@ -131,6 +131,9 @@ fn label(real: &RealCluster, is_given: [bool; 2]) -> String {
         parts = vec![format!("{}/{}", real.modes.read, real.modes.write)];
     }
     let spec = real.spec();
+    parts.retain(|part| {
+        part.split_once('=').is_none_or(|(name, _)| !spec.settings.contains_key(name))
+    });
     parts.extend(spec.settings.iter().map(|(name, value)| format!("{name}={value}")));
     parts.join(" ")
 }
@@ -264,6 +267,7 @@ impl CompareArgs {
 
     /// Fails if the cluster cannot run here, or cannot be brought into the conditions.
     fn check(&self, file: &File, plain: &RunSpec) -> Result<()> {
+        crate::cli::worlds::enter_namespace_of_user(plain)?;
         reject_unsupported(plain, world_of(None, plain)?)?;
         if plain.existing().is_none() {
             return plain.real().map_or(Ok(()), |real| real.find().map(drop).map_err(Error::from));
@@ -333,7 +337,18 @@ impl CompareArgs {
                 let deployment = config.and_then(|config| Options::from(&config).deployment().ok());
                 Ok(deployment.iter().fold(row, |row, deployment| self.explained(deployment, row)))
             };
-            for row in database.each_combination(Vocabulary::Real(real.system), row)? {
+            let made = if plain.own_server().is_some_and(|server| !server.settings.is_empty()) {
+                let mut file = maker.file.clone();
+                database.set_up(&mut file)?;
+                DatabaseArgs::each_possible(
+                    &database.for_each_setting_of(&file.to_spec()?),
+                    true,
+                    row,
+                )?
+            } else {
+                database.each_combination(Vocabulary::Real(real.system), row)?
+            };
+            for row in made {
                 let is_same = |other: &Row| {
                     other.label == row.label && other.workload.config.n == row.workload.config.n
                 };

@@ -161,7 +161,7 @@ impl DatabaseArgs {
     pub(in crate::cli) fn each_combination<T>(
         &self,
         vocabulary: Vocabulary,
-        mut make: impl FnMut(&Self) -> Result<T>,
+        make: impl FnMut(&Self) -> Result<T>,
     ) -> Result<Vec<T>> {
         let (mut all, mut may_fail) = (vec![self.clone()], false);
         for (place, (name, text)) in self.clone().settings_mut().into_iter().enumerate() {
@@ -179,8 +179,17 @@ impl DatabaseArgs {
             };
             all = all.iter().flat_map(|one| values.iter().map(|value| with(one, value))).collect();
         }
+        Self::each_possible(&all, may_fail, make)
+    }
+
+    /// Calls `make` with each of these. If they `may_fail`, those that do are left out with a warning, unless all do.
+    pub(in crate::cli) fn each_possible<T>(
+        all: &[Self],
+        may_fail: bool,
+        mut make: impl FnMut(&Self) -> Result<T>,
+    ) -> Result<Vec<T>> {
         let (mut made, mut failures) = (Vec::new(), Vec::new());
-        for one in &all {
+        for one in all {
             match make(one) {
                 Ok(row) => made.push(row),
                 Err(error) if may_fail => failures.push(error),

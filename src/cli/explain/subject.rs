@@ -14,7 +14,7 @@ use quorate_engine::worlds::live::{Members, discover};
 use super::ExplainArgs;
 use super::quorums::SystemArgs;
 use crate::cli::builtin::BuiltIn;
-use crate::cli::database::DatabaseArgs;
+use crate::cli::database::{DatabaseArgs, is_server_file, refuse_lists};
 use crate::cli::workloads::load;
 
 /// What is explained.
@@ -123,8 +123,26 @@ impl ExplainArgs {
                 nemesis: self.nemesis.clone(),
                 ..Overrides::default()
             });
-            self.database.simulate(None, self.system.nodes.clone(), &mut file)?;
-            return Ok(Configured::Workload(Box::new(file.to_spec()?)));
+            if is_server_file(name) {
+                self.database.set_up(&mut file)?;
+                file.apply_overrides(Overrides {
+                    n: self.system.count()?.map(|(_, n)| n.into()),
+                    ..Overrides::default()
+                });
+            } else {
+                self.database.simulate(None, self.system.nodes.clone(), &mut file)?;
+            }
+            let workload = file.to_spec()?;
+            refuse_lists(workload.real().into_iter().flat_map(|real| &real.spec().settings))?;
+            return Ok(Configured::Workload(Box::new(workload)));
+        }
+        if is_server_file(name) {
+            // The answer has a table of all values, but a gate is about one.
+            let is_gate = self.questions.refuse().is_err();
+            return self.deployment(
+                Some(name),
+                &if is_gate { self.database.clone() } else { self.database.with_first_values() },
+            );
         }
         if let Some(option) = self.database.given().filter(|_| self.database.is_any()) {
             bail!(
@@ -157,9 +175,7 @@ impl ExplainArgs {
             bail!("{name} is about a cluster that already runs; expected --connect with its URL");
         };
         if workload.own_server().is_some() {
-            bail!(
-                "{name}: Quorate does not know how your server works, so only `quorate run` can test its guarantee"
-            );
+            bail!("{name}: the table `server` is read several times; expected a file, not a pipe");
         }
         // The rules of a database are about its plain reads and writes, not about transactions or locks.
         let object = workload.clients.registers.object;

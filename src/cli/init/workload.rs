@@ -71,7 +71,7 @@ fn simulated(config: &DatabaseConfig, origin: Option<&str>) -> Result<String> {
     for (setting, value) in choice.system.settings.iter().zip(&choice.values) {
         // A default that is written down would no longer follow the other settings.
         let is_given =
-            *value != (setting.default)(choice.n()) || matches!(setting.option, "read" | "write");
+            *value != setting.default_for(choice.n()) || matches!(setting.option, "read" | "write");
         let (sign, name) = (if is_given { "" } else { "# " }, quoted(setting.name()));
         writeln!(text, "# {}: {}", setting.about, setting.expected(choice.n()))?;
         writeln!(text, "{sign}{name} = {}", quoted(value))?;

@@ -8,6 +8,8 @@ use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
 
 use super::line::{Line, Word};
 use crate::cli::builtin::BuiltIn;
+use crate::cli::database::is_server_file;
+use crate::cli::workloads::load;
 
 /// The commands whose first argument is a database.
 const OF_A_DATABASE: [&str; 3] = ["explain", "recommend", "init"];
@@ -194,5 +196,31 @@ pub(super) fn levels(line: &mut Line<'_>) {
             _ => return None,
         };
         Some(options.iter().map(|it| word.renamed(it)).collect())
+    });
+}
+
+/// Gives the server of a workload file its settings as options, and lets `--world sim` simulate it.
+pub(super) fn own_server(line: &mut Line<'_>) {
+    /// Such a server has no other use for these options.
+    const OF_QUORUMS: [&str; 6] = ["r", "w", "read", "write", "pr", "pw"];
+    let mut names = line.value("like").into_iter().chain(line.positionals());
+    let Some(path) =
+        names.find(|name| line.takes("set") && is_server_file(name)).map(str::to_owned)
+    else {
+        return;
+    };
+    drop(names);
+    let Ok(file) = load(Path::new(&path)) else { return };
+    let is_simulated =
+        line.value("world") == Some("sim") && file.has("server.quorums") && !line.has(&["like"]);
+    line.replace(|line, word| match (word, word.as_option()) {
+        (Word::Positional(name), _) if is_simulated && *name == path => {
+            Some(vec![Word::option("like", name)])
+        }
+        (_, Some(("world", _))) if is_simulated => Some(Vec::new()),
+        (_, Some((name, Some(value)))) if OF_QUORUMS.contains(&name) || !line.takes(name) => {
+            Some(vec![Word::option("set", format!("{}={value}", file.setting_called(name)?))])
+        }
+        _ => None,
     });
 }

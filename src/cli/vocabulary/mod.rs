@@ -31,6 +31,7 @@ pub(super) fn parse(all: &Command, arguments: &[OsString]) -> Result<ArgMatches,
 }
 
 fn translate(line: &mut Line<'_>) {
+    databases::own_server(line);
     synonyms::of_clusters(line);
     databases::name_cluster(line);
     shape::standbys(line);

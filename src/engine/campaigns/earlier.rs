@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 
 use crate::campaigns::torture::{Row, Shard, UNDECIDED, read_manifest, read_workloads};
 use crate::compat::names;
+use crate::model::protocol::promise::Condition;
 use crate::runs::judge::{Headline, Judgement, Mark, NO_RESPONSE};
 use crate::runs::store::workload_file;
 use crate::support::escape;
@@ -108,6 +109,8 @@ pub(crate) fn prefix_of_run(workload: &str) -> String {
 /// the default campaign of a real system, which varied less and expected linearizability.
 pub fn keep_variants(dir: &Path, workloads: &mut [RunSpec]) {
     let stored = read_manifest(dir).and_then(|manifest| read_workloads(dir, &manifest));
+    let is_of_earlier_release =
+        read_manifest(dir).is_ok_and(|manifest| manifest.is_of_another_version());
     // Opening the store reports what is wrong with it.
     for (workload, stored) in workloads.iter_mut().zip(stored.unwrap_or_default()) {
         let path = dir.join("workloads").join(format!("{}.toml", slug(&stored.name)));
@@ -119,6 +122,12 @@ pub fn keep_variants(dir: &Path, workloads: &mut [RunSpec]) {
             || is_earlier_model
         {
             workload.config = stored.config;
+        } else if workload.has_declared_guarantee()
+            && (workload.expect, stored.expect) == (Expectation::Promise, Expectation::Linearizable)
+            && workload.promise().condition < Condition::Linearizable
+            && is_of_earlier_release
+        {
+            workload.expect = stored.expect;
         } else if workload.target.is_database() && stored.varied.is_empty() {
             let mut earlier = workload.clone();
             earlier.vary(BTreeSet::new());

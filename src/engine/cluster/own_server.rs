@@ -1,5 +1,12 @@
 //! A server of the user, as the table `server` of a workload describes it. `docs/own-store.md` explains the fields.
 
+mod quorums;
+mod settings;
+
+pub(crate) use quorums::{QuorumSize, Quorums, Versions};
+pub(crate) use settings::NamedSettings;
+pub(crate) use settings::{BySetting, Chosen, in_words, variable_of};
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -7,10 +14,13 @@ use std::sync::Arc;
 use crate::compat::interned;
 use crate::model::client::KnownError;
 use crate::model::nemesis::Moment;
+use crate::model::protocol::promise::Condition;
 use crate::support::escape::file_name;
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 pub struct OwnServer {
+    /// The path of its file.
+    pub(crate) path: String,
     /// The fields of the table, to write it again.
     pub(crate) fields: toml::Table,
     /// The shell commands, by the names of their fields. There always is `start`.
@@ -23,12 +33,24 @@ pub struct OwnServer {
     /// A part of the line that a node logs when it becomes the leader.
     pub(crate) leader_log: Option<String>,
     /// Whether it syncs a write to disk before it acknowledges it.
-    pub(crate) syncs: bool,
+    pub(crate) syncs: BySetting<bool>,
+    pub settings: NamedSettings,
+    /// The declared guarantee, if it depends on a setting. A fixed one is in the spec of the cluster.
+    pub(crate) promise: Option<BySetting<Condition>>,
+    pub(crate) quorums: Option<Quorums>,
+    pub(crate) is_leaderless: bool,
     /// The patterns of its files with checksums.
     pub(crate) files: Vec<String>,
     pub(crate) moments: Vec<Moment>,
     /// The writes after which a follower needs a snapshot, and a part of the line that it logs when it gets one.
     pub(crate) snapshot_transfer: Option<(u64, String)>,
+}
+
+/// Everything else follows from these two, wherever the file is.
+impl PartialEq for OwnServer {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.fields, &self.interface) == (&other.fields, &other.interface)
+    }
 }
 
 /// How clients talk to a server.
@@ -49,11 +71,8 @@ pub(crate) enum ServerInterface {
 /// The requests of an HTTP server, and the meaning of its responses.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct HttpApi {
-    pub(crate) read: RequestTemplate,
-    pub(crate) write: RequestTemplate,
-    pub(crate) cas: Option<RequestTemplate>,
-    /// A compare-and-set of a key that was never written.
-    pub(crate) create: Option<RequestTemplate>,
+    /// By the names of their fields.
+    pub(crate) templates: BTreeMap<&'static str, RequestTemplate>,
     pub(crate) headers: Vec<(String, String)>,
     /// The JSON pointer to the value in the response to a read; `None` if the body is the value.
     pub(crate) value: Option<String>,
@@ -103,6 +122,25 @@ impl ErrorRule {
 impl OwnServer {
     pub(crate) fn command(&self, name: &str) -> Option<&str> {
         self.commands.get(name).map(String::as_str)
+    }
+
+    pub(crate) fn can_repair(&self) -> bool {
+        self.command("repair").is_some()
+    }
+
+    /// N with these settings; `None` if every node has a replica.
+    pub(crate) fn replicas(&self, chosen: &Chosen) -> Option<u16> {
+        Some(self.quorums.as_ref()?.n.as_ref()?.of(chosen))
+    }
+
+    /// The nodes that all its settings need, if the usual three are too few.
+    pub(crate) fn nodes_needed(&self) -> Option<usize> {
+        let all = self.settings.combinations(&Chosen::new(), true);
+        all.iter()
+            .filter_map(|chosen| self.replicas(chosen))
+            .max()
+            .filter(|most| *most > 3)
+            .map(usize::from)
     }
 
     pub(crate) fn has_leader(&self) -> bool {

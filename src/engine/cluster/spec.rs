@@ -1,6 +1,6 @@
 //! The cluster of a real run. The code of a database gets it as an argument, or as `Cluster::spec`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -9,6 +9,7 @@ use super::site::Site;
 use super::view::{Discovered, View};
 use crate::model::client::KnownError;
 use crate::model::promise::Condition;
+use crate::model::protocol::Object;
 use crate::model::topology::Node;
 
 /// The nodes, the settings and the clients of a real cluster. `workloads/cluster_fields.rs` reads and writes them.
@@ -60,6 +61,10 @@ pub struct ClientOptions {
     /// Whether clients are timed, so that they must send nothing but their operations.
     pub is_timed: bool,
     pub(crate) has_deletes: bool,
+    /// What the templates or the program of the user operate on.
+    pub(crate) object: Object,
+    /// The operations that these offer besides reads and writes.
+    pub(crate) operations: BTreeSet<&'static str>,
     /// The size of a value in bytes; 0 for a bare number.
     pub value_size: usize,
     /// The number of further keys that each write sets in the same request.
@@ -114,6 +119,23 @@ impl PartialEq for ClusterSpec {
 }
 
 impl ClusterSpec {
+    /// The guarantee that the user declares with the current settings. Quorums have the last word.
+    pub(crate) fn declared(&self) -> Condition {
+        let by_setting = self
+            .server
+            .as_ref()
+            .and_then(|server| Some(server.promise.as_ref()?.of(&self.settings)));
+        by_setting.or(self.promised).unwrap_or(Condition::Linearizable)
+    }
+
+    /// The settings of a server of the user, as variables.
+    pub(crate) fn variables(&self) -> Vec<(&'static str, String)> {
+        self.server
+            .as_ref()
+            .map(|server| server.settings.variables(&self.settings))
+            .unwrap_or_default()
+    }
+
     /// The value of a setting of the user.
     pub(crate) fn setting(&self, name: &str) -> Option<&str> {
         self.settings.get(name).map(String::as_str)

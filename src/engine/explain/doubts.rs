@@ -112,7 +112,9 @@ impl Deployment {
         let Ok(choice) = config.choice() else { return Vec::new() };
         let all = choice.system.settings.iter().zip(&choice.values).enumerate();
         all.filter(|(index, _)| dataset.origin_of(&choice, *index) == Origin::Assumed)
-            .map(|(_, (setting, value))| (setting, *value, *value == (setting.default)(choice.n())))
+            .map(|(_, (setting, value))| {
+                (setting, *value, *value == setting.default_for(choice.n()))
+            })
             .collect()
     }
 

@@ -35,10 +35,14 @@ impl RunSpec {
         {
             return promise;
         }
-        let weakened = self.modelled_config().and_then(|config| match self.runbook() {
-            Some(runbook) => self.after_runbook(runbook, &config, promise.condition),
-            None => self.after_faults(&config),
-        });
+        let weakened =
+            self.modelled_config().or_else(|| self.store()).and_then(|config| {
+                match self.runbook() {
+                    Some(runbook) => self.after_runbook(runbook, &config, promise.condition),
+                    None => self.after_faults(&config),
+                }
+            });
+        let weakened = weakened.map(|it| if self.is_described() { Promise { remedy: "repair before and after each step that takes data from a node, while no client works".to_owned(), source: "the workload", ..it } } else { it });
         // No check is known for one order of the writes if reads do not say which delete they saw.
         let is_untestable = has_deletes && promise.condition == Condition::Regular;
         weakened.unwrap_or(if is_untestable {
@@ -105,7 +109,9 @@ impl RunSpec {
             config,
             condition: across.min(strongest),
             system: config.system.as_deref().filter(|_| has_levels),
-            is_counted: has_levels || config.has_plain_quorums(),
+            is_counted: has_levels
+                || config.has_plain_quorums()
+                || self.is_described() && config.protocol != Protocol::Sloppy,
             unsynced_for: 0,
             deletes: self.delete_weight() > 0,
         };
@@ -135,6 +141,14 @@ impl RunSpec {
         };
         let unsynced_for = match self.sim.sync_latency {
             _ if config.durability != Durability::AckBeforeSync => 0,
+            // Such a server has handed its writes to the kernel, but nobody knows when it syncs.
+            _ if self.is_described() => {
+                if self.has_power_failure_in_runbook() {
+                    Nanos::MAX
+                } else {
+                    0
+                }
+            }
             _ if self.is_real() => SYNCED_WITHIN,
             Latency::Constant(period) => 3 * period,
             _ => Nanos::MAX,

@@ -119,7 +119,9 @@ impl RunSpec {
         }
         match self.real() {
             _ if fault != FaultKind::WIPE.name || !is_database => "",
-            Some(real) if real.system.upkeep.is_some() => " with a replacement",
+            Some(real) if real.system.upkeep.is_some() && !self.is_described() => {
+                " with a replacement"
+            }
             Some(_) => "",
             None => " with an empty restart",
         }

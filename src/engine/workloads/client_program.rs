@@ -2,18 +2,27 @@
 //! should see, and what its errors mean.
 
 use super::RunSpec;
-use super::file::{Field, File};
+use super::file::{Field, File, Place};
 use super::program::word;
-use super::resolve::{Resolved, one_of};
-use crate::cluster::own_server::{ErrorRule, ResponsePattern};
+use super::resolve::{Resolved, many_of};
+use crate::cluster::own_server::{ErrorRule, ResponsePattern, ServerInterface};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::Existing;
-use crate::databases::own::TCP;
+use crate::databases::own::{TCP, functions};
+use crate::model::protocol::promise::Condition;
+use crate::model::protocol::{Object, named};
 use crate::support::toml_text::TomlText as _;
 use crate::worlds::program::Interface;
 
 /// Their names in the table `system`.
-pub(super) const FIELDS: [&str; 2] = ["client", "promise"];
+pub(super) const FIELDS: [&str; 3] = ["client", "promise", "operations"];
+
+/// The built-in clients have so many of the further operations.
+const OF_PROTOCOLS: usize = 2;
+
+pub(super) fn promise(text: &str) -> Result<Condition, String> {
+    named(text, Interface::Http.guarantees(), word)
+}
 
 /// Adds the fields of a table to a spec. Options are in the table `system`, and take precedence.
 pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved<()> {
@@ -32,13 +41,19 @@ pub(super) fn read(file: &File, table: &str, spec: &mut ClusterSpec) -> Resolved
         }
         spec.clients.program = Some(value);
     }
-    let guarantees = Interface::Http.guarantees();
-    spec.promised = match field("promise")? {
-        Some((name, field)) => {
-            Some(one_of(&file.source, &field, &name, guarantees.iter().copied(), word)?)
-        }
-        None => (table == "server").then_some(guarantees[0]),
-    };
+    if let Some(Field { value, .. }) = file.get::<String>("system.promise")? {
+        spec.promised =
+            Some(promise(&value).map_err(|problem| file.error("system.promise", problem))?);
+    }
+    let name = format!("{table}.operations");
+    // They were announced for the program in the file.
+    let is_replaced = matches!(file.place("system.client"), Some(Place::Option(_)));
+    if let Some(field) = file.get(&name)?.filter(|_| !is_replaced) {
+        let all: Vec<&str> = functions::further()
+            .take(if spec.clients.program.is_some() { usize::MAX } else { OF_PROTOCOLS })
+            .collect();
+        spec.clients.operations.extend(many_of(&file.source, &field, &name, &all, |name| name)?);
+    }
     // If both match an error, its outcome is in doubt.
     for (name, is_definite) in [("server.info", false), ("server.fail", true)] {
         let Some(Field { value, place }) = file.get(name)? else { continue };
@@ -71,6 +86,10 @@ pub(super) fn read_for_system(
             spec.promised.get_or_insert(Interface::Http.guarantees()[0]);
             return Ok(());
         }
+        None if file.has("system.operations") => (
+            "system.operations",
+            "only applies to tcp://; expected Quorate's own client for the further operations of a known system",
+        ),
         None => (
             "system.promise",
             "only applies to tcp://; the guarantee of a known system follows from --read and --write",
@@ -93,10 +112,18 @@ pub(super) fn patterns(given: Vec<toml::Value>) -> Result<Vec<ResponsePattern>, 
 
 /// Rejects what a client program is not asked to do.
 pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
+    let change =
+        functions::change_of(workload.clients.registers.object).filter(|_| workload.is_described());
+    if let Some(change) = change.filter(|change| !workload.offers(change)) {
+        let problem = format!(
+            "these clients cannot {change}; expected a template `{change}`, or operations = [\"{change}\"] beside `client`"
+        );
+        return Err(file.error("clients.object", problem));
+    }
     if workload.client_program().is_none() {
         return Ok(());
     }
-    let object = (!workload.only_needs_registers()).then_some("clients.object");
+    let object = (!workload.has_offered_object()).then_some("clients.object");
     let is_foreign = |name: &str| {
         name.starts_with("sql.")
             || ["system.value_size", "system.batch_size"].contains(&name)
@@ -118,5 +145,31 @@ pub(super) fn check(file: &File, workload: &RunSpec) -> Resolved<()> {
 /// Writes the fields, except for those of errors, which only a server has.
 pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
     out.optional_field("client", spec.clients.program.as_ref());
-    out.optional_field("promise", spec.promised.map(word));
+    let server = spec.server.as_deref();
+    let is_fixed = server.is_none_or(|it| it.promise.is_none() && it.quorums.is_none());
+    out.optional_field("promise", spec.promised.filter(|_| is_fixed).map(word));
+    if !spec.clients.operations.is_empty()
+        && !server.is_some_and(|it| matches!(it.interface, ServerInterface::Http(_)))
+    {
+        out.field("operations", Vec::from_iter(spec.clients.operations.iter().copied()));
+    }
+}
+
+impl RunSpec {
+    /// Whether its nodes are servers that Quorate only knows from the user's description.
+    pub(crate) fn is_described(&self) -> bool {
+        self.real().is_some_and(|real| real.spec.promised.is_some())
+    }
+
+    /// Whether the templates or the client of the user have this further operation.
+    pub(crate) fn offers(&self, operation: &str) -> bool {
+        self.real().is_some_and(|real| real.spec.clients.operations.contains(operation))
+    }
+
+    /// Whether they have all that its object needs.
+    pub(super) fn has_offered_object(&self) -> bool {
+        let object = self.clients.registers.object;
+        matches!(object, Object::Register | Object::FencedMutex)
+            || functions::change_of(object).is_some_and(|change| self.offers(change))
+    }
 }

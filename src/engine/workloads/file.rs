@@ -291,6 +291,7 @@ impl File {
     #[doc(hidden)]
     pub fn has_own_store(&self) -> bool {
         self.first(["maelstrom.start", "http.start", "server.start", "system.client"]).is_some()
+            && !self.has("server.quorums")
     }
 
     /// Sets a field of the table `system` from a command line option. Tables are merged.

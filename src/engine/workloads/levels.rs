@@ -41,6 +41,9 @@ impl RunSpec {
 
     /// What a real system guarantees to all clients.
     pub(super) fn promise_of_system(&self, real: &RealCluster) -> Promise {
+        if self.is_described() {
+            return self.promise_of_described(real);
+        }
         let own = real.promise(self.hazards());
         if self.kills_buffers() {
             let because =

@@ -3,9 +3,10 @@
 use super::RunSpec;
 use super::file::{Field, File};
 use super::resolve::Resolved;
+use crate::databases::own::functions;
 use crate::model::client::Action;
 use crate::model::nemesis::{Change, FaultKind};
-use crate::model::protocol::{Configuration, Object, Protocol, Ring};
+use crate::model::protocol::{Configuration, Durability, Object, Protocol, Ring};
 use crate::model::runbook::overlap::NODES_MAX;
 use crate::model::runbook::{Runbook, Step, Work};
 use crate::support::time::Nanos;
@@ -94,7 +95,8 @@ impl RunSpec {
     /// An error has its line in the text, from 0.
     pub(crate) fn set_runbook(&mut self, text: &str) -> Result<(), (usize, String)> {
         let has_timestamps = |config: &Configuration| {
-            matches!(config.protocol, Protocol::Lww | Protocol::Sloppy | Protocol::CasPaxos)
+            self.is_described()
+                || matches!(config.protocol, Protocol::Lww | Protocol::Sloppy | Protocol::CasPaxos)
         };
         let config = self.store().filter(has_timestamps).ok_or((0, NEEDS_A_STORE.to_owned()))?;
         if self.config.n > NODES_MAX || self.clients.registers.object != Object::Register {
@@ -134,8 +136,22 @@ impl RunSpec {
     }
 
     /// The model of its replicas, if Quorate can act as their operator.
-    pub(super) fn store(&self) -> Option<Configuration> {
+    pub(crate) fn store(&self) -> Option<Configuration> {
         match &self.target {
+            Target::Installed(real)
+                if let Some(server) = self.own_server().filter(|it| it.is_leaderless) =>
+            {
+                // If its quorums are unknown, a runbook must be safe with the smallest.
+                let is_synced = server.syncs.of(&real.spec.settings);
+                let durability =
+                    if is_synced { Durability::SyncBeforeAck } else { Durability::AckBeforeSync };
+                self.modelled_config().or_else(|| {
+                    Some(Configuration {
+                        durability,
+                        ..Configuration::new(Protocol::Abd, self.config.n, 1, 1)
+                    })
+                })
+            }
             Target::Installed(real)
                 if real.system.upkeep.is_some() && self.client_program().is_none() =>
             {
@@ -152,6 +168,11 @@ impl RunSpec {
             return None;
         }
         let Some(config) = self.store() else { return Some(NEEDS_A_STORE) };
+        if self.real().is_some_and(|real| real.lacks(kind).is_some()) {
+            return Some(
+                "needs a command that the table `server` lacks; expected only the steps in docs/own-quorums.md",
+            );
+        }
         let changes_quorums =
             [&FaultKind::REPLICATION_FACTOR, &FaultKind::REMOVE_MEMBER, &FaultKind::READ_AT_ALL]
                 .contains(&kind);
@@ -172,6 +193,11 @@ impl RunSpec {
             return Some(
                 "many stores compare versions, which begin anew after a delete; expected either deletes or cas",
             );
+        }
+        if let Some(real) = self.real().filter(|_| self.is_described()) {
+            let is_offered =
+                self.offers(functions::DELETE) && real.spec.clients.statements.is_empty();
+            return (!is_offered).then_some("these clients cannot delete; expected a template `delete`, or operations = [\"delete\"] beside `client` or `protocol`, without [sql]");
         }
         let is_built_in = self.real().is_some_and(|real| {
             let clients = &real.spec.clients;
@@ -211,8 +237,8 @@ impl RunSpec {
     /// Why its replicas may disagree until they are repaired; `None` if they converge by themselves.
     pub(crate) fn needs_repair(&self) -> Option<&'static str> {
         match self.real() {
-            Some(real) => real.system.db.needs_repair(real.modes),
-            None => self.config.has_manual_repair().then_some(
+            Some(real) if !self.is_described() => real.system.db.needs_repair(real.modes),
+            _ => (self.config.has_manual_repair() || self.server_needs_repair()).then_some(
                 "replicas still disagree, but they only have to converge after a repair",
             ),
         }
@@ -232,7 +258,7 @@ impl RunSpec {
     }
 }
 
-const NEEDS_A_STORE: &str = "needs a quorum store that Quorate operates; expected [like] or --system with cassandra, or the protocol lww";
+const NEEDS_A_STORE: &str = "needs a quorum store that Quorate operates; expected [like] or --system with cassandra, the protocol lww, or leaderless = true in [server]";
 
 fn is_event(kind: &FaultKind) -> bool {
     FaultKind::STORE_EVENTS.contains(&kind)

@@ -91,7 +91,7 @@ impl File {
                 name if can_set(system, name) => {
                     _ = settings.insert(name.to_owned(), value.to_string().into());
                 }
-                _ if *value == (setting.default)(choice.n()) => {}
+                _ if *value == setting.default_for(choice.n()) => {}
                 name => return Err(wrong(format!("{name}={value} cannot be set on real nodes"))),
             }
         }

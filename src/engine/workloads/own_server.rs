@@ -1,6 +1,8 @@
 //! The table `server` of a workload, which describes a server of the user.
 
+mod guarantee;
 mod http;
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -12,18 +14,35 @@ use super::file::{Field, File, Place};
 use super::resolve::{Resolved, one_of, within};
 use super::system::besides_nodes;
 use super::{Aspect, WorkloadError, client_program, cluster_fields};
-use crate::cluster::own_server::{OwnServer, ServerInterface, variables_in};
+use crate::cluster::own_server::{
+    BySetting, NamedSettings, OwnServer, ServerInterface, variable_of, variables_in,
+};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{Mode, Modes, RealCluster};
+use crate::databases::own::functions;
 use crate::databases::{Access, own};
 use crate::model::nemesis::{Cause, FaultKind, Moment, Trigger};
+use crate::model::protocol::named;
+use crate::model::protocol::promise::Condition;
 use crate::support::toml_text::TomlText as _;
 use crate::support::wording::list;
 
 /// The fields that are shell commands, besides those of maintenance.
-const COMMANDS: [&str; 9] =
-    ["start", "bootstrap", "upgrade", "ready", "init", "join", "admit", "leave", "leader"];
-const OTHERS: [&str; 19] = [
+const COMMANDS: [&str; 12] = [
+    "start",
+    "bootstrap",
+    "upgrade",
+    "ready",
+    "init",
+    "join",
+    "admit",
+    "leave",
+    "leader",
+    "repair",
+    "backup",
+    "restore",
+];
+const OTHERS: [&str; 24] = [
     "port",
     "peer",
     "http",
@@ -43,13 +62,40 @@ const OTHERS: [&str; 19] = [
     "moments",
     "snapshot_transfer",
     "vary",
+    "settings",
+    "set",
+    "quorums",
+    "leaderless",
+    "operations",
 ];
 /// The variables that describe one node.
 const OF_NODE: [&str; 5] =
     ["QUORATE_NODE", "QUORATE_ID", "QUORATE_IP", "QUORATE_PORT", "QUORATE_ADDRESS"];
+/// The further variables of every command.
+const OF_COMMANDS: [&str; 3] = ["QUORATE_MEMBERS", "QUORATE_PEERS", "QUORATE_DIR"];
+
+/// The variables that only some commands have.
+const OF_SOME: [(&str, &[&str]); 3] = [
+    ("QUORATE_START", &["start", "bootstrap", "upgrade"]),
+    ("QUORATE_VIA", &["join", "admit", "leave", "transfer_leadership"]),
+    ("QUORATE_BACKUP", &["backup", "restore"]),
+];
+
 /// The guarantee may depend on the other aspects, such as the number of nodes.
-pub(super) const VARIABLE: [Aspect; 6] =
-    [Aspect::Clients, Aspect::Keys, Aspect::Rate, Aspect::Values, Aspect::Faults, Aspect::Time];
+pub(super) const VARIABLE: [Aspect; 8] = [
+    Aspect::Object,
+    Aspect::Settings,
+    Aspect::Clients,
+    Aspect::Keys,
+    Aspect::Rate,
+    Aspect::Values,
+    Aspect::Faults,
+    Aspect::Time,
+];
+
+fn reserved_variables() -> impl Iterator<Item = &'static str> {
+    OF_NODE.into_iter().chain(OF_COMMANDS).chain(OF_SOME.map(|(name, _)| name))
+}
 
 fn commands() -> impl Iterator<Item = &'static str> {
     COMMANDS.into_iter().chain(own::MAINTENANCE.map(|(name, ..)| name))
@@ -74,7 +120,14 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     }
     let is_foreign = |name: &str| {
         ["system.", "maelstrom.", "http."].iter().any(|table| name.starts_with(table))
-            && !["system.client", "system.promise", "system.read", "system.write"].contains(&name)
+            && ![
+                "system.client",
+                "system.promise",
+                "system.read",
+                "system.write",
+                "system.settings",
+            ]
+            .contains(&name)
     };
     if let Some((name, place)) = file.given().find(|(name, _)| is_foreign(name)) {
         return Err(file.source.error(
@@ -87,24 +140,81 @@ pub(super) fn choice(file: &File) -> Resolved<Option<RealCluster>> {
     let mut spec = ClusterSpec::default();
     client_program::read(file, "server", &mut spec)?;
     let mut server = description(file, spec.clients.program.is_some())?;
+    read_promise(file, &mut server, &mut spec)?;
+    if let ServerInterface::Http(api) = &server.interface {
+        if file.has("server.operations") {
+            return Err(wrong(
+                file,
+                "operations",
+                "the templates in [server.http] offer the operations; expected only these",
+            ));
+        }
+        spec.clients.operations =
+            functions::further().filter(|name| api.templates.contains_key(name)).collect();
+    }
     let system = own::system(&server);
-    let [read, write] = Access::BOTH.map(|access| mode(file, access, access.modes(system.facts())));
+    let [read, write] =
+        Access::BOTH.map(|access| mode(file, &server, access, access.modes(system.facts())));
     let modes = Modes { read: read?, write: write?, isolation: None };
     // These are written from the spec and the modes, since options may have changed them.
-    server.fields.retain(|name, _| !["client", "promise", "read", "write", "vary"].contains(&name));
-
+    server.fields.retain(|name, _| {
+        !["client", "operations", "set", "read", "write", "vary"].contains(&name)
+    });
+    if server.interface == ServerInterface::Program {
+        server.fields.retain(|name, _| {
+            !["http", "protocol", "user", "password", "database"].contains(&name)
+        });
+    }
     let upgrades = file.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
     spec.programs.upgrade_to =
         server.command("upgrade").filter(|_| upgrades).map(|_| "another version".to_owned());
+    let chosen = settings::chosen(file, &server.settings)?;
     spec.server = Some(Arc::new(server));
-    Ok(Some(RealCluster { system, modes, spec: Arc::new(spec) }))
+    let mut real = RealCluster { system, modes, spec: Arc::new(spec) };
+    real.choose(chosen);
+    Ok(Some(real))
 }
 
-fn mode(file: &File, access: Access, all: &'static [Mode]) -> Resolved<&'static str> {
+/// Reads the field `promise`, unless an option has replaced it.
+fn read_promise(file: &File, server: &mut OwnServer, spec: &mut ClusterSpec) -> Resolved<()> {
+    if let Some((name, _)) =
+        file.first(["server.promise", "system.promise"]).filter(|_| server.quorums.is_some())
+    {
+        return Err(file
+            .error(name, "the guarantee follows from [server.quorums]; expected one of the two"));
+    }
+    if let Some(given) = server.fields.get("promise").filter(|_| spec.promised.is_none()) {
+        match settings::by_setting(given, &server.settings, &client_program::promise)
+            .map_err(|problem| wrong(file, "promise", problem))?
+        {
+            BySetting::Fixed(condition) => spec.promised = Some(condition),
+            cases @ BySetting::Cases(..) => server.promise = Some(cases),
+        }
+    }
+    server.fields.retain(|name, _| name != "promise" || server.promise.is_some());
+    spec.promised.get_or_insert(Condition::Linearizable);
+    Ok(())
+}
+
+fn mode(
+    file: &File,
+    server: &OwnServer,
+    access: Access,
+    all: &'static [Mode],
+) -> Resolved<&'static str> {
     let names = ["system", "server"].map(|table| format!("{table}.{}", access.option()));
-    let Some((name, place)) = file.first(names.iter().map(String::as_str)) else {
-        return Ok(all[0].name);
-    };
+    let (option, given) = (access.option(), file.first(names.iter().map(String::as_str)));
+    let setting = server.settings.0.iter().find(|(name, _)| name == option && all.len() > 1);
+    for value in setting.iter().flat_map(|(_, values)| values) {
+        let modes: Vec<&str> = all.iter().map(|mode| mode.name).collect();
+        named(value, &modes, |name| name)
+            .map_err(|problem| wrong(file, "settings", format!("`{option}`: {problem}")))?;
+    }
+    let Some((name, place)) = given else { return Ok(all[0].name) };
+    // The guarantee would still be that of another level.
+    if setting.is_some() || server.quorums.is_some() && matches!(place, Place::Option(_)) {
+        return Err(file.error(name, "the settings of this server decide that; expected --set with one from [server.settings]"));
+    }
     if all.len() == 1 {
         let problem = "names a mode, and this client has only one; the template of a request belongs in [server.http]";
         return Err(file.source.error(place, name, problem));
@@ -147,23 +257,25 @@ fn check_variables(file: &File, field: &str, template: &str, known: &[&str]) -> 
     })
 }
 
-fn command(file: &File, name: &str) -> Resolved<Option<String>> {
+fn command(file: &File, name: &str, settings: &NamedSettings) -> Resolved<Option<String>> {
     let Some(command) = text(file, name)? else { return Ok(None) };
-    let mut known = OF_NODE.to_vec();
-    known.extend(["QUORATE_MEMBERS", "QUORATE_PEERS", "QUORATE_DIR"]);
-    match name {
-        "start" | "bootstrap" | "upgrade" => known.push("QUORATE_START"),
-        "join" | "admit" | "leave" | "transfer_leadership" => known.push("QUORATE_VIA"),
-        _ => {}
-    }
+    let mut known = [&OF_NODE[..], &OF_COMMANDS].concat();
+    known.extend(
+        OF_SOME
+            .iter()
+            .filter(|(_, commands)| commands.contains(&name))
+            .map(|(variable, _)| *variable),
+    );
+    known.extend(settings.0.iter().map(|(setting, _)| variable_of(setting)));
     check_variables(file, name, &command, &known)?;
     Ok(Some(command))
 }
 
 fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
     let (mut all, mut table) = (std::collections::BTreeMap::new(), toml::Table::new());
+    let settings = settings::declared(file)?;
     for name in commands() {
-        all.extend(command(file, name)?.map(|command| (name, command)));
+        all.extend(command(file, name, &settings)?.map(|command| (name, command)));
     }
     for name in fields() {
         table.extend(
@@ -190,21 +302,63 @@ fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
         ));
     }
     let files: Vec<String> = file.get_or("server.files", Vec::new())?;
+    let syncs = settings::by_setting(
+        &file.get_or("server.syncs", true.into())?,
+        &settings,
+        &settings::flag,
+    );
     Ok(OwnServer {
+        path: file.source.path.display().to_string(),
         fields: table,
         commands: all,
         port: within(&file.source, &place, "server.port", value, 1, 65_535)? as u16,
         peer,
-        interface: interface(file, has_client_program)?,
+        interface: interface(file, has_client_program, &settings)?,
         leader_log: text(file, "leader_log")?,
-        syncs: file.get_or("server.syncs", true)?,
+        syncs: syncs.map_err(|problem| wrong(file, "syncs", problem))?,
+        promise: None,
+        quorums: settings::quorums(file, &settings)?,
+        is_leaderless: is_leaderless(file)?,
+        settings,
         files,
         moments: moments(file)?,
         snapshot_transfer: snapshot_transfer(file)?,
     })
 }
 
-fn interface(file: &File, has_client_program: bool) -> Resolved<ServerInterface> {
+/// Also rejects the fields that only the other kind of store has.
+fn is_leaderless(file: &File) -> Resolved<bool> {
+    let is_leaderless = file.get_or("server.leaderless", file.has("server.quorums"))?;
+    let (foreign, problem): (&[&str], _) = if is_leaderless {
+        (
+            &["leader", "leader_log", "transfer_leadership"],
+            "the store has no leader; expected either this field, or `leaderless` and [server.quorums]",
+        )
+    } else {
+        (
+            &["quorums", "repair", "backup", "restore"],
+            "is for a store without a leader; expected leaderless = true",
+        )
+    };
+    if let Some(name) = foreign.iter().find(|name| file.has(&format!("server.{name}"))) {
+        return Err(wrong(file, name, problem));
+    }
+    match ["server.backup", "server.restore"].map(|name| file.has(name)) {
+        [true, false] => {
+            Err(wrong(file, "backup", "has no effect alone; expected `restore` as well"))
+        }
+        [false, true] => {
+            Err(wrong(file, "restore", "has no effect alone; expected `backup` as well"))
+        }
+        _ => Ok(is_leaderless),
+    }
+}
+
+fn interface(
+    file: &File,
+    has_client_program: bool,
+    settings: &NamedSettings,
+) -> Resolved<ServerInterface> {
     const WAYS: [&str; 3] = ["server.http", "server.protocol", "server.client"];
     let given: Vec<&str> = WAYS.into_iter().filter(|name| file.place(name).is_some()).collect();
     if given.len() > 1 || given.is_empty() && !has_client_program {
@@ -221,7 +375,7 @@ fn interface(file: &File, has_client_program: bool) -> Resolved<ServerInterface>
         return Ok(ServerInterface::Program);
     }
     let Some(field) = protocol else {
-        return Ok(ServerInterface::Http(Arc::new(http::api(file)?)));
+        return Ok(ServerInterface::Http(Arc::new(http::api(file, settings)?)));
     };
     let names = own::protocols().map(|(row, _)| row.facts().name);
     let name = one_of(&file.source, &field, "server.protocol", names, |name| name)?;
@@ -310,7 +464,16 @@ pub(super) fn write(server: &OwnServer, choice: &RealCluster, out: &mut String) 
         out.formatted_field(name, &value.to_string());
     }
     client_program::write(spec, out);
-    for access in Access::BOTH.into_iter().filter(|it| it.modes(choice.system.facts()).len() > 1) {
+    if !spec.settings.is_empty() {
+        let chosen =
+            spec.settings.iter().map(|(name, value)| (name.clone(), value.as_str().into()));
+        out.formatted_field("set", &toml::Value::Table(chosen.collect()).to_string());
+    }
+    let has_field = |it: &Access| {
+        it.modes(choice.system.facts()).len() > 1
+            && server.settings.0.iter().all(|(name, _)| name != it.option())
+    };
+    for access in Access::BOTH.into_iter().filter(has_field) {
         out.field(access.option(), access.of(choice.modes));
     }
 }

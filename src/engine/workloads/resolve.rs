@@ -184,7 +184,10 @@ impl File {
     pub fn to_spec(&self) -> Resolved<RunSpec> {
         let existing = system::existing(self)?;
         let mut real = system::choice(self, existing.as_ref())?;
-        let needed = real.as_ref().and_then(|real| cluster_fields::node_count(&real.spec));
+        let needed = real.as_ref().and_then(|real| {
+            cluster_fields::node_count(&real.spec)
+                .or_else(|| real.spec.server.as_ref()?.nodes_needed())
+        });
         let (mut config, node_names) = cluster(self, existing.as_ref(), needed)?;
         if let Some(real) = &mut real {
             if existing.is_none() {
@@ -280,6 +283,9 @@ impl File {
             workload.set_like(terms);
         }
         workload.prepare_for_faults();
+        if !self.has("expect") {
+            workload.expect_declared_guarantee();
+        }
         super::durability::check(self, &workload)?;
         super::client_program::check(self, &workload)?;
         super::servers::check(self, &workload)?;

@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use super::file::{File, Place};
 use super::resolve::Resolved;
 use super::{Aspect, RunSpec, system};
+use crate::cluster::own_server::Chosen;
 use crate::model::nemesis::FaultKind;
 use crate::worlds::Target;
 
@@ -93,6 +94,19 @@ impl File {
         let has_upgrade = self.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
         if !has_upgrade && let Some(real) = target.real_mut() {
             real.spec_mut().programs.upgrade_to = None;
+        }
+        // A finding may only show with its settings, so it keeps those that the other run allows.
+        if let Some((real, server)) = target.real_mut().zip(other.own_server()) {
+            let own: Chosen = self.get_or("server.set", Chosen::new()).unwrap_or_default();
+            let differences = |chosen: &Chosen| {
+                own.iter().filter(|(name, value)| chosen.get(*name) != Some(value)).count()
+            };
+            let nearest = server
+                .settings
+                .combinations(&real.spec.settings, true)
+                .into_iter()
+                .min_by_key(differences);
+            real.choose(nearest.unwrap_or_default());
         }
         let mut run = file.with_cluster(target, config, node_names)?;
 

@@ -9,6 +9,7 @@ use super::{Aspect, RunSpec, cluster_fields, own_server};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::Access;
 use crate::databases::live::{RealCluster, Release, System, VALUE_SIZE_MAX};
+use crate::databases::own::functions;
 use crate::model::nemesis::FaultKind;
 use crate::support::text::warn_once;
 use crate::support::toml_text::TomlText as _;
@@ -204,6 +205,14 @@ impl File {
             Aspect::Nodes => {
                 has(&["cluster.nodes", "system.rf", "system.node", "system.delay_links"])
             }
+            Aspect::Object if real.spec.server.is_some() => {
+                let expects_more = self
+                    .get::<String>("expect")
+                    .ok()
+                    .flatten()
+                    .is_some_and(|it| !it.value.eq_ignore_ascii_case("promise"));
+                expects_more || has(&["clients.object", "clients.mix"])
+            }
             Aspect::Object => has(&["expect", "clients.object"]),
             Aspect::Read => has(&["expect", "system.read"]) || has_mode(Access::Read),
             Aspect::Write => has(&["expect", "system.write"]) || has_mode(Access::Write),
@@ -224,6 +233,12 @@ impl File {
                 Aspect::Values => has(&["clients.mix", "clients.object"]),
                 Aspect::Faults => spec.server.is_some() && !self.nemesis.is_empty(),
                 Aspect::Time => has(&["clients.time_limit"]),
+                Aspect::Object => functions::OBJECTS
+                    .iter()
+                    .all(|(_, change, _)| !spec.clients.operations.contains(change)),
+                Aspect::Settings => {
+                    spec.server.as_ref().is_some_and(|server| server.settings.is_empty())
+                }
                 _ => false,
             };
             open.retain(|aspect| {

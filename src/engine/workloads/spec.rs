@@ -82,7 +82,7 @@ impl RunSpec {
 
     /// Whether the user declares the guarantee, since Quorate does not know the system.
     pub fn has_declared_guarantee(&self) -> bool {
-        self.target.is_program() || self.real().is_some_and(|real| real.spec.promised.is_some())
+        self.target.is_program() || self.is_described()
     }
 
     pub(crate) fn has_fault(&self, kind: &FaultKind) -> bool {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::{Aspect, RunSpec, cluster_fields, durability, objects, resolve};
+use crate::databases::own::functions;
 use crate::model::generator::{RegisterSettings, Values, Writers};
 use crate::model::nemesis::{FaultKind, FaultSchedule};
 use crate::model::protocol::{Configuration, Object};
@@ -58,7 +59,7 @@ impl RunSpec {
         }
     }
 
-    /// Configures the servers for the faults. Call it after a change of the faults.
+    /// Configures the servers and the clients. Call it after a change of the faults or the operations.
     pub(crate) fn prepare_for_faults(&mut self) {
         let changes_members = self.has_fault(&FaultKind::REMOVE_MEMBER);
         let (has_operator, has_deletes) = (self.has_store_events(), self.has_deletes());
@@ -71,6 +72,13 @@ impl RunSpec {
         {
             real.spec_mut().clients.has_deletes = has_deletes;
         }
+        let object = Some(self.clients.registers.object)
+            .filter(|it| self.is_described() && functions::change_of(*it).is_some())
+            .unwrap_or_default();
+        if let Some(real) = self.target.real_mut().filter(|real| real.spec.clients.object != object)
+        {
+            real.spec_mut().clients.object = object;
+        }
     }
 
     /// Checks that the cluster, the load and the faults still fit together after a change.
@@ -81,7 +89,7 @@ impl RunSpec {
         if (clients.value_size > 0 || clients.extra_keys > 0) && !self.has_plain_writes() {
             return Err(Conflict("only plain writes have a size".to_owned()));
         }
-        if clients.program.is_some() && !self.only_needs_registers() {
+        if clients.program.is_some() && !self.has_offered_object() {
             return Err(Conflict("a client program only knows registers".to_owned()));
         }
         let of_faults = self.nemesis.iter().find_map(|fault| self.conflict_of(fault));
@@ -92,10 +100,6 @@ impl RunSpec {
     pub(super) fn has_plain_writes(&self) -> bool {
         let registers = &self.clients.registers;
         matches!(registers.object, Object::Register | Object::Log) && registers.mix.cas == 0
-    }
-
-    pub(super) fn only_needs_registers(&self) -> bool {
-        matches!(self.clients.registers.object, Object::Register | Object::FencedMutex)
     }
 
     /// Why this cluster cannot have a fault that its system supports.

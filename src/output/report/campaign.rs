@@ -157,6 +157,24 @@ pub fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> S
         return out;
     }
     entry(&mut out, "checked", &guarantees.join(", "));
+    let used: Vec<String> = scope
+        .offered
+        .iter()
+        .filter(|(_, runs)| **runs > 0)
+        .map(|(name, runs)| in_runs(name, runs))
+        .collect();
+    let unused: Vec<&str> = scope
+        .offered
+        .iter()
+        .filter(|(_, runs)| **runs == 0)
+        .map(|(name, _)| name.as_str())
+        .collect();
+    for (label, text) in [("with", used.join(", ")), ("not tested", unused.join(", "))]
+        .iter()
+        .filter(|(_, text)| !text.is_empty())
+    {
+        entry(&mut out, label, text);
+    }
     if scope.turns_left > 0 {
         let more = counted(scope.turns_left, "more run");
         entry(&mut out, "not tested", &format!("it takes up to {more} to try every scenario"));

@@ -104,7 +104,10 @@ impl RecommendationReport<'_> {
             super::command_entry(
                 &mut out,
                 "try it",
-                &format!("quorate run --like {} {settings}{faults} --expect promise", self.system),
+                &format!(
+                    "quorate run --like {} {settings}{faults} --expect promise",
+                    shell_word(self.system)
+                ),
             );
         } else if self.headline().as_expected || self.comparison.rounds > 0 {
             for (missed, text) in self.relaxed() {

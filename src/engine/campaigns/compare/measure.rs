@@ -227,6 +227,7 @@ pub struct Measurements {
     /// How this machine was just before each run.
     pub(super) machine: Vec<State>,
     lags: Lags,
+    client_cpu: Vec<Nanos>,
 }
 
 impl Measurements {
@@ -286,6 +287,12 @@ impl Measurements {
     #[doc(hidden)]
     pub fn visibility(&self) -> Option<Visibility> {
         self.lags.visibility()
+    }
+
+    /// The mean CPU time of a client program for each request; `None` with a built-in client.
+    #[doc(hidden)]
+    pub fn client_cpu(&self) -> Option<Nanos> {
+        self.client_cpu.iter().sum::<Nanos>().checked_div(self.client_cpu.len() as u64)
     }
 
     /// What a gate compares.
@@ -358,6 +365,7 @@ impl Measurements {
         self.bytes.extend(sample.traffic.map(|[_, bytes]| bytes));
         self.ages.add(&sample.all.ages);
         self.lags.add(&sample.lags);
+        self.client_cpu.extend(sample.client_cpu);
         self.behind = self.behind.max(sample.behind);
         self.bottlenecks.extend(sample.bottleneck);
         for (error, count) in &sample.errors {

@@ -157,6 +157,7 @@ fn sample(workload: &RunSpec, zones: &[Zone], run: Run, cancel: Cancel) -> Optio
         traffic,
         behind,
         lags: Lags::default(),
+        client_cpu: None,
         bottleneck: None,
         errors: BTreeMap::new(),
         was_ready: true,

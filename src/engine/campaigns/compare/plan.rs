@@ -241,6 +241,8 @@ impl Benchmark {
         let per_node = match workload.existing() {
             _ if self.is_simulated() => share.min(1020) + 4,
             _ if !self.is_real() => share.clamp(4, 16),
+            // Each is a process.
+            _ if workload.client_program().is_some() => real.div_ceil(n).clamp(4, 16),
             Some(_) => real.clamp(8, 32),
             None => real.clamp(8, 64),
         };

@@ -62,6 +62,7 @@ fn can_share(one: &Row, other: &Row) -> bool {
     let (own, others) = (system(one), system(other));
     one.workload.node_names == other.workload.node_names
         && one.build == other.build
+        && one.workload.name == other.workload.name
         && own.spec().replicas == others.spec().replicas
         && (own == others || own.system.under_load.shares_cluster)
 }
@@ -109,13 +110,14 @@ impl<'b> BenchmarkCluster<'b> {
         let ran = running.testbed.with_clients(system(trial.row), clients, timeout, |world| {
             offer(world, &workload, &load, trial.seed, &mut |_| !cancel.is_requested())
         });
-        let (run, observed) = ran.map_err(WorldError::from)??;
+        let (ran, client_cpu) = ran.map_err(WorldError::from)?;
+        let (run, observed) = ran?;
         // The figures of a cluster that has lost a node are not those of its condition.
         running.testbed.settle().map_err(WorldError::from)?;
         let mut sample = Sample::of(&trial, (&workload, &load), run, &observed, cancel);
         if let Some(sample) = &mut sample {
             sample.blame(&observed, threads);
-            sample.machine = state;
+            (sample.machine, sample.client_cpu) = (state, client_cpu);
         }
         Ok(sample)
     }

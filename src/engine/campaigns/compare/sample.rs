@@ -63,6 +63,8 @@ pub struct Sample {
     pub(super) was_ready: bool,
     /// How this machine was just before it.
     pub(super) machine: Option<State>,
+    /// The CPU time of a client program for each request.
+    pub(super) client_cpu: Option<Nanos>,
     pub(super) judgement: Judgement,
     pub(super) anomalies: Vec<Anomaly>,
     pub(super) assessment: Assessment,
@@ -142,6 +144,7 @@ impl Sample {
             errors,
             was_ready: observed.was_ready,
             machine: None,
+            client_cpu: None,
             judgement: summary.judgement,
             anomalies: summary.anomalies,
             assessment,

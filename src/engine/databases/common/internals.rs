@@ -144,10 +144,11 @@ impl RealCluster {
 
     /// Why a kind of fault cannot be injected into this cluster, as a clause; `None` if it can.
     pub fn lacks(&self, kind: &FaultKind) -> Option<&'static str> {
-        if self.system.upkeep.is_some() && *kind == FaultKind::COMPACT {
+        let is_upkept = self.system.upkeep.is_some_and(|upkeep| upkeep.has(kind, &self.spec));
+        if is_upkept && *kind == FaultKind::COMPACT {
             return None;
         }
-        let is_missing = FaultKind::STORE_EVENTS.contains(&kind) && self.system.upkeep.is_none()
+        let is_missing = FaultKind::STORE_EVENTS.contains(&kind) && !is_upkept
             || kind.maintenance.is_some_and(|what| self.maintenance(what).is_none())
             || *kind == FaultKind::REMOVE_MEMBER && self.members().is_none()
             || *kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT && self.snapshot_transfer().is_none();

@@ -85,7 +85,7 @@ impl ModeNames {
     /// The value of every setting, where later ones replace earlier ones.
     fn values(self, settings: &[(usize, Value)], n: u16) -> Vec<Value> {
         let mut values: Vec<Value> =
-            self.vendor.settings.iter().map(|setting| (setting.default)(n)).collect();
+            self.vendor.settings.iter().map(|setting| setting.default_for(n)).collect();
         for (index, value) in settings {
             values[*index] = *value;
         }

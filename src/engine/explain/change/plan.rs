@@ -33,7 +33,7 @@ impl Transition<'_> {
             let replicas = self.replication(&state)?;
             for (place, setting) in self.system.settings.iter().enumerate() {
                 if self.system.behaviour.reset_by_resize.contains(&setting.option) {
-                    let default = (setting.default)(replicas.total());
+                    let default = setting.default_for(replicas.total());
                     state.values[place] =
                         self.values[place].iter().position(|it| *it == default)?;
                 }

@@ -70,6 +70,8 @@ pub struct Registers {
     settings: RegisterSettings,
     /// The relative frequency of deletes, beside those of the mix.
     deletes: u32,
+    /// Whether each transaction has a single access, since the store has no transactions.
+    has_single_accesses: bool,
     active: Vec<Register>,
     next_key: Key,
 }
@@ -91,11 +93,15 @@ impl Registers {
     /// Creates a generator that starts with untouched objects.
     pub fn new(settings: RegisterSettings) -> Self {
         let active = (0..settings.keys).map(Register::new).collect();
-        Self { settings, deletes: 0, active, next_key: settings.keys }
+        Self { settings, deletes: 0, has_single_accesses: false, active, next_key: settings.keys }
     }
 
     pub(crate) fn with_deletes(self, deletes: u32) -> Self {
         Self { deletes, ..self }
+    }
+
+    pub(crate) fn with_single_accesses(self, has_single_accesses: bool) -> Self {
+        Self { has_single_accesses, ..self }
     }
 
     /// Draws the next operation for a worker.
@@ -167,7 +173,7 @@ impl Registers {
     /// Draws a transaction.
     fn transact(&mut self, rng: &mut Rng) -> Operation {
         let Mix { read, write, .. } = self.settings.mix;
-        let count = rng.random_range(0..ACCESSES_MAX);
+        let count = if self.has_single_accesses { 0 } else { rng.random_range(0..ACCESSES_MAX) };
         let mut access = || {
             let register = self.choose(rng);
             let value =

@@ -7,7 +7,7 @@
 use super::{Function, Runbook, State, Step, Work};
 use crate::model::nemesis::{Change, Comeback, FaultKind, StoreEvent};
 use crate::model::protocol::promise::Condition;
-use crate::model::protocol::{Configuration, Key, NodeId, NodeSet, Ring};
+use crate::model::protocol::{Configuration, Key, NodeId, NodeSet, Protocol, Ring};
 use crate::model::quorum::ReadWriteSystem;
 use crate::support::time::Nanos;
 
@@ -173,6 +173,10 @@ impl<'r> Walk<'r, '_> {
             stale_backups: all,
         }));
         if step.serves || step.does(Function::Write) || step.does(Function::Delete) {
+            // Without timestamps, a write takes its version from a read.
+            if self.scope.is_counted && self.scope.config.protocol != Protocol::Lww {
+                self.read(false)?;
+            }
             self.has_partial_writes = true;
             self.store_on(&quorums, synced_at);
         }

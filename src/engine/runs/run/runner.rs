@@ -155,7 +155,9 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
     pub(super) fn new(workload: &RunSpec, seed: Seed, world: W, recorder: Recorder<'f>) -> Self {
         let clients = &workload.clients;
         let mut generator = Generator::Registers(
-            Registers::new(clients.registers).with_deletes(workload.delete_weight()),
+            Registers::new(clients.registers)
+                .with_deletes(workload.delete_weight())
+                .with_single_accesses(workload.is_described()),
         );
         if let Some(pace) = clients.pace {
             generator = generator.stagger(pace);

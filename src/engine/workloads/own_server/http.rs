@@ -7,7 +7,11 @@ use hyper::{Method, Uri};
 use serde::Deserialize;
 
 use super::wrong;
-use crate::cluster::own_server::{HttpApi, RequestTemplate, ResponsePattern, filled, variables_in};
+use crate::cluster::own_server::{
+    HttpApi, NamedSettings, RequestTemplate, ResponsePattern, filled, variable_of, variables_in,
+};
+use crate::databases::own::functions;
+use crate::model::protocol::Object;
 use crate::workloads::client_program::patterns;
 use crate::workloads::file::File;
 use crate::workloads::resolve::Resolved;
@@ -19,6 +23,13 @@ struct Raw {
     write: String,
     cas: Option<String>,
     create: Option<String>,
+    delete: Option<String>,
+    append: Option<String>,
+    increment: Option<String>,
+    add: Option<String>,
+    read_list: Option<String>,
+    read_counter: Option<String>,
+    read_set: Option<String>,
     #[serde(default)]
     headers: BTreeMap<String, String>,
     value: Option<String>,
@@ -29,24 +40,71 @@ struct Raw {
     redirects: Option<bool>,
 }
 
-pub(super) fn api(file: &File) -> Resolved<HttpApi> {
+pub(super) fn api(file: &File, settings: &NamedSettings) -> Resolved<HttpApi> {
     let raw = file.get::<Raw>("server.http")?.ok_or_else(|| wrong(file, "http", "is missing"))?;
-    checked(raw.value).map_err(|problem| wrong(file, "http", problem))
+    checked(raw.value, settings).map_err(|problem| wrong(file, "http", problem))
 }
 
-fn checked(raw: Raw) -> Result<HttpApi, String> {
+/// The templates, by the names of their fields.
+fn templates(
+    raw: &Raw,
+    settings: &[(&str, String)],
+) -> Result<BTreeMap<&'static str, RequestTemplate>, String> {
+    const KEY: &[&str] = &["KEY"];
+    const BOTH: &[&str] = &["KEY", "VALUE"];
+    let mut all = vec![
+        ("read", Some(&raw.read), KEY),
+        ("write", Some(&raw.write), BOTH),
+        (functions::CAS, raw.cas.as_ref(), &["KEY", "VALUE", "EXPECTED"]),
+        ("create", raw.create.as_ref(), BOTH),
+        (functions::DELETE, raw.delete.as_ref(), KEY),
+    ];
+    for (object, change, read) in functions::OBJECTS {
+        let (of_change, of_read) = match object {
+            Object::List => (&raw.append, &raw.read_list),
+            Object::Counter => (&raw.increment, &raw.read_counter),
+            _ => (&raw.add, &raw.read_set),
+        };
+        match of_change {
+            Some(text) => all.extend([
+                (change, Some(text), BOTH),
+                (read, of_read.as_ref().or(Some(&raw.read)), KEY),
+            ]),
+            None if of_read.is_some() => {
+                return Err(format!("`{read}` has no effect alone; expected `{change}` as well"));
+            }
+            None => {}
+        }
+    }
+    let parsed = all.into_iter().filter_map(|(name, text, variables)| {
+        Some(
+            template(text?, variables, settings)
+                .map(|it| (name, it))
+                .map_err(|problem| format!("`{name}`: {problem}")),
+        )
+    });
+    parsed.collect()
+}
+
+fn checked(raw: Raw, settings: &NamedSettings) -> Result<HttpApi, String> {
+    // If all values of a setting fit into a path or a header at once, then each one does.
+    let settings: Vec<(&str, String)> =
+        settings.0.iter().map(|(name, values)| (variable_of(name), values.concat())).collect();
+    let templates = templates(&raw, &settings)?;
     let headers: Vec<(String, String)> = raw.headers.into_iter().collect();
     for (name, value) in &headers {
-        if HeaderName::try_from(name).is_err() || HeaderValue::try_from(value).is_err() {
+        let whole = filled(value, &settings);
+        if let Some(unknown) =
+            variables_in(&whole).find(|it| it.starts_with("QUORATE_") && !settings.is_empty())
+        {
+            return Err(format!(
+                "`headers`: there is no variable ${unknown}; expected that of a setting"
+            ));
+        }
+        if HeaderName::try_from(name).is_err() || HeaderValue::try_from(&whole).is_err() {
             return Err(format!("`headers`: {name:?} = {value:?} is no valid header"));
         }
     }
-    let request = |name: &str, text: &str, variables: &[&str]| {
-        template(text, variables).map_err(|problem| format!("`{name}`: {problem}"))
-    };
-    let optional = |name, text: &Option<String>, variables| {
-        text.as_deref().map(|text| request(name, text, variables)).transpose()
-    };
     let listed = |name: &str, given: Option<Vec<toml::Value>>, usual: &[u32]| match given {
         None => Ok(usual.iter().copied().map(ResponsePattern::Code).collect()),
         Some(given) => patterns(given).map_err(|problem| format!("`{name}`: {problem}")),
@@ -59,10 +117,7 @@ fn checked(raw: Raw) -> Result<HttpApi, String> {
         return Err("`create` and `differs` have no effect without `cas`".to_owned());
     }
     Ok(HttpApi {
-        read: request("read", &raw.read, &["KEY"])?,
-        write: request("write", &raw.write, &["KEY", "VALUE"])?,
-        cas: optional("cas", &raw.cas, &["KEY", "VALUE", "EXPECTED"])?,
-        create: optional("create", &raw.create, &["KEY", "VALUE"])?,
+        templates,
         headers,
         value: raw.value,
         ok: listed("ok", Some(raw.ok), &[])?,
@@ -72,20 +127,28 @@ fn checked(raw: Raw) -> Result<HttpApi, String> {
     })
 }
 
-/// Parses `METHOD /PATH BODY`, which must have exactly these variables.
-pub(super) fn template(text: &str, variables: &[&str]) -> Result<RequestTemplate, String> {
+/// Parses `METHOD /PATH BODY`, which must have these variables, and may have those of the settings.
+pub(super) fn template(
+    text: &str,
+    variables: &[&str],
+    settings: &[(&str, String)],
+) -> Result<RequestTemplate, String> {
     let mut parts = text.trim().splitn(3, ' ').map(str::trim);
     let [method, path, body] = [(); 3].map(|()| parts.next().unwrap_or_default());
-    let numbers: Vec<(&str, String)> =
-        variables.iter().map(|name| (*name, "1".to_owned())).collect();
+    let numbers: Vec<(&str, String)> = variables
+        .iter()
+        .map(|name| (*name, "1".to_owned()))
+        .chain(settings.iter().cloned())
+        .collect();
+    let known: Vec<&str> = numbers.iter().map(|(name, _)| *name).collect();
     let is_path = path.starts_with('/') && filled(path, &numbers).parse::<Uri>().is_ok();
     let method =
         Method::try_from(method).ok().filter(|_| is_path && !method.contains(char::is_lowercase));
     let method = method.ok_or_else(|| {
         format!("found \"{text}\"; expected a method, a path and perhaps a body, such as \"PUT /keys/$KEY $VALUE\"")
     })?;
-    if let Some(name) = variables_in(text).find(|name| !variables.contains(name)) {
-        return Err(format!("it has no variable ${name}; expected ${}", variables.join(", $")));
+    if let Some(name) = variables_in(text).find(|name| !known.contains(name)) {
+        return Err(format!("it has no variable ${name}; expected ${}", known.join(", $")));
     }
     // Without the key, all registers would be one, and the server would be blamed for that.
     if let Some(name) = variables.iter().find(|name| variables_in(text).all(|used| used != **name))

@@ -1,6 +1,9 @@
 //! The user's own client: a program that takes requests and gives responses as lines of JSON. `docs/own-store.md` has the
 //! protocol.
 
+mod start;
+mod usage;
+
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
@@ -17,10 +20,12 @@ use tokio::time::timeout;
 use super::hosts::LOGS;
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{AnyClient, Cluster, Member, System, TestData};
-use crate::databases::own::{DIFFERS, Shell, address_variables, register_value};
+use crate::databases::own::functions::{self, register_value};
+use crate::databases::own::{DIFFERS, Shell, address_variables};
 use crate::model::client::{Action, Client, KnownError, Operation, Request, Response};
 use crate::model::protocol::NodeId;
 use crate::support::process::last_lines;
+use crate::support::time::Nanos;
 
 /// A process that owes a response for this long after its timeout is replaced. Starting one may take much of a core.
 const LATE_MAX: Duration = Duration::from_secs(3);
@@ -54,6 +59,7 @@ struct Program {
     log: PathBuf,
     /// The beginning of all keys. Quorate cannot delete the keys of an earlier run, so each run has its own.
     prefix: String,
+    usage: Arc<usage::Usage>,
 }
 
 impl ClientFactory {
@@ -68,6 +74,7 @@ impl ClientFactory {
                 cluster: Cluster { nodes, ..Cluster::clone(cluster) },
                 log: run.join(LOGS).join("client.log"),
                 prefix: format!("quorate-{:x}-", now.as_micros()),
+                usage: Arc::default(),
             })
         });
         Self { system, cluster: Arc::clone(cluster), program }
@@ -76,11 +83,13 @@ impl ClientFactory {
     pub(super) fn client(&self) -> AnyClient {
         match &self.program {
             None => self.system.db.client(&self.cluster),
-            Some(program) => AnyClient::new(ProgramClient {
-                program: Arc::clone(program),
-                processes: BTreeMap::new(),
-            }),
+            Some(program) => program.client(None),
         }
+    }
+
+    /// The CPU time that the programs of timed clients have used for each request. Those that still run do not count.
+    pub(super) fn cpu_per_request(&self) -> Option<Nanos> {
+        self.program.as_ref()?.usage.per_request()
     }
 }
 
@@ -88,9 +97,13 @@ impl ClientFactory {
 struct ProgramClient {
     program: Arc<Program>,
     processes: BTreeMap<NodeId, Process>,
+    /// A process that was started before the run, and has been sent one request.
+    started: Option<(NodeId, Shell)>,
 }
 
 struct Process {
+    /// It comes first, since it must be dropped while the process still runs.
+    meter: Option<usage::Meter>,
     shell: Shell,
     input: Sender,
     output: BufReader<Receiver>,
@@ -103,15 +116,42 @@ struct Process {
 }
 
 impl Program {
-    fn start(&self, node: NodeId) -> io::Result<Process> {
+    fn client(self: &Arc<Self>, started: Option<(NodeId, Shell)>) -> AnyClient {
+        AnyClient::new(ProgramClient {
+            program: Arc::clone(self),
+            processes: BTreeMap::new(),
+            started,
+        })
+    }
+
+    fn spawn(&self, node: NodeId) -> io::Result<Shell> {
         let mut command = Shell::command(&self.command, self.cluster.node(node));
         command.envs(address_variables(&self.cluster, node));
         let log = File::options().create(true).append(true).open(&self.log)?;
-        let mut shell =
-            Shell(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?);
+        Ok(Shell(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?))
+    }
+
+    /// A request as a line.
+    fn request(&self, id: u64, Operation { key, action }: Operation) -> String {
+        let name = functions::name(self.cluster.spec().clients.object, action);
+        let mut request = json!({ "id": id, "op": name, "key": format!("{}{key}", self.prefix) });
+        if let Action::Cas { expected, .. } = action {
+            request["expected"] = expected.into();
+        }
+        if let Some(value) = functions::argument(action) {
+            request["value"] = value.into();
+        }
+        format!("{request}\n")
+    }
+}
+
+impl Process {
+    /// Takes over the pipes of a shell, in the runtime of its client.
+    fn of(mut shell: Shell) -> io::Result<Self> {
         let (input, output) =
             shell.0.stdin.take().zip(shell.0.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
-        Ok(Process {
+        Ok(Self {
+            meter: None,
             shell,
             input: Sender::from_owned_fd(input.into())?,
             output: BufReader::new(Receiver::from_owned_fd(output.into())?),
@@ -121,22 +161,6 @@ impl Program {
         })
     }
 
-    fn request(&self, id: u64, Operation { key, action }: Operation) -> Option<Json> {
-        let mut request =
-            json!({ "id": id, "op": action.name(), "key": format!("{}{key}", self.prefix) });
-        match action {
-            Action::Read => {}
-            Action::Write(value) => request["value"] = value.into(),
-            Action::Cas { expected, new } => {
-                (request["expected"], request["value"]) = (expected.into(), new.into());
-            }
-            _ => return None,
-        }
-        Some(request)
-    }
-}
-
-impl Process {
     /// The response to the pending request. The error is a clause about the program.
     async fn response(&mut self, log: &Path) -> Result<Json, String> {
         let _ = (&mut self.output).take(LINE_BYTES_MAX).read_until(b'\n', &mut self.line).await;
@@ -165,6 +189,24 @@ impl Process {
 impl ProgramClient {
     async fn ask(&mut self, Request { node, operation, .. }: Request) -> Result<Response, String> {
         let program = &self.program;
+        let cannot_start = |error: io::Error| format!("cannot start: {error}");
+        if let Some((node, shell)) = self.started.take() {
+            let meter = program
+                .cluster
+                .spec()
+                .clients
+                .is_timed
+                .then(|| usage::Meter::start(shell.0.id(), &program.usage));
+            self.processes.insert(
+                node,
+                Process {
+                    meter,
+                    id: 1,
+                    pending_since: Some(Instant::now()),
+                    ..Process::of(shell).map_err(cannot_start)?
+                },
+            );
+        }
         if let Some(process) = self.processes.get_mut(&node)
             && let Some(since) = process.pending_since
         {
@@ -178,17 +220,16 @@ impl ProgramClient {
         let process = match self.processes.entry(node) {
             std::collections::btree_map::Entry::Occupied(known) => known.into_mut(),
             std::collections::btree_map::Entry::Vacant(new) => {
-                new.insert(program.start(node).map_err(|error| format!("cannot start: {error}"))?)
+                new.insert(program.spawn(node).and_then(Process::of).map_err(cannot_start)?)
             }
         };
-        let Some(request) = program.request(process.id + 1, operation) else {
-            return Ok(Response::Unavailable);
-        };
+        let request = program.request(process.id + 1, operation);
+        process.meter.iter_mut().for_each(usage::Meter::count_request);
         (process.id, process.pending_since) = (process.id + 1, Some(Instant::now()));
         // If the process has exited, the end of its output says so.
-        let _ = process.input.write_all(format!("{request}\n").as_bytes()).await;
+        let _ = process.input.write_all(request.as_bytes()).await;
         let response = process.response(&program.log).await?;
-        meaning(program.cluster.spec(), operation.action, &response)
+        meaning(program.cluster.spec(), operation, &response)
     }
 }
 
@@ -202,14 +243,18 @@ impl Client for ProgramClient {
 }
 
 /// Interprets a response. The error is a clause about the program.
-fn meaning(spec: &ClusterSpec, action: Action, response: &Json) -> Result<Response, String> {
+fn meaning(
+    spec: &ClusterSpec,
+    Operation { key, action }: Operation,
+    response: &Json,
+) -> Result<Response, String> {
     let error = response["error"].as_str().unwrap_or("no field `error`");
     Ok(match (response["type"].as_str(), action) {
-        (Some("ok"), Action::Read) => {
+        (Some("ok"), _) if functions::is_read(action) => {
             let found = response.get("value").ok_or_else(|| {
                 format!("answered a read with {response}; expected a field `value`, with null for a missing key")
             })?;
-            Response::Value(register_value(found))
+            functions::found(spec.clients.object, key, found)
         }
         (Some("ok"), _) => Response::Written,
         (Some("fail"), Action::Cas { .. }) if response.get("found").is_some() => {
@@ -218,6 +263,7 @@ fn meaning(spec: &ClusterSpec, action: Action, response: &Json) -> Result<Respon
         (Some("fail"), Action::Cas { .. }) if response.get("error").is_none() => {
             Response::Error(&DIFFERS)
         }
+        (Some("fail"), Action::DELETE) if response.get("error").is_none() => Response::REJECTED,
         (Some("fail"), _) => Response::Error(FAILED.with_text(error)),
         (Some("refused"), _) => Response::Refused,
         (Some("info"), _) => Response::Error(spec.meaning(&KnownError::UNKNOWN, error)),

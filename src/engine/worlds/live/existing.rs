@@ -210,7 +210,7 @@ impl ExistingNodes {
         }
         if real.spec().clients.program.is_some() {
             let limits = (live.start_timeout(), place.cancel);
-            try_client(nodes.client(), &nodes.cluster, &nodes.requests, limits, || Ok(()))?;
+            try_client(nodes.clients.client(), &nodes.cluster, &nodes.requests, limits, || Ok(()))?;
         }
         Ok(nodes)
     }
@@ -229,8 +229,9 @@ impl ExistingNodes {
         Ok(())
     }
 
-    pub(super) fn client(&self) -> AnyClient {
-        self.clients.client()
+    /// The clients of a run.
+    pub(super) fn ready_clients(&self, count: u32) -> Vec<AnyClient> {
+        self.clients.ready(count, None, self.cancel)
     }
 
     pub(super) fn cluster(&self) -> &Arc<Cluster> {

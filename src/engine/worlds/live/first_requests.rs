@@ -6,21 +6,26 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use quorate_checker::Cancel;
+use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use super::LiveError;
 use super::background::Background;
 use super::client_program::{BUSY, MISTAKE};
 use crate::databases::live::{AnyClient, Cluster};
+use crate::databases::own::functions;
 use crate::model::client::{
     Action, Client as _, KnownError, Operation, Request, Response, corrupt_text,
 };
-use crate::model::protocol::{Key, Value};
+use crate::model::protocol::{Key, Object, Value};
 use crate::support::text::warn_once;
 
 /// No run uses this key, and it fits a column of type `int`.
 pub(super) const KEY: Key = 2_000_000_000;
 const VALUE: Value = 1_234_567;
+/// It fits into a set.
+const ELEMENT: Value = 7;
+const ATTEMPTS_MAX: usize = 100;
 const ANSWER_MAX: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(50);
 /// A wait that is longer says what it is for. An election rarely takes this long.
@@ -79,7 +84,9 @@ pub(super) fn try_client(
     let names = cluster.nodes.iter().map(|node| node.name.clone()).collect();
     let state = Arc::new(Mutex::new("no node has answered".to_owned()));
     let requests = Requests { client, names, state: Arc::clone(&state) };
-    let result = background.answer(requests.all(), limits.0 + ANSWER_MAX);
+    let clients = &cluster.spec().clients;
+    let result =
+        background.answer(requests.all(clients.object, clients.has_deletes), limits.0 + ANSWER_MAX);
     wait_for("the first requests to succeed", limits, || {
         check()?;
         match result.try_recv() {
@@ -99,7 +106,10 @@ struct Requests {
 }
 
 impl Requests {
-    async fn all(mut self) -> Result<(), String> {
+    async fn all(mut self, object: Object, has_deletes: bool) -> Result<(), String> {
+        if object != Object::Register {
+            return self.of_further(object).await;
+        }
         let is_read =
             |response: &Response| matches!(response, Response::Value(_) | Response::ValueAt(..));
         if self.repeat("a read of a missing key", Action::Read, is_read).await?.found().is_some() {
@@ -111,7 +121,43 @@ impl Requests {
             |response: &Response| matches!(response, Response::Written | Response::WrittenAt(_));
         self.repeat("a write", Action::Write(VALUE), is_written).await?;
         let what = format!("a read after the write of {VALUE}");
-        self.repeat(&what, Action::Read, |response| response.found() == Some(VALUE)).await.map(drop)
+        self.repeat(&what, Action::Read, |response| response.found() == Some(VALUE)).await?;
+        if has_deletes {
+            // An attempt that seemed to fail may have left no key for the next one.
+            self.repeat("a delete", Action::DELETE, |it| {
+                is_written(it) || *it == Response::REJECTED
+            })
+            .await?;
+            self.repeat("a read after a delete", Action::Read, |it| {
+                is_read(it) && it.found().is_none()
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// The same for a set, a counter or a list.
+    async fn of_further(mut self, object: Object) -> Result<(), String> {
+        let (read, change) = (Action::read_of(object), Action::write_of(object, ELEMENT));
+        let [of_read, of_change] = [read, change].map(|action| functions::name(object, action));
+        let holding = |times: usize| {
+            let json = if object == Object::Counter {
+                json!(ELEMENT * times as Value)
+            } else {
+                json!(vec![ELEMENT; times])
+            };
+            functions::found(object, KEY, &json)
+        };
+        self.repeat(&format!("`{of_read}` of a missing key"), read, |it| {
+            *it == holding(0) || *it == Response::Value(None)
+        })
+        .await?;
+        self.repeat(&format!("`{of_change}`"), change, |it| *it == Response::Written).await?;
+        // Attempts that seemed to fail may have taken effect.
+        let has_it = |it: &Response| (1..=ATTEMPTS_MAX).any(|times| *it == holding(times));
+        self.repeat(&format!("`{of_read}` after `{of_change}` of {ELEMENT}"), read, has_it)
+            .await
+            .map(drop)
     }
 
     /// Sends a request to each node in turn, until a response is right.
@@ -119,7 +165,7 @@ impl Requests {
         &mut self,
         what: &str,
         action: Action,
-        is_right: fn(&Response) -> bool,
+        is_right: impl Fn(&Response) -> bool,
     ) -> Result<Response, String> {
         loop {
             let mut answers: Vec<(String, Vec<&str>)> = Vec::new();
@@ -168,6 +214,7 @@ fn described(response: &Response) -> String {
             Some(text) if **error == MISTAKE => text.to_owned(),
             text => format!("`{}`", text.unwrap_or(name)),
         },
+        Response::Answer(answer) => answer.to_string(),
         Response::Refused => "no connection".to_owned(),
         Response::ConnectionLost => "a broken connection".to_owned(),
         Response::TimedOut => format!("no answer within {ANSWER_MAX:?}"),

@@ -49,7 +49,7 @@ use crate::databases::live::{
     AnyClient, Build, BuildError, Cluster, Member, Pending, RealCluster, Role, Service, Start,
     Statements, System, capabilities,
 };
-use crate::model::nemesis::{Change, Link};
+use crate::model::nemesis::{Change, Link, Maintenance};
 use crate::model::promise::Hazards;
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::process::{Process, Signal, Supervisor, signal_descendants};
@@ -253,6 +253,11 @@ impl Installed {
         self.clients.client()
     }
 
+    /// The clients of a run.
+    pub(super) fn ready_clients(&self, count: u32) -> Vec<AnyClient> {
+        self.clients.ready(count, Some(&self.of_clients()), self.cancel)
+    }
+
     pub(super) fn cluster(&self) -> &Arc<Cluster> {
         &self.cluster
     }
@@ -427,11 +432,15 @@ impl Hosts for Installed {
                 each(nodes, |id| self.plan_damage(*id, damage.clone()))
             }
             Change::Event(event) => self.undergo(*event)?,
-            Change::Maintain(nodes, _) if self.real.system.upkeep.is_some() => {
+            Change::Maintain(nodes, Maintenance::Compact) if self.real.system.upkeep.is_some() => {
                 self.assign(upkeep::Task::Compact(nodes.clone()));
                 true
             }
-            Change::EndMaintenance(..) if self.real.system.upkeep.is_some() => true,
+            Change::EndMaintenance(_, Maintenance::Compact)
+                if self.real.system.upkeep.is_some() =>
+            {
+                true
+            }
             Change::Maintain(nodes, what) => each(nodes, |id| self.maintain(*id, *what)),
             Change::EndMaintenance(nodes, what) => {
                 each(nodes, |id| self.end_maintenance(*id, *what))

@@ -288,14 +288,14 @@ impl Live {
             }
             Target::Installed(real) if let Some(slot) = slot => {
                 let kept = slot.take(real, place, spec)?;
-                let all: Vec<_> = (0..clients).map(|_| kept.nodes.client()).collect();
+                let all = kept.nodes.ready_clients(clients);
                 let (namespace, nodes) =
                     (kept.nodes.of_clients(), Nodes::Lent(Some(kept), slot.clone()));
                 Self::of((disks, nodes), all, (1, Some(&namespace)), max_wait, sender, events)
             }
             Target::Installed(real) => {
                 let nodes = Installed::start(real, place, node_names, network, live, hazards)?;
-                let all: Vec<_> = (0..clients).map(|_| nodes.client()).collect();
+                let all = nodes.ready_clients(clients);
                 let namespace = nodes.of_clients();
                 Self::of(
                     (disks, Nodes::Own(Box::new(nodes))),
@@ -308,7 +308,7 @@ impl Live {
             }
             Target::Existing(existing) => {
                 let nodes = ExistingNodes::start(existing, place, live)?;
-                let all = (0..clients).map(|_| nodes.client()).collect();
+                let all = nodes.ready_clients(clients);
                 let all = PatientClient::all(all, max_wait, sender.clone());
                 Self::of(
                     (disks, Nodes::Own(Box::new(nodes))),

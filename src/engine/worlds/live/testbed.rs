@@ -6,6 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use super::background::enter;
+use super::client_program::ClientFactory;
 use super::direct::Direct;
 use super::existing::ExistingNodes;
 use super::filter::joined;
@@ -26,6 +27,7 @@ pub(crate) struct Testbed {
     cluster: Arc<Cluster>,
     /// That of the clients.
     namespace: Option<String>,
+    place: RunPaths,
 }
 
 impl Testbed {
@@ -33,12 +35,7 @@ impl Testbed {
     pub(crate) fn start(place: &RunPaths, spec: LiveSpec<'_>) -> Result<Self, LiveError> {
         let LiveSpec { target, node_names, settings, live, .. } = spec;
         let real = target.real().expect("only a real system has a testbed");
-        if real.spec().clients.program.is_some() {
-            let error = std::io::Error::other(
-                "a benchmark would time the client program, so it needs a built-in client",
-            );
-            return Err(LiveError::SetUp { what: "the clients", error });
-        }
+
         let disks = make_disks(&place.dir)?;
         let (cluster, namespace, hosts): (_, _, Box<dyn Hosts>) = match target.existing() {
             Some(existing) => {
@@ -60,7 +57,7 @@ impl Testbed {
         let ((sender, events), no_clients) = (channel(), Vec::<AnyClient>::new());
         let nodes =
             Live::of((disks, super::Nodes::Own(hosts)), no_clients, (1, None), 0, sender, events)?;
-        Ok(Self { nodes, cluster, namespace })
+        Ok(Self { nodes, cluster, namespace, place: place.clone() })
     }
 
     /// The world into which faults are injected, as in any run. It has no clients, so it takes no operations.
@@ -77,14 +74,15 @@ impl Testbed {
         self.nodes.check()
     }
 
-    /// Calls `work` with a world of `count` new clients on so many threads.
+    /// Calls `work` with a world of `count` new clients on so many threads. Also returns the CPU time of a client
+    /// program for each request.
     pub(crate) fn with_clients<T: Send>(
         &self,
         real: &RealCluster,
         (count, threads): (u32, usize),
         timeout: Nanos,
         work: impl FnOnce(&mut dyn World) -> T + Send,
-    ) -> Result<T, LiveError> {
+    ) -> Result<(T, Option<Nanos>), LiveError> {
         let member = |member: &Member| {
             let mut access = Access::clone(&member.access);
             access.spec = Some(Arc::clone(&real.spec));
@@ -93,8 +91,9 @@ impl Testbed {
         let (nodes, statements) = (&self.cluster.nodes, self.cluster.statements.clone());
         let (n, nodes) = (nodes.len(), nodes.iter().map(member).collect());
         let cluster = Arc::new(Cluster { modes: real.modes, nodes, statements });
-        let clients = (0..count).map(|_| real.system.db.client(&cluster)).collect();
-        let namespace = self.namespace.as_deref();
+        let (factory, namespace) =
+            (ClientFactory::new(real.system, &cluster, &self.place.dir), self.namespace.as_deref());
+        let clients = factory.ready(count, namespace, self.place.cancel);
         // A thread cannot always return from a namespace.
         let inside = move || {
             enter(namespace)?;
@@ -104,6 +103,8 @@ impl Testbed {
             Ok(work(&mut world))
         };
         let result = thread::scope(|scope| joined(scope.spawn(inside)));
-        result.map_err(|error| LiveError::SetUp { what: "the clients", error })
+        result
+            .map(|result| (result, factory.cpu_per_request()))
+            .map_err(|error| LiveError::SetUp { what: "the clients", error })
     }
 }

@@ -206,7 +206,7 @@ impl ChoiceReport<'_> {
         let is_further = |(setting, value): &(&DatabaseSetting, &Value)| {
             setting.written.ends_with('=')
                 && !matches!(setting.option, "read" | "write")
-                && **value != (setting.default)(choice.n())
+                && **value != setting.default_for(choice.n())
                 && !name.contains(setting.written)
         };
         let all = choice.system.settings.iter().zip(&choice.values).filter(is_further);

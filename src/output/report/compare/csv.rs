@@ -106,6 +106,7 @@ const COLUMNS: &[(&str, Field)] = &[
     ("acknowledged_before_failure", |line| whole(line.lost.map(|it| it.acknowledged))),
     ("lost_after_restart", |line| whole(line.lost.and_then(|it| it.after_restart))),
     ("lost_without_disk", |line| whole(line.lost.and_then(|it| it.without_disk))),
+    ("client_cpu_ns", |line| whole(line.point.measured.client_cpu())),
 ];
 
 impl ComparisonReport<'_> {

@@ -94,6 +94,7 @@ impl ComparisonReport<'_> {
             "t_visibility_ns": measured.visibility(),
             "predicted_t_visibility_ns": point.predicted.as_ref().and_then(quorate_engine::campaigns::compare::Measurements::visibility),
             "lost_writes": self.results.lost_writes.get(&point.row),
+            "client_cpu_ns": measured.client_cpu(),
             "messages_per_operation": measured.messages(),
             "bytes_per_operation": measured.bytes(),
             "promise": row.guarantee(point.scenario),

@@ -88,7 +88,15 @@ impl ComparisonReport<'_> {
                 // Only the configuration that has started the cluster knows its version.
                 let mut all = self.plan.rows.iter().chain(&self.plan.probes);
                 let title = all.find_map(|row| Tested::of(row.workload.real()?).title());
-                let title = self.builds().or(title).or(database(row)).unwrap_or_default();
+                let mut files: Vec<&str> =
+                    self.plan.rows.iter().map(|row| row.workload.name.as_str()).collect();
+                files.dedup();
+                if files.len() > 1 && row.build.is_none() {
+                    return format!("those of {}, one at a time", files.join(", "));
+                }
+                let of_user = row.workload.own_server().map(|_| row.workload.name.clone());
+                let title =
+                    self.builds().or(of_user).or(title).or(database(row)).unwrap_or_default();
                 match row.workload.existing() {
                     Some(existing) => format!("{title} at {}", existing.url),
                     None => format!("{title}, with all nodes and clients on this machine"),
@@ -204,6 +212,12 @@ pub(super) fn troubles(point: &Point) -> Vec<String> {
         .into_iter()
         .chain((!errors.is_empty()).then(|| format!("errors: {}", errors.join(", "))))
         .chain(super::risks::visibility(point))
+        .chain(measured.client_cpu().map(|time| {
+            format!(
+                "latencies include the client program: {} ms of CPU per operation",
+                millis_in_table(time as f64)
+            )
+        }))
         .collect()
 }
 

@@ -120,6 +120,7 @@ impl Explained<'_> {
             "notes": self.review.notes,
             "origins": self.origins_json(),
             "groups": groups,
+            "combinations": self.combinations_json(),
         });
         merged(merged(model, groups[0].clone()), all)
     }

@@ -5,6 +5,7 @@ mod facts;
 mod group;
 mod json;
 mod plans;
+mod settings;
 
 use blocks::Block;
 use quorate_engine::cluster::{Deployment, Unknown};
@@ -214,6 +215,7 @@ impl Explained<'_> {
             let (full, others) =
                 groups.split_at(if self.is_detailed { groups.len() } else { GROUPS_IN_FULL });
             blocks.extend(full.iter().flat_map(|group| self.group(group)));
+            blocks.extend(self.table_of_settings());
             if !others.is_empty() {
                 blocks.push(Block::Heading(
                     "Other datasets; --only NAME or --details shows more".to_owned(),

@@ -70,7 +70,8 @@ impl LiveCampaign {
         base: &RunSpec,
         dir: &Path,
     ) -> Result<Election> {
-        let is_ours = base.program().is_some() || base.own_server().is_some();
+        let is_ours =
+            base.program().is_some() || base.own_server().is_some_and(|it| !it.is_leaderless);
         let has_faults = !base.nemesis.is_empty() || !base.varied.is_empty();
         if !is_ours
             || !has_faults
@@ -92,10 +93,11 @@ impl LiveCampaign {
             world: &mut *world,
             campaign: self,
             limit,
+            n: base.config.n,
             free: (0..CLIENTS).collect(),
             count: 0,
         };
-        let stall = writer.longest_stall(base.config.n);
+        let stall = writer.longest_stall();
         let has_failed = world.failure().is_some() || self.cancel.is_requested();
         drop(world);
         let _ = std::fs::remove_dir_all(dir);
@@ -122,6 +124,7 @@ struct Writer<'a> {
     world: &'a mut dyn World,
     campaign: &'a LiveCampaign,
     limit: Nanos,
+    n: u16,
     /// The clients without a write in flight.
     free: Vec<u32>,
     count: u32,
@@ -129,15 +132,15 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     /// Pauses one node after the other, until writes stall. `None` if they never go on.
-    fn longest_stall(&mut self, n: u16) -> Option<Nanos> {
+    fn longest_stall(&mut self) -> Option<Nanos> {
         if self.world.origin().is_none() {
             return Some(0);
         }
-        let all: Vec<NodeId> = (0..n).collect();
+        let all: Vec<NodeId> = (0..self.n).collect();
         while self.world.now() < WARM_UP {
             self.until_written(&all)?;
         }
-        for paused in 0..n {
+        for paused in 0..self.n {
             self.until_written(&all)?;
             self.world.apply(&Change::Pause(vec![paused]));
             let stall = self.until_written(
@@ -155,10 +158,16 @@ impl Writer<'_> {
     fn until_written(&mut self, nodes: &[NodeId]) -> Option<Nanos> {
         let (begun, mut own) = (self.world.now(), Vec::new());
         while self.world.now() - begun < self.limit && !self.campaign.cancel.is_requested() {
-            if let Some(client) = self.free.pop() {
-                self.count += 1;
+            self.count += 1;
+            let node = nodes[self.count as usize % nodes.len()];
+            // A client program would need a new process for any other node than its own.
+            let at_home =
+                self.free.iter().position(|client| client % u32::from(self.n) == u32::from(node));
+            if let Some(client) =
+                at_home.or(self.free.len().checked_sub(1)).map(|place| self.free.remove(place))
+            {
                 let write = Operation { key: 0, action: Action::Write(Value::from(self.count)) };
-                self.world.invoke(client, nodes[self.count as usize % nodes.len()], write);
+                self.world.invoke(client, node, write);
                 own.push(client);
             }
             let until = self.world.now() + WRITE_EVERY;

@@ -1,5 +1,6 @@
 //! The campaign for a store without a leader. Each run is a runbook that keeps the guarantee by Quorate's analysis, so
-//! any anomaly is a finding. All runs share a cluster, and end with a repair and a comparison of the replicas.
+//! any anomaly is a finding. The runs of a built-in system share a cluster, and end with a repair and a comparison of
+//! the replicas.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,9 @@ use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::scenarios::Machine;
 use crate::cluster::spec::Observed;
+use crate::databases::own::functions::DELETE;
 use crate::model::generator::{Mix, Pace, interval_of_rate};
+use crate::model::nemesis::FaultKind;
 use crate::model::protocol::promise::Condition;
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{SECOND, exact_duration};
@@ -51,6 +54,27 @@ const SLOW: [(&str, &str); 7] = [
     ("The power fails", "serve T; power-failure A B while serving; start A B; read; serve 1s"),
 ];
 
+/// Those of a server of the user. No step needs a quorum while a node is away, since the settings may not survive that.
+const OF_OWN_SERVERS: [(&str, &str); 8] = [
+    QUICK[0],
+    (
+        "Writes fail, and may stay on one replica",
+        "isolate A; write through A; heal; read; read; serve 1s",
+    ),
+    (
+        "A replica is down while the others delete and restart",
+        "kill A; serve T; wait 5s; kill B; start A B; read; wait 2s; read",
+    ),
+    QUICK[3],
+    SLOW[3],
+    (
+        "A node is restored from a backup",
+        "back-up A; isolate B; serve T; heal; repair; restore A; repair; read; serve 1s",
+    ),
+    SLOW[6],
+    QUICK[2],
+];
+
 /// The levels of reads and writes. Their number has no common factor with those of the scenarios.
 const LEVELS: [(&str, &str); 11] = [
     ("ONE", "ONE"),
@@ -79,14 +103,21 @@ pub(super) fn draw(
     if !is_leaderless || !base.varied.contains(&Aspect::Faults) || base.config.n < 3 {
         return Err(turn);
     }
-    if turn % COMMON_EVERY == COMMON_EVERY - 1 {
+    // A new store has more kinds of bugs than runbooks show, and it starts quickly.
+    let is_own = base.own_server().is_some();
+    if is_own && turn.is_multiple_of(2) {
+        return Err(turn / 2);
+    }
+    if !is_own && turn % COMMON_EVERY == COMMON_EVERY - 1 {
         return Err(turn / COMMON_EVERY);
     }
     let rng = &mut seed.fork("leaderless");
     let pick = |all: &[(&'static str, &'static str)], number: u64| {
         all[(number % all.len() as u64) as usize]
     };
-    let own = if turn.is_multiple_of(3) {
+    let own = if is_own {
+        pick(&OF_OWN_SERVERS, turn / 2)
+    } else if turn.is_multiple_of(3) {
         pick(&SLOW, turn / 3 + 6)
     } else {
         pick(&QUICK, turn - turn / 3 - 1)
@@ -126,6 +157,7 @@ fn variant(
         real.modes.write = write;
     }
     if varies(Aspect::Settings)
+        && !base.is_described()
         && !real.modes.write.ends_with("SERIAL")
         && (steps.contains("skew") || rng.random())
     {
@@ -134,7 +166,8 @@ fn variant(
             .entry("timestamps".to_owned())
             .or_insert_with(|| "client".to_owned());
     }
-    let replicas = real.terms(base.config.n)?.replicas.total();
+    let replicas = real.terms(base.config.n).map_or(base.config.n, |terms| terms.replicas.total());
+    let can_repair = real.lacks(&FaultKind::REPAIR).is_none();
     let clients = &mut variant.clients;
     if varies(Aspect::Keys) {
         clients.registers.keys = *[10, 40].choose(rng)?;
@@ -144,7 +177,8 @@ fn variant(
     }
     if varies(Aspect::Values) {
         clients.registers.mix = Mix { read: 4, write: 4, cas: 0 };
-        variant.lifecycle.deletes = rng.random_range(1..=2);
+        variant.lifecycle.deletes =
+            rng.random_range(1..=2) * u32::from(!base.is_described() || base.offers(DELETE));
     }
     let time =
         if varies(Aspect::Time) { rng.random_range(2..=4) * SECOND } else { clients.time_limit };
@@ -171,7 +205,7 @@ fn variant(
     );
     let promised = variant.promise().condition;
     variant.set_runbook(&lines.join("\n")).ok()?;
-    variant.lifecycle.final_repair = true;
+    variant.lifecycle.final_repair = can_repair;
     variant.prepare_for_faults();
     variant.check().ok()?;
     (promised > Condition::WrittenValues && variant.promise().condition == promised)

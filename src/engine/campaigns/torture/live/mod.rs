@@ -6,6 +6,7 @@
 mod election;
 mod leaderless;
 mod near;
+mod offered;
 mod run;
 mod scenarios;
 mod scope;
@@ -240,11 +241,11 @@ impl LiveCampaign {
         rows: &[Row],
     ) -> Result<RunSpec> {
         let (place, seed) = plan.trial(trial);
-        if plan.workloads[place].existing().is_some() || plan.workloads[place].runbook().is_some() {
-            // The load and the faults of a cluster that already runs are the user's decision, and so is a runbook.
+        if plan.workloads[place].existing().is_some() {
+            // The load and the faults of a cluster that already runs are the user's decision.
             return Ok(plan.workloads[place].clone());
         }
-        if !plan.workloads[place].varied.is_empty() {
+        if !plan.workloads[place].varied.is_empty() || plan.workloads[place].runbook().is_some() {
             return Ok(draw_varied(plan, &plan.workloads[place], (trial, election)));
         }
         let turn = trial / plan.workloads.len() as u64;
@@ -323,15 +324,18 @@ pub(in crate::campaigns) fn draw_turn(
 ) -> RunSpec {
     let machine =
         scenarios::Machine { has_own_disks: has_own_mounts(), can_slow_disks: can_slow_disks() };
+    let base = offered::with_settings(base, turn, seed);
     if base.runbook().is_some() {
-        return base.clone();
+        return base;
     }
-    let turn = match leaderless::draw(base, turn, seed, machine) {
+    let turn = match leaderless::draw(&base, turn, seed, machine) {
         Ok(variant) => return variant,
         Err(turn) => turn,
     };
-    let drawn = (!base.varied.is_empty()).then(|| swarm::draw(base, turn, seed, machine, election));
-    drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(base, turn, seed)))
+    let drawn = (!base.varied.is_empty()).then(|| {
+        swarm::draw(&offered::with_operations(base.clone(), turn), turn, seed, machine, election)
+    });
+    drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(&base, turn, seed)))
 }
 
 /// Stores the result of a run. The row comes last, so that a run with a row has all its files.

@@ -70,7 +70,11 @@ impl LiveCampaign {
         seed: Seed,
         path: &Path,
     ) -> Result<Option<Finished>> {
-        let Some(runbook) = workload.runbook() else {
+        let can_share = workload
+            .real()
+            .and_then(|real| real.system.upkeep?.node_settings(real.spec()))
+            .is_some();
+        let Some(runbook) = workload.runbook().filter(|_| can_share) else {
             slot.clear();
             return self.run(workload, seed, path);
         };

@@ -30,6 +30,8 @@ pub(super) enum Scenario {
     PausedLeaders,
     FullDisks,
     Saturation,
+    Isolation,
+    InFlight,
 }
 
 /// Recovery has more paths than anything else, so the scenarios that restart nodes most often have several turns.
@@ -57,6 +59,35 @@ pub(super) const TURNS: [Scenario; 22] = [
     Scenario::Saturation,
     Scenario::FullDisks,
 ];
+
+/// The same for a server of the user. A new store has its bugs in partitions more often than a mature one.
+pub(super) const TURNS_OF_OWN_SERVERS: [Scenario; TURNS.len()] = [
+    Scenario::Mixed,
+    Scenario::Isolation,
+    Scenario::InFlight,
+    Scenario::CatchUp,
+    Scenario::PausedLeaders,
+    Scenario::InFlight,
+    Scenario::RapidKills,
+    Scenario::PowerFailures,
+    Scenario::InFlight,
+    Scenario::LongOutage,
+    Scenario::TimedKills,
+    Scenario::RapidKills,
+    Scenario::Saturation,
+    Scenario::Relapse,
+    Scenario::CatchUp,
+    Scenario::InFlight,
+    Scenario::DamagedFiles,
+    Scenario::Operations,
+    Scenario::Isolation,
+    Scenario::PowerFailures,
+    Scenario::InFlight,
+    Scenario::FullDisks,
+];
+
+/// The delay of a slow link, as a fraction (1/n) of the timeout of clients. Many round trips must still fit into that.
+const DELAY_SHARE: u64 = 50;
 
 /// The cluster and the load that give the faults of a scenario something to break.
 #[derive(Debug, Clone, Copy)]
@@ -98,10 +129,10 @@ impl Shape {
 }
 
 /// The scenario of a turn, and how many turns it has had before.
-pub(super) fn of_turn(turn: u64) -> (Scenario, u64) {
-    let (cycles, place) = (turn / TURNS.len() as u64, (turn % TURNS.len() as u64) as usize);
-    let count = |turns: &[Scenario]| turns.iter().filter(|it| **it == TURNS[place]).count() as u64;
-    (TURNS[place], cycles * count(&TURNS) + count(&TURNS[..place]))
+pub(super) fn of_turn(all: &[Scenario], turn: u64) -> (Scenario, u64) {
+    let (cycles, place) = (turn / all.len() as u64, (turn % all.len() as u64) as usize);
+    let count = |turns: &[Scenario]| turns.iter().filter(|it| **it == all[place]).count() as u64;
+    (all[place], cycles * count(all) + count(&all[..place]))
 }
 
 /// The cluster for which faults are drawn.
@@ -275,6 +306,8 @@ impl Scenario {
             Self::Operations => "Maintenance, restarts and changes of the members.",
             Self::PausedLeaders => "Leaders are paused until they have been replaced.",
             Self::FullDisks => "Disks fill up.",
+            Self::Isolation => "One node after the other is cut off, and keeps its clients.",
+            Self::InFlight => "Slow links break while requests and responses are on their way.",
             Self::Saturation => "No faults, so that clients contend with each other all the time.",
         }
     }
@@ -323,6 +356,12 @@ impl Scenario {
                 ops_per_key: &[2, 2, 4],
                 ..Shape::USUAL
             },
+            Self::Isolation | Self::InFlight => Shape {
+                clients: &[10, 16],
+                ops_per_key: &[8, 8, 32],
+                rates: &[Some(200)],
+                ..Shape::USUAL
+            },
             _ => Shape::USUAL,
         }
     }
@@ -334,6 +373,10 @@ impl Scenario {
         Some(match self {
             Self::Mixed => mixed(stage, rng),
             Self::Saturation => Vec::new(),
+            Self::Isolation => {
+                vec![stage.fault(&FaultKind::PARTITION, &[One, One, Leader], (700, 1500))?]
+            }
+            Self::InFlight => in_flight(stage)?,
             Self::RapidKills => {
                 let any = crash(&some(&[One, Minority, Leader, All], rng), (300, 200))?;
                 // The cluster goes on without a follower, so the next kill need not wait for an election.
@@ -376,6 +419,14 @@ impl Scenario {
                 let moment = stage.real.moments().iter().find(|moment| moment.needs_snapshot());
                 match moment.filter(|_| rng.random_ratio(1, 2)) {
                     Some(moment) => stage.kill_at(moment)?,
+                    // Quorate cannot read the replicas of such a server, so clients only see a wrong snapshot once its node leads.
+                    None if stage.workload.is_described() && stage.real.has_leader() => {
+                        let election = crash(&[Leader], (1000, 700))?;
+                        vec![
+                            isolation,
+                            directed(election, |directions| directions.after = Some(After::End)),
+                        ]
+                    }
                     None => vec![isolation],
                 }
             }
@@ -423,6 +474,21 @@ fn power_failures(stage: &Stage<'_>, rng: &mut Rng) -> Option<Vec<FaultSchedule>
     // A node that never waits for its disk may find its file torn, and is right to refuse it.
     let defers_writes = (stage.real.system.internals.defers_writes)(stage.real.spec());
     (stage.machine.has_own_disks && !defers_writes).then_some(faults)
+}
+
+/// On fast links, a fault almost never falls between two messages of one operation.
+fn in_flight(stage: &Stage<'_>) -> Option<Vec<FaultSchedule>> {
+    let sim = &stage.workload.sim;
+    let factor =
+        (sim.timeout / DELAY_SHARE).checked_div(sim.network.latency.middle())?.clamp(2, 1000);
+    let slow = FaultSchedule {
+        value: factor,
+        ..stage.fault(&FaultKind::SLOW_LINKS, &[All], (100, 60_000))?
+    };
+    let cuts = stage.fault(&FaultKind::PARTITION, &[One, Targets::OneWay, Leader], (500, 800))?;
+    // A node that restarts at once gets the answers and requests that were meant for its former self.
+    let restarts = stage.fault(&FaultKind::CRASH, &[One, Leader, Majority], (500, 20))?;
+    Some(vec![slow, stage.in_turn([cuts.clone(), cuts, restarts])?])
 }
 
 fn mixed(stage: &Stage<'_>, rng: &mut Rng) -> Vec<FaultSchedule> {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::read_variant;
 use super::scenarios::TURNS;
+use super::{offered, read_variant};
 use crate::campaigns::torture::{CampaignStore, Row};
 use crate::model::promise::Condition;
+use crate::workloads::{Aspect, RunSpec};
 
 /// Numbers of conclusive runs.
 #[derive(Debug, Clone, Default)]
@@ -13,16 +14,29 @@ pub struct Scope {
     pub by_guarantee: BTreeMap<Condition, u64>,
     /// How many more runs it takes until each scenario has had its turn.
     pub turns_left: u64,
+    /// By the further operations, and the values of settings, that the server of the user has.
+    pub offered: BTreeMap<String, u64>,
 }
 
 impl Scope {
     /// `None` if the workload of a run is not in the store, as after a merge.
-    pub fn of(store: &CampaignStore, rows: &[Row], draws_faults: bool) -> Option<Self> {
-        let turns_left = if draws_faults { TURNS.len().saturating_sub(rows.len()) } else { 0 };
-        let mut scope = Self { turns_left: turns_left as u64, ..Self::default() };
+    pub fn of(store: &CampaignStore, rows: &[Row], base: &RunSpec) -> Option<Self> {
+        // Runbooks have every other turn of such a server.
+        let turns =
+            TURNS.len() << usize::from(base.own_server().is_some_and(|it| it.is_leaderless));
+        let turns_left = if base.varied.contains(&Aspect::Faults) {
+            turns.saturating_sub(rows.len())
+        } else {
+            0
+        };
+        let offered = offered::all(base).into_iter().map(|name| (name, 0)).collect();
+        let mut scope = Self { turns_left: turns_left as u64, offered, ..Self::default() };
         for row in rows.iter().filter(|row| row.inconclusive.is_none()) {
             let variant = read_variant(store, row.seed).ok()?;
             *scope.by_guarantee.entry(variant.promise().condition).or_default() += 1;
+            for name in offered::used_by(&variant) {
+                *scope.offered.entry(name).or_default() += 1;
+            }
         }
         Some(scope)
     }

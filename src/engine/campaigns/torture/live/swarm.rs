@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
-use super::scenarios::{Machine, Scenario, Stage, TURNS, of_turn};
+use super::scenarios::{Machine, Scenario, Stage, TURNS, TURNS_OF_OWN_SERVERS, of_turn};
 use super::{Election, variant};
 use crate::cluster::spec::Observed;
 use crate::databases::internals::{CampaignScale, Internals};
 use crate::databases::live::{Modes, RealCluster};
+use crate::databases::own::functions::DELETE;
 use crate::model::generator::{Mix, Pace, interval_of_rate};
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::Condition;
@@ -23,13 +24,15 @@ use crate::workloads::{Aspect, Conflict, RunSpec};
 
 /// What a server of the user gets instead of a scenario that its description does not allow. The next turn would mostly be
 /// one without faults, and a new store has its bugs in elections more often than a mature one.
-const SUBSTITUTES: [Scenario; 3] = [Scenario::Mixed, Scenario::Mixed, Scenario::PausedLeaders];
+const SUBSTITUTES: [Scenario; 3] = [Scenario::InFlight, Scenario::Mixed, Scenario::PausedLeaders];
 /// The draws of a cluster of one size, before the next size is tried.
 const ATTEMPTS: usize = 12;
 /// The time of a run, for a system that restarts within a second.
 const RUN_TIME: Nanos = 10 * SECOND;
 /// The time that the upgrade of one node may take.
 const UPGRADE_TIME: Nanos = 5 * SECOND;
+/// The most operations on a key of a server of the user.
+const OPS_PER_KEY_MAX: u32 = 32;
 /// The most clients that are a process each. Starting more would take much of a run.
 const PROGRAMS_MAX: u32 = 10;
 /// The most bytes that clients write per second, so that no log outgrows what a system keeps for its replicas.
@@ -49,9 +52,10 @@ pub(super) fn draw(
     let scale = CampaignScale { slowness: scale.slowness.max(election.slowness()), ..scale };
     let swarm = Swarm { base, real, internals, scale, machine };
     // A campaign has few runs, so scenarios take turns rather than being drawn.
-    let later = (1..TURNS.len() as u64).map(|skipped| of_turn(turn.wrapping_add(skipped)));
+    let all = if base.own_server().is_some() { &TURNS_OF_OWN_SERVERS } else { &TURNS };
+    let later = (1..TURNS.len() as u64).map(|skipped| of_turn(all, turn.wrapping_add(skipped)));
     let substitute = base.own_server().map(|_| (SUBSTITUTES[(turn % 3) as usize], turn));
-    let turns = [of_turn(turn)].into_iter().chain(substitute).chain(later);
+    let turns = [of_turn(all, turn)].into_iter().chain(substitute).chain(later);
     let mut first_reason = None;
     for (scenario, round) in turns {
         // The size of the round may be one that the system or the scenario cannot have.
@@ -254,8 +258,12 @@ impl Swarm<'_> {
                 object.kind().keys
             };
             // Values that are soon left alone keep what went wrong, and new keys take other paths than old ones.
-            if matches!(object, Object::Register | Object::RwRegister | Object::List) {
+            if matches!(object, Object::Register | Object::RwRegister | Object::List)
+                || variant.is_described()
+            {
                 let ops = one_of(shape.ops_per_key, rng);
+                // Only reads show what such a server has, so a key must neither be overwritten for long, nor be hard to check.
+                let ops = if variant.is_described() { ops.min(OPS_PER_KEY_MAX) } else { ops };
                 variant.clients.registers.ops_per_key = Some(ops);
                 ops_per_key = Some(ops).filter(|ops| *ops < 200);
             }
@@ -265,12 +273,10 @@ impl Swarm<'_> {
             // A key that is soon replaced may never get a value that a compare-and-set expects.
             let has_cas = object == Object::Register
                 && self.real.system.facts().has_cas
-                // The client of the user may lack it.
-                && self.base.own_server().is_none()
-                && self.base.client_program().is_none()
+                && super::offered::allows_cas(variant)
                 && ops_per_key.is_none_or(|ops| ops >= 8)
                 && !self.needs_batches(scenario)
-                && rng.random_ratio(1, 3);
+                && (variant.offers(DELETE) || rng.random_ratio(1, 3));
             value_size = self.draw_writes(variant, has_cas, scenario, rng);
         }
         if self.varies(Aspect::Rate) {

@@ -94,8 +94,8 @@ impl Upkeep for Cassandra {
         })
     }
 
-    fn node_settings(&self, spec: &ClusterSpec) -> String {
-        node::chosen_settings(spec)
+    fn node_settings(&self, spec: &ClusterSpec) -> Option<String> {
+        Some(node::chosen_settings(spec))
     }
 
     fn departure(&self, spec: &ClusterSpec) -> Option<&'static str> {

@@ -13,7 +13,7 @@ use super::{
     Start, SystemInfo,
 };
 use crate::cluster::spec::ClusterSpec;
-use crate::model::nemesis::Maintenance;
+use crate::model::nemesis::{FaultKind, Maintenance};
 use crate::model::promise::Promise;
 use crate::model::protocol::NodeId;
 
@@ -164,6 +164,11 @@ pub(crate) trait Maintain: Sync {
 
 /// What the operator of a leaderless store does. Such a store can follow a runbook.
 pub(crate) trait Upkeep: Sync {
+    /// Whether this cluster can have a kind of event, or a compaction.
+    fn has(&self, _kind: &FaultKind, _spec: &ClusterSpec) -> bool {
+        true
+    }
+
     /// Runs a full repair among the nodes that are `up`.
     fn repair(&self, cluster: &Arc<Cluster>, up: Vec<NodeId>) -> Done;
 
@@ -171,16 +176,24 @@ pub(crate) trait Upkeep: Sync {
     fn compact(&self, cluster: &Arc<Cluster>, nodes: Vec<NodeId>) -> Done;
 
     /// Sets the replication factor; `None` for the one that the cluster began with.
-    fn set_replicas(&self, cluster: &Arc<Cluster>, count: Option<u16>) -> Done;
+    fn set_replicas(&self, _cluster: &Arc<Cluster>, _count: Option<u16>) -> Done {
+        Box::pin(ready(Err("its replication factor is fixed".to_owned())))
+    }
 
-    /// Succeeds if every member reaches all others.
-    fn is_whole(&self, cluster: &Arc<Cluster>) -> Done;
+    /// Fails if a member is known not to reach all others.
+    fn is_whole(&self, _cluster: &Arc<Cluster>) -> Done {
+        Box::pin(ready(Ok(())))
+    }
 
-    /// The settings with which its nodes start. Runs that agree on them can share a cluster.
-    fn node_settings(&self, spec: &ClusterSpec) -> String;
+    /// The settings with which its nodes start. Runs that agree on them can share a cluster; `None` if no runs can.
+    fn node_settings(&self, _spec: &ClusterSpec) -> Option<String> {
+        None
+    }
 
     /// A default of the vendor that these nodes do not have, and that crashes therefore do not test.
-    fn departure(&self, spec: &ClusterSpec) -> Option<&'static str>;
+    fn departure(&self, _spec: &ClusterSpec) -> Option<&'static str> {
+        None
+    }
 }
 
 /// How to read the data of one node, to compare it with that of the others.

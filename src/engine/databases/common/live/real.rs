@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::{DataLossHazard, Modes, System};
+use crate::cluster::own_server::Chosen;
 use crate::cluster::spec::ClusterSpec;
 use crate::model::promise::{Condition, Hazards, Promise};
 use crate::support::time::Nanos;
@@ -28,6 +29,25 @@ impl RealCluster {
 
     pub fn spec_mut(&mut self) -> &mut ClusterSpec {
         Arc::make_mut(&mut self.spec)
+    }
+
+    /// Chooses settings of a server of the user. Those named `read` and `write` are also the modes of a built-in client.
+    pub(crate) fn choose(&mut self, chosen: Chosen) {
+        let facts = self.system.facts();
+        for (name, value) in
+            self.spec.server.iter().flat_map(|server| server.settings.current(&chosen))
+        {
+            let (all, own) = match name {
+                "read" => (facts.reads, &mut self.modes.read),
+                "write" => (facts.writes, &mut self.modes.write),
+                _ => continue,
+            };
+            *own = all
+                .iter()
+                .find(|mode| mode.name.eq_ignore_ascii_case(value))
+                .map_or(*own, |mode| mode.name);
+        }
+        self.spec_mut().settings = chosen;
     }
 
     /// Checks that the system can be tested like this on so many nodes.
@@ -111,6 +131,11 @@ impl fmt::Display for RealCluster {
             [("read", facts.reads, self.modes.read), ("write", facts.writes, self.modes.write)];
         for (what, _, mode) in modes.into_iter().filter(|(_, modes, _)| modes.len() > 1) {
             write!(f, ", {what} = {mode}")?;
+        }
+        for (name, value) in
+            self.spec.server.iter().flat_map(|server| server.settings.current(&self.spec.settings))
+        {
+            write!(f, ", {name} = {value}")?;
         }
         if let Some(isolation) = self.modes.isolation {
             write!(f, ", isolation = {}", isolation.name)?;

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +25,7 @@ const POLL: Duration = Duration::from_millis(5);
 const INIT: &str = "trap 'kill -TERM -1' TERM; sh -c \"$0\" & server=$!; \
                     until wait $server; status=$?; ! kill -0 $server 2>/dev/null; do :; done; exit $status";
 
-/// The variables that say where a node is, and where the others are.
+/// The variables that say where a node is, where the others are, and which settings they have.
 pub(crate) fn address_variables(cluster: &Cluster, node: NodeId) -> Vec<(&'static str, String)> {
     let template = cluster.spec().server.as_ref().map_or("$QUORATE_ADDRESS", |it| &it.peer);
     let list = |is_listed: &dyn Fn(NodeId) -> bool| {
@@ -35,6 +36,7 @@ pub(crate) fn address_variables(cluster: &Cluster, node: NodeId) -> Vec<(&'stati
     let mut variables = of_node(cluster, node);
     variables.push(("QUORATE_MEMBERS", list(&|_| true)));
     variables.push(("QUORATE_PEERS", list(&|other| other != node)));
+    variables.extend(cluster.spec().variables());
     variables
 }
 
@@ -120,7 +122,13 @@ pub(super) async fn run(
     let mut command = Shell::command(script, cluster.node(node));
     command.envs(address_variables(cluster, node)).env("QUORATE_DIR", &cluster.node(node).dir);
     command.envs(via.map(|via| ("QUORATE_VIA", cluster.node(via).ip.to_string())));
+    command.env("QUORATE_BACKUP", backup_dir(cluster.node(node)));
     complete(command, name).await
+}
+
+/// Where the backup of a node is kept. Faults of its disk do not reach it.
+pub(crate) fn backup_dir(member: &Member) -> PathBuf {
+    member.dir.with_extension("backup")
 }
 
 /// Runs a command that has its own process group, in the network of this thread. An error ends with its last line.

@@ -6,15 +6,16 @@ use hyper::header::CONTENT_TYPE;
 use hyper::{Request as HttpRequest, Uri};
 use serde_json::Value as Json;
 
+use super::functions;
 use crate::cluster::http::{Http, NoAnswer};
 use crate::cluster::own_server::{HttpApi, RequestTemplate, ResponsePattern, filled};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{Cluster, Member};
 use crate::model::client::{
-    Action, Client, KnownError, Operation, Request, Response, corrupt_text, json_value,
-    stored_value,
+    Action, Client, KnownError, Operation, Request, Response, corrupt_text,
 };
-use crate::model::protocol::{NodeId, Value};
+use crate::model::protocol::NodeId;
+use crate::model::protocol::promise::Condition;
 
 /// Nodes that disagree about their leader may send a client in a circle.
 const REDIRECTS_MAX: usize = 3;
@@ -28,6 +29,8 @@ static REDIRECTED: KnownError =
 pub(super) struct Templated {
     cluster: Arc<Cluster>,
     api: Arc<HttpApi>,
+    /// The variables of the settings.
+    settings: Vec<(&'static str, String)>,
     /// By node.
     connections: Vec<Http>,
 }
@@ -35,7 +38,12 @@ pub(super) struct Templated {
 impl Templated {
     pub(super) fn new(cluster: &Arc<Cluster>, api: Arc<HttpApi>) -> Self {
         let connections = cluster.ids().map(|_| Http::default()).collect();
-        Self { cluster: Arc::clone(cluster), api, connections }
+        Self {
+            cluster: Arc::clone(cluster),
+            api,
+            settings: cluster.spec().variables(),
+            connections,
+        }
     }
 
     async fn send(
@@ -44,7 +52,7 @@ impl Templated {
         operation: Operation,
         template: &RequestTemplate,
     ) -> Result<Response, NoAnswer> {
-        let variables = variables(operation);
+        let variables = [variables(operation), self.settings.clone()].concat();
         let (mut path, body) =
             (filled(&template.path, &variables), filled(&template.body, &variables));
         for _ in 0..=REDIRECTS_MAX {
@@ -104,14 +112,11 @@ impl Templated {
 impl Client for Templated {
     async fn invoke(&mut self, Request { node, operation, .. }: Request) -> Response {
         let api = Arc::clone(&self.api);
-        let template = match operation.action {
-            Action::Read => Some(&api.read),
-            Action::Write(_) => Some(&api.write),
-            Action::Cas { expected: Some(_), .. } => api.cas.as_ref(),
-            Action::Cas { expected: None, .. } => api.create.as_ref(),
-            _ => None,
+        let name = match operation.action {
+            Action::Cas { expected: None, .. } => "create",
+            action => functions::name(self.cluster.spec().clients.object, action),
         };
-        let Some(template) = template else { return Response::Unavailable };
+        let Some(template) = api.templates.get(name) else { return Response::Unavailable };
         match self.send(node, operation, template).await {
             Ok(response) => response,
             Err(NoAnswer::Refused) => Response::Refused,
@@ -125,12 +130,9 @@ impl Client for Templated {
 }
 
 fn variables(Operation { key, action }: Operation) -> Vec<(&'static str, String)> {
-    let (value, expected) = match action {
-        Action::Write(value) => (Some(value), None),
-        Action::Cas { expected, new } => (Some(new), expected),
-        _ => (None, None),
-    };
-    let all = [("KEY", Some(key.into())), ("VALUE", value), ("EXPECTED", expected)];
+    let expected = if let Action::Cas { expected, .. } = action { expected } else { None };
+    let all =
+        [("KEY", Some(key.into())), ("VALUE", functions::argument(action)), ("EXPECTED", expected)];
     all.into_iter().filter_map(|(name, number)| Some((name, number?.to_string()))).collect()
 }
 
@@ -145,12 +147,15 @@ fn meaning(
     let text = format!("{status} {}", body.trim());
     let is_among = |patterns: &[ResponsePattern]| patterns.iter().any(|it| it.matches(&text));
     let unknown = |text: &str| Response::Error(KnownError::UNKNOWN.with_text(text));
+    let read = |json: &Json| functions::found(spec.clients.object, operation.key, json);
+    let is_read = functions::is_read(operation.action);
     match (operation.action, spec.classified(&text)) {
         (Action::Cas { .. }, _) if is_among(&api.differs) => Response::Error(&DIFFERS),
         (_, Some(error)) => Response::Error(error),
-        (Action::Read, _) if is_among(&api.missing) => Response::Value(None),
+        _ if is_read && is_among(&api.missing) => read(&Json::Null),
+        (Action::DELETE, _) if is_among(&api.missing) => deleted_nothing(spec),
         _ if !(200..300).contains(&status) => unknown(&text),
-        (Action::Read, _) => {
+        _ if is_read => {
             let found = match &api.value {
                 None => Some(serde_json::from_str(body).unwrap_or_else(|_| body.trim().into())),
                 Some(pointer) => serde_json::from_str::<Json>(body).ok().and_then(|json| {
@@ -161,15 +166,15 @@ fn meaning(
                 Ok(_) => format!("{text} (no value at the pointer in `value`)"),
                 Err(_) => format!("{text} (not JSON)"),
             };
-            match found.as_ref().map(register_value) {
+            match found.as_ref().map(read) {
                 // This may be an error, a lost key or a corrupt document. Only the workload can say which.
                 None if status == 200 => Response::malformed(&no_value()),
                 None => unknown(&no_value()),
                 // A status such as 202 does not claim that its body is the value.
-                Some(Some(value)) if status != 200 && corrupt_text(value).is_some() => {
+                Some(found) if status != 200 && found.found().and_then(corrupt_text).is_some() => {
                     Response::malformed(&text)
                 }
-                Some(value) => Response::Value(value),
+                Some(found) => found,
             }
         }
         _ if api.ok.is_empty() || is_among(&api.ok) => Response::Written,
@@ -177,12 +182,16 @@ fn meaning(
     }
 }
 
-/// The value of a register: an integer, also as a string. Null and the empty string stand for a key that was never
-/// written.
-pub(crate) fn register_value(json: &Json) -> Option<Value> {
-    match json {
-        Json::String(text) => (!text.is_empty()).then(|| stored_value(text)),
-        other => json_value(other),
+/// The response to a delete that has found no key. Some stores record it all the same, and others do not. That only makes no
+/// difference if all operations have one order.
+fn deleted_nothing(spec: &ClusterSpec) -> Response {
+    static NOT_FOUND: KnownError =
+        KnownError::info("", "not-found", "the delete may have been recorded");
+    let is_leaderless = spec.server.as_ref().is_some_and(|server| server.is_leaderless);
+    if spec.declared() == Condition::Linearizable && !is_leaderless {
+        Response::Written
+    } else {
+        Response::Error(&NOT_FOUND)
     }
 }
 

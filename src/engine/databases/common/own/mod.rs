@@ -1,13 +1,15 @@
 //! A server of the user as a [`System`], so that it gets the namespaces, the faults and the campaign of a built-in one.
 
 mod command;
+pub(crate) mod functions;
 mod http;
+pub(crate) mod model;
 mod operations;
 mod tcp;
 
-pub(crate) use command::{Shell, address_variables, complete};
-pub(crate) use http::{DIFFERS, register_value};
-pub(crate) use operations::MAINTENANCE;
+pub(crate) use command::{Shell, address_variables, backup_dir, complete};
+pub(crate) use http::DIFFERS;
+pub(crate) use operations::{MAINTENANCE, on as run_command};
 pub(crate) use tcp::TCP;
 
 use std::io;
@@ -26,7 +28,7 @@ use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::System;
 use crate::databases::live::capabilities::{Clients, Facts, Guarantees, Health, Lifecycle};
 use crate::model::client::{Client, Request, Response};
-use crate::model::promise::{Condition, Promise};
+use crate::model::promise::Promise;
 use crate::model::protocol::{NodeId, Object};
 
 const FACTS: SystemInfo = SystemInfo {
@@ -40,7 +42,7 @@ const FACTS: SystemInfo = SystemInfo {
     oldest: (0, 0),
     tried: "",
     has_cas: true,
-    objects: &[Object::Register],
+    objects: &[Object::Register, Object::Counter, Object::Set, Object::List],
     reads: &[Mode { name: "read", about: "as the client sends it" }],
     writes: &[Mode { name: "write", about: "as the client sends it" }],
     errors: &[],
@@ -75,33 +77,37 @@ static KINDS: LazyLock<Vec<Own>> = LazyLock::new(|| {
         if let Some((read, write)) = modes {
             (reads, writes) = (only(reads, read), only(writes, write));
         }
-        Own { protocol: Some(name), facts: SystemInfo { reads, writes, errors, ..FACTS } }
+        Own {
+            protocol: Some(name),
+            facts: SystemInfo { reads, writes, errors, objects: &[Object::Register], ..FACTS },
+        }
     });
     plain.into_iter().chain(compatible).collect()
 });
 
-/// The row of each kind.
-static ROWS: LazyLock<Vec<System>> = LazyLock::new(|| {
+/// The rows of each kind: with a leader, and without one.
+static ROWS: LazyLock<Vec<[System; 2]>> = LazyLock::new(|| {
     let row = |own: &'static Own| System {
         lifecycle: Some(own),
         admission: Some(own),
         members: Some(own),
         maintenance: Some(own),
         internals: &operations::INTERNALS,
+        reported_config: |real, nodes| model::config(real.spec(), nodes),
         ..System::new(own)
     };
-    KINDS.iter().map(row).collect()
+    KINDS.iter().map(|own| [row(own), System { upkeep: Some(own), ..row(own) }]).collect()
 });
 
 /// The system for a description. Its methods find the rest of the description in the cluster that they get.
 pub(crate) fn system(server: &OwnServer) -> &'static System {
     let kind = match &server.interface {
-        ServerInterface::Http(api) => (None, api.cas.is_some()),
+        ServerInterface::Http(api) => (None, api.templates.contains_key(functions::CAS)),
         ServerInterface::Protocol { name, .. } => (Some(*name), true),
         ServerInterface::Program => (None, true),
     };
     let index = KINDS.iter().position(|own| (own.protocol, own.facts.has_cas) == kind);
-    &ROWS[index.expect("every client has a kind")]
+    &ROWS[index.expect("every client has a kind")][usize::from(server.is_leaderless)]
 }
 
 fn described(cluster: &Cluster) -> &OwnServer {
@@ -111,7 +117,7 @@ fn described(cluster: &Cluster) -> &OwnServer {
 /// The guarantee that the workload declares.
 fn declared(spec: &ClusterSpec) -> Promise {
     Promise {
-        condition: spec.promised.unwrap_or(Condition::Linearizable),
+        condition: spec.declared(),
         because: "declared in the workload".to_owned(),
         rule: None,
         reason: "Quorate does not know how the server works.".to_owned(),
@@ -158,6 +164,17 @@ impl Facts for Own {
     fn facts(&self) -> &SystemInfo {
         &self.facts
     }
+
+    fn check(&self, _: Modes, spec: &ClusterSpec, nodes: usize) -> Result<(), String> {
+        let Some(config) = model::config(spec, nodes as u16) else { return Ok(()) };
+        let (choice, n) = (config.choice()?, config.replicas.total());
+        if usize::from(n) > nodes {
+            return Err(format!(
+                "N = {n} replicas need as many nodes, but there are {nodes}; expected --nodes {n}"
+            ));
+        }
+        (choice.system.translate)(&choice).map(drop)
+    }
 }
 
 impl Guarantees for Own {
@@ -166,10 +183,12 @@ impl Guarantees for Own {
     }
 
     fn unsynced(&self, _: Modes, spec: &ClusterSpec) -> Option<DataLossHazard> {
-        spec.server.as_ref().filter(|server| !server.syncs).map(|_| DataLossHazard {
-            reason: "The workload has syncs = false.",
-            remedy: "",
-            source: "the workload",
+        spec.server.as_ref().filter(|server| !server.syncs.of(&spec.settings)).map(|_| {
+            DataLossHazard {
+                reason: "The workload has syncs = false.",
+                remedy: "",
+                source: "the workload",
+            }
         })
     }
 }

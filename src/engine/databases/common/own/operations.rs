@@ -6,9 +6,11 @@ use super::Own;
 use super::command::{run, via_any_other};
 use crate::cluster::spec::ClusterSpec;
 use crate::databases::internals::{CampaignScale, Internals, pending};
-use crate::databases::live::capabilities::{Admission, Done, Maintain, MemberRequest, Members};
+use crate::databases::live::capabilities::{
+    Admission, Done, Maintain, MemberRequest, Members, Upkeep,
+};
 use crate::databases::live::{Cluster, Pending, Start};
-use crate::model::nemesis::Maintenance;
+use crate::model::nemesis::{FaultKind, Maintenance};
 use crate::model::protocol::NodeId;
 
 pub(super) const INTERNALS: Internals = Internals {
@@ -27,7 +29,12 @@ pub(crate) const MAINTENANCE: [(&str, Maintenance, MemberRequest); 4] = [
     }),
 ];
 
-fn on(cluster: &Arc<Cluster>, node: NodeId, name: &'static str) -> Pending<Result<(), String>> {
+/// Runs a command about a node.
+pub(crate) fn on(
+    cluster: &Arc<Cluster>,
+    node: NodeId,
+    name: &'static str,
+) -> Pending<Result<(), String>> {
     pending(cluster, |cluster| async move { run(&cluster, node, name, None).await })
 }
 
@@ -75,5 +82,29 @@ impl Admission for Own {
 
     fn join(&self, spec: &ClusterSpec) -> Option<MemberRequest> {
         has_command(spec, "join").then_some(|cluster, node| via_any_other(cluster, node, "join"))
+    }
+}
+
+fn on_each(cluster: &Arc<Cluster>, nodes: Vec<NodeId>, name: &'static str) -> Done {
+    pending(cluster, |cluster| async move {
+        nodes.first().ok_or("no such node is up")?;
+        for node in nodes {
+            run(&cluster, node, name, None).await?;
+        }
+        Ok::<_, String>(())
+    })
+}
+
+impl Upkeep for Own {
+    fn has(&self, kind: &FaultKind, spec: &ClusterSpec) -> bool {
+        *kind == FaultKind::EMPTY_RESTART || has_command(spec, kind.name)
+    }
+
+    fn repair(&self, cluster: &Arc<Cluster>, up: Vec<NodeId>) -> Done {
+        on_each(cluster, up, "repair")
+    }
+
+    fn compact(&self, cluster: &Arc<Cluster>, nodes: Vec<NodeId>) -> Done {
+        on_each(cluster, nodes, "compact")
     }
 }

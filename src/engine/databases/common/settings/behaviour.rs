@@ -3,6 +3,7 @@
 use super::table::same;
 use super::{Assumption, DatabaseSettings, System, Value};
 use crate::cluster::Replication;
+use crate::cluster::own_server::OwnServer;
 use crate::cluster::view::View;
 use crate::compat;
 use crate::compat::interned;
@@ -91,6 +92,8 @@ pub struct Behaviour {
     pub(crate) leaves_quorum: bool,
     /// How it gets more or fewer replicas.
     pub(crate) growth: Growth,
+    /// The description that it follows from; `None` for a built-in system.
+    pub(crate) server: Option<&'static OwnServer>,
 }
 
 /// Names and values, as the servers or their manager take them.
@@ -190,6 +193,7 @@ impl Behaviour {
         assignments: |_| None,
         leaves_quorum: false,
         growth: Growth::Joined,
+        server: None,
     };
 }
 

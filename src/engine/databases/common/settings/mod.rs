@@ -101,6 +101,9 @@ impl System {
     /// Finds a system by name, by a usual one such as `pg`, or by a unique prefix such as `postgres`.
     pub fn named(name: &str) -> Option<&'static Self> {
         const SHORTEST: usize = 4;
+        if name.contains(['.', '/']) {
+            return crate::databases::own::model::named(name);
+        }
         let name = name.to_ascii_lowercase();
         let mut alike =
             MODELLED_SYSTEMS.iter().copied().filter(|system| system.name.starts_with(&name));
@@ -156,7 +159,7 @@ impl DatabaseConfig {
         let n = self.replicas.total();
         let fault =
             |problem: String| format!("{}: {problem}; settings: {}", system.name, system.help(n));
-        let defaults = system.settings.iter().map(|setting| (setting.default)(n));
+        let defaults = system.settings.iter().map(|setting| setting.default_for(n));
         let mut values: Vec<Value> = defaults.collect();
         let mut given = vec![false; values.len()];
         for (name, text) in &self.settings {

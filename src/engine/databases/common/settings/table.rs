@@ -84,6 +84,11 @@ pub enum Value {
     Count(u16),
 }
 
+impl Value {
+    /// As a default, the first word of the setting. A function pointer cannot hold a word that was read from a file.
+    pub(crate) const FIRST_WORD: Self = Self::Count(u16::MAX);
+}
+
 const OFF_OR_ON: &[&str] = &["off", "on"];
 
 impl Counts {
@@ -115,6 +120,15 @@ impl DatabaseSetting {
         about: &'static str,
     ) -> Self {
         Self::word(option, written, about, OFF_OR_ON, |_| Value::Word("off"))
+    }
+
+    /// Its default for a number of replicas.
+    #[doc(hidden)]
+    pub fn default_for(&self, n: u16) -> Value {
+        match (self.default)(n) {
+            Value::FIRST_WORD if self.counts == Counts::No => Value::Word(self.words[0]),
+            value => value,
+        }
     }
 
     /// Whether the setting is off or on.
@@ -259,7 +273,7 @@ impl DatabaseSettings<'_> {
     pub(crate) fn of(&self, setting: &DatabaseSetting) -> Value {
         let all = self.system.settings.iter().zip(&self.values);
         let own = all.into_iter().find(|(other, _)| other.option == setting.option);
-        own.map_or_else(|| (setting.default)(self.n()), |(_, value)| *value)
+        own.map_or_else(|| setting.default_for(self.n()), |(_, value)| *value)
     }
 
     /// The value of a setting that accepts only words.
@@ -308,8 +322,15 @@ impl DatabaseSettings<'_> {
 
     /// The configuration as command line options, without defaults.
     pub fn arguments(&self) -> Vec<String> {
+        if self.system.behaviour.server.is_some() {
+            let settings = self.assignments().flat_map(|setting| ["--set".to_owned(), setting]);
+            return ["--rf".to_owned(), self.replicas.to_string()]
+                .into_iter()
+                .chain(settings)
+                .collect();
+        }
         let all = self.system.settings.iter().zip(&self.values);
-        let given = all.filter(|(setting, value)| (setting.default)(self.n()) != **value);
+        let given = all.filter(|(setting, value)| setting.default_for(self.n()) != **value);
         let settings = given.flat_map(|(setting, value)| setting.arguments(*value));
         ["--rf".to_owned(), self.replicas.to_string()].into_iter().chain(settings).collect()
     }
@@ -329,11 +350,14 @@ impl DatabaseSettings<'_> {
     /// The settings as users of the system write them, such as `QUORUM/ONE`. Defaults are omitted, except for the levels
     /// of reads and writes.
     pub fn settings(&self) -> String {
+        if self.system.behaviour.server.is_some() {
+            return self.assignments().collect::<Vec<_>>().join(" ");
+        }
         let mut out = String::new();
         let mut before_is_alone = false;
         for (setting, value) in self.system.settings.iter().zip(&self.values) {
             let text = setting.show(*value);
-            let is_usual = *value == (setting.default)(self.n());
+            let is_usual = *value == setting.default_for(self.n());
             let is_level = matches!(setting.option, "read" | "write");
             if !text.is_empty() && (is_level || !is_usual) {
                 // Values without a name are joined: QUORUM/QUORUM.
@@ -368,6 +392,11 @@ impl DatabaseSettings<'_> {
             replicas: self.replicas.clone(),
             settings: settings.collect(),
         }
+    }
+
+    /// Each setting as `NAME=VALUE`. Nobody knows the defaults of a server of the user by heart.
+    fn assignments(&self) -> impl Iterator<Item = String> {
+        self.database_config().settings.into_iter().map(|(name, value)| format!("{name}={value}"))
     }
 
     /// Changes the value of one setting.

@@ -52,6 +52,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
             return Ok(());
         }
         if self.workload.real().is_some_and(|real| real.system.upkeep.is_some()) {
+            // The replicas of a server of the user cannot be read, so a further repair would show nothing.
+            if self.workload.is_described() && self.timing.service.store.is_repaired {
+                return Ok(());
+            }
             // The replicas of a quorum store only have to be equal after a repair.
             self.repair_finally(watch)?;
             if !self.timing.service.store.is_repaired {

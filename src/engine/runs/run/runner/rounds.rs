@@ -167,7 +167,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
     fn must_converge(&self) -> bool {
         let condition = self.workload.promise().condition;
         condition.consistencies().contains(&Consistency::Convergence)
-            || self.workload.is_real() && condition == Condition::WeaklyRegular
+            || self.workload.is_real()
+                && condition == Condition::WeaklyRegular
+                && (self.workload.needs_repair().is_none() || self.workload.lifecycle.final_repair)
             || self.has_failed_over() && self.workload.durability().is_required()
     }
 

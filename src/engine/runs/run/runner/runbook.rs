@@ -116,7 +116,14 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let nodes: Vec<NodeId> =
             through.map_or_else(|| step.state.connected().iter().collect(), |node| vec![node]);
         // Operations through an isolated node are meant to fail.
-        let tries = if through.is_some() && through == step.state.isolated { 1 } else { TRIES };
+        let tries = if through.is_some() && through == step.state.isolated {
+            1
+        } else if self.workload.is_described() {
+            // Nothing says when such a server has reconnected, so only the time is limited.
+            u32::MAX
+        } else {
+            TRIES
+        };
         // A read repairs what it finds, so each node gets to be the first for some keys, out of step with the ring.
         let rounds = if function == Function::Read { nodes.len() } else { 1 };
         let nodes = &nodes;
@@ -201,6 +208,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
     pub(super) fn repair_finally(&mut self, watch: Watch<'_>) -> Result<(), RunError> {
         let is_simulated = self.world.poll_interval().is_none();
         let is_due = self.workload.lifecycle.final_repair
+            || self.workload.converges_by_repair() && self.world.servers().is_some()
             || is_simulated && self.workload.config.has_manual_repair();
         if !is_due || self.stopped_at.is_some() {
             return Ok(());

@@ -39,7 +39,7 @@ pub fn measure(
     for node in nodes.cluster.ids().take_while(|_| !place.cancel.is_requested()) {
         watch(node.into());
         let address = nodes.cluster.node(node).at(port);
-        let sampling = sample(nodes.client(), object, node, address, samples);
+        let sampling = sample(nodes.clients.client(), object, node, address, samples);
         // Each operation has a time limit.
         let answer = nodes.requests.answer(sampling, Duration::MAX).recv();
         all.push(answer.unwrap_or_default());

@@ -105,7 +105,11 @@ impl Installed {
         let has_files =
             || self.cluster.nodes.iter().any(|node| !files::matching(&node.dir, "*").is_empty());
         let waited = wait_for("a file", (FIRST_FILE_MAX, self.cancel), || {
-            Ok(if !server.syncs || has_files() { Ok(()) } else { Err(String::new()) })
+            Ok(if !server.syncs.of(&self.real.spec.settings) || has_files() {
+                Ok(())
+            } else {
+                Err(String::new())
+            })
         });
         LiveError::if_interrupted(self.cancel)?;
         waited.map_err(|_| {

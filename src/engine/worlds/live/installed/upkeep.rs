@@ -12,6 +12,7 @@ use super::Installed;
 use super::confirmation::Flag;
 use crate::databases::live::Start;
 use crate::databases::live::capabilities::Done;
+use crate::databases::own;
 use crate::model::nemesis::{Comeback, StoreEvent};
 use crate::model::protocol::NodeId;
 use crate::worlds::live::LiveError;
@@ -50,19 +51,25 @@ impl Tasks {
 impl Installed {
     /// Applies an event, or begins to. False if that changes nothing.
     pub(super) fn undergo(&mut self, event: StoreEvent) -> Result<bool, LiveError> {
+        let is_own = self.real.spec.server.is_some();
         match event {
             StoreEvent::LoseDisk(id, _) => self.erase(id)?,
-            StoreEvent::ComeBack(id, Comeback::Replaced) => {
+            StoreEvent::ComeBack(id, how) if how == Comeback::Replaced || is_own => {
                 self.start(id)?;
                 self.lifecycle(id).await_return();
             }
-            StoreEvent::ComeBack(id, Comeback::Empty) => {
+            StoreEvent::ComeBack(id, _) => {
                 // The end of another fault may have started it meanwhile.
                 self.erase(id)?;
                 self.start_as(id, Start::First)?;
             }
             StoreEvent::BackUp(id) => return self.back_up(id),
             StoreEvent::Restore(id) if !self.backup(id).exists() => return Ok(false),
+            StoreEvent::Restore(id) if is_own => {
+                self.take_down(id)?;
+                self.run_command(id, "restore")?;
+                self.start_as(id, Start::Again)?;
+            }
             StoreEvent::Restore(id) => {
                 self.erase(id)?;
                 copy(&self.backup(id), &self.cluster.node(id).dir)?;
@@ -83,11 +90,22 @@ impl Installed {
     }
 
     fn erase(&mut self, id: NodeId) -> Result<(), LiveError> {
+        self.take_down(id)?;
+        self.wipe(id)
+    }
+
+    /// Kills a node, and leaves its disk within reach.
+    fn take_down(&mut self, id: NodeId) -> Result<(), LiveError> {
         self.kill(id, false);
         // After a power failure, its disk is not mounted.
         let mounted = self.disks.get_mut(usize::from(id)).map_or(Ok(()), super::Disk::mount);
-        mounted.map_err(|error| LiveError::SetUp { what: "an empty disk", error })?;
-        self.wipe(id)
+        mounted.map_err(|error| LiveError::SetUp { what: "a disk", error })
+    }
+
+    /// Runs a command of a server of the user to its end. After a failure, the node would be blamed for what is left.
+    fn run_command(&self, id: NodeId, name: &'static str) -> Result<(), LiveError> {
+        let done = self.ask(own::run_command(&self.cluster, id, name), self.max_wait);
+        done.map_err(|why| LiveError::SetUp { what: "a backup", error: io::Error::other(why) })
     }
 
     fn start_as(&mut self, id: NodeId, start: Start) -> Result<(), LiveError> {
@@ -97,14 +115,20 @@ impl Installed {
     }
 
     fn backup(&self, id: NodeId) -> PathBuf {
-        self.cluster.node(id).dir.with_extension("backup")
+        own::backup_dir(self.cluster.node(id))
     }
 
-    /// The node stands still meanwhile, so the copy is that of one moment, like the snapshot of a volume.
+    /// False if the node is down or paused. Without a command for it, the node stands still meanwhile,
+    /// so the copy is that of one moment, like the snapshot of a volume.
     fn back_up(&mut self, id: NodeId) -> Result<bool, LiveError> {
         remove_dir(&self.backup(id))?;
         if !self.pause(id) {
             return Ok(false);
+        }
+        if self.real.spec.server.is_some() {
+            self.resume(id);
+            make_dir(&self.backup(id))?;
+            return self.run_command(id, "backup").map(|()| true);
         }
         let copied = copy(&self.cluster.node(id).dir, &self.backup(id));
         self.resume(id);

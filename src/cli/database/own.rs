@@ -1,0 +1,93 @@
+//! The server in a workload file, in the place of a database that Quorate knows.
+
+use std::path::Path;
+
+use anyhow::{Error, Result, bail};
+use quorate_engine::cluster::Replication;
+use quorate_engine::databases::settings::System;
+use quorate_engine::explain::Options;
+use quorate_engine::support::text::{read, warn_once};
+use quorate_engine::workloads::{File, RunSpec};
+
+use super::DatabaseArgs;
+use crate::cli::workloads::load;
+
+/// Whether a name is that of a file with the table `server`. A pipe is none, since it can only be read once.
+pub(in crate::cli) fn is_server_file(name: &str) -> bool {
+    let is_built_in = !name.contains(['.', '/']) && System::named(name).is_some();
+    let text = Some(Path::new(name))
+        .filter(|path| !is_built_in && path.is_file())
+        .and_then(|path| read(path).ok());
+    text.is_some_and(|text| match text.parse::<toml::Table>() {
+        Ok(table) => table.keys().any(|key| key.eq_ignore_ascii_case("server")),
+        Err(_) => text.contains("[server]"),
+    })
+}
+
+/// Fails if a setting of a server has several values.
+pub(in crate::cli) fn refuse_lists<'s>(
+    mut settings: impl Iterator<Item = (&'s String, &'s String)>,
+) -> Result<()> {
+    if let Some((name, values)) = settings.find(|(_, values)| values.contains(',')) {
+        bail!(
+            "{name}={values}: expected one value, or the list in `quorate compare` or `quorate torture`"
+        );
+    }
+    Ok(())
+}
+
+impl DatabaseArgs {
+    /// Replaces the path of a file by the system that it describes.
+    pub(super) fn describe_server(path: &str, options: &mut Options) -> Result<()> {
+        let mut file = load(Path::new(path))?;
+        let settings: toml::Table =
+            options.settings.drain(..).map(|(name, value)| (name, value.into())).collect();
+        file.set_of_system("settings", "--set", Some(settings));
+        let store = file.described_store()?;
+        refuse_lists(store.settings.iter().map(|(name, value)| (name, value)))?;
+        if store.has_faults {
+            warn_once(&format!(
+                "only the server of {path} is modelled, not its faults; --nemesis names the faults"
+            ));
+        }
+        if options.counts.is_empty() && options.replicas.is_none() {
+            options.counts.push(store.nodes.to_string());
+        }
+        let replicas = store
+            .replicas
+            .map(|count| Replication::new(count.into()))
+            .transpose()
+            .map_err(Error::from)?;
+        options.replicas = options.replicas.take().or(replicas);
+        (options.system, options.settings) = (Some(store.system.to_owned()), store.settings);
+        Ok(())
+    }
+
+    /// These options with the first value of each list.
+    pub(in crate::cli) fn with_first_values(&self) -> Self {
+        let first = |(name, values): &(String, String)| {
+            (name.clone(), values.split(',').next().unwrap_or_default().to_owned())
+        };
+        Self { set: self.set.iter().map(first).collect(), ..self.clone() }
+    }
+
+    /// These options without the settings that only the servers of the other files have.
+    pub(in crate::cli) fn for_one_of(&self, own: &File, all: &[File]) -> Self {
+        let has = |file: &File, name: &str| file.setting_called(name).is_some();
+        let set = self
+            .set
+            .iter()
+            .filter(|(name, _)| has(own, name) || !all.iter().any(|other| has(other, name)));
+        Self { set: set.cloned().collect(), ..self.clone() }
+    }
+
+    /// These options with each combination of the settings of a server: those that were chosen, or else all.
+    pub(in crate::cli) fn for_each_setting_of(&self, workload: &RunSpec) -> Vec<Self> {
+        let Some((real, server)) = workload.real().zip(workload.own_server()) else {
+            return Vec::new();
+        };
+        let chosen = &real.spec().settings;
+        let all = server.settings.combinations(chosen, chosen.is_empty()).into_iter();
+        all.map(|one| Self { set: one.into_iter().collect(), ..self.clone() }).collect()
+    }
+}

@@ -1,0 +1,119 @@
+//! The settings and the operations that the workload of a server of the user offers, in turn.
+
+use std::collections::BTreeSet;
+
+use rand::seq::IndexedRandom as _;
+
+use super::scenarios::TURNS;
+use crate::cluster::own_server::{Chosen, in_words};
+use crate::databases::own::functions::{self, CAS, DELETE};
+use crate::model::protocol::promise::Condition;
+use crate::support::rng::Seed;
+use crate::support::text::warn_once;
+use crate::workloads::{Aspect, Expectation, RunSpec};
+
+/// One in so many runs has other settings than the strongest, which most bugs break.
+const WEAKER_EVERY: u64 = 3;
+
+/// The combinations of settings that a campaign may try.
+fn combinations(base: &RunSpec) -> Vec<Chosen> {
+    // Any other expectation is about the settings that were there when it was stated.
+    let varies = base.varied.contains(&Aspect::Settings) && base.expect == Expectation::Promise;
+    let server = base.real().zip(base.own_server().filter(|it| !it.settings.is_empty()));
+    server
+        .map(|(real, server)| server.settings.combinations(&real.spec.settings, varies))
+        .unwrap_or_default()
+}
+
+/// The workload with one value for each setting.
+pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
+    let (mut all, mut skipped) = (Vec::new(), Vec::new());
+    for chosen in combinations(base) {
+        let (mut variant, name) = (base.clone(), in_words(&chosen));
+        variant.target.real_mut().into_iter().for_each(|real| real.choose(chosen.clone()));
+        let condition = variant.promise().condition;
+        if variant.check().is_err()
+            || condition <= Condition::WrittenValues && base.expect == Expectation::Promise
+        {
+            skipped.push(name);
+            continue;
+        }
+        let survived =
+            variant.real().and_then(|real| real.terms(variant.config.n)?.choice().ok()?.survived());
+        all.push(((condition, survived.map(|it| it.reads.min(it.writes))), variant));
+    }
+    if !skipped.is_empty() {
+        warn_once(&format!(
+            "no run tests these settings, which are impossible or guarantee nothing: {}",
+            skipped.join("; ")
+        ));
+    }
+    let best = all.iter().map(|(strength, _)| *strength).max();
+    let (strongest, weaker): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|(strength, _)| Some(*strength) == best);
+    let place = (turn / WEAKER_EVERY)
+        .checked_rem(weaker.len() as u64)
+        .filter(|_| turn.is_multiple_of(WEAKER_EVERY));
+    let drawn = place.map_or_else(
+        || strongest.choose(&mut seed.fork("settings")),
+        |place| weaker.get(place as usize),
+    );
+    drawn.map_or(base, |(_, variant)| variant).clone()
+}
+
+/// The workload with the object of a turn. Half of the turns have registers, most of them with deletes.
+pub(super) fn with_operations(mut base: RunSpec, turn: u64) -> RunSpec {
+    if base.own_server().is_none() {
+        return base;
+    }
+    // Each cycle of the scenarios pairs them with other objects.
+    let turn = turn.wrapping_add(turn / TURNS.len() as u64);
+    let varies_object = base.varied.remove(&Aspect::Object);
+    let with_object = |(object, change, _)| {
+        let mut variant = Some(base.clone()).filter(|_| varies_object && base.offers(change))?;
+        variant.set_object(object);
+        variant.expect = Expectation::Promise;
+        (variant.promise().condition > Condition::WrittenValues).then_some(variant)
+    };
+    let mut others: Vec<RunSpec> = functions::OBJECTS.into_iter().filter_map(with_object).collect();
+    if turn.is_multiple_of(2) && !others.is_empty() {
+        return others.swap_remove(((turn / 2).saturating_sub(1) % others.len() as u64) as usize);
+    }
+    // Deletes exclude compare-and-sets, and can hide a lost write.
+    if base.varied.contains(&Aspect::Values) && base.offers(DELETE) && turn % 3 != 2 {
+        base.lifecycle.deletes = 1;
+    }
+    base
+}
+
+/// Whether a variant may have compare-and-sets, as far as the user's own client decides that.
+pub(super) fn allows_cas(variant: &RunSpec) -> bool {
+    match variant.own_server() {
+        None => variant.client_program().is_none(),
+        Some(server) => {
+            let has_one_order =
+                server.quorums.is_none() && variant.promise().condition == Condition::Linearizable;
+            has_one_order && variant.offers(CAS) && !variant.has_deletes()
+        }
+    }
+}
+
+/// The values of settings that a campaign may try, and the operations that its workload offers.
+pub(super) fn all(base: &RunSpec) -> BTreeSet<String> {
+    let values =
+        combinations(base).into_iter().flatten().map(|(name, value)| format!("{name}={value}"));
+    values.chain(functions::further().filter(|name| base.offers(name)).map(str::to_owned)).collect()
+}
+
+/// Those of them that a run has.
+pub(super) fn used_by(variant: &RunSpec) -> BTreeSet<String> {
+    let registers = variant.clients.registers;
+    let operations = [
+        functions::change_of(registers.object),
+        variant.has_deletes().then_some(DELETE),
+        (registers.mix.cas > 0).then_some(CAS),
+    ];
+    let mut used = all(variant);
+    used.retain(|name| name.contains('=') || operations.contains(&Some(name)));
+    used
+}

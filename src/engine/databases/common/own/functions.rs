@@ -1,0 +1,88 @@
+//! What the templates and the client programs of the user call an operation, and what their reads return.
+
+use quorate_checker::Datum;
+use serde_json::Value as Json;
+
+use crate::model::client::{
+    Action, Response, Transaction, corrupt_value, json_value, stored_value,
+};
+use crate::model::object::SET_SIZE;
+use crate::model::protocol::{Key, Object, Value};
+
+pub(crate) const CAS: &str = "cas";
+pub(crate) const DELETE: &str = "delete";
+
+/// The further objects, each with the names of its change and of its read. Lists show most, so they come first.
+pub(crate) const OBJECTS: [(Object, &str, &str); 3] = [
+    (Object::List, "append", "read_list"),
+    (Object::Counter, "increment", "read_counter"),
+    (Object::Set, "add", "read_set"),
+];
+
+/// The operations that a workload can offer besides reads and writes.
+pub(crate) fn further() -> impl Iterator<Item = &'static str> {
+    [CAS, DELETE].into_iter().chain(OBJECTS.map(|(_, change, _)| change))
+}
+
+/// The operation that changes an object; `None` for a register, and for what is built from registers.
+pub(crate) fn change_of(object: Object) -> Option<&'static str> {
+    OBJECTS.iter().find(|(own, ..)| *own == object).map(|(_, change, _)| *change)
+}
+
+pub(crate) fn is_read(action: Action) -> bool {
+    matches!(action, Action::Read | Action::Transact(Transaction::READ))
+}
+
+pub(crate) fn name(object: Object, action: Action) -> &'static str {
+    match OBJECTS.iter().find(|(own, ..)| *own == object) {
+        Some((.., read)) if is_read(action) => read,
+        Some((_, change, _)) => change,
+        None => action.name(),
+    }
+}
+
+/// The value that an action puts into its object.
+pub(crate) fn argument(action: Action) -> Option<Value> {
+    match action {
+        Action::DELETE => None,
+        Action::Write(value)
+        | Action::Add(value)
+        | Action::Insert(value)
+        | Action::Cas { new: value, .. } => Some(value),
+        Action::Transact(transaction) => transaction.first.map(|value| value.get().into()),
+        _ => None,
+    }
+}
+
+/// The value of a register: an integer, also as a string. Null and the empty string stand for a key that was never
+/// written.
+pub(crate) fn register_value(json: &Json) -> Option<Value> {
+    match json {
+        Json::String(text) => (!text.is_empty()).then(|| stored_value(text)),
+        other => json_value(other),
+    }
+}
+
+/// The response to a read that has found this. The checker sees every element, also one that no client has written.
+pub(crate) fn found(object: Object, key: Key, json: &Json) -> Response {
+    let element =
+        |json: &Json| register_value(json).unwrap_or_else(|| corrupt_value(json.to_string()));
+    let elements: Vec<Value> = match json {
+        _ if !matches!(object, Object::Set | Object::List) => {
+            return Response::Value(register_value(json));
+        }
+        Json::Array(all) => all.iter().map(element).collect(),
+        _ if register_value(json).is_none() => Vec::new(),
+        _ => return Response::malformed(&format!("{json} is no array")),
+    };
+    if object == Object::Set && elements.iter().all(|element| (0..=SET_SIZE).contains(element)) {
+        return Response::Value(Some(elements.iter().fold(0, |bits, element| bits | 1 << element)));
+    }
+    let all = Datum::List(elements.into_iter().map(Datum::Int).collect());
+    Response::Answer(Box::new(match object {
+        Object::List => {
+            Datum::List(vec![Datum::List(vec![Datum::text("r"), Datum::Int(key.into()), all])])
+        }
+        _ => all,
+    }))
+}

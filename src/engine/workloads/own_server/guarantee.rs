@@ -1,0 +1,115 @@
+//! What a store guarantees by the description that its user gives.
+
+use crate::cluster::own_server::{BySetting, OwnServer};
+use crate::databases::live::RealCluster;
+use crate::databases::own;
+use crate::model::protocol::Object;
+use crate::model::protocol::promise::{Condition, Hazards, Promise};
+use crate::workloads::resolve::{Resolved, cluster};
+use crate::workloads::{Expectation, File, RunSpec};
+
+/// The server of a workload file, as `explain` and the simulator take a database.
+#[derive(Debug)]
+pub struct DescribedStore {
+    pub system: &'static str,
+    pub nodes: u16,
+    /// `None` if every node has a replica.
+    pub replicas: Option<u16>,
+    /// Those that the file or an option has chosen.
+    pub settings: Vec<(String, String)>,
+    /// Whether the file has faults or a runbook, which are no part of its server.
+    pub has_faults: bool,
+}
+
+impl File {
+    /// Fails unless it has a server with quorums.
+    #[doc(hidden)]
+    pub fn described_store(&self) -> Resolved<DescribedStore> {
+        let unknown = || {
+            self.source.problem(
+                "Quorate does not know how your server works, so only a real run can test its guarantee; expected a table \
+                 [server.quorums] if it has R and W (docs/own-quorums.md)".to_owned(),
+            )
+        };
+        let spec = super::choice(self)?.ok_or_else(unknown)?.spec;
+        let server = spec.server.as_ref().ok_or_else(unknown)?;
+        Ok(DescribedStore {
+            system: own::model::system_of(server).ok_or_else(unknown)?.name,
+            nodes: cluster(self, None, server.nodes_needed())?.0.n,
+            replicas: server.replicas(&spec.settings),
+            settings: spec.settings.clone().into_iter().collect(),
+            has_faults: !self.nemesis.is_empty() || self.has("runbook"),
+        })
+    }
+}
+
+impl RunSpec {
+    /// The guarantee for the objects of this run. The description is about registers.
+    pub(in crate::workloads) fn promise_of_described(&self, real: &RealCluster) -> Promise {
+        let (hazards, registers) =
+            (Hazards { object: Object::Register, ..self.hazards() }, self.clients.registers);
+        let of_quorums =
+            real.terms(self.config.n).and_then(|terms| terms.choice().ok()?.promise(hazards));
+        let has_quorums = of_quorums.is_some();
+        let store = of_quorums.unwrap_or_else(|| real.promise(hazards));
+        // Quorums make reads and writes linearizable at best. Any other change needs consensus for that.
+        let has_one_order = store.condition == Condition::Linearizable && !has_quorums;
+        let compares = registers.mix.cas > 0 || registers.object == Object::FencedMutex;
+        let unordered = |what: &str| Promise {
+            condition: Condition::WrittenValues,
+            because: format!("the store does not promise one order of all {what}"),
+            reason: "That needs `promise = \"linearizable\"`; quorums alone do not give it."
+                .to_owned(),
+            rule: None,
+            ..store.clone()
+        };
+        let condition = match registers.object {
+            _ if store.condition <= Condition::WrittenValues => store.condition,
+            Object::List if has_one_order => Condition::strongest(Object::List),
+            Object::List => return unordered("appends"),
+            _ if compares && has_quorums => return unordered("compare-and-sets"),
+            Object::Set | Object::Counter if store.condition <= Condition::Sequential => {
+                Condition::Eventual
+            }
+            Object::Set | Object::Counter if !has_one_order => Condition::WeaklyRegular,
+            _ => store.condition,
+        };
+        Promise { condition, ..store }
+    }
+
+    /// Lets a run test the guarantee that its user has declared, if that may be less than linearizability.
+    pub(in crate::workloads) fn expect_declared_guarantee(&mut self) {
+        let has_settings = self.own_server().is_some_and(|server| !server.settings.is_empty());
+        let has_quorums = self.own_server().is_some_and(|server| server.quorums.is_some());
+        let is_weak = || {
+            let condition = self.promise().condition;
+            condition > Condition::WrittenValues
+                && (has_quorums || condition < Condition::Linearizable)
+        };
+        let is_register = self.clients.registers.object == Object::Register;
+        if has_settings || is_register && self.has_declared_guarantee() && is_weak() {
+            self.expect = Expectation::Promise;
+        }
+    }
+
+    /// Whether the replicas of its server may differ for good unless someone repairs them.
+    pub(in crate::workloads) fn server_needs_repair(&self) -> bool {
+        let Some((real, server)) = self.real().zip(self.own_server().filter(|it| it.is_leaderless))
+        else {
+            return false;
+        };
+        let is_on = |flag: &BySetting<bool>| flag.of(&real.spec.settings);
+        match &server.quorums {
+            Some(quorums) => !is_on(&quorums.anti_entropy),
+            // A promise of convergence without a command says that the replicas converge by themselves.
+            None => server.can_repair() || self.promise().condition > Condition::Sequential,
+        }
+    }
+
+    /// Whether only a repair of its server can show that the guarantee holds.
+    pub(crate) fn converges_by_repair(&self) -> bool {
+        self.own_server().is_some_and(OwnServer::can_repair)
+            && self.server_needs_repair()
+            && self.promise().condition <= Condition::Sequential
+    }
+}
