@@ -86,6 +86,15 @@ step_workloads() {
     QUORATE_RUNS=${QUORATE_RUNS:-3} run_tests week "test(=at_length::$1)" --no-capture | record_trend
 }
 
+# Default campaigns against the flawed stores of tests/live, and the guide's commands for Garage.
+step_own_stores() {
+    step_packages
+    step_build
+    apt_install curl openssl
+    conda_install garage garage
+    run_tests week 'binary(=live)' --no-capture | record_trend
+}
+
 # The tests that compare times. Nothing else may run beside them, not even each other.
 step_timing() {
     local status=0

@@ -196,6 +196,12 @@ impl TargetArgs {
         Some(faults.iter().map(ToString::to_string).collect())
     }
 
+    /// The model of a server of the user is tested for its guarantee, as that server is.
+    fn usual_expectation(&self, path: Option<&Path>) -> Option<String> {
+        (path.is_none() && self.like.as_deref().is_some_and(super::database::is_server_file))
+            .then(|| "promise".to_owned())
+    }
+
     /// Whether `--nemesis none` was given.
     pub(super) fn has_no_faults(&self) -> bool {
         self.nemesis.as_ref().is_some_and(|faults| faults == &["none"])
@@ -321,7 +327,7 @@ impl TargetArgs {
             keys: self.keys,
             rate: self.rate,
             nemesis: self.nemesis.as_deref().map_or_else(|| Ok(self.usual_faults(path)), faults)?,
-            expect: self.expect.clone().or(self.required(is_own)?),
+            expect: self.expect.clone().or(self.required(is_own)?).or(self.usual_expectation(path)),
             ..self.cluster.overrides(is_deployment)?
         });
         self.set_mix(&mut file)?;

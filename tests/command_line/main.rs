@@ -48,6 +48,7 @@ mod object_storage;
 mod objects;
 mod options;
 mod own_logs;
+mod own_quorums;
 #[cfg(feature = "parquet")]
 mod parquet;
 mod plans;

@@ -15,6 +15,7 @@ mod maelstrom;
 mod netns;
 mod nodes;
 mod objects;
+mod own_quorums;
 mod own_server;
 mod parity;
 mod remote;

@@ -62,7 +62,7 @@ fn called(command: &mut Command) -> Called {
 }
 
 /// A correct store may be inconclusive on a busy machine, but is never accused.
-fn passes(shell: &Shell, arguments: &str) -> Value {
+pub(super) fn passes(shell: &Shell, arguments: &str) -> Value {
     until_shown(|| {
         let called = shell.quorate(&format!("{arguments} --json"));
         assert!(matches!(called.code, Some(0 | 2)), "{called:#?}");

@@ -45,16 +45,16 @@ impl DatabaseArgs {
         file.set_of_system("settings", "--set", Some(settings));
         let store = file.described_store()?;
         refuse_lists(store.settings.iter().map(|(name, value)| (name, value)))?;
-        if store.has_faults {
-            warn_once(&format!(
-                "only the server of {path} is modelled, not its faults; --nemesis names the faults"
-            ));
+        for note in &store.notes {
+            warn_once(note);
         }
         if options.counts.is_empty() && options.replicas.is_none() {
             options.counts.push(store.nodes.to_string());
         }
+        let nodes = if let [count] = &options.counts[..] { count.parse().ok() } else { None };
         let replicas = store
             .replicas
+            .or(nodes)
             .map(|count| Replication::new(count.into()))
             .transpose()
             .map_err(Error::from)?;
@@ -68,7 +68,10 @@ impl DatabaseArgs {
         let first = |(name, values): &(String, String)| {
             (name.clone(), values.split(',').next().unwrap_or_default().to_owned())
         };
-        Self { set: self.set.iter().map(first).collect(), ..self.clone() }
+        Self {
+            set: self.set.iter().filter(|(_, values)| values != "every").map(first).collect(),
+            ..self.clone()
+        }
     }
 
     /// These options without the settings that only the servers of the other files have.

@@ -101,6 +101,13 @@ impl InitArgs {
             return Ok(Subject::Running { cluster: cluster.into(), levels });
         }
         self.tls.refuse()?;
+        if let Some(path) =
+            self.system.as_deref().filter(|name| super::database::is_server_file(name))
+        {
+            bail!(
+                "{path} is a workload already; expected a database, or this file in `quorate torture`"
+            );
+        }
         let (mut database, mut origin) = (self.database.clone(), None);
         if !database.is_named(self.system.as_deref()) {
             let checkout = Checkout::of_folder(Path::new("."), None).map_err(Error::msg)?;

@@ -5,6 +5,7 @@ use std::path::Path;
 use quorate_engine::databases::live::{self, Existing, Release};
 use quorate_engine::databases::settings::{DatabaseSetting, System};
 use quorate_engine::databases::{MODELLED_SYSTEMS, SERVER_SYSTEMS, settings_of};
+use quorate_engine::workloads::File;
 
 use super::line::{Line, Word};
 use crate::cli::builtin::BuiltIn;
@@ -203,23 +204,28 @@ pub(super) fn levels(line: &mut Line<'_>) {
 pub(super) fn own_server(line: &mut Line<'_>) {
     /// Such a server has no other use for these options.
     const OF_QUORUMS: [&str; 6] = ["r", "w", "read", "write", "pr", "pw"];
-    let mut names = line.value("like").into_iter().chain(line.positionals());
-    let Some(path) =
-        names.find(|name| line.takes("set") && is_server_file(name)).map(str::to_owned)
-    else {
-        return;
+    let names = line.value("like").into_iter().chain(line.positionals());
+    let files: Vec<File> = names
+        .filter(|name| line.takes("set") && is_server_file(name))
+        .filter_map(|name| load(Path::new(name)).ok())
+        .collect();
+    let is_simulated = line.value("world") == Some("sim")
+        && !line.has(&["like"])
+        && matches!(&files[..], [one] if one.has("server.quorums"));
+    // Several files may each have a name of their own for it.
+    let setting = |name: &str| {
+        files
+            .iter()
+            .find_map(|file| file.setting_called(name))
+            .map(|own| if files.len() == 1 { own } else { name.to_owned() })
     };
-    drop(names);
-    let Ok(file) = load(Path::new(&path)) else { return };
-    let is_simulated =
-        line.value("world") == Some("sim") && file.has("server.quorums") && !line.has(&["like"]);
     line.replace(|line, word| match (word, word.as_option()) {
-        (Word::Positional(name), _) if is_simulated && *name == path => {
+        (Word::Positional(name), _) if is_simulated && is_server_file(name) => {
             Some(vec![Word::option("like", name)])
         }
         (_, Some(("world", _))) if is_simulated => Some(Vec::new()),
         (_, Some((name, Some(value)))) if OF_QUORUMS.contains(&name) || !line.takes(name) => {
-            Some(vec![Word::option("set", format!("{}={value}", file.setting_called(name)?))])
+            Some(vec![Word::option("set", format!("{}={value}", setting(name)?))])
         }
         _ => None,
     });

@@ -83,14 +83,14 @@ const OF_SOME: [(&str, &[&str]); 3] = [
 
 /// The guarantee may depend on the other aspects, such as the number of nodes.
 pub(super) const VARIABLE: [Aspect; 8] = [
-    Aspect::Object,
-    Aspect::Settings,
     Aspect::Clients,
     Aspect::Keys,
     Aspect::Rate,
     Aspect::Values,
     Aspect::Faults,
     Aspect::Time,
+    Aspect::Object,
+    Aspect::Settings,
 ];
 
 fn reserved_variables() -> impl Iterator<Item = &'static str> {

@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 
 use super::file::{File, Place};
 use super::resolve::Resolved;
-use super::{Aspect, RunSpec, system};
+use super::{Aspect, Expectation, RunSpec, system};
 use crate::cluster::own_server::Chosen;
 use crate::model::nemesis::FaultKind;
 use crate::worlds::Target;
@@ -103,7 +103,7 @@ impl File {
             };
             let nearest = server
                 .settings
-                .combinations(&real.spec.settings, true)
+                .combinations(&real.spec.settings, expect == Expectation::Promise)
                 .into_iter()
                 .min_by_key(differences);
             real.choose(nearest.unwrap_or_default());

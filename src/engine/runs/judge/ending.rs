@@ -199,8 +199,10 @@ impl Ending {
 
     fn add_rounds(&mut self, workload: &RunSpec, history: &History, rounds: &[Round]) {
         let initial = history.values.find(&Value::Nil);
-        let (can_prove, any_read_suffices) =
-            (workload.reads_reach_every_replica(), workload.every_read_reaches_a_copy());
+        // Once the replicas of such a server have caught up, as its user promises, any one stands for all.
+        let can_prove = workload.reads_reach_every_replica()
+            || workload.is_described() && self.unsettled.is_none();
+        let any_read_suffices = workload.every_read_reaches_a_copy();
         let mut tested = BTreeSet::new();
         for (number, round) in (1..).zip(rounds) {
             let is_last = number == rounds.len();

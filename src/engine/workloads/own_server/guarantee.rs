@@ -17,8 +17,8 @@ pub struct DescribedStore {
     pub replicas: Option<u16>,
     /// Those that the file or an option has chosen.
     pub settings: Vec<(String, String)>,
-    /// Whether the file has faults or a runbook, which are no part of its server.
-    pub has_faults: bool,
+    /// What the answer leaves out, as clauses.
+    pub notes: Vec<String>,
 }
 
 impl File {
@@ -33,12 +33,37 @@ impl File {
         };
         let spec = super::choice(self)?.ok_or_else(unknown)?.spec;
         let server = spec.server.as_ref().ok_or_else(unknown)?;
+        let system = own::model::system_of(server).ok_or_else(unknown)?.name;
+        let is_register =
+            self.get_or("clients.object", "register".to_owned())?.eq_ignore_ascii_case("register");
+        let compares = self
+            .get_or("clients.mix", toml::Table::new())?
+            .get("cas")
+            .is_some_and(|weight| *weight != 0.into());
+        if !is_register || compares {
+            let problem = "the model of quorums only has reads, writes and deletes of registers; expected a real run for anything else";
+            return Err(
+                self.error(if compares { "clients.mix" } else { "clients.object" }, problem)
+            );
+        }
+        let has_run = !self.nemesis.is_empty()
+            || self.first(["runbook", "expect", "clients.mix", "clients.keys"]).is_some();
+        let of_run = has_run.then(|| format!("only the server of {system} is modelled, not its load, its faults or what it expects"));
+        let decides_n =
+            |name: &str| server.quorums.iter().flat_map(|it| &it.n).any(|n| n.depends_on(name));
+        let kept = server
+            .settings
+            .current(&spec.settings)
+            .filter(|(name, _)| decides_n(name) && spec.setting(name).is_none());
+        let of_n = kept.map(|(name, value)| {
+            format!("the answer is for one N, that of {name}={value}; --set chooses another")
+        });
         Ok(DescribedStore {
-            system: own::model::system_of(server).ok_or_else(unknown)?.name,
+            system,
             nodes: cluster(self, None, server.nodes_needed())?.0.n,
             replicas: server.replicas(&spec.settings),
             settings: spec.settings.clone().into_iter().collect(),
-            has_faults: !self.nemesis.is_empty() || self.has("runbook"),
+            notes: of_run.into_iter().chain(of_n).collect(),
         })
     }
 }

@@ -89,7 +89,10 @@ pub(super) fn chosen(file: &File, settings: &NamedSettings) -> Resolved<Chosen> 
     let mut all = Chosen::new();
     for field in ["server.set", "system.settings"] {
         for (name, given) in file.get_or(field, Table::new())? {
-            let (name, values) = settings.find(&name).ok_or_else(|| {
+            let (name, values) = file
+                .setting_called(&name)
+                .and_then(|name| settings.find(&name))
+                .ok_or_else(|| {
                 file.error(
                     field,
                     format!("the server has no setting `{name}`; expected {}", names(settings)),

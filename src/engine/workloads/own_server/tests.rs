@@ -101,7 +101,7 @@ proptest! {
 
     #[test]
     fn a_template_that_is_accepted_makes_a_valid_request(text in "(GET|P T|get|é) ?[/a?% é\"{<]{0,4}\\$KEY[ a{\n]{0,4}") {
-        if let Ok(template) = http::template(&text, &["KEY"]) {
+        if let Ok(template) = http::template(&text, &["KEY"], &[]) {
             let path = crate::cluster::own_server::filled(&template.path, &[("KEY", "-12".to_owned())]);
             prop_assert!(hyper::Request::builder().method(template.method).uri(path).body(()).is_ok());
         }

@@ -123,9 +123,8 @@ impl Requests {
         let what = format!("a read after the write of {VALUE}");
         self.repeat(&what, Action::Read, |response| response.found() == Some(VALUE)).await?;
         if has_deletes {
-            // An attempt that seemed to fail may have left no key for the next one.
             self.repeat("a delete", Action::DELETE, |it| {
-                is_written(it) || *it == Response::REJECTED
+                is_written(it) || functions::has_found_no_key(it)
             })
             .await?;
             self.repeat("a read after a delete", Action::Read, |it| {

@@ -229,7 +229,9 @@ impl LiveCampaign {
             }
             _ => {}
         }
-        Ok(run?.map(|run| if base.varied.is_empty() { run } else { run.only_failures(&variant) }))
+        let has_one_guarantee =
+            base.varied.is_empty() && base.own_server().is_none_or(|it| it.settings.is_empty());
+        Ok(run?.map(|run| if has_one_guarantee { run } else { run.only_failures(&variant) }))
     }
 
     /// The variant for a trial: a new one, or one like that of a nearest miss so far.

@@ -51,8 +51,11 @@ pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
     let best = all.iter().map(|(strength, _)| *strength).max();
     let (strongest, weaker): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|(strength, _)| Some(*strength) == best);
-    let place = (turn / WEAKER_EVERY)
-        .checked_rem(weaker.len() as u64)
+    // Each cycle begins one place later, so that no setting always meets the same scenarios.
+    let (number, count) = (turn / WEAKER_EVERY, weaker.len() as u64);
+    let place = number
+        .checked_div(count)
+        .map(|cycles| (number + cycles) % count)
         .filter(|_| turn.is_multiple_of(WEAKER_EVERY));
     let drawn = place.map_or_else(
         || strongest.choose(&mut seed.fork("settings")),
@@ -116,4 +119,65 @@ pub(super) fn used_by(variant: &RunSpec) -> BTreeSet<String> {
     let mut used = all(variant);
     used.retain(|name| name.contains('=') || operations.contains(&Some(name)));
     used
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::RngExt as _;
+
+    use super::*;
+    use crate::campaigns::torture::live::{Election, draw_turn};
+    use crate::workloads::File;
+
+    fn parsed(text: &str) -> File {
+        File::parse("w.toml".as_ref(), text).unwrap()
+    }
+
+    #[test]
+    fn campaigns_use_all_that_is_offered_and_nothing_else_and_store_it() {
+        for seed in 0..6 {
+            let (rng, has_quorums) = (&mut Seed(seed).fork("offers"), seed % 2 == 0);
+            let mut operations: Vec<&str> =
+                functions::further().filter(|_| rng.random_bool(0.6)).collect();
+            let announced = if operations.is_empty() {
+                String::new()
+            } else {
+                format!("operations = {operations:?}")
+            };
+            let guarantee = if has_quorums {
+                operations.retain(|name| ![CAS, "append"].contains(name));
+                "repair = 'r'\nquorums = { r = 'level', w = 2, write_back = true }"
+            } else {
+                "leader = 'l'\npromise.level = { 2 = 'linearizable', 1 = 'eventual', 3 = 'regular' }"
+            };
+            let file = parsed(&format!(
+                "[server]\nstart = 's'\nport = 1\nclient = 'c'\nsettings.level = [2, 1, 3]\n{announced}\n{guarantee}"
+            ));
+            let mut base = file.to_spec().unwrap();
+            base.vary(file.open_aspects(base.real().unwrap()));
+            let mut used = BTreeSet::new();
+            for turn in 1..=44 {
+                let variant = draw_turn(&base, turn, Seed(turn), Election::default());
+                assert!(variant.clients.registers.mix.cas == 0 || operations.contains(&CAS));
+                assert_eq!(variant.runbook().is_some(), has_quorums && turn % 2 == 1);
+                // Reading it back also refuses any other operation that was not announced.
+                let stored = parsed(&variant.to_toml());
+                for again in [stored.to_spec().unwrap(), stored.on_cluster_of(&base).unwrap()] {
+                    assert_eq!(
+                        (again.real(), again.promise()),
+                        (variant.real(), variant.promise())
+                    );
+                }
+                used.extend(used_by(&variant));
+            }
+            assert_eq!(
+                used,
+                operations
+                    .into_iter()
+                    .chain(["level=1", "level=2", "level=3"])
+                    .map(str::to_owned)
+                    .collect()
+            );
+        }
+    }
 }

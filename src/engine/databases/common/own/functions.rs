@@ -4,13 +4,16 @@ use quorate_checker::Datum;
 use serde_json::Value as Json;
 
 use crate::model::client::{
-    Action, Response, Transaction, corrupt_value, json_value, stored_value,
+    Action, KnownError, Response, Transaction, corrupt_value, json_value, stored_value,
 };
 use crate::model::object::SET_SIZE;
 use crate::model::protocol::{Key, Object, Value};
 
 pub(crate) const CAS: &str = "cas";
 pub(crate) const DELETE: &str = "delete";
+
+pub(super) static NOT_FOUND: KnownError =
+    KnownError::info("", "not-found", "the delete may have been recorded");
 
 /// The further objects, each with the names of its change and of its read. Lists show most, so they come first.
 pub(crate) const OBJECTS: [(Object, &str, &str); 3] = [
@@ -27,6 +30,11 @@ pub(crate) fn further() -> impl Iterator<Item = &'static str> {
 /// The operation that changes an object; `None` for a register, and for what is built from registers.
 pub(crate) fn change_of(object: Object) -> Option<&'static str> {
     OBJECTS.iter().find(|(own, ..)| *own == object).map(|(_, change, _)| *change)
+}
+
+/// Whether a delete has found no key, perhaps because an earlier attempt has removed it. Another would fare no better.
+pub(crate) fn has_found_no_key(response: &Response) -> bool {
+    [Response::REJECTED, Response::Error(&NOT_FOUND)].contains(response)
 }
 
 pub(crate) fn is_read(action: Action) -> bool {

@@ -185,13 +185,11 @@ fn meaning(
 /// The response to a delete that has found no key. Some stores record it all the same, and others do not. That only makes no
 /// difference if all operations have one order.
 fn deleted_nothing(spec: &ClusterSpec) -> Response {
-    static NOT_FOUND: KnownError =
-        KnownError::info("", "not-found", "the delete may have been recorded");
     let is_leaderless = spec.server.as_ref().is_some_and(|server| server.is_leaderless);
     if spec.declared() == Condition::Linearizable && !is_leaderless {
         Response::Written
     } else {
-        Response::Error(&NOT_FOUND)
+        Response::Error(&functions::NOT_FOUND)
     }
 }
 

@@ -7,6 +7,7 @@ use quorate_checker::EventKind;
 
 use super::phase::Phase;
 use super::{Runner, Watch};
+use crate::databases::own::functions::has_found_no_key;
 use crate::model::client::{Action, Operation, Response};
 use crate::model::nemesis::{Change, Fault, FaultKind, StoreEvent};
 use crate::model::protocol::{Key, NodeId, Value};
@@ -51,9 +52,9 @@ impl Phase for Operating<'_> {
         Some((node, Operation { key, action }))
     }
 
-    fn learn(&mut self, worker: u32, _now: Nanos, kind: EventKind, _response: Response) {
+    fn learn(&mut self, worker: u32, _now: Nanos, kind: EventKind, response: Response) {
         match self.sent[worker as usize] {
-            _ if kind == EventKind::Ok => {}
+            _ if kind == EventKind::Ok || has_found_no_key(&response) => {}
             (_, key, 1) => self.failed = Some(key),
             (node, key, tries) => self.left.push_front((node, key, tries - 1)),
         }

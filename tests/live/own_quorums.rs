@@ -1,0 +1,200 @@
+//! Settings, quorums and further operations of a server of the user, with the stores in `flawed/`.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::attempts::{or_miss, until_shown};
+use super::left::{assert_nothing_runs_in, is_possible};
+use super::own_server::passes;
+use super::shell::{Shell, project, read_json};
+
+const SHORT: &str = "--rate 60 --clients 3 --duration 2s --seed 1";
+
+/// A directory with the files of a folder of the project.
+fn copy_of(folder: &str) -> Shell {
+    let shell = Shell::new();
+    for file in
+        fs::read_dir(project(folder)).expect("it exists").flatten().filter(|it| it.path().is_file())
+    {
+        fs::copy(file.path(), shell.path("").join(file.file_name())).expect("it can be copied");
+    }
+    shell
+}
+
+fn read(shell: &Shell, name: &str) -> String {
+    fs::read_to_string(shell.path(name)).expect("it is readable")
+}
+
+/// The stores, and the leaderless one once more as `program.toml`, with this client program.
+fn stores(client: &str) -> Shell {
+    let shell = copy_of("tests/live/flawed");
+    let file = read(&shell, "quorum.toml");
+    let (head, _) = file.split_once("[server.http]").expect("it has templates");
+    let fields =
+        format!("client = '{client}'\noperations = ['delete', 'add', 'increment']\nport =");
+    shell.write("program.toml", head.replace("port =", &fields));
+    shell
+}
+
+fn has_each_operation(file: &str, cases: &[(&str, &str, &str)]) {
+    if !is_possible() {
+        return;
+    }
+    let shell = stores("python3 -S client.py");
+    for (clients, function, guaranteed) in cases {
+        shell.write(
+            "one.toml",
+            format!("{}\n[clients]\nsettle = '100ms'\n{clients}", read(&shell, file)),
+        );
+        let verdict = passes(&shell, &format!("run one.toml {SHORT}"));
+        assert!(verdict["evidence"]["outcomes"][function]["ok"].as_u64() >= Some(10), "{verdict}");
+        assert_eq!(verdict["promise"]["condition"], *guaranteed);
+    }
+    assert_nothing_runs_in(&shell.path(""));
+}
+
+const DELETES: (&str, &str, &str) =
+    ("mix = { read = 1, write = 1, delete = 1 }", "write", "linearizable");
+
+#[test]
+fn templates_have_each_operation() {
+    let list = ("object = 'list'", "txn", "strict-serializable");
+    has_each_operation(
+        "raft.toml",
+        &[
+            DELETES,
+            list,
+            ("object = 'set'", "add", "linearizable"),
+            ("object = 'counter'", "add", "linearizable"),
+        ],
+    );
+}
+
+#[test]
+fn a_client_program_has_each_operation() {
+    has_each_operation(
+        "program.toml",
+        &[
+            DELETES,
+            ("object = 'set'", "add", "weakly-regular"),
+            ("object = 'counter'", "add", "weakly-regular"),
+        ],
+    );
+}
+
+#[test]
+fn a_weak_promise_passes_although_its_client_starts_slowly() {
+    if !is_possible() {
+        return;
+    }
+    let shell = stores("sleep 3; exec python3 -S client.py");
+    let file = read(&shell, "program.toml");
+    let (head, _) = file.split_once("[server.settings]").unwrap();
+    let head = head.replace("sleep 3", "export QUORATE_R=2 QUORATE_W=2; sleep 3");
+    shell.write(
+        "weak.toml",
+        format!(
+            "{head}leaderless = true\npromise = 'weakly-regular'\n[clients]\nfinal_reads = false"
+        ),
+    );
+    assert_eq!(
+        passes(&shell, &format!("run weak.toml {SHORT}"))["promise"]["condition"],
+        "weakly-regular"
+    );
+}
+
+#[test]
+fn settings_reach_the_server_and_weak_ones_pass_after_a_repair() {
+    if !is_possible() {
+        return;
+    }
+    let shell = stores("python3 -S client.py");
+    let runbook =
+        "back-up n3\\nwrite\\nisolate n1\\nserve 1s\\nheal\\nread\\nrepair\\nrestore n3\\nrepair";
+    shell.write("steps.toml", format!("runbook = \"{runbook}\"\n{}", read(&shell, "quorum.toml")));
+    until_shown(|| {
+        let verdict = passes(&shell, "run steps.toml --r 1 --w 1");
+        assert_eq!(verdict["promise"]["condition"], "eventual");
+        or_miss(verdict["verdict"] == "invalid", &verdict["headline"])
+    });
+}
+
+#[test]
+fn a_comparison_has_a_row_for_each_file_and_states_the_overhead_of_a_program() {
+    if !is_possible() {
+        return;
+    }
+    let shell = stores("python3 -S client.py");
+    let result =
+        passes(&shell, "compare program.toml raft.toml --w 2 --rounds 1 --duration 1s --rate 100");
+    let [program, templates] = &result["cells"].as_array().unwrap()[..] else { panic!("{result}") };
+    assert_eq!(program["configuration"]["settings"], "program r=2 w=2");
+    assert!(program["client_cpu_ns"].is_u64() && templates["client_cpu_ns"].is_null(), "{result}");
+    assert_eq!(program["lost_writes"]["without_disk"], 0);
+}
+
+/// Campaigns of five minutes. What they find depends on the machine, so they belong to `.ci/weekly`.
+mod at_length {
+    use super::*;
+
+    /// Whether a default campaign accuses a store.
+    fn is_accused(store: &str, flaw: &str) -> bool {
+        let shell = copy_of("tests/live/flawed");
+        let mut command =
+            shell.command(&format!("torture {store}.toml --time-limit 5m --shrink-runs 0"));
+        let output = command.env("QUORATE_FLAW", flaw).output().expect("the program starts");
+        assert!(matches!(output.status.code(), Some(0..=2)), "{output:?}");
+        let is_accused = output.status.code() == Some(1);
+        println!("measured: {store} with the flaw {flaw}: {} of 1", u8::from(is_accused));
+        is_accused
+    }
+
+    #[test]
+    #[ignore = "takes 45 minutes"]
+    fn campaigns_find_six_of_seven_flaws_and_accuse_no_correct_store() {
+        if !is_possible() {
+            return;
+        }
+        assert!(!is_accused("quorum", "none") && !is_accused("raft", "none"));
+        let of_quorums =
+            ["delete-comes-back", "no-write-back", "sloppy-quorum"].map(|flaw| ("quorum", flaw));
+        let of_raft =
+            ["applied-twice", "snapshot-lacks-writes", "forgotten-vote", "one-stale-node"]
+                .map(|flaw| ("raft", flaw));
+        let missed: Vec<_> = of_quorums
+            .into_iter()
+            .chain(of_raft)
+            .filter(|(store, flaw)| !is_accused(store, flaw))
+            .collect();
+        assert!(missed.len() <= 1, "{missed:?}");
+    }
+
+    #[test]
+    #[ignore = "takes 12 minutes, and needs Garage"]
+    fn garage_goes_through_the_guide() {
+        if !is_possible() {
+            return;
+        }
+        let (shell, guide) = (
+            copy_of("examples/garage"),
+            fs::read_to_string(project("docs/own-quorums.md")).unwrap(),
+        );
+        let block = guide
+            .split("These start Garage:\n\n```sh\n")
+            .nth(1)
+            .unwrap()
+            .split("```")
+            .next()
+            .unwrap();
+        let run = |line: &str| {
+            let arguments =
+                line.split('#').next().unwrap().trim().strip_prefix("quorate ").unwrap();
+            read_json(shell.quorate(&format!("{arguments} --json")).ends(0).out.as_bytes())
+        };
+        let results: Vec<Value> = block.lines().map(run).collect();
+        let stale =
+            |row: usize| results[1]["cells"][row]["all"]["stale"]["value"].as_f64().unwrap();
+        assert!(stale(0) <= 0.0 && stale(2) > 0.0, "{}", results[1]);
+    }
+}
