@@ -74,7 +74,14 @@ step_systems() {
     local tests="test($1)"
     [ "$1" != other ] || tests="not test(/$(IFS='|' && echo "${systems[*]}")/)"
     prepare_systems "$1"
-    run_tests night "binary(=systems) & $tests"
+    run_tests night "binary(=systems) & $tests & not $lifecycle_tests"
+}
+
+# The losses of docs/lifecycle.md and their remedies on Cassandra, and drawn runbooks that check its model.
+lifecycle_tests='test(/^lifecycle::cassandra_(shows|loses)/)'
+step_lifecycle() {
+    prepare_systems cassandra
+    run_tests night "binary(=systems) & $lifecycle_tests"
 }
 
 # Passes the output of a part on, and adds its measurements to the trend.

@@ -128,6 +128,8 @@ fn what_the_quorums_do_not_answer_is_refused() {
         ),
         ("", "run s.toml --set consistency_mode=every", "expected one value"),
         ("", "run s.toml --set mode=1", "expected consistency_mode"),
+        ("", "explain s.toml --set consistency_mode=degraded,w=1", "a --set for each"),
+        ("", "explain s.toml --set consistency_mode=degraded,other", "expected consistent"),
         ("", "run s.toml --read 1", "expected --set"),
         ("", "run s.toml --nodes 2", "expected --nodes 3"),
         ("", "run s.toml --client other --delete-fraction 0.1", "cannot delete"),

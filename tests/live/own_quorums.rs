@@ -59,7 +59,7 @@ const DELETES: (&str, &str, &str) =
 
 #[test]
 fn templates_have_each_operation() {
-    let list = ("object = 'list'", "txn", "strict-serializable");
+    let list = ("object = 'list'", "txn", "strict serializable");
     has_each_operation(
         "raft.toml",
         &[
@@ -91,7 +91,9 @@ fn a_weak_promise_passes_although_its_client_starts_slowly() {
     let shell = stores("sleep 3; exec python3 -S client.py");
     let file = read(&shell, "program.toml");
     let (head, _) = file.split_once("[server.settings]").unwrap();
-    let head = head.replace("sleep 3", "export QUORATE_R=2 QUORATE_W=2; sleep 3");
+    let head = head
+        .replace("sleep 3", "export QUORATE_R=2 QUORATE_W=2; sleep 3")
+        .replace("per_request", "# per_request");
     shell.write(
         "weak.toml",
         format!(
@@ -132,6 +134,42 @@ fn a_comparison_has_a_row_for_each_file_and_states_the_overhead_of_a_program() {
     assert_eq!(program["configuration"]["settings"], "program r=2 w=2");
     assert!(program["client_cpu_ns"].is_u64() && templates["client_cpu_ns"].is_null(), "{result}");
     assert_eq!(program["lost_writes"]["without_disk"], 0);
+}
+
+#[test]
+fn settings_of_requests_only_reach_clients_and_share_a_cluster() {
+    if !is_possible() {
+        return;
+    }
+    let shell = stores("echo $QUORATE_R >> clients; exec python3 -S client.py");
+    shell.write(
+        "w.toml",
+        read(&shell, "program.toml").replace("start = \"", "start = \"env >> nodes; "),
+    );
+    passes(
+        &shell,
+        "compare w.toml --r 2,3 --read-fraction 1 --rounds 2 --duration 500ms --rate 100 --clients 3",
+    );
+    let (nodes, clients) = (read(&shell, "nodes"), read(&shell, "clients"));
+    assert_eq!(nodes.matches("QUORATE_NODE=").count(), 3);
+    assert!(!nodes.contains("QUORATE_R=") && clients.contains('2') && clients.contains('3'));
+}
+
+#[test]
+fn the_first_run_of_a_campaign_leaves_a_stale_replica_alone() {
+    if !is_possible() {
+        return;
+    }
+    let shell = copy_of("tests/live/flawed");
+    // A node of this store is only ready with a quorum.
+    let ready = "ready = 'curl -s --noproxy \"*\" -o /dev/null -w %{http_code} \"$QUORATE_ADDRESS/registers/x?r=2&w=2\" | grep 404'\nport =";
+    shell.write("w.toml", read(&shell, "quorum.toml").replace("port =", ready));
+    passes(&shell, "torture w.toml --runs 1 --store correct");
+    shell.write(
+        "w.toml",
+        read(&shell, "w.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec "),
+    );
+    shell.quorate("torture w.toml --runs 1 --shrink-runs 0 --store sloppy").ends(1);
 }
 
 /// Campaigns of five minutes. What they find depends on the machine, so they belong to `.ci/weekly`.

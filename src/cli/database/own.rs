@@ -36,13 +36,17 @@ pub(in crate::cli) fn refuse_lists<'s>(
     Ok(())
 }
 
+fn choose(settings: Vec<(String, String)>, file: &mut File) {
+    let settings: toml::Table =
+        settings.into_iter().map(|(name, value)| (name, value.into())).collect();
+    file.set_of_system("settings", "--set", Some(settings));
+}
+
 impl DatabaseArgs {
     /// Replaces the path of a file by the system that it describes.
     pub(super) fn describe_server(path: &str, options: &mut Options) -> Result<()> {
         let mut file = load(Path::new(path))?;
-        let settings: toml::Table =
-            options.settings.drain(..).map(|(name, value)| (name, value.into())).collect();
-        file.set_of_system("settings", "--set", Some(settings));
+        choose(std::mem::take(&mut options.settings), &mut file);
         let store = file.described_store()?;
         refuse_lists(store.settings.iter().map(|(name, value)| (name, value)))?;
         for note in &store.notes {
@@ -61,6 +65,11 @@ impl DatabaseArgs {
         options.replicas = options.replicas.take().or(replicas);
         (options.system, options.settings) = (Some(store.system.to_owned()), store.settings);
         Ok(())
+    }
+
+    /// Gives the server of a file the values of `--set`.
+    pub(in crate::cli) fn choose_settings(&self, file: &mut File) {
+        choose(self.set.clone(), file);
     }
 
     /// These options with the first value of each list.

@@ -137,6 +137,10 @@ impl ExplainArgs {
             return Ok(Configured::Workload(Box::new(workload)));
         }
         if is_server_file(name) {
+            // Every value of a list must exist, although only the first one is explained in full.
+            let mut file = load(Path::new(name))?;
+            self.database.choose_settings(&mut file);
+            file.described_store()?;
             // The answer has a table of all values, but a gate is about one.
             let is_gate = self.questions.refuse().is_err();
             return self.deployment(

@@ -35,6 +35,8 @@ pub struct OwnServer {
     /// Whether it syncs a write to disk before it acknowledges it.
     pub(crate) syncs: BySetting<bool>,
     pub settings: NamedSettings,
+    /// The variables of the settings that only clients get.
+    pub(crate) per_request: Vec<&'static str>,
     /// The declared guarantee, if it depends on a setting. A fixed one is in the spec of the cluster.
     pub(crate) promise: Option<BySetting<Condition>>,
     pub(crate) quorums: Option<Quorums>,

@@ -136,6 +136,13 @@ impl ClusterSpec {
             .unwrap_or_default()
     }
 
+    /// Those that its nodes and their commands get.
+    pub(crate) fn variables_of_nodes(&self) -> Vec<(&'static str, String)> {
+        let mut all = self.variables();
+        all.retain(|(name, _)| self.server.iter().all(|server| !server.per_request.contains(name)));
+        all
+    }
+
     /// The value of a setting of the user.
     pub(crate) fn setting(&self, name: &str) -> Option<&str> {
         self.settings.get(name).map(String::as_str)

@@ -42,7 +42,15 @@ impl RunSpec {
                     None => self.after_faults(&config),
                 }
             });
-        let weakened = weakened.map(|it| if self.is_described() { Promise { remedy: "repair before and after each step that takes data from a node, while no client works".to_owned(), source: "the workload", ..it } } else { it });
+        let remedy =
+            "repair before and after each step that takes data from a node, while no client works";
+        let weakened = weakened.map(|it| {
+            if self.is_described() {
+                Promise { remedy: remedy.to_owned(), source: "the workload", ..it }
+            } else {
+                it
+            }
+        });
         // No check is known for one order of the writes if reads do not say which delete they saw.
         let is_untestable = has_deletes && promise.condition == Condition::Regular;
         weakened.unwrap_or(if is_untestable {

@@ -42,7 +42,7 @@ const COMMANDS: [&str; 12] = [
     "backup",
     "restore",
 ];
-const OTHERS: [&str; 24] = [
+const OTHERS: [&str; 25] = [
     "port",
     "peer",
     "http",
@@ -64,6 +64,7 @@ const OTHERS: [&str; 24] = [
     "vary",
     "settings",
     "set",
+    "per_request",
     "quorums",
     "leaderless",
     "operations",
@@ -267,6 +268,8 @@ fn command(file: &File, name: &str, settings: &NamedSettings) -> Resolved<Option
             .map(|(variable, _)| *variable),
     );
     known.extend(settings.0.iter().map(|(setting, _)| variable_of(setting)));
+    let of_clients = settings::per_request(file, settings)?;
+    known.retain(|variable| !of_clients.contains(variable));
     check_variables(file, name, &command, &known)?;
     Ok(Some(command))
 }
@@ -318,6 +321,7 @@ fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
         syncs: syncs.map_err(|problem| wrong(file, "syncs", problem))?,
         promise: None,
         quorums: settings::quorums(file, &settings)?,
+        per_request: settings::per_request(file, &settings)?,
         is_leaderless: is_leaderless(file)?,
         settings,
         files,

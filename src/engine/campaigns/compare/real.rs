@@ -60,11 +60,13 @@ fn system(row: &Row) -> &RealCluster {
 /// Whether the cluster of one configuration can serve the clients of another.
 fn can_share(one: &Row, other: &Row) -> bool {
     let (own, others) = (system(one), system(other));
+    let has_same_nodes = own.spec().server.is_some()
+        && own.spec().variables_of_nodes() == others.spec().variables_of_nodes();
     one.workload.node_names == other.workload.node_names
         && one.build == other.build
         && one.workload.name == other.workload.name
         && own.spec().replicas == others.spec().replicas
-        && (own == others || own.system.under_load.shares_cluster)
+        && (own == others || has_same_nodes || own.system.under_load.shares_cluster)
 }
 
 impl<'b> BenchmarkCluster<'b> {

@@ -1,6 +1,6 @@
 //! What a store guarantees by the description that its user gives.
 
-use crate::cluster::own_server::{BySetting, OwnServer};
+use crate::cluster::own_server::{BySetting, Chosen, OwnServer, in_words};
 use crate::databases::live::RealCluster;
 use crate::databases::own;
 use crate::model::protocol::Object;
@@ -58,12 +58,29 @@ impl File {
         let of_n = kept.map(|(name, value)| {
             format!("the answer is for one N, that of {name}={value}; --set chooses another")
         });
+        let nodes = cluster(self, None, server.nodes_needed())?.0.n;
+        let is_impossible = |chosen: &Chosen| {
+            let n = server.replicas(chosen).unwrap_or(nodes);
+            server
+                .quorums
+                .iter()
+                .flat_map(|it| [&it.r, &it.w])
+                .any(|size| size.of(chosen).among(n) > n)
+        };
+        let impossible =
+            server.settings.combinations(&Chosen::new(), true).into_iter().find(is_impossible);
+        let of_sizes = impossible.map(|chosen| {
+            format!(
+                "settings whose R or W exceeds N are left out, such as {} on {nodes} nodes",
+                in_words(&chosen)
+            )
+        });
         Ok(DescribedStore {
             system,
-            nodes: cluster(self, None, server.nodes_needed())?.0.n,
+            nodes,
             replicas: server.replicas(&spec.settings),
             settings: spec.settings.clone().into_iter().collect(),
-            notes: of_run.into_iter().chain(of_n).collect(),
+            notes: of_run.into_iter().chain(of_n).chain(of_sizes).collect(),
         })
     }
 }

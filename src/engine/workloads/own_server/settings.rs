@@ -9,6 +9,7 @@ use crate::cluster::own_server::{
 };
 use crate::databases::settings::table::same;
 use crate::model::protocol::{NODE_COUNT_MAX, named};
+use crate::support::text::warn_once;
 use crate::support::wording::list;
 use crate::workloads::File;
 use crate::workloads::cluster_fields::text;
@@ -106,6 +107,11 @@ pub(super) fn chosen(file: &File, settings: &NamedSettings) -> Resolved<Chosen> 
             let found = match given.split(',').map(find).collect::<Option<Vec<_>>>() {
                 Some(found) => found,
                 None if ["every", "all"].iter().any(|word| same(word, &given)) => values.clone(),
+                None if given.contains('=') => {
+                    let problem =
+                        format!("found {name}={given}; expected a --set for each setting");
+                    return Err(file.error(field, problem));
+                }
                 None => {
                     return Err(file
                         .error(field, format!("found {name}={given}; expected {}", list(values))));
@@ -223,7 +229,7 @@ pub(super) fn quorums(file: &File, settings: &NamedSettings) -> Resolved<Option<
         by_setting(&given.unwrap_or(false.into()), settings, &flag).map_err(in_field(name))
     };
     let stated = raw.versions.map(|given| by_setting(&given, settings, &versions));
-    Ok(Some(Quorums {
+    let quorums = Quorums {
         n: raw
             .n
             .map(|given| by_setting(&given, settings, &count))
@@ -237,7 +243,31 @@ pub(super) fn quorums(file: &File, settings: &NamedSettings) -> Resolved<Option<
         write_back: flag_in("write_back", raw.write_back)?,
         sloppy: flag_in("sloppy", raw.sloppy)?,
         anti_entropy: flag_in("anti_entropy", raw.anti_entropy)?,
-    }))
+    };
+    for field in ["n", "r", "w"] {
+        if let Some((name, _)) = settings
+            .find(field)
+            .filter(|(name, values)| values.len() > 1 && !quorums.depend_on(name))
+        {
+            warn_once(&format!(
+                "[server.quorums] ignores the setting `{name}`; to use it, write {field} = \"{name}\""
+            ));
+        }
+    }
+    Ok(Some(quorums))
+}
+
+/// The variables of the settings in the field `per_request`.
+pub(super) fn per_request(file: &File, settings: &NamedSettings) -> Resolved<Vec<&'static str>> {
+    let variable = |name: &String| match settings.find(name) {
+        Some(_) => Ok(variable_of(name)),
+        None => Err(wrong(
+            file,
+            "per_request",
+            format!("no setting `{name}`; expected {}", names(settings)),
+        )),
+    };
+    file.get_or("server.per_request", Vec::<String>::new())?.iter().map(variable).collect()
 }
 
 impl File {

@@ -126,7 +126,7 @@ impl Program {
 
     fn spawn(&self, node: NodeId) -> io::Result<Shell> {
         let mut command = Shell::command(&self.command, self.cluster.node(node));
-        command.envs(address_variables(&self.cluster, node));
+        command.envs(address_variables(&self.cluster, node)).envs(self.cluster.spec().variables());
         let log = File::options().create(true).append(true).open(&self.log)?;
         Ok(Shell(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?))
     }
@@ -301,8 +301,9 @@ mod tests {
                 if let Some(value) = value {
                     response["value"] = value.clone();
                 }
-                let response = meaning(&ClusterSpec::default(), action, &response)
-                    .unwrap_or(Response::Error(&KnownError::UNKNOWN));
+                let response =
+                    meaning(&ClusterSpec::default(), Operation { key: 0, action }, &response)
+                        .unwrap_or(Response::Error(&KnownError::UNKNOWN));
                 let outcome = classify(&Operation { key: 0, action }, &response);
                 let is_value = value.is_some();
                 let expected = match (kind, action) {

@@ -42,7 +42,15 @@ impl Explained<'_> {
     }
 
     pub(super) fn combinations_json(&self) -> Vec<Value> {
-        let one = |Combination { settings, r, w, guaranteed, failures_survived }| json!({ "settings": settings, "r": r, "w": w, "guaranteed": guaranteed, "failures_survived": failures_survived });
+        let one = |Combination { settings, r, w, guaranteed, failures_survived }| {
+            json!({
+                "settings": settings,
+                "r": r,
+                "w": w,
+                "guaranteed": guaranteed,
+                "failures_survived": failures_survived,
+            })
+        };
         self.combinations().into_iter().map(one).collect()
     }
 

@@ -276,7 +276,10 @@ impl Regressions {
             now * 100.0,
             before * 100.0
         );
-        if now - before > LOAD_DIFFERENCE && !self.found.is_empty() {
+        // A full machine looks the same however much work waits. Only the bounds of latencies allow for that.
+        let is_starved =
+            now > 1.0 - LOAD_DIFFERENCE && self.found.iter().all(|it| it.figure == "throughput");
+        if (now - before > LOAD_DIFFERENCE || is_starved) && !self.found.is_empty() {
             self.undecided = Some(format!("{}, but {loads}", self.found[0].clause()));
             self.found.clear();
             let failed = self

@@ -21,8 +21,8 @@ use crate::worlds::live::can_skew_clocks;
 /// Every so many turns, a run has one of the scenarios that all systems share, on a cluster of its own.
 const COMMON_EVERY: u64 = 25;
 
-/// What each is about, and its steps. `A` and `B` are two nodes, `T` is a time, `S` a skew, and `N` the replication factor.
-/// The quick ones come twice as often as those that restart a node.
+/// What each is about, and its steps. `A` and `B` are two nodes, `O` all but `A`, `T` is a time, `S` a skew, and `N` the
+/// replication factor. The quick ones come twice as often as those that restart a node.
 const QUICK: [(&str, &str); 4] = [
     (
         "Two replicas miss writes and deletes in turn",
@@ -56,7 +56,11 @@ const SLOW: [(&str, &str); 7] = [
 
 /// Those of a server of the user. No step needs a quorum while a node is away, since the settings may not survive that.
 const OF_OWN_SERVERS: [(&str, &str); 8] = [
-    QUICK[0],
+    // Many stores only give up their quorum once they know that nodes are down, which a short partition does not tell them.
+    (
+        "A replica that has missed writes is the only one up",
+        "kill A; serve T; kill O; start A; serve 4s; kill A; start O; serve 2s; start A; read",
+    ),
     (
         "Writes fail, and may stay on one replica",
         "isolate A; write through A; heal; read; read; serve 1s",
@@ -187,6 +191,7 @@ fn variant(
     let mut fill = |word: &str| match word {
         "A" => nodes[0].clone(),
         "B" => nodes[1].clone(),
+        "O" => nodes[1..].join(" "),
         "T" => exact_duration(time),
         "S" => format!("{:+}ms", rng.random_range(50..=400) * if rng.random() { 1 } else { -1 }),
         "N" => replicas.to_string(),

@@ -450,13 +450,16 @@ mod tests {
             };
             Vec::from_iter(faults.map(name).collect::<BTreeSet<_>>()).join(" ")
         };
-        assert_eq!(kinds("syncs = false"), "crash full-disks partition pause rolling-restart");
+        assert_eq!(
+            kinds("syncs = false"),
+            "crash full-disks partition pause rolling-restart slow-links"
+        );
         let all = "leader = \"l\"\njoin = \"j\"\nleave = \"l\"\ncompact = \"c\"\nfiles = [\"*\"]\n\
                    moments = [{ when_log = \"x\", during = \"compact\" }]\nsnapshot_transfer = { writes = 9, log = \"x\" }";
         assert_eq!(
             kinds(all),
             "compact crash flip-bits full-disks isolate-until-snapshot partition pause remove-member rolling-restart \
-             slow-disks timed-kill truncate"
+             slow-disks slow-links timed-kill truncate"
         );
     }
 
@@ -490,7 +493,7 @@ mod tests {
             let real = base.real().unwrap();
             let machine = Machine { has_own_disks: true, can_slow_disks: true };
             for turn in 0..5000 {
-                let (scenario, round) = of_turn(turn);
+                let (scenario, round) = of_turn(&TURNS, turn);
                 let stage = Stage { round, workload: &base, real, slowness: 1, machine };
                 let faults = scenario.faults(&stage, &mut Seed(turn).fork("swarm"));
                 for fault in faults.unwrap_or_default() {

@@ -36,7 +36,7 @@ pub(crate) fn address_variables(cluster: &Cluster, node: NodeId) -> Vec<(&'stati
     let mut variables = of_node(cluster, node);
     variables.push(("QUORATE_MEMBERS", list(&|_| true)));
     variables.push(("QUORATE_PEERS", list(&|other| other != node)));
-    variables.extend(cluster.spec().variables());
+    variables.extend(cluster.spec().variables_of_nodes());
     variables
 }
 

@@ -200,6 +200,8 @@ mod tests {
     use super::*;
     use crate::cluster::own_server::ServerInterface;
     use crate::model::client::classify;
+    use crate::model::client::stored_value;
+    use crate::model::protocol::Value;
     use crate::workloads::File;
 
     fn outcome(

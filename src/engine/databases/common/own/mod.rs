@@ -147,11 +147,14 @@ pub(crate) fn create_test_data(cluster: &Arc<Cluster>) -> Pending<Result<(), Str
 }
 
 async fn is_ready(cluster: &Cluster, node: NodeId) -> Result<(), String> {
-    let server = described(cluster);
-    if server.command("ready").is_some() {
+    if described(cluster).command("ready").is_some() {
         return command::run(cluster, node, "ready", None).await;
     }
-    let address = cluster.node(node).at(server.port);
+    listens(cluster, node).await
+}
+
+pub(crate) async fn listens(cluster: &Cluster, node: NodeId) -> Result<(), String> {
+    let address = cluster.node(node).at(described(cluster).port);
     TcpStream::connect(address).await.map(drop).map_err(|_| {
         format!(
             "nothing accepts connections at {address}; expected the server to listen on $QUORATE_IP or 0.0.0.0, \

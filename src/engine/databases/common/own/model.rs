@@ -54,37 +54,26 @@ pub(crate) fn system_of(server: &Arc<OwnServer>) -> Option<&'static System> {
         0 => path,
         earlier => format!("{path} ({})", earlier + 1),
     });
-    let settings: &[DatabaseSetting] = server
-        .settings
-        .0
-        .iter()
-        .map(|(name, values)| setting(name, values))
-        .collect::<Vec<_>>()
-        .leak();
+    let settings = server.settings.0.iter().map(|(name, values)| setting(name, values));
+    let settings: &Vec<DatabaseSetting> = interned::value(name, settings.collect());
     let has_no_bearing = |name: &&str| !quorums.depend_on(name) && !server.syncs.depends_on(name);
+    let fixed: Vec<&str> = settings.iter().map(|it| it.option).filter(has_no_bearing).collect();
     let behaviour = Behaviour {
-        server: Some(Box::leak(Box::new(OwnServer::clone(server)))),
-        fixed: settings
-            .iter()
-            .map(|it| it.option)
-            .filter(has_no_bearing)
-            .collect::<Vec<_>>()
-            .leak(),
+        server: Some(interned::value(name, OwnServer::clone(server))),
+        fixed: interned::value(name, fixed).as_slice(),
         ..BEHAVIOUR
     };
-    all.push(Box::leak(Box::new(System {
+    let size = Size::ReplicationFactor;
+    all.push(interned::value(
         name,
-        title: name,
-        size: Size::ReplicationFactor,
-        settings,
-        translate,
-        behaviour,
-    })));
+        System { name, title: name, size, settings, translate, behaviour },
+    ));
     all.last().copied()
 }
 
 fn setting(name: &str, values: &[String]) -> DatabaseSetting {
-    let words = values.iter().map(|value| interned::text(value)).collect::<Vec<_>>().leak();
+    let words: Vec<&str> = values.iter().map(|value| interned::text(value)).collect();
+    let words = interned::value(&format!("{words:?}"), words);
     let setting =
         DatabaseSetting::word(interned::text(name), "", "a setting of the server", words, |_| {
             Value::FIRST_WORD
@@ -121,7 +110,12 @@ const BEHAVIOUR: Behaviour = Behaviour {
             "description",
             "the server works as its file says; `quorate torture` tests that",
         );
-        [described].into_iter().chain((choice.n() > 1).then_some(disks)).collect()
+        let Declared { quorums, chosen, r, .. } = Declared::of(choice);
+        let repeats = (r == choice.n() && !quorums.write_back.of(&chosen)).then(|| {
+            let text = "no power failure takes back a write in progress that a read has returned";
+            Assumption::new("synced-reads", text).or_else(Condition::WeaklyRegular)
+        });
+        [described].into_iter().chain((choice.n() > 1).then_some(disks)).chain(repeats).collect()
     },
     ..Behaviour::BASE
 };

@@ -260,11 +260,11 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
             return 0;
         }
         let (test, clients) = (self.workload.durability(), self.workload.clients.clone());
+        // After a repair, no write is on its way.
+        let is_repaired = self.workload.is_described() && self.timing.service.store.is_repaired;
         // Eventual consistency lets an older write win, but not a register be empty or a set lack an element.
         let is_gone = clients.registers.object != Object::Register
-            || missed.values().any(Option::is_none)
-// After a repair, no write is on its way.
-&& !(self.workload.is_described() && self.timing.service.store.is_repaired);
+            || missed.values().any(Option::is_none) && !is_repaired;
         let fails = test.is_required()
             || is_gone && self.workload.promise().condition.implies(Condition::Eventual);
         // A store that has yet to show a probe is still catching up.

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::time::{Duration, Instant};
@@ -150,6 +151,7 @@ impl Installed {
             if result.is_ok() || Instant::now() > deadline {
                 match result {
                     Ok(()) => is_done.set(),
+                    Err(_) if matches!(task, Task::AwaitReady) && self.may_await_peers() => {}
                     Err(why) => {
                         _ = self.tasks.error.get_or_insert(format!(
                             "{why}, for {:?} (--start-timeout)",
@@ -175,6 +177,12 @@ impl Installed {
         self.tasks.attempt = Some((deadline, self.health_checks.answer(paced, self.max_wait)));
     }
 
+    /// Whether nodes of the user are down. The others may rightly not be ready without them.
+    fn may_await_peers(&self) -> bool {
+        self.real.spec.server.is_some()
+            && self.members.ids().iter().any(|id| self.process(id).is_none())
+    }
+
     fn requests_of(&self, task: &Task) -> Vec<Done> {
         let refusal = |why: String| -> Vec<Done> { vec![Box::pin(std::future::ready(Err(why)))] };
         if let Some(node) = self.nodes.iter().find(|node| node.reconfiguration.is_pending()) {
@@ -197,6 +205,13 @@ impl Installed {
                 running().filter(|id| ids.contains(id)).map(position).collect(),
             )],
             (Task::SetReplicas(count), Some(upkeep)) => vec![upkeep.set_replicas(&cluster, *count)],
+            (Task::AwaitReady, _) if self.may_await_peers() => running()
+                .map(position)
+                .map(|node| -> Done {
+                    let cluster = Arc::clone(&cluster);
+                    Box::pin(async move { own::listens(&cluster, node).await })
+                })
+                .collect(),
             (Task::AwaitReady, upkeep) => {
                 let whole = upkeep
                     .filter(|_| running().count() == cluster.nodes.len())
