@@ -152,7 +152,7 @@ def test_one_address_shows_the_cluster(hosts):
     assert (system["product"], system["version"]) == ("Cassandra", "5.0.9")
     regions = {member["name"]: member["region"] for member in system["members"]}
     assert regions == {hosts.ip(node): centre for node, centre in CENTRES.items()}
-    assert system["settings"] == {"commitlog_sync": "periodic", "paxos_variant": "v1"}
+    assert system["settings"] == {"commitlog_sync": "periodic", "max_hint_window": "10800000ms", "paxos_variant": "v1"}
     assert system["replication"] == "NetworkTopologyStrategy with east=2,west=2"
     assert_clean(hosts)
 

@@ -137,16 +137,7 @@ impl ExplainArgs {
             return Ok(Configured::Workload(Box::new(workload)));
         }
         if is_server_file(name) {
-            // Every value of a list must exist, although only the first one is explained in full.
-            let mut file = load(Path::new(name))?;
-            self.database.choose_settings(&mut file);
-            file.described_store()?;
-            // The answer has a table of all values, but a gate is about one.
-            let is_gate = self.questions.refuse().is_err();
-            return self.deployment(
-                Some(name),
-                &if is_gate { self.database.clone() } else { self.database.with_first_values() },
-            );
+            return self.own_server(name);
         }
         if let Some(option) = self.database.given().filter(|_| self.database.is_any()) {
             bail!(
@@ -160,6 +151,20 @@ impl ExplainArgs {
         }
         file.apply_overrides(Overrides { n, ..Overrides::default() });
         Ok(Configured::Database(self.started(name, &file.to_spec()?)?.into()))
+    }
+
+    /// The server that a file describes.
+    fn own_server(&self, name: &str) -> Result<Configured> {
+        // Every value of a list must exist, although only the first one is explained in full.
+        let mut file = load(Path::new(name))?;
+        self.database.choose_settings(&mut file);
+        file.described_store()?;
+        // The answer has a table of all values, but a gate is about one.
+        let is_gate = self.questions.refuse().is_err();
+        self.deployment(
+            Some(name),
+            &if is_gate { self.database.clone() } else { self.database.with_first_values() },
+        )
     }
 
     /// The database in the table `[like]` of a workload file.

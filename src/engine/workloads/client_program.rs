@@ -151,7 +151,7 @@ pub(super) fn write(spec: &ClusterSpec, out: &mut String) {
     if !spec.clients.operations.is_empty()
         && !server.is_some_and(|it| matches!(it.interface, ServerInterface::Http(_)))
     {
-        out.field("operations", Vec::from_iter(spec.clients.operations.iter().copied()));
+        out.field("operations", spec.clients.operations.iter().copied().collect::<Vec<_>>());
     }
 }
 

@@ -12,8 +12,8 @@ use crate::support::rng::Seed;
 use crate::support::text::warn_once;
 use crate::workloads::{Aspect, Expectation, RunSpec};
 
-/// One in so many runs has other settings than the strongest, which most bugs break.
-const WEAKER_EVERY: u64 = 3;
+/// One in so many runs has other settings than the main ones.
+const OTHERS_EVERY: u64 = 3;
 
 /// The combinations of settings that a campaign may try.
 fn combinations(base: &RunSpec) -> Vec<Chosen> {
@@ -25,10 +25,11 @@ fn combinations(base: &RunSpec) -> Vec<Chosen> {
         .unwrap_or_default()
 }
 
-/// The workload with one value for each setting.
+/// The workload with one value for each setting. The main settings are the first, which the user relies on. If those allow
+/// stale reads, they are the strongest, which most bugs break.
 pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
     let (mut all, mut skipped) = (Vec::new(), Vec::new());
-    for chosen in combinations(base) {
+    for (place, chosen) in combinations(base).into_iter().enumerate() {
         let (mut variant, name) = (base.clone(), in_words(&chosen));
         variant.target.real_mut().into_iter().for_each(|real| real.choose(chosen.clone()));
         let condition = variant.promise().condition;
@@ -40,7 +41,8 @@ pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
         }
         let survived =
             variant.real().and_then(|real| real.terms(variant.config.n)?.choice().ok()?.survived());
-        all.push(((condition, survived.map(|it| it.reads.min(it.writes))), variant));
+        let is_relied_on = place == 0 && condition.implies(Condition::WeaklyRegular);
+        all.push(((is_relied_on, condition, survived.map(|it| it.reads.min(it.writes))), variant));
     }
     if !skipped.is_empty() {
         warn_once(&format!(
@@ -48,18 +50,18 @@ pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
             skipped.join("; ")
         ));
     }
-    let best = all.iter().map(|(strength, _)| *strength).max();
-    let (strongest, weaker): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|(strength, _)| Some(*strength) == best);
+    let best = all.iter().map(|(rank, _)| *rank).max();
+    let (main, others): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|(rank, _)| Some(*rank) == best);
     // Each cycle begins one place later, so that no setting always meets the same scenarios.
-    let (number, count) = (turn / WEAKER_EVERY, weaker.len() as u64);
+    let (number, count) = (turn / OTHERS_EVERY, others.len() as u64);
     let place = number
         .checked_div(count)
         .map(|cycles| (number + cycles) % count)
-        .filter(|_| turn.is_multiple_of(WEAKER_EVERY));
+        .filter(|_| turn.is_multiple_of(OTHERS_EVERY));
     let drawn = place.map_or_else(
-        || strongest.choose(&mut seed.fork("settings")),
-        |place| weaker.get(place as usize),
+        || main.choose(&mut seed.fork("settings")),
+        |place| others.get(place as usize),
     );
     drawn.map_or(base, |(_, variant)| variant).clone()
 }

@@ -110,12 +110,7 @@ const BEHAVIOUR: Behaviour = Behaviour {
             "description",
             "the server works as its file says; `quorate torture` tests that",
         );
-        let Declared { quorums, chosen, r, .. } = Declared::of(choice);
-        let repeats = (r == choice.n() && !quorums.write_back.of(&chosen)).then(|| {
-            let text = "no power failure takes back a write in progress that a read has returned";
-            Assumption::new("synced-reads", text).or_else(Condition::WeaklyRegular)
-        });
-        [described].into_iter().chain((choice.n() > 1).then_some(disks)).chain(repeats).collect()
+        [described].into_iter().chain((choice.n() > 1).then_some(disks)).collect()
     },
     ..Behaviour::BASE
 };
