@@ -156,3 +156,13 @@ fn a_restore_is_only_safe_if_a_repair_comes_before_the_next_operation() {
         shell.quorate("explain s.toml").ends(code);
     }
 }
+
+#[test]
+fn a_restart_is_only_safe_if_the_data_is_in_files() {
+    let shell = Shell::new();
+    for (field, code) in [("syncs = false", 0), ("in_memory = true", 1)] {
+        let file = garage().replace("syncs = false", field);
+        shell.write("s.toml", format!("runbook = \"write\\nkill n1\\nstart n1\\nread\"\n{file}"));
+        shell.quorate("explain s.toml").ends(code);
+    }
+}

@@ -34,6 +34,8 @@ pub struct OwnServer {
     pub(crate) leader_log: Option<String>,
     /// Whether it syncs a write to disk before it acknowledges it.
     pub(crate) syncs: BySetting<bool>,
+    /// Whether a node loses its data when its process ends.
+    pub(crate) is_in_memory: bool,
     pub settings: NamedSettings,
     /// The variables of the settings that only clients get.
     pub(crate) per_request: Vec<&'static str>,

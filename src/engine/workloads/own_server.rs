@@ -42,7 +42,7 @@ const COMMANDS: [&str; 12] = [
     "backup",
     "restore",
 ];
-const OTHERS: [&str; 25] = [
+const OTHERS: [&str; 26] = [
     "port",
     "peer",
     "http",
@@ -65,6 +65,7 @@ const OTHERS: [&str; 25] = [
     "settings",
     "set",
     "per_request",
+    "in_memory",
     "quorums",
     "leaderless",
     "operations",
@@ -305,11 +306,16 @@ fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
         ));
     }
     let files: Vec<String> = file.get_or("server.files", Vec::new())?;
-    let syncs = settings::by_setting(
-        &file.get_or("server.syncs", true.into())?,
-        &settings,
-        &settings::flag,
-    );
+    let is_in_memory = file.get_or("server.in_memory", false)?;
+    let syncs = file.get_or("server.syncs", toml::Value::from(!is_in_memory))?;
+    if is_in_memory && syncs != false.into() {
+        return Err(wrong(
+            file,
+            "syncs",
+            "the data is only in memory; expected one of the two fields",
+        ));
+    }
+    let syncs = settings::by_setting(&syncs, &settings, &settings::flag);
     Ok(OwnServer {
         path: file.source.path.display().to_string(),
         fields: table,
@@ -319,6 +325,7 @@ fn description(file: &File, has_client_program: bool) -> Resolved<OwnServer> {
         interface: interface(file, has_client_program, &settings)?,
         leader_log: text(file, "leader_log")?,
         syncs: syncs.map_err(|problem| wrong(file, "syncs", problem))?,
+        is_in_memory,
         promise: None,
         quorums: settings::quorums(file, &settings)?,
         per_request: settings::per_request(file, &settings)?,

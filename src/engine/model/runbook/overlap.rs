@@ -117,10 +117,15 @@ impl Runbook {
             walk.state = step.state;
             walk.operate(step, expires_at)
         });
-        all_steps
-            .and_then(|()| walk.read(false))
-            .err()
-            .or_else(|| self.outdated(grace?).map(Breach::Outdated))
+        let restores = |step: &Step| step.faults().iter().any(|it| *it.kind == FaultKind::RESTORE);
+        let outdated = grace.and_then(|grace| self.outdated(grace));
+        match all_steps.and_then(|()| walk.read(false)).err() {
+            // No repair after the delete would make up for such a backup.
+            Some(Breach::Tombstones(_)) if outdated.is_some_and(restores) => {
+                outdated.map(Breach::Outdated)
+            }
+            breach => breach.or(outdated.map(Breach::Outdated)),
+        }
     }
 
     /// The first step that brings back a node or a backup which has missed `grace` or more. Applications delete meanwhile,

@@ -86,7 +86,15 @@ fn unchecked(workload: &RunSpec, Judged { evidence, object, .. }: &Judged) -> Ve
 
 /// A line for each of the first errors.
 pub fn error_counts(errors: &[(&str, u64)]) -> Vec<String> {
-    let (listed, others) = errors.split_at(errors.len().min(ERRORS_MAX));
+    // The same error may be definite for a read, and not for a write.
+    let mut sums = Vec::<(&str, u64)>::new();
+    for &(text, count) in errors {
+        match sums.iter_mut().find(|(other, _)| *other == text) {
+            Some((_, sum)) => *sum += count,
+            None => sums.push((text, count)),
+        }
+    }
+    let (listed, others) = sums.split_at(sums.len().min(ERRORS_MAX));
     let others = (!others.is_empty())
         .then(|| format!("and {}", counted(others.len() as u64, "other error")));
     listed.iter().map(|(text, count)| format!("{count} × {}", fit(text))).chain(others).collect()

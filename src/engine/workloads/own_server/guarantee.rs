@@ -3,8 +3,10 @@
 use crate::cluster::own_server::{BySetting, Chosen, OwnServer, in_words};
 use crate::databases::live::RealCluster;
 use crate::databases::own;
+use crate::model::nemesis::FaultKind;
 use crate::model::protocol::Object;
 use crate::model::protocol::promise::{Condition, Hazards, Promise};
+use crate::model::runbook::Step;
 use crate::workloads::resolve::{Resolved, cluster};
 use crate::workloads::{Expectation, File, RunSpec};
 
@@ -94,6 +96,21 @@ impl RunSpec {
             real.terms(self.config.n).and_then(|terms| terms.choice().ok()?.promise(hazards));
         let has_quorums = of_quorums.is_some();
         let store = of_quorums.unwrap_or_else(|| real.promise(hazards));
+        if let Some(kind) = self.fault_that_clears_memory() {
+            return Promise {
+                condition: Condition::WrittenValues,
+                because: format!(
+                    "the data is only in memory, and the run has the fault {}",
+                    kind.name
+                ),
+                reason:
+                    "A node that restarts has lost its data, and nothing says when it has it again."
+                        .to_owned(),
+                remedy: String::new(),
+                rule: None,
+                source: "the workload",
+            };
+        }
         // Quorums make reads and writes linearizable at best. Any other change needs consensus for that.
         let has_one_order = store.condition == Condition::Linearizable && !has_quorums;
         let compares = registers.mix.cas > 0 || registers.object == Object::FencedMutex;
@@ -117,6 +134,23 @@ impl RunSpec {
             _ => store.condition,
         };
         Promise { condition, ..store }
+    }
+
+    /// A fault that may end a process of a server whose data is only in memory.
+    fn fault_that_clears_memory(&self) -> Option<&'static FaultKind> {
+        const HARMLESS: [&FaultKind; 6] = [
+            &FaultKind::PARTITION,
+            &FaultKind::ISOLATE_UNTIL_SNAPSHOT,
+            &FaultKind::SLOW_LINKS,
+            &FaultKind::PAUSE,
+            &FaultKind::CLOCK_SKEW,
+            &FaultKind::REPAIR,
+        ];
+        self.own_server().filter(|server| server.is_in_memory)?;
+        let steps = self.runbook().into_iter().flat_map(|runbook| &runbook.steps);
+        let of_steps = steps.flat_map(Step::faults).map(|fault| fault.kind);
+        let mut kinds = self.nemesis.iter().map(|fault| fault.kind).chain(of_steps);
+        kinds.find(|kind| !HARMLESS.contains(kind) && kind.maintenance.is_none())
     }
 
     /// Lets a run test the guarantee that its user has declared, if that may be less than linearizability.

@@ -136,6 +136,27 @@ mod tests {
     }
 
     #[test]
+    fn no_campaign_restarts_a_node_whose_data_is_only_in_memory() {
+        for kind in ["leader = 'l'", "quorums = { r = 2, w = 2 }"] {
+            let file = parsed(&format!(
+                "[server]\nstart = 's'\nport = 1\nclient = 'c'\nin_memory = true\n{kind}"
+            ));
+            let mut base = file.to_spec().unwrap();
+            base.vary(file.open_aspects(base.real().unwrap()));
+            let mut faults = BTreeSet::new();
+            for turn in 1..=44 {
+                let variant = draw_turn(&base, turn, Seed(turn), Election::default());
+                assert_eq!(variant.promise().condition, base.promise().condition);
+                faults.extend(variant.nemesis.iter().map(|fault| fault.kind.name));
+                for step in variant.runbook().iter().flat_map(|runbook| &runbook.steps) {
+                    faults.extend(step.faults().iter().map(|fault| fault.kind.name));
+                }
+            }
+            assert_eq!(faults, BTreeSet::from(["partition", "pause", "slow-links"]));
+        }
+    }
+
+    #[test]
     fn campaigns_use_all_that_is_offered_and_nothing_else_and_store_it() {
         for seed in 0..6 {
             let (rng, has_quorums) = (&mut Seed(seed).fork("offers"), seed % 2 == 0);

@@ -105,12 +105,18 @@ const BEHAVIOUR: Behaviour = Behaviour {
     of_clients: &[],
     assumes: |choice, _| {
         let repaired = "a replaced, restored or emptied node serves no read until it is repaired";
-        let disks = Assumption::new(Assumption::DISKS, repaired).or_else(Condition::WrittenValues);
+        let is_in_memory = Declared::of(choice).server.is_in_memory;
+        let kept = if is_in_memory {
+            "no node restarts, since the data is only in memory"
+        } else {
+            repaired
+        };
+        let disks = Assumption::new(Assumption::DISKS, kept).or_else(Condition::WrittenValues);
         let described = Assumption::new(
             "description",
             "the server works as its file says; `quorate torture` tests that",
         );
-        [described].into_iter().chain((choice.n() > 1).then_some(disks)).collect()
+        [described].into_iter().chain((choice.n() > 1 || is_in_memory).then_some(disks)).collect()
     },
     ..Behaviour::BASE
 };

@@ -115,7 +115,7 @@ impl Installed {
         waited.map_err(|_| {
             unprepared(
                 "no node has a file in $QUORATE_DIR after a write, so faults of disks would reach no data, and runs would \
-                 share theirs; expected the data there, or syncs = false for a server without files"
+                 share theirs; expected the data there, or in_memory = true for a server without files"
                     .to_owned(),
             )
         })
