@@ -42,10 +42,13 @@ connect() {
 init() {
     connect
     for ip in $members; do garage layout assign --zone test --capacity 1G "$(node_id "$ip")"; done
-    garage layout apply --version 1
-    garage key import --yes -n test "GK$(printf %024d 1)" "$(printf %064d 2)"
-    garage bucket create test
-    garage bucket allow --read --write test --key test
+    # On a busy machine, a command can time out, and still take effect.
+    until garage layout show | grep -q 'layout version: 1'; do garage layout apply --version 1 || sleep 1; done
+    key="GK$(printf %024d 1)"
+    until garage bucket allow --read --write test --key "$key"; do
+        garage key import --yes -n test "$key" "$(printf %064d 2)" || true
+        garage bucket create test || sleep 1
+    done
 }
 
 repair() {
