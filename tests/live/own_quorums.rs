@@ -148,7 +148,7 @@ fn settings_of_requests_only_reach_clients_and_share_a_cluster() {
     );
     passes(
         &shell,
-        "compare w.toml --r 2,3 --read-fraction 1 --rounds 2 --duration 500ms --rate 100 --clients 3",
+        "compare w.toml --r 2,3 --nemesis healthy --read-fraction 1 --rounds 2 --duration 500ms --rate 100 --clients 3",
     );
     let (nodes, clients) = (read(&shell, "nodes"), read(&shell, "clients"));
     assert_eq!(nodes.matches("QUORATE_NODE=").count(), 3);
@@ -209,7 +209,7 @@ mod at_length {
     }
 
     #[test]
-    #[ignore = "takes 12 minutes, and needs Garage"]
+    #[ignore = "takes 15 minutes, and needs Garage"]
     fn garage_goes_through_the_guide() {
         if !is_possible() {
             return;
@@ -231,8 +231,14 @@ mod at_length {
             read_json(shell.quorate(&format!("{arguments} --json")).ends(0).out.as_bytes())
         };
         let results: Vec<Value> = block.lines().map(run).collect();
-        let stale =
-            |row: usize| results[1]["cells"][row]["all"]["stale"]["value"].as_f64().unwrap();
-        assert!(stale(0) <= 0.0 && stale(2) > 0.0, "{}", results[1]);
+        let is_stale = |mode: &str| {
+            let cells = results[1]["cells"].as_array().unwrap().iter();
+            cells
+                .filter(|cell| {
+                    cell["configuration"]["settings"] == format!("consistency_mode={mode}")
+                })
+                .any(|cell| cell["all"]["stale"]["value"].as_f64().unwrap() > 0.0)
+        };
+        assert!(is_stale("dangerous") && !is_stale("consistent"), "{}", results[1]);
     }
 }

@@ -422,7 +422,7 @@ fn quorums_of_cassandra_are_linearizable_while_clocks_agree() {
     if is_there("cassandra") {
         until_shown(|| {
             Shell::new()
-                .quorate("run --system cassandra --read QUORUM --write QUORUM --seed 2")
+                .quorate("run --system cassandra --read QUORUM --write QUORUM --nemesis partition --seed 2")
                 .shows(0)
         });
     }

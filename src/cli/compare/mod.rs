@@ -140,7 +140,7 @@ pub(super) struct CompareArgs {
     #[command(flatten)]
     safety: SafetyArgs,
     /// Faults to measure under, one at a time: healthy, partitioned, one-slow-node, node-down (default: the first three; only healthy
-    /// on a real system, and with several rates).
+    /// on a real system, and with several rates; also one-slow-node for the settings of your own server).
     #[arg(long = "nemesis", alias = "conditions", value_name = "LIST", value_delimiter = ',', value_parser = condition)]
     conditions: Vec<Scenario>,
     /// Count the acknowledged writes that each configuration loses when its leader or a disk fails (default: in the
@@ -354,8 +354,6 @@ impl CompareArgs {
             && plan.scenarios.len() > 1
             && plan.rows.iter().all(Row::has_writes)
             && Release::asked() == Release::Current;
-        let has_settings =
-            |row: &Row| row.workload.own_server().is_some_and(|it| !it.settings.is_empty());
         let is_usual = is_usual
             || plan.rows.iter().all(Row::has_writes)
                 && (self.workload.len() > 1 || plan.rows.iter().any(has_settings));
@@ -394,12 +392,22 @@ impl CompareArgs {
         if !has_links && self.conditions.iter().any(|one| *one != Scenario::Healthy) {
             bail!("a single node has no links to break; expected --nemesis healthy, or more nodes");
         }
+        // Nodes on one machine hardly lag, so without a slow one, weak settings would look as fresh as strong ones.
+        let slows_node = sizes().all(|n| n > 1)
+            && !plan.rates.are_several()
+            && plan.rows.iter().all(has_settings);
         let is_asked = |one: &Scenario| match self.conditions.as_slice() {
+            [] if slows_node => [Scenario::Healthy, Scenario::OneSlowNode].contains(one),
             [] => *one == Scenario::Healthy || has_links && !is_long && *one != Scenario::NodeDown,
             conditions => conditions.contains(one),
         };
         Ok(Scenario::ALL.into_iter().filter(is_asked).collect())
     }
+}
+
+/// Whether a row is of a server of the user that has named settings.
+fn has_settings(row: &Row) -> bool {
+    row.workload.own_server().is_some_and(|server| !server.settings.is_empty())
 }
 
 pub(super) fn compare(args: &CompareArgs) -> Result<Exit> {
