@@ -3,7 +3,7 @@
 use crate::cluster::own_server::{BySetting, Chosen, OwnServer, in_words};
 use crate::databases::live::RealCluster;
 use crate::databases::own;
-use crate::model::nemesis::FaultKind;
+use crate::model::nemesis::{Change, FaultKind, StoreEvent};
 use crate::model::protocol::Object;
 use crate::model::protocol::promise::{Condition, Hazards, Promise};
 use crate::model::runbook::Step;
@@ -148,7 +148,10 @@ impl RunSpec {
         ];
         self.own_server().filter(|server| server.is_in_memory)?;
         let steps = self.runbook().into_iter().flat_map(|runbook| &runbook.steps);
-        let of_steps = steps.flat_map(Step::faults).map(|fault| fault.kind);
+        let of_steps = steps
+            .flat_map(Step::faults)
+            .filter(|fault| !matches!(fault.change, Change::Event(StoreEvent::BackUp(_))))
+            .map(|fault| fault.kind);
         let mut kinds = self.nemesis.iter().map(|fault| fault.kind).chain(of_steps);
         kinds.find(|kind| !HARMLESS.contains(kind) && kind.maintenance.is_none())
     }
@@ -163,7 +166,8 @@ impl RunSpec {
                 && (has_quorums || condition < Condition::Linearizable)
         };
         let is_register = self.clients.registers.object == Object::Register;
-        if has_settings || is_register && self.has_declared_guarantee() && is_weak() {
+        let is_cleared = self.fault_that_clears_memory().is_some();
+        if has_settings || is_cleared || is_register && self.has_declared_guarantee() && is_weak() {
             self.expect = Expectation::Promise;
         }
     }

@@ -53,16 +53,13 @@ pub(super) fn with_settings(base: &RunSpec, turn: u64, seed: Seed) -> RunSpec {
     let best = all.iter().map(|(rank, _)| *rank).max();
     let (main, others): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|(rank, _)| Some(*rank) == best);
-    // Each cycle begins one place later, so that no setting always meets the same scenarios.
-    let (number, count) = (turn / OTHERS_EVERY, others.len() as u64);
-    let place = number
-        .checked_div(count)
-        .map(|cycles| (number + cycles) % count)
-        .filter(|_| turn.is_multiple_of(OTHERS_EVERY));
-    let drawn = place.map_or_else(
-        || main.choose(&mut seed.fork("settings")),
-        |place| others.get(place as usize),
-    );
+    // The others first take turns. Later they are drawn, so that each meets every scenario.
+    let (number, rng) = ((turn / OTHERS_EVERY) as usize, &mut seed.fork("settings"));
+    let drawn = if turn.is_multiple_of(OTHERS_EVERY) && !others.is_empty() {
+        others.get(number.wrapping_sub(1)).or_else(|| others.choose(rng))
+    } else {
+        main.choose(rng)
+    };
     drawn.map_or(base, |(_, variant)| variant).clone()
 }
 

@@ -205,6 +205,15 @@ impl Stage<'_> {
         self.machine.can_slow_disks.then_some(FaultSchedule { value: 40, ..fault })
     }
 
+    /// A fault that replaces the leader.
+    fn election(&self) -> Option<FaultSchedule> {
+        if self.workload.own_server().is_some_and(|server| server.is_in_memory) {
+            self.fault(&FaultKind::PAUSE, &[Leader], (1000, 2500))
+        } else {
+            self.fault(&FaultKind::CRASH, &[Leader], (1000, 700))
+        }
+    }
+
     /// All maintenance that the system has.
     fn maintenance(&self) -> Vec<FaultSchedule> {
         let kinds = FaultKind::KINDS.iter().filter(|kind| kind.maintenance.is_some());
@@ -421,7 +430,7 @@ impl Scenario {
                     Some(moment) => stage.kill_at(moment)?,
                     // Quorate cannot read the replicas of such a server, so clients only see a wrong snapshot once its node leads.
                     None if stage.workload.is_described() && stage.real.has_leader() => {
-                        let election = crash(&[Leader], (1000, 700))?;
+                        let election = stage.election()?;
                         vec![
                             isolation,
                             directed(election, |directions| directions.after = Some(After::End)),

@@ -16,10 +16,13 @@ use crate::databases::live::capabilities::Done;
 use crate::databases::own;
 use crate::model::nemesis::{Comeback, StoreEvent};
 use crate::model::protocol::NodeId;
+use crate::support::text::warn_once;
 use crate::worlds::live::LiveError;
 use crate::worlds::live::hosts::{Hosts, make_dir, remove_dir};
 
 const RETRY_AFTER: Duration = Duration::from_millis(250);
+/// How long a runbook waits for a server that may only listen once it has its peers.
+const WITHOUT_PEERS_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(super) enum Task {
@@ -139,7 +142,9 @@ impl Installed {
     /// Begins, repeats or ends the first task.
     pub(super) fn look_after_tasks(&mut self) {
         let Some((task, is_done)) = self.tasks.queue.front() else { return };
-        let mut deadline = Instant::now() + self.max_wait;
+        let is_optional = matches!(task, Task::AwaitReady) && self.may_await_peers();
+        let wait = if is_optional { self.max_wait.min(WITHOUT_PEERS_MAX) } else { self.max_wait };
+        let mut deadline = Instant::now() + wait;
         if let Some((first_deadline, answer)) = &self.tasks.attempt {
             deadline = *first_deadline;
             let result = match answer.try_recv() {
@@ -151,7 +156,9 @@ impl Installed {
             if result.is_ok() || Instant::now() > deadline {
                 match result {
                     Ok(()) => is_done.set(),
-                    Err(_) if matches!(task, Task::AwaitReady) && self.may_await_peers() => {}
+                    Err(_) if is_optional => warn_once(&format!(
+                        "while others were down, a node accepted no connection for {wait:?}, so the next steps may not test it"
+                    )),
                     Err(why) => {
                         _ = self.tasks.error.get_or_insert(format!(
                             "{why}, for {:?} (--start-timeout)",
