@@ -13,8 +13,9 @@ mod tests;
 mod tips;
 
 use std::ffi::OsString;
+use std::path::Path;
 
-use clap::{ArgMatches, Command};
+use clap::{ArgAction, ArgMatches, Command};
 
 use self::line::Line;
 
@@ -25,9 +26,20 @@ pub(super) fn parse(all: &Command, arguments: &[OsString]) -> Result<ArgMatches,
     };
     let typed = line.clone();
     translate(&mut line);
-    all.clone()
+    grammar(all, &line)
         .try_get_matches_from(line.arguments())
         .map_err(|error| tips::add(error, all, [&typed, &line]))
+}
+
+/// `compare` only takes several arguments if they are files. Any other stray word is an error that has a tip.
+fn grammar(all: &Command, line: &Line<'_>) -> Command {
+    let is_path = |name: &str| name.contains(['.', '/']) || Path::new(name).is_file();
+    if line.name() != "compare" || line.positionals().all(is_path) {
+        return all.clone();
+    }
+    all.clone().mut_subcommand("compare", |compare| {
+        compare.mut_arg("workload", |workload| workload.num_args(1).action(ArgAction::Set))
+    })
 }
 
 fn translate(line: &mut Line<'_>) {
