@@ -70,10 +70,10 @@ pub(super) const TURNS_OF_OWN_SERVERS: [Scenario; TURNS.len()] = [
     Scenario::InFlight,
     Scenario::RapidKills,
     Scenario::PowerFailures,
-    Scenario::InFlight,
+    Scenario::Isolation,
     Scenario::LongOutage,
     Scenario::TimedKills,
-    Scenario::RapidKills,
+    Scenario::Isolation,
     Scenario::Saturation,
     Scenario::Relapse,
     Scenario::CatchUp,
@@ -383,7 +383,8 @@ impl Scenario {
             Self::Mixed => mixed(stage, rng),
             Self::Saturation => Vec::new(),
             Self::Isolation => {
-                vec![stage.fault(&FaultKind::PARTITION, &[One, One, Leader], (700, 1500))?]
+                // The clients of the node first wait for their timeouts. Only their next reads can be stale.
+                vec![stage.fault(&FaultKind::PARTITION, &[One, One, Leader], (400, 2500))?]
             }
             Self::InFlight => in_flight(stage)?,
             Self::RapidKills => {
