@@ -140,7 +140,7 @@ impl CalibrateArgs {
         let (mut store, mut rows) =
             CampaignStore::open_for(dir, &CampaignManifest::of_plan(&plan), &plan.workloads)?;
         let done = (Tally::of_rows(&plan.workloads, &rows), &mut rows);
-        live::run(&campaign, &plan, &mut store, done, None, self.output.hides_progress())?;
+        live::run(&campaign, &plan, &mut store, done, (None, None), self.output.hides_progress())?;
         Ok(calibrate::live::rates(&subjects, &rows, runs))
     }
 

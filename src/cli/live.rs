@@ -7,9 +7,9 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 use quorate_checker::Cancel;
 use quorate_engine::campaigns::torture::live::{
-    LiveCampaign, can_run_in_parallel, cores_per_cluster,
+    ISSUE, Limits, LiveCampaign, can_run_in_parallel, cores_per_cluster,
 };
-use quorate_engine::campaigns::torture::{CampaignStore, Plan, Row, Tally};
+use quorate_engine::campaigns::torture::{CampaignStore, Group, Plan, Row, Tally};
 use quorate_engine::support::time::{Nanos, show_duration};
 use quorate_engine::workloads::{Aspect, RunSpec};
 use quorate_engine::worlds::Target;
@@ -86,7 +86,9 @@ pub(super) fn prepare(
         super::reach::announce_own(workload, &[]);
         workload.clients.time_limit = run_time.unwrap_or(workload.clients.time_limit);
     }
-    Ok(LiveCampaign { program: this_program(), jobs, is_steered: true, cancel: Cancel::NEVER })
+    // For the benchmark that compares feedback with chance.
+    let is_steered = std::env::var_os("QUORATE_NO_FEEDBACK").is_none();
+    Ok(LiveCampaign { program: this_program(), jobs, is_steered, cancel: Cancel::NEVER })
 }
 
 /// As many clusters as the cores allow, if all workloads are varied. The times of others were chosen for a cluster that
@@ -108,7 +110,7 @@ pub(super) fn run(
     plan: &Plan,
     store: &mut CampaignStore,
     (tally, rows): (Tally, &mut Vec<Row>),
-    shrink_from: Option<Instant>,
+    (shrink_from, deadline): (Option<Instant>, Option<Instant>),
     quiet: bool,
 ) -> Result<Tally> {
     let goes_on = |tally: &Tally| {
@@ -116,25 +118,44 @@ pub(super) fn run(
             || !tally.groups.iter().any(|group| group.is_failure)
     };
     let mut progress = Progress::begin("running", None, quiet);
-    campaign.continue_from(tally, plan, store, rows, &goes_on, &mut |tally| {
-        let found: u64 = tally.groups.iter().map(|group| group.count).sum();
-        progress.describe(|| format!("{}, {found} with findings", counted(tally.trials, "run")));
-    })
+    campaign.continue_from(
+        tally,
+        plan,
+        store,
+        rows,
+        Limits { goes_on: &goes_on, deadline },
+        &mut |tally| {
+            let found: u64 = tally.groups.iter().map(|group| group.count).sum();
+            progress
+                .describe(|| format!("{}, {found} with findings", counted(tally.trials, "run")));
+        },
+    )
 }
 
-/// Shrinks the first failure of each workload; the others often have the same cause, and real runs are slow.
+/// Shrinks the first failure with each finding in servers. For a program, that of each workload has to do: its runs have the
+/// same faults, so the others often have the same cause.
 pub(super) fn shrink(
     campaign: &LiveCampaign,
     store: &CampaignStore,
     tally: &Tally,
-    runs: u64,
+    (runs, deadline): (u64, Option<Instant>),
     quiet: bool,
 ) -> Result<()> {
     let mut seen = BTreeSet::new();
-    for group in tally.groups.iter().filter(|it| it.is_failure && seen.insert(it.workload_index)) {
+    let is_of_servers =
+        |group: &Group| store.file(&format!("runs/{}/{ISSUE}", group.seed)).exists();
+    let groups: Vec<&Group> = tally
+        .groups
+        .iter()
+        .filter(|it| it.is_failure && (seen.insert(it.workload_index) || is_of_servers(it)))
+        .collect();
+    for (done, group) in groups.iter().enumerate() {
+        let now = Instant::now();
+        let share = deadline
+            .map(|end| now + end.saturating_duration_since(now) / (groups.len() - done) as u32);
         let mut progress = Progress::begin("shrinking", None, quiet);
         let mut tried = 0;
-        campaign.shrink_watched(store, group, runs, &mut |smaller| {
+        campaign.shrink_watched(store, group, (runs, share), &mut |smaller| {
             tried += 1;
             let (faults, time) = (
                 counted(smaller.nemesis.len() as u64, "fault"),

@@ -8,6 +8,7 @@ use clap::Args;
 use quorate_engine::campaigns::nightly::{
     About, Campaign, Regressions, copy_tree, ensure_manifest, with_way_out,
 };
+use quorate_engine::campaigns::torture::live::pass_on_schedules;
 use quorate_engine::campaigns::torture::{
     CampaignManifest, CampaignStore, Stop, Tally, failures, merge_salvaged, read_manifest,
     read_workloads,
@@ -146,6 +147,7 @@ fn merge_stores(
     let (mut about, mut regressions) = (About::of(&stores[0])?, Regressions::default());
     for store in stores {
         take_over(store, &dir)?;
+        pass_on_schedules(store, &dir)?;
         about = about.join(About::of(store)?);
         regressions.join(Regressions::salvage(store)?);
     }

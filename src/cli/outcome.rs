@@ -119,6 +119,9 @@ impl Outcome {
             }
         }
         self.unsaved.note(concluded.save_findings(&dir));
+        if nights.target().is_none() {
+            self.unsaved.note(concluded.save_folders(&dir));
+        }
         let mut reported = Reported {
             outcome: self,
             concluded,
@@ -179,13 +182,20 @@ impl Reported {
 
     /// The reports of the findings in real nodes: those in the archive, if it has them.
     fn reports(&self) -> String {
+        let saved = self.concluded.saved();
         let line = |(id, run): (String, &Path)| {
-            let places =
-                [self.findings.join(id), run.to_owned()].map(|dir| dir.join("report.html"));
-            Some(format!(
-                "report       {}\n",
-                places.iter().find(|report| report.is_file())?.display()
-            ))
+            let places = [self.findings.join(&id), run.to_owned()];
+            let dir = places.iter().find(|dir| dir.join("report.html").is_file())?;
+            let mut lines = format!("report       {}\n", dir.join("report.html").display());
+            if dir.join(live::ISSUE).is_file() {
+                lines += &format!("to file      {}\n", dir.join(live::ISSUE).display());
+            }
+            if let Some(repeats) =
+                saved.iter().find(|it| it.id() == id).and_then(|it| it.finding.repeats)
+            {
+                entry(&mut lines, "repeated", &repeats.to_string());
+            }
+            Some(lines)
         };
         let lines: String = self.concluded.runs().filter_map(line).collect();
         if lines.is_empty() { lines } else { format!("\n{lines}") }

@@ -97,7 +97,7 @@ pub(super) struct TortureArgs {
     /// Duration of each run (default: the time limit of the workload; for --system without a file, 10s to 100s).
     #[arg(long = "duration", alias = "run-time", value_name = "TIME", value_parser = parse_duration)]
     run_time: Option<Nanos>,
-    /// Most runs with fewer faults to shrink a workload's first failure, within the time limit (default: 12).
+    /// Most runs to shrink a finding and to see how often it comes back, within the time limit (default: 12).
     #[arg(long, value_name = "COUNT", value_parser = number_in(0_u64..=1000))]
     shrink_runs: Option<u64>,
 }
@@ -233,6 +233,9 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         plan.workloads.iter().map(|workload| workload.name.clone()).zip(caveats).collect();
     let (mut store, rows) = reopen(&dir, &plan, &about, quiet)?;
     nights.recover(interrupt, quiet)?;
+    if let Some(archive) = nights.archive.as_ref().filter(|_| real.is_some()) {
+        torture::live::pass_on_schedules(archive.dir(), &dir)?;
+    }
 
     let begun = Instant::now();
     let trials = Trials { args, plan: &plan, real, interrupt, begun };
@@ -334,6 +337,10 @@ impl Trials<'_> {
         self.args.time.map(Duration::from_nanos)
     }
 
+    fn deadline(&self) -> Option<Instant> {
+        self.time_limit().map(|time| self.begun + time)
+    }
+
     /// When a campaign with a failure turns to shrinking it. One that owes a number of runs does these first.
     fn shrink_from(&self) -> Option<Instant> {
         let shrinks = self.args.runs.is_none()
@@ -372,14 +379,18 @@ impl Trials<'_> {
                     plan,
                     store,
                     done,
-                    self.shrink_from(),
+                    (self.shrink_from(), self.deadline()),
                     args.outcome.hides_progress(),
                 )
                 .map(|tally| (tally, None))
             }
             None => campaign(args, plan, store, before, limit.cancel()),
         };
-        let is_out_of_time = limit.end();
+        // Real nodes stop before the limit if no further run fits.
+        let is_out_of_time = limit.end()
+            || self.real.is_some()
+                && args.time.is_some()
+                && ran.as_ref().is_ok_and(|(tally, _)| tally.trials > 0);
         let stop = if interrupt.pressed() {
             Some(Stop::Interrupted)
         } else {
@@ -391,10 +402,12 @@ impl Trials<'_> {
     /// Shrinks the failures of real nodes, in the time that is left.
     fn shrink_real_failures(self, store: &CampaignStore, tally: &Tally) -> Result<()> {
         let left = self.time_limit().map(|time| time.saturating_sub(self.begun.elapsed()));
-        let Some(real) = self.real.filter(|_| left != Some(Duration::ZERO)) else { return Ok(()) };
+        let Some(real) = self.real.clone().filter(|_| left != Some(Duration::ZERO)) else {
+            return Ok(());
+        };
         let limit = self.interrupt.limit(left);
         let real = LiveCampaign { cancel: limit.cancel(), ..real };
-        let runs = self.args.shrink_runs.unwrap_or(12);
+        let runs = (self.args.shrink_runs.unwrap_or(12), self.deadline());
         let shrunk = live::shrink(&real, store, tally, runs, self.args.outcome.hides_progress());
         limit.end();
         shrunk

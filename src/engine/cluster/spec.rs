@@ -88,6 +88,8 @@ pub(crate) struct Observed {
     pub(crate) earlier_runs: u32,
     /// The read mode that was asked for, if its version lacks that.
     pub(crate) missing_read_mode: OnceLock<&'static str>,
+    /// Whether its version has all the settings that were asked for.
+    pub(crate) has_all_settings: OnceLock<bool>,
 }
 
 /// Clusters are equal if they were given and discovered alike, however they are reached and whatever their runs have shown.

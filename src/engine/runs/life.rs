@@ -68,6 +68,9 @@ pub trait Observer {
     /// Called regularly. Returns whether the run goes on.
     fn goes_on(&mut self, progress: Progress) -> bool;
 
+    /// The runner is done with a real cluster, which stops when it is dropped.
+    fn ended(&mut self, _world: Box<dyn World>) {}
+
     /// The cluster has stopped, and the check of its history begins. Returns the budget of that check.
     fn begin_check(&mut self, run: &Run) -> Budget;
 
@@ -174,7 +177,10 @@ impl Life<'_> {
         let (workload, seed) = (self.workload, self.info.seed);
         let run = match world {
             Some(mut world) => {
-                run_with_notices(&mut *world, recorder, workload, seed, notices.take(), watch)
+                let run =
+                    run_with_notices(&mut *world, recorder, workload, seed, notices.take(), watch);
+                observer.ended(world);
+                run
             }
             None => simulate_with(workload, seed, recorder, Detail::TrafficTimeline, watch),
         };

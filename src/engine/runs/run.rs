@@ -79,7 +79,7 @@ pub struct Run {
 impl Run {
     pub(crate) fn directions_of(&self, fault: &FaultWindow) -> &Directions {
         let directed = &self.timing.service.directed_faults;
-        directed.get(&(fault.kind.name, fault.from)).unwrap_or(&Directions::NONE)
+        directed.get(&(fault.kind.name, fault.from)).unwrap_or(const { &Directions::NONE })
     }
 }
 

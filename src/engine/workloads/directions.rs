@@ -1,13 +1,14 @@
 //! The fields of a fault that put it into a sequence, aim it at a role, or time it.
 
 use super::file::{Field, RawFault, Source};
-use super::resolve::{Resolved, one_of};
-use crate::model::nemesis::{After, Directions, FaultKind, NodeRole, Trigger};
+use super::resolve::{Resolved, one_of, within};
+use crate::model::nemesis::{After, Directions, FaultKind, NodeRole, Trigger, WaitFor};
+use crate::model::protocol::NodeId;
 use crate::support::toml_text::TomlText as _;
 
 /// The fields that a kind of fault can have on a real system.
 pub(super) fn fields(kind: &FaultKind) -> Vec<&'static str> {
-    let mut fields = vec!["after"];
+    let mut fields = vec!["after", "wait_for", "prefer", "seed"];
     fields.extend(kind.rolling.is_none().then_some("role"));
     fields.extend(kind.damages_files.then_some("files"));
     if *kind == FaultKind::CRASH {
@@ -49,7 +50,7 @@ pub(super) fn read(
         None => kind.directions.role,
         Some(field) => match one_of(source, &field, "nemesis.role", NodeRole::ALL, NodeRole::name)?
         {
-            NodeRole::Same | NodeRole::Others if after.is_none() => {
+            role if role.is_relative() && after.is_none() => {
                 return wrong(
                     &field,
                     "role",
@@ -67,14 +68,49 @@ pub(super) fn read(
             .map(|pattern| Trigger::File(pattern.value.into()))
             .or(log.map(|line| Trigger::Log(line.value.into()))),
     };
-    Ok(Directions { after, role, trigger, files: text("files")?.map(|pattern| pattern.value) })
+    let wait_for = match text("wait_for")? {
+        Some(field) if after.is_some() => {
+            return wrong(
+                &field,
+                "wait_for",
+                "conflicts with `after`; expected it on the first fault of a sequence",
+            );
+        }
+        Some(field) if *kind == FaultKind::UPGRADE => {
+            return wrong(&field, "wait_for", "an upgrade happens once, and takes no turns");
+        }
+        field => field
+            .map(|field| one_of(source, &field, "nemesis.wait_for", WaitFor::ALL, WaitFor::name))
+            .transpose()?,
+    };
+    let mut prefer = Vec::new();
+    if let Some(Field { value, place }) = raw.get::<Vec<i64>>(source, "prefer")? {
+        for number in value {
+            prefer.push(
+                within(source, &place, "nemesis.prefer", number, 1, NodeId::MAX.into())? as NodeId
+                    - 1,
+            );
+        }
+    }
+    let seed = raw
+        .get::<i64>(source, "seed")?
+        .map(|seed| within(source, &seed.place, "nemesis.seed", seed.value, 0, u32::MAX.into()));
+    let (files, seed) =
+        (text("files")?.map(|pattern| pattern.value), seed.transpose()?.map(|seed| seed as u32));
+    Ok(Directions { after, role, trigger, files, wait_for, prefer, seed })
 }
 
-pub(super) fn write(Directions { after, role, trigger, files }: &Directions, out: &mut String) {
+pub(super) fn write(directions: &Directions, out: &mut String) {
+    let Directions { after, role, trigger, files, wait_for, prefer, seed } = directions;
+    out.optional_field("wait_for", wait_for.map(WaitFor::name));
     out.optional_field("after", after.map(After::name));
     out.optional_field("role", role.map(NodeRole::name));
     if let Some((name, value)) = trigger.as_ref().map(Trigger::field) {
         out.field(name, value);
     }
     out.optional_field("files", files.as_ref());
+    if !prefer.is_empty() {
+        out.field("prefer", prefer.iter().map(|node| node + 1).collect::<Vec<_>>());
+    }
+    out.optional_field("seed", *seed);
 }

@@ -185,7 +185,7 @@ impl RunSpec {
         (!is_simulated && !self.is_real()).then_some("is only simulated for plain reads and writes; expected the protocol lww, or --system cassandra")
     }
 
-    fn lacks_deletes(&self) -> Option<&'static str> {
+    pub(crate) fn lacks_deletes(&self) -> Option<&'static str> {
         let is_cas = |(_, action)| matches!(action, Action::Cas { .. });
         if self.clients.registers.mix.cas > 0
             || self.script.iter().flat_map(Script::actions).any(is_cas)

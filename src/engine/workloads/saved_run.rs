@@ -85,11 +85,48 @@ impl File {
         table == tables.find(|name| ["system", "server", "maelstrom", "http"].contains(name))
     }
 
+    /// A campaign of a built-in system, with the cluster that was drawn for this run. On another one, a finding would not come
+    /// back at its known rate.
+    fn with_its_choices(&self, campaign: &RunSpec) -> Resolved<RunSpec> {
+        let mut chosen = campaign.clone();
+        let is_drawn = !campaign.varied.is_empty() && campaign.own_server().is_none();
+        let Some(own) = is_drawn.then(|| self.to_spec().ok()).flatten() else { return Ok(chosen) };
+        let varies = |aspect| campaign.varied.contains(&aspect);
+        if varies(Aspect::Nodes) {
+            chosen
+                .resize(own.config.n)
+                .map_err(|conflict| self.source.problem(conflict.to_string()))?;
+        }
+        if let Some((real, own)) = chosen.target.real_mut().zip(own.real())
+            && real.system == own.system
+        {
+            if varies(Aspect::Read) {
+                real.modes.read = own.modes.read;
+            }
+            if varies(Aspect::Write) {
+                real.modes.write = own.modes.write;
+            }
+            let spec = real.spec_mut();
+            if varies(Aspect::Values) {
+                (spec.clients.value_size, spec.clients.extra_keys) =
+                    (own.spec.clients.value_size, own.spec.clients.extra_keys);
+            }
+            for (name, value) in &own.spec.server_settings {
+                // The user may have removed any other setting as the fix.
+                if varies(Aspect::Settings) && own.system.internals.may_draw(name, value) {
+                    spec.server_settings.entry(name.clone()).or_insert_with(|| value.clone());
+                }
+            }
+        }
+        Ok(chosen)
+    }
+
     /// Its load and its faults, on the cluster of another run.
     pub(crate) fn on_cluster_of(&self, other: &RunSpec) -> Resolved<RunSpec> {
         let mut file = self.clone();
         file.fields.retain(|name, _| !is_of_cluster(name));
-        let RunSpec { mut target, config, node_names, like, varied, expect, .. } = other.clone();
+        let RunSpec { mut target, config, node_names, like, varied, expect, .. } =
+            self.with_its_choices(other)?;
         // The next release belongs to the faults, and the isolation level to the load.
         let has_upgrade = self.nemesis.iter().any(|raw| raw.is_of(&FaultKind::UPGRADE));
         if !has_upgrade && let Some(real) = target.real_mut() {

@@ -116,6 +116,10 @@ impl RunSpec {
         };
         let problem = if fault.directions.trigger.is_some() && is_existing {
             "can only wait for a file or a line on nodes that Quorate starts"
+        } else if fault.directions.wait_for.is_some() && is_existing {
+            "can only have `wait_for` on nodes that Quorate starts"
+        } else if !is_existing && fault.directions.prefer.iter().any(|node| *node >= n) {
+            "prefers a node that the cluster lacks; expected numbers from 1 to the number of nodes"
         } else if real.system.upkeep.is_some() && streams && self.nemesis.iter().any(disturbs) {
             "needs all other nodes while it copies data; expected a runbook, which puts faults in order"
         } else if needs_three && n < 3 {

@@ -19,7 +19,7 @@ pub use traffic_timeline::{NodeTraffic, TrafficSample, TrafficTimeline};
 
 use self::servers::Servers;
 use crate::model::client::{Operation, Response};
-use crate::model::nemesis::{Change, Link};
+use crate::model::nemesis::{Change, Link, Occurrence};
 use crate::model::protocol::{NodeId, RequestId};
 use crate::support::time::Nanos;
 
@@ -100,6 +100,9 @@ pub trait World {
 
     /// Adds a fault, or its end, to the merged log of a world that has an [origin](Self::origin).
     fn note_fault(&mut self, _text: String) {}
+
+    /// Learns what was drawn for a fault that is about to hit its [servers](Self::servers).
+    fn note_occurrence(&mut self, _occurrence: Occurrence) {}
 
     /// The kinds of messages that nodes have received so far; empty if this world does not know them.
     fn message_kinds(&self) -> &[&'static str] {

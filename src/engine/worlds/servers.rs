@@ -1,13 +1,15 @@
 //! What the servers of a real system show besides their answers to clients, if Quorate has started them.
 
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 
 use crate::databases::live::capabilities::Replica;
 use crate::model::protocol::{NodeId, NodeSet};
+use crate::support::time::Nanos;
 
 pub trait Servers {
     /// Reads the copy of the test data on a node; `None` if it has none, or if Quorate cannot read those of this system.
-    fn replica(&mut self, node: NodeId) -> Result<Option<Replica>, String>;
+    fn replica(&mut self, node: NodeId, limit: Nanos) -> Result<Option<Replica>, String>;
 
     /// For each node with a sound disk, the first line in which it has reported corruption or a failed assertion.
     fn corruption_reports(&self) -> Vec<CorruptionReport>;
@@ -28,6 +30,36 @@ pub trait Servers {
 
     /// The nodes that were seen to lead at any time.
     fn leaders_so_far(&self) -> NodeSet;
+
+    /// The node that leads, as far as that is known without asking.
+    fn latest_leader(&self) -> Option<NodeId>;
+
+    /// Whether a node has yet to finish the maintenance that it was asked for.
+    fn is_maintaining(&self) -> bool;
+
+    /// Makes the world [apply changes](super::World::is_applying) until each node that runs has passed a health check.
+    fn expect_healthy(&mut self);
+
+    /// Kills all nodes, and leaves their files as they are.
+    fn halt(&mut self);
+
+    /// How each node was started first.
+    fn setups(&self) -> Vec<Setup>;
+
+    /// Packs the directory of a node into a compressed tar file. Fails if that would have more than `bytes_max`.
+    fn pack(&mut self, node: NodeId, file: &Path, bytes_max: u64) -> io::Result<()>;
+}
+
+/// What it takes to start a node by hand.
+#[derive(Debug, Clone, Default)]
+pub struct Setup {
+    /// The name of its directory and of its logs.
+    pub(crate) name: String,
+    pub(crate) address: String,
+    /// A line of shell for each of its programs.
+    pub(crate) commands: Vec<String>,
+    /// The configuration that Quorate has written, by its path in that directory.
+    pub(crate) files: Vec<(PathBuf, String)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

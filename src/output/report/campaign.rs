@@ -31,6 +31,9 @@ pub fn campaign_text(
     let place = if workloads.iter().any(RunSpec::is_real) { "" } else { ", simulated" };
     entry(&mut out, "runs", &format!("{} of {}{place}", grouped(tally.trials), names.join(", ")));
     entry(&mut out, "operations", &grouped(tally.ops));
+    if tally.injected() > 0 {
+        entry(&mut out, "injected", &counted(tally.injected(), "confirmed fault"));
+    }
     if tally.branches > 0 {
         entry(
             &mut out,
@@ -50,6 +53,16 @@ pub fn campaign_text(
         let text =
             format!("{} of {workload}, the first with seed {seed}: {why}", counted(*count, "run"));
         entry(&mut out, if place == 0 { "inconclusive" } else { "" }, &text);
+    }
+    if tally.overloaded() > 0 {
+        let runs = counted(tally.overloaded(), "inconclusive run");
+        entry(
+            &mut out,
+            "overload",
+            &format!(
+                "The machine was overloaded during {runs}, which is the likely cause. Repeat the campaign on an idle machine."
+            ),
+        );
     }
     entry(&mut out, "coverage", &coverage(tally));
     for (place, miss) in tally.near_misses().enumerate() {
@@ -174,6 +187,17 @@ pub fn scope_text(workload: &RunSpec, version: Option<&str>, scope: &Scope) -> S
         .filter(|(_, text)| !text.is_empty())
     {
         entry(&mut out, label, text);
+    }
+    if let (templates @ 1.., sequences) = scope.logged {
+        entry(
+            &mut out,
+            "logged",
+            &format!(
+                "{} of lines so far, in {} with each other, with roles and with faults",
+                counted(templates, "kind"),
+                counted(sequences, "sequence")
+            ),
+        );
     }
     if scope.turns_left > 0 {
         let more = counted(scope.turns_left, "more run");

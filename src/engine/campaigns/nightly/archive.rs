@@ -16,6 +16,7 @@ use super::{
     About, Campaign, Concluded, FINDINGS, Finding, Known, Memory, Night, SUMMARY, Saved,
     create_dir, entries, has_nights, has_results, or_damage, remove, unless_damaged, write_json,
 };
+use crate::campaigns::torture::live::{add_reproduction, pass_on_schedules};
 use crate::campaigns::torture::{CampaignManifest, read_manifest};
 use crate::runs::store::now;
 use crate::support::escape;
@@ -260,6 +261,7 @@ impl Archive {
     pub fn record(&self, store: &Path, concluded: &Concluded, _: &Lock) -> Result<PathBuf> {
         let (findings, about, nights) =
             (self.dir.join(FINDINGS), &concluded.night.about, self.nights()?);
+        pass_on_schedules(store, &self.dir)?;
         for one in &concluded.observed {
             let Some(saved) = &one.saved else { continue };
             let id = saved.id();
@@ -284,7 +286,7 @@ impl Archive {
                     if fs::metadata(&messages).is_ok_and(|it| it.len() > MESSAGE_BYTES_MAX) {
                         let _ = fs::remove_file(messages);
                     }
-                    Ok(())
+                    add_reproduction(copy, &saved.workload, saved.finding.repeats)
                 })?;
             }
         }

@@ -27,7 +27,7 @@ pub(super) fn or_damage<T>(read: Result<T>) -> Result<Result<T>> {
 }
 
 /// What was read; `None` if it is damaged. Then a warning names the file, and says what happens `instead`.
-pub(super) fn unless_damaged<T>(read: Result<T>, instead: &str) -> Result<Option<T>> {
+pub(in crate::campaigns) fn unless_damaged<T>(read: Result<T>, instead: &str) -> Result<Option<T>> {
     let warn = |damage: &Error| warn_once(&format!("{damage:#}; {instead}"));
     Ok(or_damage(read)?.inspect_err(warn).ok())
 }

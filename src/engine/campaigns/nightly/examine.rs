@@ -16,7 +16,7 @@ use super::Campaign;
 use super::saved::{Failure, Saved, without_bug};
 use super::signature::Signature;
 use crate::campaigns::shrink::{Unshrinkable, shrink};
-use crate::campaigns::torture::live::saved_as;
+use crate::campaigns::torture::live::{Repeats, saved_as};
 use crate::campaigns::torture::{
     AssessedRow, Row, evidence, evidence_of, failures_with, reproduction,
 };
@@ -255,9 +255,16 @@ fn of_real_run(campaign: &Campaign, base: &RunSpec, row: &Row, anomaly: &str) ->
     let evidence = fs::read_to_string(whole.with_extension("txt"));
     let evidence =
         evidence.or_else(|_| fs::read_to_string(run.join("error.txt"))).unwrap_or_default();
-    let smallest = if is_first && campaign.has_whole(&shrunk) { shrunk } else { whole };
+    let is_shrunk = is_first && campaign.has_whole(&shrunk);
+    let smallest = if is_shrunk { shrunk } else { whole };
     let failure = Failure { workload: read_workload(&smallest)?, seed, evidence };
-    Ok(Observed { run: Some(run), ..Observed::new(base, (seed, 0), (row, anomaly), failure) })
+    let mut observed = Observed::new(base, (seed, 0), (row, anomaly), failure);
+    if let Some((saved, repeats)) =
+        observed.saved.as_mut().zip(Repeats::read(&run).filter(|_| is_shrunk))
+    {
+        saved.set_repeats(repeats);
+    }
+    Ok(Observed { run: Some(run), ..observed })
 }
 
 fn read_workload(path: &Path) -> Result<RunSpec> {

@@ -25,15 +25,18 @@ use serde::Serialize;
 
 pub use about::About;
 pub use archive::{Archive, Lock, copy_tree};
+pub(super) use damage::unless_damaged;
 pub use damage::{ensure_manifest, with_way_out};
-use damage::{has_results, or_damage, unless_damaged};
+use damage::{has_results, or_damage};
 pub use examine::shrink_to_script;
 pub use known::Known;
 use night::SUMMARY;
 pub use night::{Campaign, Concluded, Memory, Night, OfWorkload};
 pub use prune::Limits;
+pub(super) use prune::size;
 pub use regression::{Regression, RegressionTest, Regressions, Tests, Unreadable};
 pub use saved::Saved;
+pub(super) use signature::is_same_crash;
 pub use status::{Finding, Status};
 pub use trend::{Sightings, Trend, has_nights, sightings, warn_of_deleted_findings};
 

@@ -14,7 +14,7 @@ use super::{
     unless_damaged, write_json,
 };
 use crate::campaigns::listed;
-use crate::campaigns::torture::live::NODE_FAILURE;
+use crate::campaigns::torture::live::{ISSUE, NODE_FAILURE, add_reproduction};
 use crate::campaigns::torture::{
     CampaignManifest, FLOOD, Row, StoredRows, Tally, failures, grouped, read_manifest,
     read_workloads, with_reservations,
@@ -410,6 +410,22 @@ impl Concluded {
     /// Saves the findings in the store of the campaign.
     pub fn save_findings(&self, store: &Path) -> Result<()> {
         self.saved().iter().try_for_each(|saved| saved.save(&store.join(FINDINGS)))
+    }
+
+    /// Gives each finding in servers its folder in the store. An archive has folders of its own.
+    pub fn save_folders(&self, store: &Path) -> Result<()> {
+        for Observed { saved, run, .. } in &self.observed {
+            let Some((saved, run)) =
+                saved.as_ref().zip(run.as_ref().filter(|run| run.join(ISSUE).exists()))
+            else {
+                continue;
+            };
+            let folder = store.join(FINDINGS).join(saved.id());
+            remove(&folder)?;
+            super::copy_tree(run, &folder)?;
+            add_reproduction(&folder, &saved.workload, saved.finding.repeats)?;
+        }
+        Ok(())
     }
 
     /// Saves the summary, which marks the campaign as ended.

@@ -94,7 +94,7 @@ fn remove_passed_runs(store: &Path) -> Result<()> {
 }
 
 /// The bytes in a file, or in the files below a directory. What another job removes meanwhile has none.
-fn size(path: &Path) -> u64 {
+pub(in crate::campaigns) fn size(path: &Path) -> u64 {
     match path.symlink_metadata() {
         Ok(metadata) if metadata.is_dir() => {
             entries(path).unwrap_or_default().iter().map(|it| size(it)).sum()

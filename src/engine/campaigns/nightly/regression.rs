@@ -17,7 +17,7 @@ use super::examine::{Observed, of_simulated_run, simulated};
 use super::saved::{Failure, Saved};
 use super::{remove, write_json};
 use crate::campaigns::listed;
-use crate::campaigns::torture::live::{LiveCampaign, draw_turn};
+use crate::campaigns::torture::live::{LiveCampaign, Repeats, draw_turn};
 use crate::campaigns::torture::{AssessedRow, CaveatsOfRuns, Row, Search, reproduction, run_trial};
 use crate::runs::judge::Headline;
 use crate::support::format::Format;
@@ -175,10 +175,17 @@ impl RegressionTest {
         Some(&self.saved.as_ref()?.finding.signature.workload)
     }
 
+    /// How likely a run is to show the unchanged bug. The runs of a campaign had other workloads, so repeats of this one say more.
     fn rate(&self) -> Option<f64> {
-        self.saved
-            .as_ref()
-            .map(|saved| cautious_rate(saved.finding.failures.max(1), saved.finding.runs.max(1)))
+        let finding = &self.saved.as_ref()?.finding;
+        let of_campaign = cautious_rate(finding.failures.max(1), finding.runs.max(1));
+        Some(match finding.repeats.filter(|_| !self.lacks_saved_run) {
+            Some(Repeats { failures: 0, runs }) => of_campaign.min(cautious_rate(1, runs + 1)),
+            Some(Repeats { failures, runs: runs @ REAL_RUNS_MIN.. }) => {
+                cautious_rate(failures, runs)
+            }
+            _ => of_campaign,
+        })
     }
 
     /// The number of runs that a pass needs: as many as would show the unchanged bug with 99 % confidence, and those with

@@ -10,13 +10,14 @@ use toml::Table;
 
 use super::signature::Signature;
 use super::{create_dir, toml_files, unless_damaged, write};
+use crate::campaigns::torture::live::Repeats;
 use crate::runs::store::workload_file;
 use crate::support::format::NewerVersion;
 use crate::support::rng::Seed;
 use crate::workloads::{Expectation, RunSpec};
 
-/// Format version of the table `finding`.
-const VERSION: u32 = 1;
+/// Format version of the table `finding`. One without `repeats` keeps version 1, which earlier releases read.
+const VERSION: u32 = 2;
 
 /// The first and the last line of the file. Most beginnings of a finding are valid workloads without its bug, so only
 /// these lines show that it was cut short. They are comments, since earlier releases refuse unknown fields.
@@ -47,6 +48,9 @@ pub struct Record {
     /// Operations per simulated run.
     pub(super) ops: u64,
     pub counterexample: String,
+    /// How often its own workload has shown it again, which only real nodes leave open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats: Option<Repeats>,
     /// The clients, network and faults of the campaign, with which the bug is searched for again.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub(super) search: Table,
@@ -87,7 +91,8 @@ impl Saved {
         };
 
         let finding = Record {
-            version: VERSION,
+            version: 1,
+            repeats: None,
             signature,
             expect: without_bug(base).name().to_owned(),
             failures: 1,
@@ -98,6 +103,10 @@ impl Saved {
             search,
         };
         Self { workload: workload_file::text(&workload, Some(seed)), finding }
+    }
+
+    pub(super) fn set_repeats(&mut self, repeats: Repeats) {
+        (self.finding.version, self.finding.repeats) = (VERSION, Some(repeats));
     }
 
     pub fn id(&self) -> String {

@@ -130,7 +130,7 @@ pub(super) fn state_faults(workload: &RunSpec) -> BTreeSet<String> {
 }
 
 /// Whether two errors of nodes may be those of one bug. Unlike an identifier, this compares all words of their messages.
-pub(super) fn is_same_crash(one: &str, other: &str) -> bool {
+pub(in crate::campaigns) fn is_same_crash(one: &str, other: &str) -> bool {
     let identity = |error| Crash::in_error(error).map(|it| (all_words(&it.message), it.frame));
     identity(one) == identity(other)
 }

@@ -1,7 +1,7 @@
 //! The row of a run together with its assessment, from which the result of a campaign follows.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use quorate_checker::{Assessment, Conclusion, Verdict};
@@ -37,6 +37,11 @@ pub(super) struct Circumstances {
     /// How often its cluster did not start, and was started again.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) failed_starts: u64,
+    /// How many faults of each kind were seen to take effect on real nodes.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) injected: BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) was_overloaded: bool,
     /// Only real runs have their own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) caveats: Option<Caveats>,
@@ -95,8 +100,7 @@ impl AssessedRow {
             new: Vec::new(),
         };
         let (faults, lost_writes) = (grounds.faults.clone(), grounds.durability.lost_writes);
-        let circumstances =
-            Some(Circumstances { faults, lost_writes, failed_starts: 0, caveats: None });
+        let circumstances = Some(Circumstances { faults, lost_writes, ..Circumstances::default() });
         Self { circumstances, ..row.into() }.assessed(grounds.expectation.clone())
     }
 

@@ -245,6 +245,18 @@ impl Tally {
         self.runs.get(workload).copied().unwrap_or_default()
     }
 
+    /// The number of faults that were seen to take effect on real nodes.
+    #[doc(hidden)]
+    pub fn injected(&self) -> u64 {
+        self.reach.iter().map(|reach| reach.injected).sum()
+    }
+
+    /// The number of inconclusive runs on an overloaded machine.
+    #[doc(hidden)]
+    pub fn overloaded(&self) -> u64 {
+        self.reach.iter().map(|reach| reach.overloaded).sum()
+    }
+
     /// The numbers of the finished trials.
     pub(super) fn numbers(&self) -> &BTreeSet<u64> {
         &self.coverage.trials

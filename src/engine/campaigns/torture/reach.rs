@@ -31,6 +31,10 @@ pub(crate) struct Reach {
     with_losses: u64,
     with_anomalies: u64,
     failed_starts: u64,
+    /// The inconclusive runs on an overloaded machine.
+    pub(super) overloaded: u64,
+    /// Not runs, but the faults that were seen to take effect on real nodes.
+    pub(super) injected: u64,
     pub(crate) caveats: CaveatsOfRuns,
 }
 
@@ -42,6 +46,7 @@ impl Reach {
         let mut faults = known.map_or_else(BTreeSet::new, |known| known.faults.clone());
         let has_unrecorded = known.is_none() && may_have_faults && workload.is_real();
         self.failed_starts += known.map_or(0, |known| known.failed_starts);
+        self.injected += known.map_or(0, |known| known.injected.values().sum());
         self.caveats.add(row);
         if row.is_failure()
             || matches!(assessment.conclusion(), Conclusion::Pass(_) | Conclusion::Violation)
@@ -55,6 +60,7 @@ impl Reach {
             }
         } else {
             self.inconclusive += 1;
+            self.overloaded += u64::from(known.is_some_and(|known| known.was_overloaded));
             // The simulator draws faults at random, also of kinds that the workload does not ask for. Such a fault, or
             // one that has met no operation, is like one that was not drawn.
             if !workload.is_real() {

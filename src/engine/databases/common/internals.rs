@@ -39,6 +39,14 @@ pub struct Internals {
     pub(crate) has_value_sizes: bool,
     /// The most keys that its client can write in one request.
     pub(crate) batch_size_max: usize,
+    /// The read modes in which the leader answers, and confirms that it leads, whichever node a client asks.
+    pub(crate) reads_of_leader: &'static [&'static str],
+    /// What the system calls a key, without its number, such as `the znode /quorate-`.
+    pub(crate) key_prefix: &'static str,
+    /// What its clients create and send, in its own terms and in Markdown.
+    pub(crate) requests: fn(&RealCluster, u16) -> String,
+    /// Settings that make it replace a leader sooner, and the milliseconds that it then takes.
+    pub(crate) short_timeouts: Option<(&'static [(&'static str, &'static str)], u64)>,
     /// How campaigns vary it; `None` if they only vary the workload that they are given.
     pub(crate) campaign: Option<CampaignScale>,
 }
@@ -74,8 +82,10 @@ pub struct ServerSetting {
 /// How large and how quick the runs of a campaign can be.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CampaignScale {
-    /// The factor on the times of faults and runs: about the seconds that a node takes to restart or to fail over.
+    /// The factor on the times of faults and runs: about the seconds that a node takes to restart.
     pub(crate) slowness: u64,
+    /// The milliseconds in which it usually replaces a leader that has gone silent.
+    pub(crate) failover: u64,
     /// The cores that one cluster needs.
     pub(crate) cores: usize,
 }
@@ -101,8 +111,18 @@ impl Internals {
         has_data_per_major: false,
         has_value_sizes: false,
         batch_size_max: 1,
+        reads_of_leader: &[],
+        key_prefix: "key ",
+        requests: |_, _| String::new(),
+        short_timeouts: None,
         campaign: None,
     };
+
+    /// Whether a campaign may give a setting this value by itself.
+    pub(crate) fn may_draw(&self, name: &str, value: &str) -> bool {
+        self.setting(name).is_some_and(|setting| setting.small.contains(&value))
+            || self.short_timeouts.is_some_and(|(settings, _)| settings.contains(&(name, value)))
+    }
 
     /// The setting of the servers that has this name.
     pub(crate) fn setting(&self, name: &str) -> Option<&'static ServerSetting> {

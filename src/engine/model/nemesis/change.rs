@@ -56,6 +56,8 @@ pub enum Change {
     KillWhen {
         nodes: Vec<NodeId>,
         trigger: Trigger,
+        /// The node that shows the trigger instead.
+        watched: Option<NodeId>,
         lose_unsynced: bool,
     },
     /// Shuts nodes down, as an operator does.
@@ -180,7 +182,7 @@ impl Change {
             Self::Kill { nodes: hit, lose_unsynced } => {
                 vec![nodes(hit), ("lose-unsynced", Datum::Bool(*lose_unsynced))]
             }
-            Self::KillWhen { nodes: hit, trigger, lose_unsynced } => {
+            Self::KillWhen { nodes: hit, trigger, lose_unsynced, .. } => {
                 let (field, sign) = trigger.field();
                 let power = ("lose-unsynced", Datum::Bool(*lose_unsynced));
                 vec![nodes(hit), power, (field, Datum::text(sign))]

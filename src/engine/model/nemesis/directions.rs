@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use super::{FaultKind, FaultSchedule};
+use crate::model::protocol::NodeId;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Directions {
@@ -15,12 +16,49 @@ pub struct Directions {
     pub(crate) trigger: Option<Trigger>,
     /// The pattern of the files to damage; `None` for those in which the system keeps checksums.
     pub(crate) files: Option<String>,
+    /// Makes its sequence take turns with the others that have this field.
+    pub(crate) wait_for: Option<WaitFor>,
+    /// The nodes that are drawn first, in this order, as far as they have its role.
+    pub(crate) prefer: Vec<NodeId>,
+    /// Makes all its occurrences alike: they have exactly its times, and draw everything else from this seed.
+    pub(crate) seed: Option<u32>,
 }
 
 impl Directions {
-    pub(crate) const NONE: Self = Self { after: None, role: None, trigger: None, files: None };
-    pub(super) const FOLLOWER: Self =
-        Self { after: None, role: Some(NodeRole::Follower), trigger: None, files: None };
+    pub(crate) const NONE: Self = Self {
+        after: None,
+        role: None,
+        trigger: None,
+        files: None,
+        wait_for: None,
+        prefer: Vec::new(),
+        seed: None,
+    };
+    pub(super) const FOLLOWER: Self = {
+        let mut directions = Self::NONE;
+        directions.role = Some(NodeRole::Follower);
+        directions
+    };
+}
+
+/// What a sequence waits for, once the sequence before it is over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WaitFor {
+    /// A read and a write have succeeded.
+    Service,
+    /// Besides, every node that runs is healthy.
+    Health,
+}
+
+impl WaitFor {
+    pub(crate) const ALL: [Self; 2] = [Self::Service, Self::Health];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Service => "service",
+            Self::Health => "health",
+        }
+    }
 }
 
 /// The event of the previous fault from which the interval of a step counts.
@@ -50,16 +88,28 @@ pub(crate) enum NodeRole {
     Same,
     /// Those that no earlier step has hit.
     Others,
+    /// The leader, and as many more as the targets have.
+    Leader,
+    /// The node from which the first fault's nodes catch up: the leader, or else any other. A trigger watches those nodes.
+    Feeder,
 }
 
 impl NodeRole {
-    pub(crate) const ALL: [Self; 3] = [Self::Follower, Self::Same, Self::Others];
+    pub(crate) const ALL: [Self; 5] =
+        [Self::Follower, Self::Same, Self::Others, Self::Leader, Self::Feeder];
+
+    /// Whether it refers to an earlier fault of its sequence.
+    pub(crate) fn is_relative(self) -> bool {
+        matches!(self, Self::Same | Self::Others | Self::Feeder)
+    }
 
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Follower => "follower",
             Self::Same => "same",
             Self::Others => "others",
+            Self::Leader => "leader",
+            Self::Feeder => "feeder",
         }
     }
 }
@@ -116,9 +166,17 @@ pub(crate) enum Cause {
 
 /// Removes a fault. If it began a sequence, the next step does so instead.
 pub(crate) fn remove_fault(faults: &mut Vec<FaultSchedule>, index: usize) {
-    let began_sequence = faults.remove(index).directions.after.is_none();
-    if began_sequence && let Some(next) = faults.get_mut(index) {
-        next.directions.after = None;
-        next.directions.role.take_if(|role| *role != NodeRole::Follower);
+    let removed = faults.remove(index).directions;
+    if removed.after.is_none()
+        && let Some(next) = faults.get_mut(index)
+        && next.directions.after.take().is_some()
+    {
+        next.directions.wait_for = removed.wait_for;
+        next.directions.role.take_if(|role| role.is_relative());
     }
+}
+
+/// Each first fault with its later steps.
+pub(crate) fn sequences(faults: &[FaultSchedule]) -> impl Iterator<Item = &[FaultSchedule]> {
+    faults.chunk_by(|_, next| next.directions.after.is_some())
 }

@@ -4,7 +4,7 @@ use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
 use super::change::{Change, Damage, DamageKind, Link, MessageAction, Staleness};
-use super::directions::Directions;
+use super::directions::{Directions, NodeRole};
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::Rng;
 use crate::support::sort::StableSort as _;
@@ -101,6 +101,8 @@ pub(crate) struct Draw<'a> {
     pub(super) directions: &'a Directions,
     /// The only nodes that may be affected; `None` for all.
     pub(super) candidates: Option<NodeSet>,
+    /// The node that catches up, if the fault hits the one that feeds it.
+    pub(super) fed: Option<NodeId>,
     /// The targets drawn.
     pub(super) drawn: Targets,
     /// The nodes drawn.
@@ -148,6 +150,9 @@ impl Draw<'_> {
     ) -> (Vec<NodeId>, usize) {
         let mut nodes: Vec<NodeId> = (0..self.config.n).collect();
         nodes.shuffle(self.rng);
+        for preferred in self.directions.prefer.iter().rev() {
+            nodes.stable_sort_by_key(|node| node != preferred);
+        }
         nodes.stable_sort_by_key(|node| (self.last.contains(*node), Some(*node) != self.first));
         let is_able = |targets: &Targets| {
             let mut nodes = nodes.clone();
@@ -157,7 +162,9 @@ impl Draw<'_> {
         let able: Vec<Targets> = self.targets.iter().copied().filter(is_able).collect();
         let choices = if able.is_empty() { self.targets } else { &able };
         self.drawn = *choices.choose(self.rng).expect("a fault has targets");
-        if self.drawn == Targets::Leader {
+        if self.drawn == Targets::Leader
+            || matches!(self.directions.role, Some(NodeRole::Leader | NodeRole::Feeder))
+        {
             let leader = (self.leader)();
             nodes.stable_sort_by_key(|node| Some(*node) != leader);
         }

@@ -7,18 +7,22 @@ mod draw;
 mod earlier;
 mod event;
 mod faults;
+mod record;
 mod schedule;
 mod words;
 
 pub use change::Change;
 pub(crate) use change::{Damage, DamageKind, Maintenance};
 pub use change::{Link, MessageAction, Staleness};
-pub(crate) use directions::{After, Cause, Directions, Moment, NodeRole, Trigger, remove_fault};
+pub(crate) use directions::{
+    After, Cause, Directions, Moment, NodeRole, Trigger, WaitFor, remove_fault, sequences,
+};
 pub use draw::Targets;
 pub use earlier::FaultAction;
 pub(crate) use event::{Comeback, StoreEvent};
 pub use faults::NodeKind;
 pub use faults::{FaultKind, FaultSetting, Part, SettingUnit};
 
+pub(crate) use record::{Occurrence, Recording, recorded};
 pub(crate) use schedule::{Fault, FaultSchedule, Nemesis};
 pub(crate) use words::targets_in_words;

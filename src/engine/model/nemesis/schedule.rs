@@ -9,6 +9,7 @@ use super::change::{Change, Link};
 use super::directions::{After, Directions, NodeRole};
 use super::draw::{Draw, Targets};
 use super::faults::{FaultKind, Rolling};
+use super::record::{Drawn, Occurrence};
 use crate::model::protocol::{Configuration, NodeId, NodeSet};
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{Nanos, SECOND};
@@ -83,6 +84,8 @@ impl Fault {
 pub(crate) struct Nemesis {
     config: Configuration,
     plans: Vec<Plan>,
+    /// The plan whose fault began last.
+    latest: usize,
 }
 
 #[derive(Debug, Clone)]
@@ -111,12 +114,29 @@ struct Plan {
     hit: NodeSet,
     /// Whether its first fault hits the leader, if that is among its targets.
     begins_with_leader: bool,
+    /// Whether its sequence takes turns with others.
+    takes_turns: bool,
+    /// What was drawn for its last fault.
+    drawn: Drawn,
 }
 
 impl Plan {
     /// Draws a duration from 50 % to 150 % of `mean`.
     fn spread(&mut self, mean: Nanos) -> Nanos {
+        if self.schedule.directions.seed.is_some() {
+            return mean;
+        }
         mean / 2 + self.rng.random_range(0..=mean)
+    }
+
+    /// Draws the time before its next fault.
+    fn interval(&mut self) -> Nanos {
+        self.drawn.interval = self.spread(self.schedule.interval);
+        self.drawn.interval
+    }
+
+    fn begins_turn(&self) -> bool {
+        self.schedule.directions.wait_for.is_some()
     }
 
     /// How it follows the plan before it; `None` unless it is a later step of a sequence.
@@ -138,12 +158,23 @@ impl Plan {
     ) -> Option<NodeSet> {
         let kind = self.schedule.kind;
         if kind.rolling.is_some() {
-            return Some([(self.count % u64::from(n)) as NodeId].into_iter().collect());
+            let next = self.schedule.directions.prefer.first().copied();
+            return Some(
+                [next.unwrap_or((self.count % u64::from(n)) as NodeId)].into_iter().collect(),
+            );
         }
         let with_role = self.schedule.directions.role.map(|role| match role {
             NodeRole::Follower => {
-                leader().map_or(NodeSet::first(n), |leader| NodeSet::first(n).without(leader))
+                // A leader that returns empty at once may help to elect a node that lags.
+                let is_risky = self.takes_turns && *kind == FaultKind::WIPE;
+                leader().map_or(NodeSet::first(if is_risky { 0 } else { n }), |leader| {
+                    NodeSet::first(n).without(leader)
+                })
             }
+            NodeRole::Leader => NodeSet::first(n),
+            NodeRole::Feeder => (0..n)
+                .filter(|node| earlier.first().is_none_or(|hit| !hit.contains(*node)))
+                .collect(),
             NodeRole::Same => earlier.first().copied().unwrap_or(NodeSet::EMPTY),
             NodeRole::Others => {
                 (0..n).filter(|node| !earlier.iter().any(|hit| hit.contains(*node))).collect()
@@ -170,9 +201,17 @@ impl Plan {
             self.begins_with_leader && self.count == 0 && targets.contains(&Targets::Leader);
         let targets: &[Targets] = if is_aimed { &[Targets::Leader] } else { targets };
         let (drawn, last) = (targets[0], self.crashed);
-        let (rng, value) = (&mut self.rng, *value);
+        // With a seed of its own, an occurrence can be repeated without those before it.
+        self.drawn.seed =
+            self.schedule.directions.seed.or_else(|| self.takes_turns.then(|| self.rng.random()));
+        let mut own = self.drawn.seed.map(|seed| Seed(seed.into()).fork("fault"));
+        let (rng, value) = (own.as_mut().unwrap_or(&mut self.rng), *value);
         let first = self.link.map(|(from, to)| if rng.random_ratio(1, 2) { from } else { to });
         let (directions, hit) = (&self.schedule.directions, NodeSet::EMPTY);
+        let fed = earlier
+            .first()
+            .filter(|_| directions.role == Some(NodeRole::Feeder))
+            .and_then(|hit| hit.iter().next());
         let mut draw = Draw {
             config,
             rng,
@@ -183,6 +222,7 @@ impl Plan {
             value,
             directions,
             candidates,
+            fed,
             drawn,
             hit,
         };
@@ -199,6 +239,11 @@ impl Plan {
         if kind.damages_files {
             // A write that follows may make a node notice a gap, and repair it by chance.
             self.after().is_none() && self.crashed.is_empty()
+        } else if self.begins_turn() {
+            is_crash
+                && self.crashed.is_empty()
+                && *targets == [Targets::All]
+                && self.schedule.directions.trigger.is_none()
         } else if self.schedule.directions != Directions::NONE {
             false
         } else if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
@@ -212,15 +257,19 @@ impl Plan {
 impl Nemesis {
     /// Creates the schedules for a cluster.
     pub(crate) fn new(schedules: &[FaultSchedule], config: &Configuration, seed: Seed) -> Self {
+        let first_turn = schedules.iter().position(|it| it.directions.wait_for.is_some());
+        let mut takes_turns = false;
         let plan = |(i, schedule): (usize, &FaultSchedule)| {
+            let Directions { after, wait_for, .. } = schedule.directions;
+            takes_turns = wait_for.is_some() || takes_turns && after.is_some();
             let name = format!("nemesis/{i}/{}", schedule.kind.name);
             let mut plan = Plan {
                 schedule: schedule.clone(),
                 rng: seed.fork(&name),
                 next_at: 0,
                 held_until: 0,
-                // Only the step before it may start a later step.
-                has_begun: schedule.directions.after.is_some(),
+                // Only the one before it may start a later step, or a later turn.
+                has_begun: after.is_some() || takes_turns && first_turn != Some(i),
                 needs_message: schedule.at_message,
                 link: None,
                 is_replaced: false,
@@ -229,11 +278,17 @@ impl Nemesis {
                 count: 0,
                 hit: NodeSet::EMPTY,
                 begins_with_leader: false,
+                takes_turns,
+                drawn: Drawn::default(),
             };
-            plan.next_at = if plan.has_begun { NEVER } else { plan.spread(schedule.interval) };
+            plan.next_at = if plan.has_begun { NEVER } else { plan.interval() };
             plan
         };
-        Self { config: config.clone(), plans: schedules.iter().enumerate().map(plan).collect() }
+        Self {
+            config: config.clone(),
+            plans: schedules.iter().enumerate().map(plan).collect(),
+            latest: 0,
+        }
     }
 
     /// For a run with so few faults that chance might spare the leader.
@@ -289,7 +344,8 @@ impl Nemesis {
         } else {
             let fault = plan.draw(&self.config, &earlier, leader);
             plan.undo = fault.undo();
-            plan.next_at = at + plan.spread(plan.schedule.duration).max(1);
+            plan.drawn.duration = plan.spread(plan.schedule.duration).max(1);
+            (plan.next_at, self.latest) = (at + plan.drawn.duration, index);
             fault
         };
         (plan.needs_message, plan.link) = (plan.schedule.at_message, None);
@@ -315,12 +371,51 @@ impl Nemesis {
             index + 1
         } else if !is_finished && self.plans[sequence.clone()].iter().all(|it| it.next_at == NEVER)
         {
-            sequence.start
+            self.turn_after(sequence.start)
         } else {
             return;
         };
         let plan = &mut self.plans[next];
-        plan.next_at = at + plan.spread(plan.schedule.interval).max(1);
+        plan.next_at = at + plan.interval().max(1);
+    }
+
+    /// The plan that begins next once the sequence of this one is over.
+    fn turn_after(&self, first: usize) -> usize {
+        let mut later = (first + 1..self.plans.len()).chain(0..first);
+        later
+            .find(|next| self.plans[first].begins_turn() && self.plans[*next].begins_turn())
+            .unwrap_or(first)
+    }
+
+    /// Whether some sequence has not finished its first turn.
+    pub(crate) fn has_turn_left(&self) -> bool {
+        self.plans
+            .iter()
+            .any(|plan| plan.takes_turns && plan.count <= u64::from(plan.undo.is_some()))
+    }
+
+    /// Ends the maintenance that holds up other turns, once it has lasted for `least`.
+    pub(crate) fn end_maintenance(&mut self, least: Nanos, now: Nanos) {
+        for plan in &mut self.plans {
+            if plan.takes_turns
+                && plan.undo.is_some()
+                && plan.schedule.kind.maintenance.is_some()
+                && now + plan.drawn.duration >= plan.next_at + least
+            {
+                plan.next_at = plan.next_at.min(now);
+            }
+        }
+    }
+
+    /// The fault that has just begun, while this node led.
+    pub(crate) fn occurrence(
+        &self,
+        fault: &Fault,
+        at: Nanos,
+        leader: Option<NodeId>,
+    ) -> Occurrence {
+        let Plan { drawn, hit, .. } = self.plans[self.latest];
+        Occurrence { place: self.latest, at, targets: fault.targets, hit, leader, drawn }
     }
 
     /// Moves the ends of the active faults of this kind forward to `now`.
@@ -329,11 +424,6 @@ impl Nemesis {
         {
             plan.next_at = plan.next_at.min(now);
         }
-    }
-
-    /// Whether a crash is waiting for its moment.
-    pub(crate) fn has_timed_kill(&self) -> bool {
-        self.plans.iter().any(Plan::is_timed_kill)
     }
 
     /// Ends the timed crashes that have struck all their nodes.
@@ -435,202 +525,16 @@ impl Nemesis {
             // Its role may have left no node to damage, and fewer than three nodes have no minority to crash.
             plan.crashed = NodeSet::first(config.n);
         }
+        if plan.takes_turns {
+            // A recorded schedule has each of its faults many times.
+            self.plans
+                .iter_mut()
+                .filter(|plan| plan.takes_turns)
+                .for_each(|plan| plan.crashed = NodeSet::first(config.n));
+        }
         Some(fault)
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-    use crate::model::protocol::Protocol;
-    use crate::support::time::MILLISECOND;
-
-    #[test]
-    fn the_steps_of_a_sequence_keep_their_order_and_their_roles() {
-        let step = |kind: &'static FaultKind, after, role| FaultSchedule {
-            kind,
-            directions: Directions { after, role: Some(role), ..Directions::NONE },
-            targets: vec![Targets::One],
-            value: 0,
-            interval: MILLISECOND,
-            duration: 100 * MILLISECOND,
-            at_message: false,
-        };
-        let sequence = [
-            step(&FaultKind::PAUSE, None, NodeRole::Follower),
-            step(&FaultKind::CRASH, Some(After::End), NodeRole::Same),
-            step(&FaultKind::COMPACT, Some(After::Start), NodeRole::Others),
-        ];
-        for (seed, n) in (0..200).zip((2..=5).cycle()) {
-            let config = Configuration::new(Protocol::Abd, n, n, n);
-            let mut nemesis = Nemesis::new(&sequence, &config, Seed(seed));
-            for leader in (0..n).cycle().take(10) {
-                let mut next = || nemesis.take_next(&mut || Some(leader)).unwrap().1;
-                let round: Vec<Fault> = (0..6).map(|_| next()).collect();
-                let [
-                    Change::Pause(paused),
-                    Change::Resume(_),
-                    Change::Kill { nodes, .. },
-                    Change::Maintain(asked, _),
-                ] = [0, 1, 2, 3].map(|step| &round[step].change)
-                else {
-                    panic!("{round:?}");
-                };
-                assert!(paused != &[leader] && nodes == paused && asked != paused, "{round:?}");
-                assert!(round[4].is_end && round[5].is_end, "{round:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn every_fault_ends_and_schedules_are_independent() {
-        let schedule = |kind: &'static FaultKind, interval, duration| FaultSchedule {
-            directions: kind.directions.clone(),
-            kind,
-            targets: Targets::of(kind.usual, false, false),
-            value: 1,
-            interval: interval * MILLISECOND,
-            duration: duration * MILLISECOND,
-            at_message: false,
-        };
-        let partition = schedule(&FaultKind::PARTITION, 100, 50);
-        let crash = schedule(&FaultKind::CRASH, 70, 30);
-        let run = |schedules: &[FaultSchedule]| {
-            let config = Configuration::new(Protocol::Abd, 5, 3, 3);
-            let mut nemesis = Nemesis::new(schedules, &config, Seed(7));
-            let mut faults = Vec::new();
-            while nemesis.next_at().is_some_and(|at| at < 10 * SECOND) {
-                faults.extend(nemesis.take_next(&mut || None));
-            }
-            faults.extend(nemesis.stop().into_iter().map(|fault| (10 * SECOND, fault)));
-            faults
-        };
-        let of = |faults: &[(Nanos, Fault)], kind: &FaultKind| -> Vec<(Nanos, Fault)> {
-            faults.iter().filter(|(_, fault)| fault.kind == kind).cloned().collect()
-        };
-        let both = run(&[partition.clone(), crash]);
-        assert!(both.is_sorted_by_key(|(at, _)| *at));
-        assert_eq!(of(&both, &FaultKind::PARTITION), run(&[partition]));
-        for kind in [&FaultKind::PARTITION, &FaultKind::CRASH] {
-            let faults = of(&both, kind);
-            assert!(faults.len() > 50);
-            for pair in faults.chunks(2) {
-                assert_eq!(pair[0].1.undo().as_ref(), Some(&pair[1].1));
-            }
-        }
-        let crashed: BTreeSet<_> =
-            of(&both, &FaultKind::CRASH).iter().map(|f| format!("{:?}", f.1)).collect();
-        assert!(crashed.len() > 10, "always the same nodes");
-    }
-
-    #[test]
-    fn faults_wait_for_a_message_and_affect_its_nodes() {
-        const KINDS: &[&str] = &["request-vote", "vote-granted"];
-        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
-        let (interval, duration) = (0, MILLISECOND);
-        let schedule = FaultSchedule {
-            directions: kind.directions.clone(),
-            kind,
-            targets,
-            value: 0,
-            interval,
-            duration,
-            at_message: true,
-        };
-        let config = Configuration::new(Protocol::Raft, 5, 3, 3);
-        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
-        let (mut crashed, mut awaited) = (BTreeSet::new(), BTreeSet::new());
-        for round in 1..=40 {
-            let due = nemesis.next_at().expect("there is always a next fault");
-            awaited.extend(nemesis.message_to_await(KINDS));
-            assert!(nemesis.next_at() > Some(due), "it does not wait");
-            let now = round * SECOND;
-            nemesis.message_arrived(now, (2, 4));
-            // Each fault but the first replaces the one before.
-            for is_end in [true, false].into_iter().skip(usize::from(round == 1)) {
-                assert_eq!(nemesis.message_to_await(KINDS), None, "the message has arrived");
-                let (at, fault) = nemesis.take_next(&mut || None).expect("a fault is due");
-                assert_eq!((at, fault.is_end), (now, is_end));
-                crashed.extend(fault.change.down().to_vec());
-            }
-        }
-        assert_eq!(crashed, BTreeSet::from([2, 4]));
-        assert_eq!(awaited, KINDS.iter().copied().collect::<BTreeSet<_>>());
-    }
-
-    #[test]
-    fn slow_faults_leave_time_for_operations() {
-        let (kind, targets) = (&FaultKind::CRASH, vec![Targets::One]);
-        let schedule = FaultSchedule {
-            directions: kind.directions.clone(),
-            kind,
-            targets,
-            value: 0,
-            interval: 9,
-            duration: 9,
-            at_message: false,
-        };
-        let config = Configuration::new(Protocol::Abd, 3, 2, 2);
-        let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
-        for (now, is_due) in [(SECOND, true), (3 * SECOND, false)] {
-            nemesis.postpone_overdue(now);
-            assert_eq!(nemesis.next_at() <= Some(now), is_due);
-        }
-    }
-
-    #[test]
-    fn the_final_crashes_end_for_all_targets_and_cluster_sizes() {
-        for (kind, n) in FaultKind::KINDS.iter().flat_map(|kind| (1..=7).map(|n| (*kind, n))) {
-            let config = Configuration::new(Protocol::Abd, n, n, n);
-            for subset in 1..1_u64 << kind.targets.len() {
-                let chosen = kind.targets.iter().enumerate().filter(|(i, _)| subset >> i & 1 == 1);
-                let targets = chosen.map(|(_, targets)| *targets).collect();
-                let (value, at_message) = (0, false);
-                let schedules = [FaultSchedule {
-                    directions: kind.directions.clone(),
-                    kind,
-                    targets,
-                    value,
-                    interval: 1,
-                    duration: 1,
-                    at_message,
-                }];
-                let mut nemesis = Nemesis::new(&schedules, &config, Seed(subset));
-                let mut crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(0)));
-                assert_eq!(crashes.nth(n.into()), None, "{n} nodes: {schedules:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn every_node_crashes_after_the_last_operation() {
-        let nodes = |kind: &'static FaultKind, targets: &[Targets]| {
-            let targets = targets.to_vec();
-            let (value, at_message) = (0, false);
-            let schedule = FaultSchedule {
-                directions: kind.directions.clone(),
-                kind,
-                targets,
-                value,
-                interval: 1,
-                duration: 1,
-                at_message,
-            };
-            let config = Configuration::new(Protocol::Abd, 5, 3, 3);
-            let mut nemesis = Nemesis::new(&[schedule], &config, Seed(7));
-            let crashes = std::iter::from_fn(|| nemesis.take_final_crash(&mut || Some(3)));
-            crashes.map(|crash| crash.change.down().to_vec()).collect::<Vec<_>>()
-        };
-        let mut each = nodes(&FaultKind::CRASH, &[Targets::One]);
-        each.sort_unstable();
-        assert_eq!(each, [[0], [1], [2], [3], [4]]);
-        let all = [vec![0, 1, 2, 3, 4]];
-        assert_eq!(nodes(&FaultKind::CRASH, &[Targets::One, Targets::All, Targets::Leader]), all);
-        assert_eq!(nodes(&FaultKind::CRASH, &[Targets::Leader]), [[3]]);
-        assert_eq!(nodes(&FaultKind::WIPE, &[Targets::One, Targets::All]), all);
-        assert!(nodes(&FaultKind::WIPE, &[Targets::Minority]).is_empty());
-        assert!(nodes(&FaultKind::PAUSE, &[Targets::One]).is_empty());
-    }
-}
+mod tests;

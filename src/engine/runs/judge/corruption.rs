@@ -69,7 +69,7 @@ fn name(workload: &RunSpec, node: NodeId) -> &str {
 
 fn diverged(
     workload: &RunSpec,
-    Divergence { nodes, position, differences }: &Divergence,
+    Divergence { nodes, position, differences, others }: &Divergence,
 ) -> Corruption {
     let [one, other] = nodes.map(|node| name(workload, node));
     let mut story = vec![format!(
@@ -77,9 +77,17 @@ fn diverged(
          same data. They have {}.",
         counted(differences.len() as u64, "difference")
     )];
-    for (what, values) in differences.iter().take(SHOWN_MAX) {
+    for (place, (what, values)) in differences.iter().enumerate().take(SHOWN_MAX) {
         let [here, there] = values.each_ref().map(|value| value.as_deref().unwrap_or("nothing"));
-        story.push(format!("For {what}, {one} has {here}, and {other} has {there}."));
+        let mut line = format!("For {what}, {one} has {here}, and {other} has {there}.");
+        for (node, values) in others {
+            line += &format!(
+                " {} has {}.",
+                name(workload, *node),
+                values[place].as_deref().unwrap_or("nothing")
+            );
+        }
+        story.push(line);
     }
     Corruption::new(DIVERGED, format!("the replicas of {one} and {other} have diverged"), story)
 }

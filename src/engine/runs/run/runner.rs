@@ -348,11 +348,7 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
         if let Some(link) = self.world.take_awaited() {
             self.nemesis.message_arrived(now, link);
         }
-        if self.nemesis.has_timed_kill()
-            && let Some(servers) = self.world.servers()
-        {
-            self.nemesis.end_timed_kills(servers.struck(), now);
-        }
+        self.end_finished_faults(now);
         if self.hold_back(now) {
             return Ok(true);
         }
@@ -364,7 +360,15 @@ impl<'f, W: DerefMut<Target: World>> Runner<'f, W> {
             return Ok(true);
         }
         let fault = self.nemesis.take_next(&mut || self.world.leader());
-        fault.map_or(Ok(()), |(_, fault)| self.apply(&fault))?;
+        if let Some((_, fault)) = fault {
+            if !fault.is_end
+                && let Some(servers) = self.world.servers()
+            {
+                let occurrence = self.nemesis.occurrence(&fault, now, servers.latest_leader());
+                self.world.note_occurrence(occurrence);
+            }
+            self.apply(&fault)?;
+        }
         self.nemesis.postpone_overdue(self.world.now());
         Ok(true)
     }

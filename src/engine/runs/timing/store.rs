@@ -119,6 +119,8 @@ pub struct Divergence {
     pub(crate) position: String,
     /// What differs, with its value on each node.
     pub(crate) differences: BTreeMap<String, [Option<String>; 2]>,
+    /// What each further replica at that position has, in the order of the differences.
+    pub(crate) others: Vec<(NodeId, Vec<Option<String>>)>,
 }
 
 impl Divergence {

@@ -10,6 +10,7 @@ mod maintenance;
 mod members;
 mod own_server;
 mod reconfiguration;
+mod setup;
 mod slow_disks;
 mod trigger;
 mod upkeep;
@@ -53,8 +54,9 @@ use crate::model::nemesis::{Change, Link, Maintenance};
 use crate::model::promise::Hazards;
 use crate::model::protocol::{NodeId, NodeSet};
 use crate::support::process::{Process, Signal, Supervisor, signal_descendants};
+use crate::support::sort::StableSort as _;
 use crate::worlds::each;
-use crate::worlds::servers::Servers;
+use crate::worlds::servers::{Servers, Setup};
 use crate::worlds::sim::NetworkSettings;
 
 /// Timeout of a health check.
@@ -125,6 +127,7 @@ struct Node {
     /// The part of them that may still announce an election.
     elections: Option<LogTail>,
     joining: Option<Joining>,
+    setup: Setup,
 }
 
 impl Node {
@@ -283,6 +286,9 @@ impl Installed {
         }
         let (members, position) = (self.cluster_to_start(id), self.members.position(id));
         let services = self.starter().services(&members, position, start).map_err(cannot)?;
+        if start == Start::First {
+            self.nodes[usize::from(id)].setup = setup::of(self.cluster.node(id), &services);
+        }
         let only = services.len() == 1;
         for Service { name: service, command } in services {
             let log = if only { format!("{name}.log") } else { format!("{name}-{service}.log") };
@@ -423,9 +429,9 @@ impl Installed {
 impl Hosts for Installed {
     fn apply_special(&mut self, change: &Change) -> Result<bool, LiveError> {
         Ok(match change {
-            Change::KillWhen { nodes, trigger, lose_unsynced } => {
-                each(nodes, |id| self.kill_when(*id, trigger.clone(), *lose_unsynced))
-            }
+            Change::KillWhen { nodes, trigger, watched, lose_unsynced } => each(nodes, |id| {
+                self.kill_when(*id, (watched.unwrap_or(*id), trigger.clone()), *lose_unsynced)
+            }),
             Change::Stop(nodes) => each(nodes, |id| self.shut_down(*id)),
             Change::Upgrade(nodes) => each(nodes, |id| self.upgrade(*id)),
             Change::Damage(nodes, damage) => {
@@ -625,7 +631,16 @@ impl Hosts for Installed {
             // The run must not wait for a script.
             return self.follow_leaders().and(self.leaders.latest());
         }
-        self.members.at(leader(self.real.system, &self.members.cluster(), &self.health_checks)?)
+        // Clients begin no operation meanwhile, so a node that cannot answer is not asked.
+        let can_answer = |position: &NodeId| {
+            self.members.at(*position).is_some_and(|id| {
+                self.nodes[usize::from(id)].running.iter().any(|it| !it.is_paused())
+            })
+        };
+        let cluster = self.members.cluster();
+        let mut asked: Vec<NodeId> = cluster.ids().filter(can_answer).collect();
+        asked.stable_sort_by_key(|position| self.members.at(*position) != self.leaders.latest());
+        self.members.at(leader_among(asked, self.real.system, &cluster, &self.health_checks)?)
     }
 
     fn leaders(&mut self) -> Option<NodeSet> {
@@ -655,8 +670,17 @@ pub(super) fn leader(
     cluster: &Arc<Cluster>,
     health_checks: &Background,
 ) -> Option<NodeId> {
+    leader_among(cluster.ids(), system, cluster, health_checks)
+}
+
+fn leader_among(
+    nodes: impl IntoIterator<Item = NodeId>,
+    system: &System,
+    cluster: &Arc<Cluster>,
+    health_checks: &Background,
+) -> Option<NodeId> {
     let ask = |id| (id, health_checks.answer(system.db.health(cluster, id), MAX_WAIT));
-    let asked: Vec<_> = cluster.ids().map(ask).collect();
+    let asked: Vec<_> = nodes.into_iter().map(ask).collect();
     let leads = |answer: Result<Result<Role, String>, _>| answer == Ok(Ok(Role::Leader));
     asked.into_iter().find(|(_, told)| leads(told.recv())).map(|(id, _)| id)
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use super::scenarios::Machine;
+use super::stage::Machine;
 use crate::cluster::spec::Observed;
 use crate::databases::own::functions::DELETE;
 use crate::model::generator::{Mix, Pace, interval_of_rate};
@@ -16,7 +16,6 @@ use crate::model::protocol::promise::Condition;
 use crate::support::rng::{Rng, Seed};
 use crate::support::time::{SECOND, exact_duration};
 use crate::workloads::{Aspect, RunSpec};
-use crate::worlds::live::can_skew_clocks;
 
 /// Every so many turns, a run has one of the scenarios that all systems share, on a cluster of its own.
 const COMMON_EVERY: u64 = 25;
@@ -128,7 +127,7 @@ pub(super) fn draw(
     };
     let is_possible = |(_, steps): &(&str, &str)| {
         (machine.has_own_disks || !steps.contains("power-failure"))
-            && (can_skew_clocks() || !steps.contains("skew"))
+            && (machine.can_skew_clocks || !steps.contains("skew"))
     };
     // Weak levels do not survive some events, and the user may have fixed those levels.
     let mut choices = [own, QUICK[0]]

@@ -3,7 +3,13 @@
 //! A seed does not determine such a run, so the store keeps more than its row: `runs/SEED/` has the variant of the
 //! workload and its near misses and, unless all was well, all other files of a run.
 
+mod affected;
+mod corpus;
+mod coverage;
 mod election;
+mod folder;
+mod grammar;
+mod issue;
 mod leaderless;
 mod near;
 mod offered;
@@ -11,33 +17,38 @@ mod run;
 mod scenarios;
 mod scope;
 mod shrink;
+mod stage;
 mod swarm;
+mod throttle;
+mod trials;
 mod variant;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::channel;
-use std::thread;
 
 use anyhow::{Context, Result};
 use quorate_checker::Cancel;
 use rand::seq::IndexedRandom as _;
 use rustc_hash::FxHashSet;
 
+pub use corpus::pass_on_schedules;
 pub(in crate::campaigns) use election::Election;
+pub use folder::ISSUE;
+pub(in crate::campaigns) use folder::add_reproduction;
 pub use near::NearMisses;
 pub use scope::Scope;
+pub use shrink::Repeats;
+pub use trials::Limits;
 
+use self::corpus::Recipe;
+use self::coverage::Coverage;
 use super::trial::{SEPARATOR, evidence_of};
 use super::{AssessedRow, CampaignStore, Group, Plan, Row, Tally};
 use crate::runs::store::{RunDir, workload_file};
 use crate::support::rng::Seed;
-use crate::support::text::warn_once;
-use crate::workloads::{Aspect, File, RunSpec};
+use crate::workloads::{File, RunSpec};
 use crate::worlds::Target;
-use crate::worlds::live::{
-    ClusterSlot, LOGS, LiveError, MERGED_LOG, MESSAGE_LOG, can_slow_disks, has_own_mounts,
-};
+use crate::worlds::live::{LOGS, MERGED_LOG, MESSAGE_LOG};
 
 /// Finding: a node exited by itself, or violated the protocol of its interface.
 pub const NODE_FAILURE: &str = "node-failure";
@@ -54,7 +65,7 @@ pub struct LiveCampaign {
     pub program: PathBuf,
     /// Number of parallel runs; see `can_run_in_parallel`.
     pub jobs: usize,
-    /// Whether near misses steer later runs. If not, runs are independent of each other.
+    /// Whether near misses and the logs of servers steer later runs. If not, runs are independent of each other.
     pub is_steered: bool,
     /// Drops the runs in progress.
     pub cancel: Cancel,
@@ -64,6 +75,8 @@ pub struct LiveCampaign {
 pub(in crate::campaigns) struct Finished {
     pub(in crate::campaigns) row: AssessedRow,
     covered: FxHashSet<u64>,
+    /// What its servers have logged.
+    logged: Coverage,
     /// Whether it went on to its end.
     is_complete: bool,
     /// The counterexample, or what a node did wrong; empty if there is neither.
@@ -116,125 +129,12 @@ impl LiveCampaign {
             plan,
             store,
             rows,
-            &|_| true,
+            Limits { goes_on: &|_| true, deadline: None },
             watch,
         )
     }
 
-    /// Like [`Self::run_plan`], with the tally of these rows. Further trials only begin while `goes_on` says so.
-    #[doc(hidden)]
-    pub fn continue_from(
-        &self,
-        mut tally: Tally,
-        plan: &Plan,
-        store: &mut CampaignStore,
-        rows: &mut Vec<Row>,
-        goes_on: &dyn Fn(&Tally) -> bool,
-        watch: &mut dyn FnMut(&Tally),
-    ) -> Result<Tally> {
-        let done = tally.numbers().clone();
-        let mut left = plan.trials().filter(|trial| !done.contains(trial));
-        let (sender, results) = channel();
-        let mut elections: Vec<Option<Election>> = vec![None; plan.workloads.len()];
-        let mut idle: Vec<_> = (1..=self.jobs)
-            .rev()
-            .map(|job| ClusterSlot::new(store.file(&format!("clusters/{job}"))))
-            .collect();
-        thread::scope(|scope| {
-            let mut running = 0;
-            loop {
-                while running < self.jobs
-                    && !self.cancel.is_requested()
-                    && goes_on(&tally)
-                    && let Some(trial) = left.next()
-                {
-                    let (workload, seed) = plan.trial(trial);
-                    let election = match &mut elections[workload] {
-                        Some(election) => *election,
-                        // Independent runs are those of a calibration, which times them.
-                        _ if !self.is_steered => Election::default(),
-                        unknown => {
-                            let dir = store.file("runs/election");
-                            let measured = self.measure_election(&plan.workloads[workload], &dir);
-                            *unknown.insert(
-                                measured.with_context(|| {
-                                    format!("the run in {} failed", dir.display())
-                                })?,
-                            )
-                        }
-                    };
-                    let drawn = self.draw(plan, (trial, election), store, rows)?;
-                    let (sender, dir) = (sender.clone(), run_dir(store, seed));
-                    let has_started = rows.iter().any(|row| row.workload == workload);
-                    let slot = idle.pop().expect("each job has a slot");
-                    scope.spawn(move || {
-                        let run = || self.run_trial(plan, trial, drawn, (&dir, &slot), has_started);
-                        let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
-                        let _ = sender.send((trial, workload, result, slot));
-                    });
-                    running += 1;
-                }
-                if running == 0 {
-                    tally.sort();
-                    return Ok(tally);
-                }
-                let (trial, workload, result, slot) = results.recv()?;
-                idle.push(slot);
-                running -= 1;
-                let result = result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-                let Some(Finished { mut row, covered, evidence, .. }) = result? else { continue };
-                row.row = Row { trial, workload, new: tally.new_in(trial, &covered), ..row.row };
-                keep(store, &plan.workloads[workload], &row, &evidence)?;
-                tally.add(&row, &plan.workloads);
-                rows.push(row.row);
-                watch(&tally);
-            }
-        })
-    }
-
-    /// Runs the variant of a trial. `has_started` says whether a cluster of its workload has started before.
-    fn run_trial(
-        &self,
-        plan: &Plan,
-        trial: u64,
-        mut variant: RunSpec,
-        (dir, slot): (&Path, &ClusterSlot),
-        has_started: bool,
-    ) -> Result<Option<Finished>> {
-        let (place, seed) = plan.trial(trial);
-        let base = &plan.workloads[place];
-        let mut run = self.run_keeping(slot, &variant, seed, dir);
-        let lacks_read_mode =
-            variant.real().is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());
-        match run.as_ref().err().and_then(|error| error.downcast_ref()) {
-            Some(LiveError::Unprepared { why, .. })
-                if lacks_read_mode && base.varied.contains(&Aspect::Read) =>
-            {
-                warn_once(&format!("runs go without a mode: {why}"));
-                let mut fixed = base.clone();
-                fixed.vary(base.varied.iter().copied().filter(|it| *it != Aspect::Read).collect());
-                variant = draw_varied(plan, &fixed, (trial, Election::default()));
-                let _ = fs::remove_dir_all(dir);
-                run = self.run_keeping(slot, &variant, seed, dir);
-            }
-            // One slow start must not end a night of runs.
-            Some(error) if has_started => {
-                tracing::warn!(
-                    "the cluster for seed {seed} did not start, and is started again: {error}"
-                );
-                run = self.run_keeping(slot, &variant, seed, dir);
-                if let Ok(Some(Finished { row, .. })) = &mut run {
-                    row.circumstances.get_or_insert_default().failed_starts += 1;
-                }
-            }
-            _ => {}
-        }
-        let has_one_guarantee =
-            base.varied.is_empty() && base.own_server().is_none_or(|it| it.settings.is_empty());
-        Ok(run?.map(|run| if has_one_guarantee { run } else { run.only_failures(&variant) }))
-    }
-
-    /// The variant for a trial: a new one, or one like that of a nearest miss so far.
+    /// The variant for a trial of a workload that leaves nothing open: a new one, or one like that of a nearest miss so far.
     fn draw(
         &self,
         plan: &Plan,
@@ -247,9 +147,7 @@ impl LiveCampaign {
             // The load and the faults of a cluster that already runs are the user's decision.
             return Ok(plan.workloads[place].clone());
         }
-        if !plan.workloads[place].varied.is_empty() || plan.workloads[place].runbook().is_some() {
-            return Ok(draw_varied(plan, &plan.workloads[place], (trial, election)));
-        }
+
         let turn = trial / plan.workloads.len() as u64;
         let is_steered = |turn: u64| self.is_steered && (turn + 1).is_multiple_of(STEER_EVERY);
         if is_steered(turn) {
@@ -263,58 +161,6 @@ impl LiveCampaign {
         }
         Ok(election.pace(variant::draw(&plan.workloads[place], turn, seed)))
     }
-
-    /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
-    /// workload that had the same finding. Does nothing if that was done before.
-    ///
-    /// # Errors
-    /// As for [`torture`](Self::torture).
-    pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
-        self.shrink_watched(store, group, runs, &mut |_| {})
-    }
-
-    /// Like [`Self::shrink`], and calls `watch` with each workload that it is about to try.
-    #[doc(hidden)]
-    pub fn shrink_watched(
-        &self,
-        store: &CampaignStore,
-        group: &Group,
-        runs: u64,
-        watch: &mut dyn FnMut(&RunSpec),
-    ) -> Result<()> {
-        let name = saved_as(&group.workload, group.seed, "-shrunk");
-        if runs == 0 || store.file(&name).exists() {
-            return Ok(());
-        }
-        let (workload, dir) = (read_variant(store, group.seed)?, store.file("runs/shrinking"));
-        if workload.target.is_existing() {
-            // That would be more runs in the user's cluster than were asked for.
-            return Ok(());
-        }
-        let shrunk = shrink::shrink(&workload, runs, &mut |smaller| {
-            if self.cancel.is_requested() {
-                return Ok(false);
-            }
-            watch(smaller);
-            // The finding must be reported even if it cannot be shrunk.
-            let run = self.run(smaller, group.seed, &dir).unwrap_or(None);
-            fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
-            Ok(run
-                .is_some_and(|run| run.row.is_failure() && run.row.found.contains(&group.finding)))
-        })?;
-        // If it was stopped before it had found anything smaller, the next command tries again.
-        if let Some(smallest) = shrunk.or((!self.cancel.is_requested()).then_some(workload)) {
-            store.save(&name, &workload_file::text(&smallest, Some(group.seed)))?;
-        }
-        Ok(())
-    }
-}
-
-/// The variant for a trial of a workload that leaves some aspects open.
-fn draw_varied(plan: &Plan, base: &RunSpec, (trial, election): (u64, Election)) -> RunSpec {
-    // Counting from the first seed lets short campaigns with other seeds have other scenarios.
-    let turn = plan.first.0.wrapping_add(trial / plan.workloads.len() as u64);
-    draw_turn(base, turn, plan.trial(trial).1, election)
 }
 
 /// The variant for a turn: one with a scenario if the workload leaves aspects open, and else one with its own faults.
@@ -324,18 +170,26 @@ pub(in crate::campaigns) fn draw_turn(
     seed: Seed,
     election: Election,
 ) -> RunSpec {
-    let machine =
-        scenarios::Machine { has_own_disks: has_own_mounts(), can_slow_disks: can_slow_disks() };
-    let base = offered::with_settings(base, turn, seed);
+    draw_recipe(base, &Recipe::new(turn, seed), election)
+}
+
+fn draw_recipe(base: &RunSpec, recipe: &Recipe, election: Election) -> RunSpec {
+    let (machine, seed) = (stage::Machine::this(), recipe.seed);
+    let base = offered::with_settings(base, recipe.turn, seed);
     if base.runbook().is_some() {
         return base;
     }
-    let turn = match leaderless::draw(&base, turn, seed, machine) {
+    let turn = match leaderless::draw(&base, recipe.turn, seed, machine) {
         Ok(variant) => return variant,
         Err(turn) => turn,
     };
     let drawn = (!base.varied.is_empty()).then(|| {
-        swarm::draw(&offered::with_operations(base.clone(), turn), turn, seed, machine, election)
+        swarm::draw(
+            &offered::with_operations(base.clone(), turn),
+            &Recipe { turn, ..recipe.clone() },
+            machine,
+            election,
+        )
     });
     drawn.flatten().unwrap_or_else(|| election.pace(variant::draw(&base, turn, seed)))
 }
@@ -372,10 +226,13 @@ pub(in crate::campaigns) fn saved_as(workload: &str, seed: Seed, suffix: &str) -
 }
 
 fn read_variant(store: &CampaignStore, seed: Seed) -> Result<RunSpec> {
-    let path = run_dir(store, seed).join(WORKLOAD);
+    read_workload(&run_dir(store, seed).join(WORKLOAD))
+}
+
+fn read_workload(path: &Path) -> Result<RunSpec> {
     let text =
-        fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    Ok(File::parse(&path, &text)?.to_spec()?)
+        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(File::parse(path, &text)?.to_spec()?)
 }
 
 /// The arguments with which `quorate run` repeats the first run of a group, shrunk if it was.

@@ -1,7 +1,7 @@
 //! Near misses: how close the responses of a cluster came to a violation. They steer a campaign, and never decide a
 //! verdict.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -9,7 +9,7 @@ use quorate_checker::EventKind;
 use serde::{Deserialize, Serialize};
 
 use crate::model::client::{Action, Operation, Response, classify};
-use crate::model::nemesis::{Change, Link};
+use crate::model::nemesis::{Change, Link, Occurrence};
 use crate::model::protocol::{Key, NodeId, Value};
 use crate::support::time::Nanos;
 use crate::worlds::servers::Servers;
@@ -116,19 +116,19 @@ pub(super) struct Measured {
     /// The operation of each process, with its node and beginning.
     pending: BTreeMap<u32, (Operation, NodeId, Nanos)>,
     meter: Meter,
-    /// Gets the nearest misses when the world ends.
-    result: Rc<Cell<NearMisses>>,
+    notes: Rc<RefCell<Notes>>,
 }
 
-impl Drop for Measured {
-    fn drop(&mut self) {
-        self.result.set(self.meter.nearest);
-    }
+/// What such a world has seen so far.
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    pub(super) misses: NearMisses,
+    pub(super) faults: Vec<Occurrence>,
 }
 
 impl Measured {
-    pub(super) fn new(world: Box<dyn World>, n: u16, result: Rc<Cell<NearMisses>>) -> Self {
-        Self { world, n, pending: BTreeMap::new(), meter: Meter::default(), result }
+    pub(super) fn new(world: Box<dyn World>, n: u16, notes: Rc<RefCell<Notes>>) -> Self {
+        Self { world, n, pending: BTreeMap::new(), meter: Meter::default(), notes }
     }
 
     fn complete(&mut self, to: Nanos, completion: &Completion) {
@@ -150,6 +150,7 @@ impl Measured {
             }
             _ => {}
         }
+        self.notes.borrow_mut().misses = self.meter.nearest;
     }
 }
 
@@ -211,6 +212,10 @@ impl World for Measured {
 
     fn note_fault(&mut self, text: String) {
         self.world.note_fault(text);
+    }
+
+    fn note_occurrence(&mut self, occurrence: Occurrence) {
+        self.notes.borrow_mut().faults.push(occurrence);
     }
 
     fn message_kinds(&self) -> &[&'static str] {

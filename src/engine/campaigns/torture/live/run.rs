@@ -1,6 +1,6 @@
 //! One real run of a campaign or a regression test, as a row.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::fs;
 use std::path::Path;
 use std::rc::Rc;
@@ -9,8 +9,11 @@ use anyhow::{Context, Result};
 use quorate_checker::{Assessment, Budget, Cancel, Verdict};
 use rustc_hash::FxHashSet;
 
-use super::near::Measured;
-use super::{Finished, LiveCampaign, NEAR_MISSES, NODE_FAILURE, NearMisses};
+use super::affected::Affected;
+use super::coverage::Coverage;
+use super::folder;
+use super::near::{Measured, Notes};
+use super::{Finished, LiveCampaign, NEAR_MISSES, NODE_FAILURE};
 use crate::campaigns::torture::trial::{evidence, note_expected, overlaps};
 use crate::campaigns::torture::{AssessedRow, Row};
 use crate::runs::judge::{Judgement, Summary};
@@ -21,7 +24,7 @@ use crate::support::rng::Seed;
 use crate::support::text::warn_once;
 use crate::support::time::{Nanos, SECOND};
 use crate::workloads::{RunSpec, earlier};
-use crate::worlds::live::{ClusterSlot, LiveError, RunPaths};
+use crate::worlds::live::{ClusterSlot, LiveError, MERGED_LOG, RunPaths};
 use crate::worlds::{Target, World, WorldKind};
 
 /// The final reads of a run take longer than this.
@@ -31,14 +34,27 @@ const SKEW_KEPT_MAX: Nanos = 2 * SECOND;
 struct Feedback {
     cancel: Cancel,
     nodes: u16,
-    misses: Rc<Cell<NearMisses>>,
+    notes: Rc<RefCell<Notes>>,
+    /// Whether the cluster goes on to the next run.
+    is_shared: bool,
+    /// The servers with their data, until it is known whether the run has failed.
+    world: Option<Box<dyn World>>,
     covered: FxHashSet<u64>,
     ops: u64,
 }
 
 impl Observer for Feedback {
     fn started(&mut self, world: Box<dyn World>) -> Box<dyn World> {
-        Box::new(Measured::new(world, self.nodes, Rc::clone(&self.misses)))
+        Box::new(Measured::new(world, self.nodes, Rc::clone(&self.notes)))
+    }
+
+    fn ended(&mut self, mut world: Box<dyn World>) {
+        if let Some(servers) = world.servers() {
+            if !self.is_shared {
+                servers.halt();
+            }
+            self.world = Some(world);
+        }
     }
 
     fn goes_on(&mut self, _: Progress) -> bool {
@@ -116,7 +132,9 @@ impl LiveCampaign {
         let mut feedback = Feedback {
             cancel,
             nodes: workload.config.n,
-            misses: Rc::default(),
+            notes: Rc::default(),
+            is_shared: slot.is_some(),
+            world: None,
             covered: FxHashSet::default(),
             ops: 0,
         };
@@ -126,16 +144,35 @@ impl LiveCampaign {
             }
             outcome => outcome.with_context(in_dir)?,
         };
-        fs::write(dir.file(NEAR_MISSES), serde_json::to_string(&feedback.misses.get())?)
+        let (notes, mut world) = (feedback.notes.take(), feedback.world.take());
+        fs::write(dir.file(NEAR_MISSES), serde_json::to_string(&notes.misses)?)
             .with_context(in_dir)?;
-        match outcome {
-            Outcome::Checked(checked) => finished((workload, seed), &dir, *checked, feedback),
+        let (affected, run) = match outcome {
+            Outcome::Checked(checked) => (
+                Affected::of(workload, &checked),
+                finished((workload, seed), &dir, *checked, feedback)?,
+            ),
             Outcome::NodeFailed { error, .. } => {
                 fs::write(dir.file("error.txt"), format!("{error}\n")).with_context(in_dir)?;
-                Ok(Some(Finished { evidence: error.to_string(), ..node_failure(seed) }))
+                (
+                    Affected::default(),
+                    Some(Finished { evidence: error.to_string(), ..node_failure(seed) }),
+                )
             }
             Outcome::Unchecked { .. } => unreachable!("a campaign keeps its histories in memory"),
+        };
+        let Some(mut run) = run else { return Ok(None) };
+        if let Some(servers) = world.as_mut().and_then(|world| world.servers()) {
+            run.logged = Coverage::of(folder::lines(&dir.file(MERGED_LOG)));
+            // The finding must be reported even if its folder is incomplete.
+            if run.row.is_failure()
+                && let Err(error) =
+                    folder::fill(&dir, (workload, seed), (&run, affected), &notes.faults, servers)
+            {
+                tracing::warn!("{} lacks some files of its finding: {error:#}", path.display());
+            }
         }
+        Ok(Some(run))
     }
 }
 
@@ -147,9 +184,12 @@ fn finished(
     Feedback { cancel, covered, ops, .. }: Feedback,
 ) -> Result<Option<Finished>> {
     let Checked { verdict, judged, grounds, timing, was_stopped, .. } = checked;
+    let injected =
+        judged.evidence.faults.iter().map(|(kind, seen)| (kind.to_string(), seen.times)).collect();
     let summary = Summary::of(workload, judged, &grounds);
     let mut row = AssessedRow::of(&summary, &grounds, seed, ops);
-    row.circumstances.get_or_insert_default().caveats = Some(verdict.caveats);
+    let known = row.circumstances.get_or_insert_default();
+    (known.caveats, known.injected) = (Some(verdict.caveats), injected);
     note_expected(&mut row.row, workload, &summary);
     let of_servers = grounds.corruption.iter().map(|found| &found.explanation);
     let explanations = of_servers.chain(grounds.findings.iter().map(|found| &found.explanation));
@@ -173,6 +213,7 @@ fn finished(
     Ok((is_violated || is_complete || has_failed_step).then_some(Finished {
         row,
         covered,
+        logged: Coverage::default(),
         is_complete,
         evidence,
     }))
@@ -196,6 +237,7 @@ pub(super) fn node_failure(seed: Seed) -> Finished {
     Finished {
         row: AssessedRow::from(row).assessed(failed),
         covered: FxHashSet::default(),
+        logged: Coverage::default(),
         evidence: String::new(),
         is_complete: false,
     }

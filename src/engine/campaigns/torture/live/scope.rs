@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::corpus::Schedules;
 use super::scenarios::TURNS;
 use super::{offered, read_variant};
 use crate::campaigns::torture::{CampaignStore, Row};
@@ -16,6 +17,8 @@ pub struct Scope {
     pub turns_left: u64,
     /// By the further operations, and the values of settings, that the server of the user has.
     pub offered: BTreeMap<String, u64>,
+    /// Not runs, but the templates in the logs of the servers and their sequences, with those of earlier nights.
+    pub logged: (u64, u64),
 }
 
 impl Scope {
@@ -38,6 +41,8 @@ impl Scope {
                 *scope.offered.entry(name).or_default() += 1;
             }
         }
-        Some(scope)
+        let mut schedules = Schedules::read(&store.file("")).ok()?;
+        let seen = &schedules.of(&base.name).seen;
+        Some(Self { logged: (seen.templates.len() as u64, seen.sequences.len() as u64), ..scope })
     }
 }

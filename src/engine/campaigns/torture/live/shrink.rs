@@ -1,38 +1,229 @@
-//! Shrinks a finding in real nodes by running it again with fewer faults.
+//! Makes a finding in real nodes come back: runs it again with fewer faults, and counts how often the result shows it.
+//!
+//! Sequences repeat for as long as a run lasts. So without the others, the guilty one also comes more often.
 
-use anyhow::Result;
+use std::path::Path;
+use std::time::Instant;
+use std::{fmt, fs, thread};
 
-use crate::model::nemesis::{FaultKind, remove_fault};
+use anyhow::{Context as _, Result};
+use serde::{Deserialize, Serialize};
+
+use super::folder::{SCHEDULE, SUSPECTS};
+use super::{Finished, LiveCampaign, NODE_FAILURE, read_variant, read_workload, run_dir, saved_as};
+use crate::campaigns::nightly::is_same_crash;
+use crate::campaigns::torture::{CampaignStore, Group};
+use crate::model::nemesis::{FaultKind, FaultSchedule, remove_fault, sequences};
+use crate::runs::store::{replace, workload_file};
 use crate::support::time::SECOND;
+use crate::support::wording::counted;
 use crate::workloads::RunSpec;
 
 /// Real runs are not deterministic, so a smaller workload has this many runs to show the finding.
 const ATTEMPTS: u64 = 2;
+const REPEATS: &str = "repeats.json";
 
-/// The smallest workload for which `fails` returned true within `runs` calls, if any is smaller than this one.
-pub(super) fn shrink(
-    workload: &RunSpec,
-    runs: u64,
-    fails: &mut dyn FnMut(&RunSpec) -> Result<bool>,
-) -> Result<Option<RunSpec>> {
-    let (mut smallest, mut misses) = (None, 0);
-    for _ in 0..runs {
-        let candidates = smaller(smallest.as_ref().unwrap_or(workload));
-        // Steps that failed come first, and are not tried again.
-        let Some(candidate) = candidates.into_iter().nth((misses / ATTEMPTS) as usize) else {
-            break;
-        };
-        if fails(&candidate)? {
-            smallest = Some(candidate);
-            misses -= misses % ATTEMPTS;
-        } else {
-            misses += 1;
-        }
-    }
-    Ok(smallest)
+/// How often a workload has shown a finding again. The run for which it was chosen does not count.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Repeats {
+    pub(crate) failures: u64,
+    pub(crate) runs: u64,
 }
 
-/// The workload without each of its faults, without each of their targets, and half as long.
+impl fmt::Display for Repeats {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the finding came back in {} of {}", self.failures, counted(self.runs, "run"))
+    }
+}
+
+impl Repeats {
+    /// Those of the shrunk workload of a run.
+    pub(in crate::campaigns) fn read(run: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(run.join(REPEATS)).ok()?)
+            .ok()
+            .filter(|it: &Self| it.runs > 0)
+    }
+}
+
+/// The search for the smallest workload that shows a finding.
+struct Search {
+    best: RunSpec,
+    repeats: Repeats,
+    /// What to try next, in order.
+    candidates: Vec<RunSpec>,
+    /// The runs of the first candidate so far.
+    misses: u64,
+    /// The faults of the workloads that have missed the finding.
+    spared: Vec<Vec<FaultSchedule>>,
+}
+
+impl Search {
+    fn new(best: RunSpec, guesses: impl IntoIterator<Item = RunSpec>) -> Self {
+        Self {
+            candidates: guesses.into_iter().chain(smaller(&best)).collect(),
+            best,
+            repeats: Repeats::default(),
+            misses: 0,
+            spared: Vec::new(),
+        }
+    }
+
+    /// The workload to run next, and how many runs it can use.
+    fn next(&self) -> (&RunSpec, u64) {
+        self.candidates
+            .first()
+            .map_or((&self.best, u64::MAX), |candidate| (candidate, ATTEMPTS - self.misses))
+    }
+
+    fn learn(&mut self, Repeats { failures, runs }: Repeats) {
+        if self.candidates.is_empty() {
+            self.repeats = Repeats {
+                failures: self.repeats.failures + failures,
+                runs: self.repeats.runs + runs,
+            };
+        } else if failures > 0 {
+            self.repeats = Repeats {
+                failures: failures - 1,
+                runs: std::mem::take(&mut self.misses) + runs - 1,
+            };
+            self.best = self.candidates.remove(0);
+            self.candidates = smaller(&self.best);
+            self.candidates
+                .retain(|it| it.nemesis == self.best.nemesis || !self.spared.contains(&it.nemesis));
+        } else if self.misses + runs < ATTEMPTS {
+            self.misses += runs;
+        } else {
+            self.spared.push(self.candidates.remove(0).nemesis);
+            self.misses = 0;
+        }
+    }
+}
+
+impl LiveCampaign {
+    /// Runs the first failure of a group again with fewer faults, `runs` times at most, and saves the smallest
+    /// workload that had the same finding. Does nothing if that was done before.
+    ///
+    /// # Errors
+    /// As for [`torture`](Self::torture).
+    pub fn shrink(&self, store: &CampaignStore, group: &Group, runs: u64) -> Result<()> {
+        self.shrink_watched(store, group, (runs, None), &mut |_| {})
+    }
+
+    /// Like [`Self::shrink`], and calls `watch` with each workload that it is about to try. The last third of the runs, or of the
+    /// time until a deadline, repeats the result.
+    #[doc(hidden)]
+    pub fn shrink_watched(
+        &self,
+        store: &CampaignStore,
+        group: &Group,
+        (runs, deadline): (u64, Option<Instant>),
+        watch: &mut dyn FnMut(&RunSpec),
+    ) -> Result<()> {
+        let (name, dir) =
+            (saved_as(&group.workload, group.seed, "-shrunk"), run_dir(store, group.seed));
+        if runs == 0 || store.file(&name).exists() {
+            return Ok(());
+        }
+        let workload = read_variant(store, group.seed)?;
+        if workload.target.is_existing() {
+            // That would be more runs in the user's cluster than were asked for.
+            return Ok(());
+        }
+        let [happened, suspects] =
+            [SCHEDULE, SUSPECTS].map(|name| read_workload(&dir.join(name)).ok());
+        let (mut search, mut done) = (Search::new(happened.unwrap_or(workload), suspects), 0);
+        let (begun, first) = (Instant::now(), search.best.clone());
+        let is_past = |thirds: u32| {
+            deadline.is_some_and(|end| {
+                begun.elapsed() >= end.saturating_duration_since(begun) / 3 * thirds
+            })
+        };
+        while done < runs && !is_past(3) && !self.cancel.is_requested() {
+            if done >= runs - runs / 3 || is_past(2) {
+                search.candidates.clear();
+            }
+            let (workload, wanted) = search.next();
+            let count = wanted.min(self.jobs as u64).min(runs - done);
+            (0..count).for_each(|_| watch(workload));
+            search.learn(self.repeat(workload, count, store, group)?);
+            done += count;
+            // If it is stopped before it has learned anything, the next command tries again.
+            if search.best != first
+                || search.repeats.runs > 0
+                || done == runs && !self.cancel.is_requested()
+            {
+                replace(&dir.join(REPEATS), |out| {
+                    Ok(serde_json::to_writer(out, &search.repeats)?)
+                })?;
+                store.save(&name, &workload_file::text(&search.best, Some(group.seed)))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs a workload `count` times at once. Runs that are cancelled or do not start are not counted.
+    fn repeat(
+        &self,
+        workload: &RunSpec,
+        count: u64,
+        store: &CampaignStore,
+        group: &Group,
+    ) -> Result<Repeats> {
+        let (dir, crash) = (
+            store.file("runs/shrinking"),
+            fs::read_to_string(run_dir(store, group.seed).join("error.txt")).unwrap_or_default(),
+        );
+        let shows_it = |run: Finished| {
+            run.row.is_failure()
+                && run.row.found.contains(&group.finding)
+                && (group.finding != NODE_FAILURE || is_same_crash(&crash, &run.evidence))
+        };
+        let run = |number: u64| {
+            self.run(workload, group.seed, &dir.join(number.to_string())).ok()?.map(shows_it)
+        };
+        let shown: Vec<bool> = thread::scope(|scope| {
+            let threads: Vec<_> =
+                (0..count).map(|number| scope.spawn(move || run(number))).collect();
+            threads
+                .into_iter()
+                .filter_map(|it| it.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                .collect()
+        });
+        fs::remove_dir_all(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
+        Ok(Repeats {
+            failures: shown.iter().filter(|it| **it).count() as u64,
+            runs: shown.len() as u64,
+        })
+    }
+}
+
+/// The schedule with each half of its turns. Those with the same kinds of faults stay together, as long as there are others.
+fn halves(faults: &[FaultSchedule]) -> Vec<Vec<FaultSchedule>> {
+    let (turns, beside): (Vec<_>, Vec<_>) =
+        sequences(faults).partition(|it| it[0].directions.wait_for.is_some());
+    let kinds = |turn: &[FaultSchedule]| {
+        turn.iter().map(|fault| (!fault.kind.changes_state, fault.kind.name)).collect::<Vec<_>>()
+    };
+    let mut sorts: Vec<_> = turns.iter().map(|turn| kinds(turn)).collect();
+    sorts.sort_unstable();
+    sorts.dedup();
+    let is_in_first = |place: usize| {
+        if sorts.len() > 1 {
+            kinds(turns[place]) < sorts[sorts.len() / 2]
+        } else {
+            place < turns.len() / 2
+        }
+    };
+    let half = |is_first: bool| {
+        let own = (0..turns.len())
+            .filter(|place| is_in_first(*place) == is_first)
+            .map(|place| turns[place]);
+        beside.iter().copied().chain(own).flatten().cloned().collect()
+    };
+    if turns.len() > 1 { vec![half(true), half(false)] } else { Vec::new() }
+}
+
+/// The workload with half of its turns, without each of its faults, without each of their targets, and half as long.
 fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
     if workload.runbook().is_some() {
         // Without its repair, a runbook would fail for a reason of its own.
@@ -46,6 +237,9 @@ fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
         change(&mut smaller);
         all.push(smaller);
     };
+    for half in halves(&workload.nemesis) {
+        add(&|it| it.nemesis.clone_from(&half));
+    }
     // An upgrade is part of the system under test.
     for fault in
         (0..workload.nemesis.len()).filter(|it| *workload.nemesis[*it].kind != FaultKind::UPGRADE)
@@ -57,7 +251,9 @@ fn smaller(workload: &RunSpec) -> Vec<RunSpec> {
             add(&|it| _ = it.nemesis[place].targets.remove(target));
         }
     }
-    if workload.clients.time_limit >= 2 * SECOND {
+    // A shorter run would repeat its turns less often.
+    let has_turns = workload.nemesis.iter().any(|fault| fault.directions.wait_for.is_some());
+    if !has_turns && workload.clients.time_limit >= 2 * SECOND {
         add(&|it| it.clients.time_limit /= 2);
     }
     all
@@ -69,17 +265,43 @@ mod tests {
     use super::*;
     use crate::model::nemesis::Targets;
 
+    fn shrink(workload: &RunSpec, runs: u64, fails: &mut dyn FnMut(&RunSpec) -> bool) -> Search {
+        let mut search = Search::new(workload.clone(), None);
+        for _ in 0..runs {
+            search.learn(Repeats { failures: fails(search.next().0).into(), runs: 1 });
+        }
+        search
+    }
+
+    #[test]
+    fn any_guilty_turn_is_left_alone_and_its_rate_is_measured() {
+        let turn = |seed: usize| {
+            format!(
+                "[[nemesis]]\nfault = '{}'\nwait_for = 'service'\nseed = {seed}\n",
+                ["crash", "pause", "partition"][seed % 3]
+            )
+        };
+        let workload = parsed(
+            &("[system]\nname = 'etcd'\n".to_owned() + &(0..16).map(turn).collect::<String>()),
+        );
+        for guilty in &workload.nemesis {
+            let search = shrink(&workload, 24, &mut |it| it.nemesis.contains(guilty));
+            assert_eq!(search.best, RunSpec { nemesis: vec![guilty.clone()], ..workload.clone() });
+            assert!(search.repeats.runs > 4 && search.repeats.failures == search.repeats.runs);
+        }
+    }
+
     #[test]
     fn only_what_a_finding_needs_is_left_though_it_shows_in_every_second_run() {
         let (workload, mut runs) = (parsed(RAFT), 0);
         let fails = &mut |it: &RunSpec| {
             runs += 1;
             let has_fault = it.nemesis.iter().any(|it| it.targets.contains(&Targets::Majority));
-            Ok(runs % 2 == 0 && has_fault && it.clients.time_limit > 4 * SECOND)
+            runs % 2 == 0 && has_fault && it.clients.time_limit > 4 * SECOND
         };
-        let shrunk = shrink(&workload, 100, fails).unwrap().unwrap();
+        let shrunk = shrink(&workload, 100, fails).best;
         assert!(matches!(&shrunk.nemesis[..], [fault] if fault.targets == [Targets::Majority]));
         assert_eq!(shrunk.clients.time_limit, 5 * SECOND);
-        assert_eq!(shrink(&workload, 100, &mut |_| Ok(false)).unwrap(), None);
+        assert_eq!(shrink(&workload, 100, &mut |_| false).best, workload);
     }
 }

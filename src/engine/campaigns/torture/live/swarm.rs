@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
-use super::scenarios::{Machine, Scenario, Stage, TURNS, TURNS_OF_OWN_SERVERS, of_turn};
+use super::corpus::Recipe;
+use super::scenarios::{Scenario, TURNS, TURNS_OF_OWN_SERVERS, of_turn};
+use super::stage::{Machine, Stage};
 use super::{Election, variant};
 use crate::cluster::spec::Observed;
 use crate::databases::internals::{CampaignScale, Internals};
@@ -17,14 +19,14 @@ use crate::model::generator::{Mix, Pace, interval_of_rate};
 use crate::model::nemesis::FaultKind;
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
-use crate::support::rng::{Rng, Seed};
+use crate::support::rng::Rng;
 use crate::support::text::warn_once;
 use crate::support::time::{Nanos, SECOND};
 use crate::workloads::{Aspect, Conflict, RunSpec};
 
-/// What a server of the user gets instead of a scenario that its description does not allow. The next turn would mostly be
-/// one without faults, and a new store has its bugs in elections more often than a mature one.
-const SUBSTITUTES: [Scenario; 3] = [Scenario::InFlight, Scenario::Mixed, Scenario::PausedLeaders];
+/// What a server of the user gets instead of a scenario that its description does not allow. A new store has its bugs in elections more often than a mature one.
+const SUBSTITUTES: [Scenario; 3] =
+    [Scenario::InFlight, Scenario::IsolatedLeader, Scenario::PausedLeaders];
 /// The draws of a cluster of one size, before the next size is tried.
 const ATTEMPTS: usize = 12;
 /// The time of a run, for a system that restarts within a second.
@@ -38,24 +40,28 @@ const PROGRAMS_MAX: u32 = 10;
 /// The most bytes that clients write per second, so that no log outgrows what a system keeps for its replicas.
 const BYTES_PER_SECOND_MAX: u32 = 4_000_000;
 
-/// The variant for a run. `turn` counts up from run to run. `None` if the system guarantees nothing with what the user has fixed.
+/// The variant for a run. `None` if the system guarantees nothing with what the user has fixed.
 pub(super) fn draw(
     base: &RunSpec,
-    turn: u64,
-    seed: Seed,
+    recipe: &Recipe,
     machine: Machine,
     election: Election,
 ) -> Option<RunSpec> {
-    let (real, rng) = (base.real()?, &mut seed.fork("swarm"));
+    let (real, rng) = (base.real()?, &mut recipe.seed.fork("swarm"));
     let internals = real.system.internals;
     let scale = internals.campaign?;
-    let scale = CampaignScale { slowness: scale.slowness.max(election.slowness()), ..scale };
-    let swarm = Swarm { base, real, internals, scale, machine };
+    let scale = CampaignScale {
+        slowness: scale.slowness.max(election.slowness()),
+        failover: scale.failover * election.slowness(),
+        ..scale
+    };
+    let swarm = Swarm { base, real, internals, scale, machine, recipe };
     // A campaign has few runs, so scenarios take turns rather than being drawn.
     let all = if base.own_server().is_some() { &TURNS_OF_OWN_SERVERS } else { &TURNS };
-    let later = (1..TURNS.len() as u64).map(|skipped| of_turn(all, turn.wrapping_add(skipped)));
+    let turn = recipe.turn;
     let substitute = base.own_server().map(|_| (SUBSTITUTES[(turn % 3) as usize], turn));
-    let turns = [of_turn(all, turn)].into_iter().chain(substitute).chain(later);
+    let last_resorts = [Scenario::Drawn, Scenario::Saturation].map(|scenario| (scenario, turn));
+    let turns = [of_turn(all, turn)].into_iter().chain(substitute).chain(last_resorts);
     let mut first_reason = None;
     for (scenario, round) in turns {
         // The size of the round may be one that the system or the scenario cannot have.
@@ -85,6 +91,7 @@ struct Swarm<'a> {
     internals: &'static Internals,
     scale: CampaignScale,
     machine: Machine,
+    recipe: &'a Recipe,
 }
 
 /// Why a draw is no variant.
@@ -142,16 +149,13 @@ impl Swarm<'_> {
             self.draw_modes(&mut variant, object, is_contended || rng.random_ratio(1, 2), rng);
         }
         self.draw_load(&mut variant, object, scenario, rng);
-        // A missing sync only shows if a write was acknowledged just before the power failed. Large writes and small
-        // settings make that rare.
-        let seeks_missing_sync = scenario == Scenario::PowerFailures && size == 1;
-        if seeks_missing_sync && self.varies(Aspect::Values) {
+        if rng.random_ratio(scenario.shape().strained, 8) {
+            self.draw_settings(&mut variant, scenario.shape().has_all_settings, rng);
+        } else if self.varies(Aspect::Values) {
             set_write_sizes(&mut variant, 0, 1);
         }
-        // After a long outage, small settings would make the leader send a snapshot instead of its log.
-        if !seeks_missing_sync && scenario != Scenario::LongOutage {
-            self.draw_settings(&mut variant, scenario.shape().has_all_settings, rng);
-        }
+        let failover = self.draw_timeouts(&mut variant, rng);
+        self.draw_deletes(&mut variant, rng);
         variant.check()?;
         let real = &cluster(&mut variant).clone();
         // The modes may wait for more replicas than there are.
@@ -162,8 +166,12 @@ impl Swarm<'_> {
         let promised = variant.promise().condition;
         if self.varies(Aspect::Faults) {
             let (slowness, machine) = (self.scale.slowness, self.machine);
-            let stage = Stage { round, workload: &variant, real, slowness, machine };
-            let mut faults = scenario.faults(&stage, rng).ok_or(Rejected::Faults)?;
+            let stage = Stage { round, workload: &variant, real, slowness, failover, machine };
+            let mut schedule = scenario.schedule(&stage, rng).ok_or(Rejected::Faults)?;
+            for seed in &self.recipe.mutations {
+                stage.mutate(&mut schedule, &mut seed.fork("mutation"));
+            }
+            let mut faults = schedule.concat();
             faults.extend(
                 base.nemesis.iter().filter(|fault| *fault.kind == FaultKind::UPGRADE).cloned(),
             );
@@ -342,6 +350,33 @@ impl Swarm<'_> {
         }
     }
 
+    /// Shortens the timeouts of the servers in most runs. Returns the milliseconds that a failover then takes.
+    fn draw_timeouts(&self, variant: &mut RunSpec, rng: &mut Rng) -> u64 {
+        let settings = &mut cluster(variant).spec_mut().server_settings;
+        if let Some((short, failover)) = self.internals.short_timeouts
+            && self.varies(Aspect::Settings)
+            && short.iter().all(|(name, _)| !settings.contains_key(*name))
+            && rng.random_ratio(7, 8)
+        {
+            settings.extend(
+                short.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())),
+            );
+            return failover;
+        }
+        self.scale.failover
+    }
+
+    /// Deletes can hide a lost write, and they switch the check of versions off. So most runs have none.
+    fn draw_deletes(&self, variant: &mut RunSpec, rng: &mut Rng) {
+        let is_possible = self.varies(Aspect::Values)
+            && !variant.is_described()
+            && variant.clients.registers.object == Object::Register
+            && variant.lacks_deletes().is_none();
+        if is_possible && rng.random_ratio(1, 3) {
+            variant.lifecycle.deletes = 1;
+        }
+    }
+
     fn set_times(&self, variant: &mut RunSpec, scenario: Scenario) {
         let (slowness, clients) = (self.scale.slowness, &mut variant.clients);
         if self.varies(Aspect::Time) {
@@ -349,6 +384,10 @@ impl Swarm<'_> {
             let upgrade = UPGRADE_TIME * u64::from(variant.config.n) * u64::from(has_upgrade);
             let own = scenario.shape().length * RUN_TIME;
             clients.time_limit = (own + upgrade) * slowness;
+        }
+        // The final reads are repeated for as long as replicas differ, so the first need not wait for them.
+        if self.varies(Aspect::Time) && self.real.system.replicas.is_some() {
+            clients.settle = clients.settle.min(SECOND / 2);
         }
         // Such systems take seconds for their first requests, and may take minutes to return on a busy machine.
         if self.base.own_server().is_some() {
@@ -362,178 +401,4 @@ impl Swarm<'_> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::super::tests::parsed;
-    use super::*;
-    use crate::databases::SERVER_SYSTEMS;
-    use crate::model::nemesis::Targets;
-
-    fn variants(text: &str, fixed: &[Aspect], count: u64, has_own_disks: bool) -> Vec<RunSpec> {
-        let mut base = parsed(&format!("expect = \"promise\"\n{text}"));
-        base.vary(Aspect::ALL.into_iter().filter(|aspect| !fixed.contains(aspect)).collect());
-        (0..count)
-            .map(|turn| {
-                draw(
-                    &base,
-                    turn,
-                    Seed(turn),
-                    Machine { has_own_disks, can_slow_disks: true },
-                    Election::default(),
-                )
-                .expect("something is guaranteed")
-            })
-            .collect()
-    }
-
-    #[test]
-    fn every_variant_has_a_guarantee_and_can_be_saved() {
-        for system in SERVER_SYSTEMS.iter().filter(|system| system.internals.campaign.is_some()) {
-            let text = format!("[system]\nname = \"{}\"", system.facts().name);
-            for variant in variants(&text, &[], 150, false) {
-                assert!(
-                    variant.promise().condition > Condition::WrittenValues,
-                    "{}",
-                    variant.to_toml()
-                );
-                assert!(!variant.hazards_to_prepare().lost_unsynced && variant.varied.is_empty());
-                assert_eq!(parsed(&variant.to_toml()), variant);
-            }
-            for variant in variants(&text, &[], 150, true) {
-                assert_eq!(parsed(&variant.to_toml()), variant);
-            }
-        }
-    }
-
-    #[test]
-    fn a_campaign_uses_all_that_a_system_has() {
-        let all = variants("[system]\nname = \"etcd\"", &[], 150, true);
-        let faults: BTreeSet<_> =
-            all.iter().flat_map(|it| &it.nemesis).map(|fault| fault.kind.name).collect();
-        assert_eq!(
-            Vec::from_iter(faults).join(" "),
-            "compact crash defragment flip-bits full-disks isolate-until-snapshot partition pause remove-member \
-             rolling-restart slow-disks transfer-leadership truncate"
-        );
-        assert_eq!(all.iter().map(|it| it.config.n).collect::<BTreeSet<_>>(), (1..=5).collect());
-        assert!(all.iter().any(|it| it.hazards().lost_unsynced));
-        assert!(all.iter().any(|it| it.clients.registers.ops_per_key == Some(2)));
-        assert!(all.iter().any(|it| it.clients.pace.is_none()));
-        let has_settings = |it: &RunSpec| !it.real().unwrap().spec().server_settings.is_empty();
-        let (outages, others): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|it| it.about == Scenario::LongOutage.about());
-        assert!(!outages.is_empty() && !outages.iter().any(has_settings));
-        assert!(others.iter().any(has_settings));
-    }
-
-    #[test]
-    fn a_server_of_the_user_gets_the_faults_that_its_description_allows() {
-        let kinds = |fields: &str| {
-            let text = format!("[server]\nstart = \"x\"\nport = 1\nclient = \"c\"\n{fields}");
-            let fixed = [
-                Aspect::Nodes,
-                Aspect::Object,
-                Aspect::Read,
-                Aspect::Write,
-                Aspect::Isolation,
-                Aspect::Settings,
-            ];
-            let all = variants(&text, &fixed, 88, true);
-            assert!(all.iter().all(|it| it.config.n == 3
-                && it.clients.registers.mix.cas == 0
-                && parsed(&it.to_toml()) == *it));
-            assert_eq!(all.iter().any(|it| it.hazards().lost_unsynced), !fields.contains("syncs"));
-            let faults = all.iter().flat_map(|it| &it.nemesis);
-            let name = |fault: &crate::model::nemesis::FaultSchedule| {
-                fault.directions.trigger.as_ref().map_or(fault.kind.name, |_| "timed-kill")
-            };
-            Vec::from_iter(faults.map(name).collect::<BTreeSet<_>>()).join(" ")
-        };
-        assert_eq!(
-            kinds("syncs = false"),
-            "crash full-disks partition pause rolling-restart slow-links"
-        );
-        let all = "leader = \"l\"\njoin = \"j\"\nleave = \"l\"\ncompact = \"c\"\nfiles = [\"*\"]\n\
-                   moments = [{ when_log = \"x\", during = \"compact\" }]\nsnapshot_transfer = { writes = 9, log = \"x\" }";
-        assert_eq!(
-            kinds(all),
-            "compact crash flip-bits full-disks isolate-until-snapshot partition pause remove-member rolling-restart \
-             slow-disks slow-links timed-kill truncate"
-        );
-    }
-
-    #[test]
-    fn clusters_have_one_to_five_nodes() {
-        for system in ["nats", "postgresql", "redis", "zookeeper"] {
-            let all = variants(&format!("[system]\nname = \"{system}\""), &[], 150, true);
-            let sizes: BTreeSet<u16> = all.iter().map(|it| it.config.n).collect();
-            assert_eq!(sizes, (1..=5).collect(), "{system}");
-        }
-    }
-
-    #[test]
-    fn every_cycle_has_a_power_failure_that_would_show_a_missing_sync() {
-        let shows_it = |variant: &RunSpec| {
-            let text = variant.to_toml();
-            variant.config.n == 1
-                && variant.hazards().lost_unsynced
-                && variant.nemesis.iter().any(|fault| *fault.kind == FaultKind::SLOW_DISKS)
-                && !["settings", "value_size", "batch_size"].iter().any(|it| text.contains(it))
-        };
-        let all = variants("[system]\nname = \"etcd\"", &[], 150, true);
-        let shown: Vec<bool> = all.iter().map(shows_it).collect();
-        assert!(shown.windows(TURNS.len()).all(|cycle| cycle.contains(&true)), "{shown:?}");
-    }
-
-    #[test]
-    fn no_fault_needs_a_minority_of_a_cluster_that_has_none() {
-        for n in 1..=2 {
-            let base = parsed(&format!("[system]\nname = \"etcd\"\n[cluster]\nnodes = {n}"));
-            let real = base.real().unwrap();
-            let machine = Machine { has_own_disks: true, can_slow_disks: true };
-            for turn in 0..5000 {
-                let (scenario, round) = of_turn(&TURNS, turn);
-                let stage = Stage { round, workload: &base, real, slowness: 1, machine };
-                let faults = scenario.faults(&stage, &mut Seed(turn).fork("swarm"));
-                for fault in faults.unwrap_or_default() {
-                    assert_ne!(fault.targets, [Targets::Minority], "{n} nodes: {scenario:?}");
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn a_kill_of_a_single_redis_may_lose_writes() {
-        let all = variants("[system]\nname = \"redis\"", &[], 100, true);
-        let alone: Vec<_> = all.iter().filter(|it| it.config.n == 1).collect();
-        let is_killed =
-            |it: &&&RunSpec| it.nemesis.iter().any(|fault| *fault.kind == FaultKind::CRASH);
-        assert!(alone.iter().filter(is_killed).count() > 1);
-        assert!(alone.iter().filter(is_killed).all(|it| !it.durability().needs_final_reads()));
-        assert!(alone.iter().all(|it| it.real().unwrap().modes.write != "wait-one"));
-        assert!(all.iter().all(|it| !it.hazards().lost_unsynced));
-    }
-
-    #[test]
-    fn what_the_user_has_fixed_stays() {
-        let text = "[system]\nname = \"etcd\"\nread = \"serializable\"\nsettings = { snapshot-count = 7 }\n\
-                    [cluster]\nnodes = 4\n[clients]\ncount = 9\nkeys = 11\nrate = 50\ntime_limit = \"3s\"\n\
-                    [[nemesis]]\nfault = \"pause\"";
-        let open = [Aspect::Values, Aspect::Settings, Aspect::Object];
-        let fixed: Vec<_> =
-            Aspect::ALL.into_iter().filter(|aspect| !open.contains(aspect)).collect();
-        let base = parsed(text);
-        for variant in variants(text, &fixed, 30, true) {
-            let (RealCluster { spec, modes, .. }, clients) =
-                (variant.real().unwrap(), &variant.clients);
-            assert_eq!(
-                (modes.read, variant.config.n, clients.count, clients.registers.keys),
-                ("serializable", 4, 9, 11)
-            );
-            assert_eq!((clients.pace, clients.time_limit), (base.clients.pace, 3 * SECOND));
-            assert_eq!(spec.server_settings["snapshot-count"], "7");
-            assert!(matches!(&variant.nemesis[..], [fault] if *fault.kind == FaultKind::PAUSE));
-        }
-    }
-}
+mod tests;

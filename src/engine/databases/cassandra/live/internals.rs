@@ -22,6 +22,10 @@ pub(crate) const INTERNALS: Internals = Internals {
         },
     ]),
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 5, cores: 2 }),
+    key_prefix: "the row ",
+    requests: |_, _| {
+        "A register is a row with a `bigint`. The node of a client is its coordinator.".to_owned()
+    },
+    campaign: Some(CampaignScale { slowness: 5, failover: 5000, cores: 2 }),
     ..Internals::UNKNOWN
 };

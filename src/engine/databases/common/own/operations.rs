@@ -15,7 +15,8 @@ use crate::model::protocol::NodeId;
 
 pub(super) const INTERNALS: Internals = Internals {
     why_lacking: "the table `server` has no field for it",
-    campaign: Some(CampaignScale { slowness: 1, cores: 1 }),
+
+    campaign: Some(CampaignScale { slowness: 1, failover: 1700, cores: 1 }),
     ..Internals::UNKNOWN
 };
 

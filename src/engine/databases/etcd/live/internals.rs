@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use base64::Engine as _;
 use serde_json::{Value as Json, json};
@@ -26,6 +26,8 @@ const SNAPSHOT_COUNT: &str = "snapshot-count";
 const CATCH_UP: &str = "snapshot-catchup-entries";
 /// The entries that a member keeps behind its last snapshot, unless its version has a setting for that.
 const USUAL_CATCH_UP: u64 = 5000;
+/// The entries that may wait in a connection, and reach an isolated member once its links work again.
+const IN_FLIGHT: u64 = 1500;
 const APPLYING_SNAPSHOT: &str = "\"applying snapshot\"";
 
 pub(crate) const INTERNALS: Internals = Internals {
@@ -87,7 +89,12 @@ pub(crate) const INTERNALS: Internals = Internals {
     has_value_sizes: true,
     // The default of `--max-txn-ops`.
     batch_size_max: 128,
-    campaign: Some(CampaignScale { slowness: 1, cores: 1 }),
+    key_prefix: "the key quorate/",
+    requests: |_, _| {
+        "Clients use the JSON gateway. A read is a `Range` of one key, a write a `Put`, and a delete a `DeleteRange`. A compare-and-set and a batch are each one `Txn`. A version is a `mod_revision`.".to_owned()
+    },
+    short_timeouts: Some((&[("heartbeat-interval", "25"), ("election-timeout", "250")], 450)),
+    campaign: Some(CampaignScale { slowness: 1, failover: 1600, cores: 1 }),
     ..Internals::UNKNOWN
 };
 
@@ -130,34 +137,55 @@ impl Replicas for Etcd {
     }
 }
 
-/// The flags for the settings of a spec. Some began as experimental ones, so the program is asked what it calls them.
+/// The flags for the settings of a spec.
 pub(super) fn flags(program: &Path, spec: &ClusterSpec) -> io::Result<Vec<String>> {
-    if spec.server_settings.is_empty() {
-        return Ok(Vec::new());
-    }
-    let help = Command::new(program).arg("--help").stdin(Stdio::null()).output()?;
-    let help = String::from_utf8_lossy(&[help.stdout, help.stderr].concat()).into_owned();
-    let flag = |(name, value): (&String, &String)| {
-        let names = [format!("--{name}"), format!("--experimental-{name}")];
-        match names.iter().find(|flag| help.split_whitespace().any(|word| word == *flag)) {
-            Some(flag) => Some(format!("{flag}={value}")),
-            // The help leaves out some flags, and the server refuses one that it does not know.
-            None if INTERNALS.setting(name).is_none() => Some(format!("--{name}={value}")),
-            None => {
-                warn_once(&format!(
-                    "this version of etcd has no setting {name}, so it runs without"
-                ));
-                None
-            }
+    let mut flags = Vec::new();
+    for (name, value) in &spec.server_settings {
+        match flag_of(program, name)? {
+            Some(flag) => flags.push(format!("{flag}={value}")),
+            // The server says what is wrong with it.
+            None if INTERNALS.setting(name).is_none() => flags.push(format!("--{name}={value}")),
+            None => warn_once(&format!(
+                "this version of etcd has no setting {name}, so it runs without"
+            )),
         }
-    };
-    Ok(spec.server_settings.iter().filter_map(flag).collect())
+    }
+    let _ = spec.observed.has_all_settings.set(flags.len() == spec.server_settings.len());
+    Ok(flags)
+}
+
+/// What a program calls a setting. Some flags began as experimental ones, and the help leaves some out, so each is tried.
+fn flag_of(program: &Path, name: &str) -> io::Result<Option<String>> {
+    static KNOWN: Mutex<BTreeMap<(PathBuf, String), Option<String>>> = Mutex::new(BTreeMap::new());
+    let (mut known, key) = (
+        KNOWN.lock().unwrap_or_else(PoisonError::into_inner),
+        (program.to_owned(), name.to_owned()),
+    );
+    if let Some(flag) = known.get(&key) {
+        return Ok(flag.clone());
+    }
+    let mut found = None;
+    for flag in [format!("--{name}"), format!("--experimental-{name}")] {
+        let said = Command::new(program)
+            .args([&format!("{flag}=1"), "--version"])
+            .stdin(Stdio::null())
+            .output()?;
+        if !String::from_utf8_lossy(&said.stderr).contains("flag provided but not defined") {
+            found = Some(flag);
+            break;
+        }
+    }
+    known.insert(key, found.clone());
+    Ok(found)
 }
 
 fn writes_until_snapshot(spec: &ClusterSpec) -> u64 {
     let value = |name: &str| spec.server_settings.get(name)?.parse::<u64>().ok();
+    let least =
+        if spec.observed.has_all_settings.get() == Some(&true) { 0 } else { USUAL_CATCH_UP };
+    let kept = value(CATCH_UP).map_or(USUAL_CATCH_UP, |entries| least.max(entries + IN_FLIGHT));
     // These are the highest defaults of any version.
-    value(SNAPSHOT_COUNT).unwrap_or(100_000) + value(CATCH_UP).unwrap_or(0).max(USUAL_CATCH_UP)
+    value(SNAPSHOT_COUNT).unwrap_or(100_000) + kept
 }
 
 async fn state(cluster: &Cluster, node: NodeId) -> Result<Json, String> {

@@ -28,6 +28,10 @@ pub(crate) const INTERNALS: Internals = Internals {
         },
     ]),
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 4, cores: 2 }),
+    key_prefix: "the topic quorate-",
+    requests: |_, _| {
+        "A log is a topic with one partition. Clients produce unique records, and fetch them by offset.".to_owned()
+    },
+    campaign: Some(CampaignScale { slowness: 4, failover: 5000, cores: 2 }),
     ..Internals::UNKNOWN
 };

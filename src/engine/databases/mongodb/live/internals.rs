@@ -42,7 +42,9 @@ pub(crate) const INTERNALS: Internals = Internals {
         },
     ]),
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
+    key_prefix: "the document ",
+    requests: |_, _| "A register is a document of the collection `quorate`.".to_owned(),
+    campaign: Some(CampaignScale { slowness: 2, failover: 3000, cores: 1 }),
     ..Internals::UNKNOWN
 };
 

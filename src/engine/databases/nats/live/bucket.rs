@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use super::connection::{Answer, Connection};
 use super::registers::{CONFIRMATION, DIRECT_GET, GET};
 use super::{CLIENTS, DIRECT, leader, servers};
+use crate::cluster::spec::ClusterSpec;
 use crate::databases::live::{Cluster, Role};
 use crate::model::protocol::NodeId;
 use crate::support::wording::counted;
@@ -30,16 +31,24 @@ const SIZE_REQUIRED: u64 = 10113;
 
 /// The number of replicas of the bucket.
 pub(super) fn replicas(cluster: &Cluster) -> usize {
-    let chosen = cluster.spec().replicas.first().map(|(_, count)| usize::from(*count));
-    chosen.unwrap_or(cluster.nodes.len().min(REPLICAS_MAX.into()))
+    replicas_of(cluster.spec(), cluster.nodes.len())
+}
+
+pub(super) fn replicas_of(spec: &ClusterSpec, nodes: usize) -> usize {
+    let chosen = spec.replicas.first().map(|(_, count)| usize::from(*count));
+    chosen.unwrap_or(nodes.min(REPLICAS_MAX.into()))
 }
 
 /// The configuration that the official clients give to a bucket.
 pub(super) fn config(cluster: &Cluster) -> Json {
+    config_with(replicas(cluster))
+}
+
+pub(super) fn config_with(replicas: usize) -> Json {
     json!({
         "name": STREAM,
         "subjects": ["$KV.quorate.>"],
-        "num_replicas": replicas(cluster),
+        "num_replicas": replicas,
         "max_msgs_per_subject": 1,
         "discard": "new",
         "allow_direct": true,

@@ -38,7 +38,15 @@ pub(crate) const INTERNALS: Internals = Internals {
         small: &["1024", "65536"],
     }]),
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
+    reads_of_leader: &[super::CONFIRMED],
+    key_prefix: "the subject $KV.quorate.k",
+    requests: |real, nodes| {
+        format!(
+            "The stream was created with `{}`. A write is a publish that waits for its `PubAck`. A compare-and-set adds `Nats-Expected-Last-Subject-Sequence`. A read gets the last message of a subject. A version is a sequence number of the stream.",
+            bucket::config_with(bucket::replicas_of(real.spec(), nodes.into()))
+        )
+    },
+    campaign: Some(CampaignScale { slowness: 2, failover: 5500, cores: 1 }),
     ..Internals::UNKNOWN
 };
 
@@ -114,7 +122,8 @@ async fn replica(cluster: &Cluster, node: NodeId) -> io::Result<Option<Replica>>
     let (mut contents, mut next) = (BTreeMap::new(), 1);
     loop {
         let request = json!({ "seq": next, "next_by_subj": "$KV.quorate.>" }).to_string();
-        let answer = server.ask(GET, "", &request).await?;
+        // A request is lost if the leader changes.
+        let answer = tokio::time::timeout(super::MAX_WAIT, server.ask(GET, "", &request)).await??;
         if answer.error_code() == Some(NO_MESSAGE) {
             break;
         }

@@ -47,7 +47,11 @@ pub(crate) const INTERNALS: Internals = Internals {
         },
     ]),
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 1, cores: 1 }),
+    key_prefix: "the row ",
+    requests: |_, _| {
+        "A register is a row of the table `quorate_registers`, and each operation on it is one prepared statement.".to_owned()
+    },
+    campaign: Some(CampaignScale { slowness: 1, failover: 1000, cores: 1 }),
     ..Internals::UNKNOWN
 };
 

@@ -45,7 +45,11 @@ pub(crate) const INTERNALS: Internals = Internals {
         own.or(spec.reported(SYNC)).is_none_or(|sync| sync == "everysec")
     },
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
+    key_prefix: "the field ",
+    requests: |_, _| {
+        "A register is a field of one of the hashes `quorate:0` to `quorate:255`.".to_owned()
+    },
+    campaign: Some(CampaignScale { slowness: 2, failover: 2500, cores: 1 }),
     ..Internals::UNKNOWN
 };
 

@@ -65,9 +65,45 @@ pub(crate) const INTERNALS: Internals = Internals {
             about: "the share of a snapshot up to which a leader sends its log instead",
             small: &["-1", "1"],
         },
+        ServerSetting {
+            name: "tickTime",
+            about: "in milliseconds; a server gives up its leader after six ticks",
+            small: &[],
+        },
+        ServerSetting {
+            name: "initLimit",
+            about: "the ticks that a follower has to catch up",
+            small: &[],
+        },
+        ServerSetting { name: "maxSessionTimeout", about: "in milliseconds", small: &[] },
+        ServerSetting {
+            name: "cnxTimeout",
+            about: "the milliseconds to open a connection for an election",
+            small: &[],
+        },
+        ServerSetting {
+            name: "fastleader.maxNotificationInterval",
+            about: "the most milliseconds before a vote is sent again",
+            small: &[],
+        },
     ]),
     has_value_sizes: true,
-    campaign: Some(CampaignScale { slowness: 2, cores: 1 }),
+    key_prefix: "the znode /quorate-",
+    requests: |_, _| {
+        "A read is a `getData`, a write a `setData` or a `create`, and a compare-and-set a `setData` with the version that the client has read. A version in this report is an `mzxid`.".to_owned()
+    },
+    // The other limits count ticks, and stay as long as they were.
+    short_timeouts: Some((
+        &[
+            ("tickTime", "125"),
+            ("initLimit", "80"),
+            ("maxSessionTimeout", "10000"),
+            ("cnxTimeout", "500"),
+            ("fastleader.maxNotificationInterval", "500"),
+        ],
+        1100,
+    )),
+    campaign: Some(CampaignScale { slowness: 2, failover: 3400, cores: 1 }),
     ..Internals::UNKNOWN
 };
 

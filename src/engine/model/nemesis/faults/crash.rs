@@ -16,7 +16,9 @@ impl FaultKind {
             let (nodes, lose_unsynced) = (draw.nodes(), draw.value != 0);
             match draw.directions.trigger.clone() {
                 None => Change::Kill { nodes, lose_unsynced },
-                Some(trigger) => Change::KillWhen { nodes, trigger, lose_unsynced },
+                Some(trigger) => {
+                    Change::KillWhen { nodes, trigger, watched: draw.fed, lose_unsynced }
+                }
             }
         },
         ..Self::BASE

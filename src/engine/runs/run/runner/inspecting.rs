@@ -1,5 +1,6 @@
 //! Looks at the servers of a real system after the final reads. Clients may never read from a replica that has diverged.
 
+use std::collections::BTreeMap;
 use std::ops::DerefMut;
 
 use super::{RECONNECT, RunError, Runner, Watch};
@@ -16,6 +17,8 @@ const CONFIRMATIONS: u32 = 3;
 const CONFIRMED_AFTER: Nanos = 2 * SECOND;
 /// The pauses between two rounds double up to this length.
 const PAUSE_MOST: Nanos = SECOND;
+/// The time to read a replica once other nodes have used up the limit.
+const READ_LEAST: Nanos = 2 * SECOND;
 
 type Replicas = Vec<(NodeId, Result<Replica, String>)>;
 
@@ -26,7 +29,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
     }
 
     /// Whether the system must keep its data intact under the faults of the workload.
-    fn must_be_intact(&self) -> bool {
+    pub(super) fn must_be_intact(&self) -> bool {
         self.workload.promise().condition > Condition::WrittenValues
     }
 
@@ -64,19 +67,20 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         }
         let begun = self.world.now();
         let mut suspected: Option<(Divergence, Nanos, u32)> = None;
-        let mut late_rounds = 0;
+        let limit = self.workload.clients.restart_timeout / 2;
+        let (mut late_rounds, mut patience) = (0, limit.max(READ_LEAST));
         for round in 0.. {
             if self.stopped_at.is_some() {
                 break;
             }
-            let (replicas, now) = (self.read_replicas(silent), self.world.now());
+            let (replicas, now) = (self.read_replicas(silent, &mut patience), self.world.now());
             suspected = divergence(&replicas).map(|found| match suspected.take() {
                 Some((before, since, times)) if before.is_like(&found) => (found, since, times + 1),
                 _ => (found, now, 1),
             });
-            late_rounds += u32::from(now - begun >= self.workload.clients.restart_timeout / 2);
+            late_rounds += u32::from(now - begun >= limit);
             // A difference that only shows in the last round still gets the rounds that confirm it.
-            let is_late = round >= CONFIRMATIONS
+            let is_late = (round >= CONFIRMATIONS || patience == 0)
                 && late_rounds > if suspected.is_some() { CONFIRMATIONS } else { 0 };
             self.timing.service.store.replicas = match (&suspected, unsettled(&replicas)) {
                 (Some((found, since, times)), _)
@@ -101,12 +105,21 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         Ok(())
     }
 
-    fn read_replicas(&mut self, silent: NodeSet) -> Replicas {
-        let Some(servers) = self.world.servers() else { return Vec::new() };
-        let refusing = servers.refusing();
+    /// `patience` is the time that failed reads may still take.
+    fn read_replicas(&mut self, silent: NodeSet, patience: &mut Nanos) -> Replicas {
+        let refusing = self.refusing_nodes();
         let nodes = (0..self.workload.config.n)
             .filter(|node| !silent.contains(*node) && !refusing.contains(*node));
-        nodes.filter_map(|node| Some((node, servers.replica(node).transpose()?))).collect()
+        let read = |node| {
+            let begun = self.world.now();
+            let replica =
+                self.world.servers()?.replica(node, READ_LEAST.max(*patience)).transpose()?;
+            if replica.is_err() {
+                *patience = patience.saturating_sub(self.world.now() - begun);
+            }
+            Some((node, replica))
+        };
+        nodes.filter_map(read).collect()
     }
 }
 
@@ -128,11 +141,15 @@ fn divergence(replicas: &Replicas) -> Option<Divergence> {
         .chain(only_in_other)
         .map(values)
         .filter(|(_, [one, other])| one != other);
-    Some(Divergence {
-        nodes: [first, second],
-        position: one.position.clone(),
-        differences: differences.collect(),
-    })
+    let differences: BTreeMap<_, _> = differences.collect();
+    let at_position =
+        read().filter(|(node, it)| ![first, second].contains(node) && it.position == one.position);
+    let others = at_position
+        .map(|(node, it)| {
+            (node, differences.keys().map(|name| it.contents.get(name).cloned()).collect())
+        })
+        .collect();
+    Some(Divergence { nodes: [first, second], position: one.position.clone(), differences, others })
 }
 
 /// A node that cannot be compared with the others yet, and why.

@@ -4,13 +4,15 @@
 use std::ops::DerefMut;
 
 use super::{RECONNECT, Runner};
-use crate::model::nemesis::FaultKind;
+use crate::model::nemesis::{FaultKind, WaitFor};
 use crate::support::time::{Nanos, SECOND};
 use crate::workloads::RunSpec;
 use crate::worlds::World;
 
 /// How long clients are served before the next fault, unless half of an interval is shorter.
 const SERVICE: Nanos = SECOND;
+/// Maintenance that is over sooner might meet no operation.
+const MAINTENANCE_LEAST: Nanos = SECOND / 5;
 
 /// What the cluster has served since the last fault ended.
 #[derive(Debug, Clone, Copy, Default)]
@@ -23,6 +25,8 @@ pub(super) struct Pacing {
     written_at: Option<Nanos>,
     /// Since when the run goes on after its time limit.
     overtime_from: Option<Nanos>,
+    /// Whether the nodes have been asked for their health since that fault.
+    is_health_awaited: bool,
 }
 
 impl Pacing {
@@ -33,7 +37,12 @@ impl Pacing {
 
     /// Notes that a fault is being ended.
     pub(super) fn heal(&mut self, now: Nanos) {
-        *self = Self { healed_at: now, is_healing: true, read_at: None, written_at: None, ..*self };
+        *self = Self {
+            healed_at: now,
+            is_healing: true,
+            overtime_from: self.overtime_from,
+            ..Self::default()
+        };
     }
 
     /// Notes a successful operation.
@@ -46,6 +55,15 @@ impl Pacing {
 }
 
 impl<W: DerefMut<Target: World>> Runner<'_, W> {
+    /// Ends the timed kills that have struck, and the maintenance that is done.
+    pub(super) fn end_finished_faults(&mut self, now: Nanos) {
+        let Some(servers) = self.world.servers() else { return };
+        self.nemesis.end_timed_kills(servers.struck(), now);
+        if !servers.is_maintaining() {
+            self.nemesis.end_maintenance(MAINTENANCE_LEAST, now);
+        }
+    }
+
     /// Postpones the next fault if it is due to begin, but has to wait. Returns whether it did.
     pub(super) fn hold_back(&mut self, now: Nanos) -> bool {
         let Some(pacing) = &mut self.pacing else { return false };
@@ -55,6 +73,14 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
             pacing.is_healing = is_applying;
         }
         let Some(schedule) = self.nemesis.due_to_begin(now) else { return false };
+        if schedule.directions.wait_for == Some(WaitFor::Health)
+            && !is_applying
+            && !std::mem::replace(&mut pacing.is_health_awaited, true)
+            && let Some(servers) = self.world.servers()
+        {
+            servers.expect_healthy();
+            return true;
+        }
         // All faults wait equally long. Otherwise a frequent one would always come first, and a rare one never.
         let firsts = self.workload.nemesis.iter().filter(|it| it.directions.after.is_none());
         let pause = firsts.map(|it| it.interval / 2).fold(SERVICE, Nanos::min);
@@ -77,6 +103,7 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
             is_wanted && !self.nemesis.has_active() && (!is_split || is_overdue)
         } else {
             pacing.overtime_from.is_none()
+                || schedule.directions.wait_for.is_some() && self.nemesis.has_turn_left()
         };
         let is_ready = !is_applying && (is_served || is_overdue) && has_time;
         let first = self.goes_before(schedule.kind).filter(|_| is_ready);
@@ -120,9 +147,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let applies = (ends_turns || self.world.servers().is_some())
             && now >= self.generator.deadline()
             && self.has_succeeded();
-        let has_turn_left = ends_turns
-            && (self.nemesis.has_active()
-                || self.workload.nemesis.iter().any(|it| self.nemesis.has_pending(it.kind)));
+        let has_turn_left = self.nemesis.has_turn_left()
+            || ends_turns
+                && (self.nemesis.has_active()
+                    || self.workload.nemesis.iter().any(|it| self.nemesis.has_pending(it.kind)));
         let Some(pacing) =
             self.pacing.as_mut().filter(|it| applies && (it.healed_at > 0 || has_turn_left))
         else {

@@ -20,8 +20,8 @@ use crate::model::protocol::{Key, NodeId, NodeSet, Object};
 use crate::runs::timing::{MissingWrites, Remains};
 use crate::support::time::{MILLISECOND, Nanos};
 use crate::workloads::{DurabilityPromise, Expectation};
-use crate::worlds::World;
 use crate::worlds::program::{Interface, Program};
+use crate::worlds::{Target, World};
 
 /// If replicas disagree, the final reads are repeated after pauses that double, until the total pause reaches this
 /// fraction (1/n) of the restart timeout.
@@ -33,6 +33,8 @@ const PROBES: usize = 2;
 /// Nodes that have disagreed may agree by chance. So this many of the objects are read so many more times.
 const CONFIRMED_KEYS: usize = 8;
 const CONFIRMATIONS: usize = 20;
+/// So many final reads take no time worth saving.
+const SPARE_READS: u64 = 1000;
 
 impl<W: DerefMut<Target: World>> Runner<'_, W> {
     /// Marks the beginning of final reads.
@@ -90,6 +92,9 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                 (self.recorder.position(), self.keys.iter().copied().collect());
             let through_all = (keys.len() * counts.1) as u64;
             let ops = match self.final_nodes {
+                None if let Some(readers) = self.readers_needed(silent) => {
+                    (keys.len() as u64 * readers).max(self.ops.min(SPARE_READS))
+                }
                 None => self.ops.max(if is_by_all { through_all } else { 0 }),
                 Some(_) => 2 * through_all,
             };
@@ -123,6 +128,19 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                 return Ok(());
             }
         }
+    }
+
+    /// The number of nodes through which each object has to be read. `None` unless the replicas are compared afterwards, since
+    /// otherwise only many reads find a node whose answers vary.
+    fn readers_needed(&self, silent: NodeSet) -> Option<u64> {
+        let Target::Installed(real) = &self.workload.target else { return None };
+        let is_compared = real.system.replicas.is_some()
+            && real.system.upkeep.is_none()
+            && self.must_be_intact()
+            && self.workload.client_program().is_none();
+        let is_of_leader = real.system.internals.reads_of_leader.contains(&real.modes.read);
+        is_compared
+            .then(|| if is_of_leader { silent.len() + 1 } else { self.workload.config.n }.into())
     }
 
     /// Carries out a round of reads for at most `limit`. A real cluster that is only slow gets that time again, as long as it

@@ -1,5 +1,7 @@
 //! Looks at the servers themselves: their copies of the data, and their logs.
 
+use std::io;
+use std::path::Path;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
@@ -7,23 +9,54 @@ use super::logs::LogTail;
 use super::{ASK_EVERY, Installed};
 use crate::databases::live::capabilities::Replica;
 use crate::model::protocol::{NodeId, NodeSet};
-use crate::worlds::servers::{CorruptionReport, Servers};
-
-/// The time limit for reading a replica.
-const READ_MAX: Duration = Duration::from_secs(60);
+use crate::support::time::Nanos;
+use crate::worlds::servers::{CorruptionReport, Servers, Setup};
 
 impl Servers for Installed {
     fn leaders_so_far(&self) -> NodeSet {
         self.leaders.so_far
     }
 
-    fn replica(&mut self, id: NodeId) -> Result<Option<Replica>, String> {
+    fn latest_leader(&self) -> Option<NodeId> {
+        self.leaders.latest()
+    }
+
+    fn is_maintaining(&self) -> bool {
+        self.tasks.is_busy()
+            || self
+                .nodes
+                .iter()
+                .flat_map(|node| &node.requests)
+                .any(|request| !request.is_done.is_set())
+    }
+
+    fn expect_healthy(&mut self) {
+        self.nodes.iter_mut().for_each(|node| node.lifecycle.await_return());
+    }
+
+    fn halt(&mut self) {
+        self.nodes.iter_mut().for_each(|node| _ = node.stop());
+    }
+
+    fn setups(&self) -> Vec<Setup> {
+        self.nodes.iter().map(|node| node.setup.clone()).collect()
+    }
+
+    fn pack(&mut self, id: NodeId, file: &Path, bytes_max: u64) -> io::Result<()> {
+        if let Some(disk) = self.disks.get_mut(usize::from(id)) {
+            disk.mount()?;
+            disk.free();
+        }
+        super::setup::pack(self.cluster.node(id), file, bytes_max)
+    }
+
+    fn replica(&mut self, id: NodeId, limit: Nanos) -> Result<Option<Replica>, String> {
         let Some(replicas) = self.real.system.replicas else { return Ok(None) };
         if !self.members.ids().contains(id) {
             return Err("it is no member".to_owned());
         }
         let request = replicas.read(&self.members.cluster(), self.members.position(id));
-        let answer = self.health_checks.answer(request, READ_MAX);
+        let answer = self.health_checks.answer(request, Duration::from_nanos(limit));
         loop {
             match answer.recv_timeout(ASK_EVERY) {
                 Ok(replica) => return replica,

@@ -125,7 +125,13 @@ impl Installed {
         cluster
     }
 
-    pub(super) fn kill_when(&mut self, id: NodeId, trigger: Trigger, lose_unsynced: bool) -> bool {
+    pub(super) fn kill_when(
+        &mut self,
+        id: NodeId,
+        (watched, trigger): (NodeId, Trigger),
+        lose_unsynced: bool,
+    ) -> bool {
+        let logs = self.nodes[usize::from(watched)].logs.clone();
         let node = &mut self.nodes[usize::from(id)];
         if node.running.is_empty() || node.lifecycle.timed_kill.is_some() {
             return false;
@@ -134,7 +140,7 @@ impl Installed {
         let kill = TimedKill::arm(
             trigger,
             lose_unsynced,
-            (&self.cluster.node(id).dir, &node.logs),
+            (&self.cluster.node(watched).dir, &logs),
             supervisors,
         );
         self.confirmations.expect(Proof::Flag(kill.has_fired.clone()));

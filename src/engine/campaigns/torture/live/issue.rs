@@ -1,0 +1,376 @@
+//! A finding as Markdown for the makers of the system, who do not know Quorate.
+
+use std::fmt::{self, Display, Formatter};
+
+use super::Repeats;
+use super::affected::Fate;
+use super::folder::REPRODUCTION;
+use crate::databases::live::RealCluster;
+use crate::model::nemesis::{
+    After, FaultKind, FaultSchedule, NodeRole, Targets, Trigger, sequences,
+};
+use crate::runs::verdict::Tested;
+use crate::support::escape::{markdown, markdown_block, markdown_code_cell};
+use crate::support::time::{Nanos, SECOND, show_duration};
+use crate::support::wording::{capitalised, counted};
+use crate::workloads::RunSpec;
+use crate::worlds::live::{LEADER, LogLine, NEMESIS};
+use crate::worlds::servers::Setup;
+
+const KEYS_MAX: usize = 10;
+const EVENTS_MAX: usize = 24;
+const STEPS_MAX: usize = 8;
+const LAST_SECTION: &str = "\n## How to reproduce\n";
+
+/// The faults whose names do not say what was done.
+const MEANINGS: [(&FaultKind, &str); 9] = [
+    (
+        &FaultKind::CRASH,
+        "is SIGKILL. With a power failure, the file system also drops what was not synced. With `when_log` or `when_file`, the kill waits for that line or file, and the restart follows at once",
+    ),
+    (&FaultKind::PAUSE, "is SIGSTOP, until SIGCONT"),
+    (&FaultKind::PARTITION, "drops packets between servers. Clients still reach every server"),
+    (
+        &FaultKind::ISOLATE_UNTIL_SNAPSHOT,
+        "drops the packets of one server until it needs a snapshot",
+    ),
+    (&FaultKind::WIPE, "is SIGKILL, followed by a start with an empty directory"),
+    (&FaultKind::ROLLING_RESTART, "is an orderly shutdown by a signal"),
+    (&FaultKind::SLOW_DISKS, "delays each sync by `factor` milliseconds"),
+    (&FaultKind::SLOW_LINKS, "delays the packets between servers"),
+    (
+        &FaultKind::FULL_DISKS,
+        "leaves no free space. Afterwards, the server is killed and started with free space",
+    ),
+];
+
+/// Quorate's own lines in a merged log.
+#[derive(Debug, Default)]
+pub(super) struct Timeline {
+    /// Faults and new leaders, each with its time in the run and on the clock.
+    events: Vec<(Nanos, String, String)>,
+    leaders: Vec<(Nanos, String)>,
+    pub(super) end: Nanos,
+}
+
+impl Timeline {
+    pub(super) fn read(lines: impl Iterator<Item = String>) -> Self {
+        let mut all = Self::default();
+        for line in lines {
+            let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else {
+                continue;
+            };
+            all.end = at;
+            let event = match (source, text.strip_prefix("quorate: ")) {
+                (NEMESIS, _) => text.to_owned(),
+                (LEADER, _) => {
+                    all.leaders.push((at, text.to_owned()));
+                    format!("leader: {text}")
+                }
+                (_, Some(damage)) => format!("on {source}: {damage}"),
+                _ => continue,
+            };
+            all.events.push((at, line.get(11..23).unwrap_or_default().to_owned(), event));
+        }
+        all
+    }
+
+    fn leader_at(&self, time: Nanos) -> &str {
+        let last =
+            self.leaders.iter().rfind(|(at, _)| *at <= time).filter(|(_, leader)| leader != "none");
+        last.map_or("not known", |(_, leader)| leader)
+    }
+}
+
+pub(super) struct Issue<'a> {
+    pub(super) workload: &'a RunSpec,
+    pub(super) real: &'a RealCluster,
+    /// Of each finding.
+    pub(super) evidence: Vec<&'a str>,
+    pub(super) fates: Vec<Fate>,
+    pub(super) timeline: Timeline,
+    /// The time of the first affected write, or of the failure of a node.
+    pub(super) moment: Option<Nanos>,
+    pub(super) setups: Vec<Setup>,
+    /// Sentences about missing files.
+    pub(super) left_out: Vec<String>,
+}
+
+fn seconds(time: Nanos) -> String {
+    format!("{:.3} s", time as f64 / SECOND as f64)
+}
+
+impl Display for Issue<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let product = Tested::of(self.real)
+            .title()
+            .filter(|_| self.workload.own_server().is_none())
+            .unwrap_or_else(|| self.workload.name.clone());
+        let first =
+            self.evidence.first().and_then(|it| it.split(['\n', ';']).next()).unwrap_or_default();
+        writeln!(f, "# {}: {}\n\n## What happened\n", markdown(&product), markdown(first))?;
+        self.evidence.iter().try_for_each(|evidence| f.write_str(&markdown_block(evidence)))?;
+        let promise = self.workload.promise();
+        writeln!(
+            f,
+            "## What was expected\n\nServers with sound disks keep running, and end with the same data."
+        )?;
+        writeln!(
+            f,
+            "Clients get {}: {} ({}).\n",
+            promise.condition.name(),
+            markdown(&promise.because),
+            markdown(promise.source)
+        )?;
+        self.writes(f)?;
+        self.faults(f)?;
+        self.clients(f)?;
+        self.servers(&product, f)
+    }
+}
+
+impl Issue<'_> {
+    fn writes(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let times: Vec<Nanos> =
+            self.fates.iter().filter_map(|fate| Some(fate.write.as_ref()?.time)).collect();
+        let (Some(first), Some(last), names) =
+            (times.first(), times.last(), &self.workload.node_names)
+        else {
+            return Ok(());
+        };
+        let when = if first == last {
+            format!("at {}", seconds(*first))
+        } else {
+            format!("between {} and {}", seconds(*first), seconds(*last))
+        };
+        writeln!(
+            f,
+            "## Affected writes\n\nThis concerns the writes to {}, which were acknowledged {when}.",
+            counted(times.len() as u64, "key")
+        )?;
+        if times.len() > KEYS_MAX {
+            writeln!(f, "The table has the first {KEYS_MAX}.")?;
+        }
+        let reads: Vec<String> =
+            names.iter().map(|name| format!("last read through {}", markdown(name))).collect();
+        writeln!(
+            f,
+            "A server may pass a read on to another one.\n\n| key | write | acknowledged | through | leader then | {} |\n{}|",
+            reads.join(" | "),
+            "|---".repeat(5 + names.len())
+        )?;
+        for Fate { key, write, last_reads, .. } in self.fates.iter().take(KEYS_MAX) {
+            let Some(write) = write else { continue };
+            let own = [
+                format!("{}{key}", self.real.system.internals.key_prefix),
+                write.content(),
+                seconds(write.time),
+                write.node.clone(),
+                self.timeline.leader_at(write.time).to_owned(),
+            ];
+            let reads = names.iter().map(|name| {
+                last_reads
+                    .get(name)
+                    .filter(|read| read.time > write.time)
+                    .map_or("not read".to_owned(), super::affected::Event::content)
+            });
+            writeln!(
+                f,
+                "| {} |",
+                own.into_iter()
+                    .chain(reads)
+                    .map(|cell| markdown(&cell))
+                    .collect::<Vec<_>>()
+                    .join(" | ")
+            )?;
+        }
+        writeln!(f)
+    }
+
+    fn faults(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        if self.workload.fault_kinds().is_empty() {
+            return writeln!(f, "## Faults\n\nNo fault was injected.\n");
+        }
+        let events = &self.timeline.events;
+        let row = |(at, clock, event): &(Nanos, String, String)| {
+            format!("| {} | {clock} | {} |", seconds(*at), markdown(event))
+        };
+        let mut rows: Vec<String> = events.iter().map(row).collect();
+        let place = events.partition_point(|(at, ..)| Some(*at) <= self.moment);
+        if let Some(moment) = self.moment {
+            let what = if self.fates.is_empty() {
+                "the server fails"
+            } else {
+                "the first affected write is acknowledged"
+            };
+            rows.insert(place, format!("| {} | | **{what}** |", seconds(moment)));
+        }
+        let from = place.saturating_sub(EVENTS_MAX / 2).min(rows.len().saturating_sub(EVENTS_MAX));
+        let shown = &rows[from..rows.len().min(from + EVENTS_MAX)];
+        writeln!(
+            f,
+            "## Faults\n\nThese are {} of {}. A new leader may be noticed late.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
+            shown.len(),
+            counted(rows.len() as u64, "event"),
+            shown.join("\n")
+        )?;
+        for (kind, meaning) in MEANINGS.iter().filter(|(kind, _)| self.workload.has_fault(kind)) {
+            writeln!(f, "- `{}` {meaning}.", kind.events[0])?;
+        }
+        writeln!(f)
+    }
+
+    fn clients(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (real, clients, facts) = (self.real, &self.workload.clients, self.real.system.facts());
+        writeln!(
+            f,
+            "## Clients\n\nThe test has {}. Each talks to one server, and gives up on a request after {}.",
+            counted(clients.count.into(), "client"),
+            show_duration(self.workload.sim.timeout)
+        )?;
+        if let Some(program) = self.workload.client_program() {
+            return writeln!(f, "Each is the program {}.\n", markdown_code_cell(program));
+        }
+        writeln!(f, "{}\n", (real.system.internals.requests)(real, self.workload.config.n))?;
+        for (what, modes, own) in
+            [("Reads", facts.reads, real.modes.read), ("Writes", facts.writes, real.modes.write)]
+        {
+            if let Some(mode) = modes.iter().find(|mode| mode.name == own) {
+                writeln!(f, "- {what} (`{own}`): {}.", mode.about)?;
+            }
+        }
+        if let Some(isolation) = real.modes.isolation {
+            writeln!(
+                f,
+                "- Clients run transactions with the isolation level `{}`.",
+                isolation.name
+            )?;
+        }
+        if let bytes @ 1.. = real.spec.clients.value_size {
+            writeln!(f, "- Each value is padded to {bytes} bytes.")?;
+        }
+        if let keys @ 1.. = real.spec.clients.extra_keys {
+            writeln!(f, "- Each write is a batch that sets {keys} further keys.")?;
+        }
+        writeln!(f)
+    }
+
+    fn servers(&self, product: &str, f: &mut Formatter<'_>) -> fmt::Result {
+        let nodes: Vec<String> =
+            self.setups.iter().map(|it| format!("{} ({})", it.name, it.address)).collect();
+        writeln!(
+            f,
+            "## Servers\n\n{} runs unmodified on one Linux machine ({}), in network namespaces: {}.",
+            markdown(product),
+            std::env::consts::ARCH,
+            markdown(&nodes.join(", "))
+        )?;
+        if let Some(release) = &self.real.spec.programs.upgrade_to {
+            writeln!(f, "The test includes a rolling upgrade to {}.", markdown(release))?;
+        }
+        if let Some(Setup { name, commands, files, .. }) = self.setups.first() {
+            write!(
+                f,
+                "{} is started like this:\n\n{}",
+                markdown(name),
+                markdown_block(&commands.join("\n"))
+            )?;
+            for (path, text) in
+                files.iter().filter(|(_, text)| (1..=60).contains(&text.lines().count()))
+            {
+                write!(
+                    f,
+                    "{}:\n\n{}",
+                    markdown_code_cell(&path.to_string_lossy()),
+                    markdown_block(text)
+                )?;
+            }
+        }
+        writeln!(
+            f,
+            "## Attachments\n\n- `servers/`: the command line and the configuration of each server, and its data at the end of the test. After the \
+         checks, Quorate may have written a few keys once more, to see that writes still succeed.\n\
+         - `log/`: the log of each server. `merged.log` has them all in order, with every fault.\n\
+         - `history.jsonl`: every request of a client, with its response."
+        )?;
+        self.left_out.iter().try_for_each(|sentence| writeln!(f, "- {}", markdown(sentence)))
+    }
+}
+
+/// Such as ``50ms after its end, `crash` of the same node for 300ms``.
+fn in_words(
+    FaultSchedule { kind, targets, value, interval, duration, directions, .. }: &FaultSchedule,
+) -> String {
+    let when = directions
+        .after
+        .map(|after| format!("{} after its {}, ", show_duration(*interval), After::name(after)));
+    let whom = match directions.role {
+        _ if *targets == [Targets::Leader] => "the leader",
+        _ if *targets == [Targets::All] => "all servers",
+        Some(NodeRole::Leader) => "the leader",
+        Some(NodeRole::Follower) => "a follower",
+        Some(NodeRole::Same) => "the first server again",
+        Some(NodeRole::Others) => "another server",
+        Some(NodeRole::Feeder) => "the server that feeds the first",
+        None => "any server",
+    };
+    let shapes = targets.iter().filter(|it| {
+        ![Targets::One, Targets::Leader, Targets::All].contains(it) || targets.len() > 1
+    });
+    let details: Vec<&str> = shapes
+        .map(|it| it.name())
+        .chain((**kind == FaultKind::CRASH && *value != 0).then_some("with a power failure"))
+        .collect();
+    let details =
+        if details.is_empty() { String::new() } else { format!(" ({})", details.join(", ")) };
+    let how_long = match &directions.trigger {
+        Some(Trigger::Log(text)) => format!(" as soon as {} is logged", markdown_code_cell(text)),
+        Some(Trigger::File(pattern)) => {
+            format!(" as soon as {} appears", markdown_code_cell(pattern))
+        }
+        None if kind.maintenance.is_some() || **kind == FaultKind::ISOLATE_UNTIL_SNAPSHOT => {
+            String::new()
+        }
+        None => format!(" for {}", show_duration(*duration)),
+    };
+    format!("{}`{}` on {whom}{details}{how_long}", when.unwrap_or_default(), kind.events[0])
+}
+
+/// The text of an issue with a new last section.
+pub(super) fn with_reproduction(
+    issue: &str,
+    workload: &RunSpec,
+    repeats: Option<Repeats>,
+) -> String {
+    let mut text = issue.rsplit_once(LAST_SECTION).map_or(issue, |(before, _)| before).to_owned()
+        + LAST_SECTION
+        + "\n";
+    let release = workload.real().and_then(|real| real.spec.programs.release.as_ref());
+    let install =
+        release.map(|release| format!("quorate systems install {release}\n")).unwrap_or_default();
+    text += &markdown_block(&format!("{install}quorate run {REPRODUCTION}"));
+    if workload.own_server().is_some() || workload.client_program().is_some() {
+        text += "Run it from the directory in which the campaign ran, since the commands in that file may have relative paths.\n";
+    }
+    text += &match repeats {
+        Some(repeats) => capitalised(&format!("{repeats}.\n")),
+        None => {
+            "It has not been repeated yet, so it is not known how often the finding comes back.\n"
+                .to_owned()
+        }
+    };
+    let steps: Vec<String> = sequences(&workload.nemesis)
+        .map(|steps| steps.iter().map(in_words).collect::<Vec<_>>().join("; "))
+        .collect();
+    if let Some(runbook) = workload.runbook() {
+        text += &format!("It takes these steps:\n\n{}", markdown_block(&runbook.text));
+    }
+    if (1..=STEPS_MAX).contains(&steps.len()) {
+        text += &format!(
+            "For {}, it repeats these faults under load:\n\n- {}\n",
+            show_duration(workload.clients.time_limit),
+            steps.join("\n- ")
+        );
+    }
+    text
+}

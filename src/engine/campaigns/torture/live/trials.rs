@@ -1,0 +1,238 @@
+//! The loop of a campaign on real nodes: it draws trials, runs some at once, and learns from each.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::path::PathBuf;
+use std::sync::mpsc::channel;
+use std::time::Instant;
+use std::{fs, thread};
+
+use anyhow::{Context as _, Result};
+
+use super::corpus::{Recipe, Schedules};
+use super::scenarios::Scenario;
+use super::throttle::{Throttle, load_per_core};
+use super::{Election, Finished, LiveCampaign, draw_recipe, keep, run_dir};
+use crate::campaigns::torture::{CampaignStore, Plan, Row, Tally};
+use crate::support::text::warn_once;
+use crate::workloads::{Aspect, RunSpec};
+use crate::worlds::live::{ClusterSlot, LiveError};
+
+/// What ends a campaign before its plan does.
+#[derive(Clone, Copy)]
+pub struct Limits<'a> {
+    /// Further trials only begin while this says so.
+    pub goes_on: &'a dyn Fn(&Tally) -> bool,
+    /// When the runs in progress will be dropped.
+    pub deadline: Option<Instant>,
+}
+
+/// A trial that has been drawn.
+struct Trial {
+    number: u64,
+    variant: RunSpec,
+    recipe: Recipe,
+    dir: PathBuf,
+    /// Whether a cluster of its workload has started before.
+    has_started: bool,
+    begun: Instant,
+}
+
+/// What one trial leaves to the next.
+struct State<'a> {
+    campaign: &'a LiveCampaign,
+    plan: &'a Plan,
+    store: &'a mut CampaignStore,
+    rows: &'a mut Vec<Row>,
+    /// By workload, once it is measured.
+    elections: Vec<Option<Election>>,
+    schedules: Schedules,
+    throttle: Throttle,
+}
+
+/// Whether the faults of a variant have come from the grammar.
+fn has_schedule(base: &RunSpec, variant: &RunSpec) -> bool {
+    base.varied.contains(&Aspect::Faults) && variant.runbook().is_none()
+}
+
+impl State<'_> {
+    fn election(&mut self, workload: usize) -> Result<Election> {
+        // Independent runs are those of a calibration, which times them.
+        if self.elections[workload].is_none() && self.campaign.is_steered {
+            let dir = self.store.file("runs/election");
+            let measured = self.campaign.measure_election(&self.plan.workloads[workload], &dir);
+            self.elections[workload] =
+                Some(measured.with_context(|| format!("the run in {} failed", dir.display()))?);
+        }
+        Ok(self.elections[workload].unwrap_or_default())
+    }
+
+    /// `None` if there is no time left for it.
+    fn draw(&mut self, number: u64) -> Result<Option<Trial>> {
+        let (plan, (workload, seed)) = (self.plan, self.plan.trial(number));
+        let (base, election) = (&plan.workloads[workload], self.election(workload)?);
+        // Counting from the first seed lets short campaigns with other seeds have other scenarios.
+        let mut recipe =
+            Recipe::new(plan.first.0.wrapping_add(number / plan.workloads.len() as u64), seed);
+        let mut variant = if base.varied.is_empty() && base.runbook().is_none() {
+            self.campaign.draw(plan, (number, election), self.store, self.rows)?
+        } else {
+            draw_recipe(base, &recipe, election)
+        };
+        let is_optional =
+            has_schedule(base, &variant) && variant.about != Scenario::IsolatedLeader.about();
+        if is_optional
+            && self.campaign.is_steered
+            && let Some(varied) = self.schedules.of(&base.name).vary(seed)
+        {
+            (variant, recipe) = (draw_recipe(base, &varied, election), varied);
+        }
+        let begun = Instant::now();
+        if variant.runbook().is_none() {
+            let may_be_shorter = base.varied.contains(&Aspect::Time)
+                && variant
+                    .nemesis
+                    .iter()
+                    .all(|it| it.directions.after.is_some() || it.directions.wait_for.is_some());
+            let Some(time) =
+                self.throttle.time_for(variant.clients.time_limit, may_be_shorter, begun)
+            else {
+                return Ok(None);
+            };
+            variant.clients.time_limit = time;
+        }
+        let has_started = self.rows.iter().any(|row| row.workload == workload);
+        Ok(Some(Trial {
+            number,
+            variant,
+            recipe,
+            dir: run_dir(self.store, seed),
+            has_started,
+            begun,
+        }))
+    }
+
+    fn record(&mut self, trial: Trial, finished: Finished, tally: &mut Tally) -> Result<()> {
+        let Finished { mut row, covered, logged, evidence, .. } = finished;
+        let (workload, took) = (self.plan.trial(trial.number).0, trial.begun.elapsed());
+        let base = &self.plan.workloads[workload];
+        self.throttle.note_run(took, trial.variant.clients.time_limit);
+        let is_overloaded =
+            self.throttle.note_load(load_per_core().unwrap_or(0.0), row.inconclusive.is_some());
+        if let Some(known) = &mut row.circumstances {
+            known.was_overloaded = is_overloaded;
+        }
+        row.row = Row {
+            trial: trial.number,
+            workload,
+            new: tally.new_in(trial.number, &covered),
+            ..row.row
+        };
+        keep(self.store, base, &row, &evidence)?;
+        tally.add(&row, &self.plan.workloads);
+        if has_schedule(base, &trial.variant) {
+            // Its variations would be inconclusive, too.
+            let recipe = Some(trial.recipe).filter(|_| row.inconclusive.is_none());
+            self.schedules.of(&base.name).add(recipe, took, logged, &row.found);
+            self.schedules.save(&self.store.file(""))?;
+        }
+        self.rows.push(row.row);
+        Ok(())
+    }
+}
+
+impl LiveCampaign {
+    /// Like [`Self::run_plan`], with the tally of these rows.
+    #[doc(hidden)]
+    pub fn continue_from(
+        &self,
+        mut tally: Tally,
+        plan: &Plan,
+        store: &mut CampaignStore,
+        rows: &mut Vec<Row>,
+        limits: Limits<'_>,
+        watch: &mut dyn FnMut(&Tally),
+    ) -> Result<Tally> {
+        let done = tally.numbers().clone();
+        let mut left = plan.trials().filter(|trial| !done.contains(trial));
+        let (sender, results) = channel();
+        let mut idle: Vec<_> = (1..=self.jobs)
+            .rev()
+            .map(|job| ClusterSlot::new(store.file(&format!("clusters/{job}"))))
+            .collect();
+        let mut state = State {
+            campaign: self,
+            plan,
+            elections: vec![None; plan.workloads.len()],
+            schedules: Schedules::read(&store.file(""))?,
+            throttle: Throttle::new(self.jobs, limits.deadline),
+            store,
+            rows,
+        };
+        thread::scope(|scope| {
+            loop {
+                while self.jobs - idle.len() < state.throttle.jobs
+                    && !self.cancel.is_requested()
+                    && (limits.goes_on)(&tally)
+                    && let Some(number) = left.next()
+                    && let Some(trial) = state.draw(number)?
+                {
+                    let (sender, slot) = (sender.clone(), idle.pop().expect("each job has a slot"));
+                    scope.spawn(move || {
+                        let result =
+                            catch_unwind(AssertUnwindSafe(|| self.run_trial(plan, &trial, &slot)));
+                        let _ = sender.send((trial, result, slot));
+                    });
+                }
+                if idle.len() == self.jobs {
+                    tally.sort();
+                    return Ok(tally);
+                }
+                let (trial, result, slot) = results.recv()?;
+                idle.push(slot);
+                if let Some(finished) = result.unwrap_or_else(|panic| resume_unwind(panic))? {
+                    state.record(trial, finished, &mut tally)?;
+                    watch(&tally);
+                }
+            }
+        })
+    }
+
+    fn run_trial(
+        &self,
+        plan: &Plan,
+        trial: &Trial,
+        slot: &ClusterSlot,
+    ) -> Result<Option<Finished>> {
+        let (place, seed) = plan.trial(trial.number);
+        let (base, dir, mut variant) = (&plan.workloads[place], &trial.dir, trial.variant.clone());
+        let mut run = self.run_keeping(slot, &variant, seed, dir);
+        let lacks_read_mode =
+            variant.real().is_some_and(|real| real.spec.observed.missing_read_mode.get().is_some());
+        match run.as_ref().err().and_then(|error| error.downcast_ref()) {
+            Some(LiveError::Unprepared { why, .. })
+                if lacks_read_mode && base.varied.contains(&Aspect::Read) =>
+            {
+                warn_once(&format!("runs go without a mode: {why}"));
+                let mut fixed = base.clone();
+                fixed.vary(base.varied.iter().copied().filter(|it| *it != Aspect::Read).collect());
+                variant = draw_recipe(&fixed, &trial.recipe, Election::default());
+                let _ = fs::remove_dir_all(dir);
+                run = self.run_keeping(slot, &variant, seed, dir);
+            }
+            // One slow start must not end a night of runs.
+            Some(error) if trial.has_started => {
+                tracing::warn!(
+                    "the cluster for seed {seed} did not start, and is started again: {error}"
+                );
+                run = self.run_keeping(slot, &variant, seed, dir);
+                if let Ok(Some(Finished { row, .. })) = &mut run {
+                    row.circumstances.get_or_insert_default().failed_starts += 1;
+                }
+            }
+            _ => {}
+        }
+        let has_one_guarantee =
+            base.varied.is_empty() && base.own_server().is_none_or(|it| it.settings.is_empty());
+        Ok(run?.map(|run| if has_one_guarantee { run } else { run.only_failures(&variant) }))
+    }
+}
