@@ -172,6 +172,43 @@ fn the_first_run_of_a_campaign_leaves_a_stale_replica_alone() {
     shell.quorate("torture w.toml --runs 1 --shrink-runs 0 --store sloppy").ends(1);
 }
 
+#[test]
+fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
+    if !is_possible() {
+        return;
+    }
+    let shell = copy_of("tests/live/flawed");
+    // An isolated node of this store answers alone, whatever the timing.
+    let store = read(&shell, "quorum.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec ");
+    let load = "[clients]\nrate = 60\ncount = 6\nkeys = 2\ntime_limit = '6s'\n";
+    let faults =
+        "[[nemesis]]\nfault = 'partition'\nshapes = ['one']\ninterval = '300ms'\nduration = '8s'\n";
+    shell.write("w.toml", format!("{store}\n{load}{faults}"));
+    let called = shell.quorate("torture w.toml --runs 1 --shrink-runs 3 --jobs 1").ends(1);
+    let issue = called
+        .out
+        .lines()
+        .find_map(|line| line.strip_prefix("to file"))
+        .unwrap_or_else(|| panic!("{called:#?}"))
+        .trim();
+    let (text, folder) = (read(&shell, issue), issue.trim_end_matches("/issue.md"));
+    for part in [
+        "| last read through n3 |",
+        "cannot reach",
+        "**the first affected write is acknowledged**",
+        "QUORATE_FLAW=sloppy-quorum",
+        "The finding came back in ",
+    ] {
+        assert!(text.contains(part), "{part} is not in {text}");
+    }
+    for file in ["servers/n3/data.tar.gz", "servers/n1/command.txt", "log/n2.log", "schedule.toml"]
+    {
+        assert!(shell.path(&format!("{folder}/{file}")).is_file(), "{file}");
+    }
+    assert!(read(&shell, &format!("{folder}.toml")).contains("[finding.repeats]"));
+    shell.quorate(&format!("run {folder}/reproduce.toml")).ends(1);
+}
+
 /// Campaigns of five minutes. What they find depends on the machine, so they belong to `.ci/weekly`.
 mod at_length {
     use super::*;

@@ -16,7 +16,7 @@ use crate::support::format::NewerVersion;
 use crate::support::rng::Seed;
 use crate::workloads::{Expectation, RunSpec};
 
-/// Format version of the table `finding`. One without `repeats` keeps version 1, which earlier releases read.
+/// Format version of the table `finding`. A finding without `repeats` and without turns keeps version 1, which earlier releases read.
 const VERSION: u32 = 2;
 
 /// The first and the last line of the file. Most beginnings of a finding are valid workloads without its bug, so only
@@ -91,7 +91,11 @@ impl Saved {
         };
 
         let finding = Record {
-            version: 1,
+            version: if workload.nemesis.iter().any(|fault| fault.directions.wait_for.is_some()) {
+                VERSION
+            } else {
+                1
+            },
             repeats: None,
             signature,
             expect: without_bug(base).name().to_owned(),

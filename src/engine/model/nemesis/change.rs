@@ -182,10 +182,13 @@ impl Change {
             Self::Kill { nodes: hit, lose_unsynced } => {
                 vec![nodes(hit), ("lose-unsynced", Datum::Bool(*lose_unsynced))]
             }
-            Self::KillWhen { nodes: hit, trigger, lose_unsynced, .. } => {
+            Self::KillWhen { nodes: hit, trigger, watched, lose_unsynced } => {
                 let (field, sign) = trigger.field();
                 let power = ("lose-unsynced", Datum::Bool(*lose_unsynced));
-                vec![nodes(hit), power, (field, Datum::text(sign))]
+                [nodes(hit), power, (field, Datum::text(sign))]
+                    .into_iter()
+                    .chain(watched.iter().map(|node| ("on", name(node))))
+                    .collect()
             }
             Self::Isolate(_, cuts) => vec![("cuts", links(cuts).1)],
             Self::SlowLinks { links: hit, factor: by } => vec![links(hit), factor(*by)],

@@ -239,12 +239,9 @@ impl Plan {
         if kind.damages_files {
             // A write that follows may make a node notice a gap, and repair it by chance.
             self.after().is_none() && self.crashed.is_empty()
-        } else if self.begins_turn() {
-            is_crash
-                && self.crashed.is_empty()
-                && *targets == [Targets::All]
-                && self.schedule.directions.trigger.is_none()
-        } else if self.schedule.directions != Directions::NONE {
+        } else if (Directions { wait_for: None, ..self.schedule.directions.clone() })
+            != Directions::NONE
+        {
             false
         } else if is_crash && targets.iter().any(|targets| *targets != Targets::Leader) {
             self.crashed.len() < n
@@ -525,7 +522,7 @@ impl Nemesis {
             // Its role may have left no node to damage, and fewer than three nodes have no minority to crash.
             plan.crashed = NodeSet::first(config.n);
         }
-        if plan.takes_turns {
+        if plan.takes_turns && !plan.is_final_crash_due(config.n) {
             // A recorded schedule has each of its faults many times.
             self.plans
                 .iter_mut()

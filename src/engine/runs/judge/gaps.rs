@@ -245,8 +245,11 @@ impl Witnesses<'_> {
         let planned = || FaultKind::KINDS.iter().copied().filter(is_planned);
         let has_no_links = workload.config.n == 1 && !planned().all(is_of_links);
         // Nodes that are down refuse all operations. What they kept shows afterwards.
+        // The second fault of a turn is aimed at a recovery, during which nodes may refuse them as well.
+        let has_turns = workload.nemesis.iter().any(|fault| fault.directions.wait_for.is_some());
         let is_survived = |window: &FaultWindow| {
-            !window.down.is_empty() && service.during(window.to..service.ended_at).reads.ok > 0
+            (!window.down.is_empty() || has_turns && run.directions_of(window).after.is_some())
+                && service.during(window.to..service.ended_at).reads.ok > 0
         };
         let gap = |kind: &FaultKind| match evidence.faults.get(kind.name) {
             _ if has_no_links && is_of_links(kind) => None,

@@ -113,7 +113,7 @@ impl Affected {
             match (event.kind.as_str(), event.f.as_str()) {
                 ("invoke", _) => _ = calls.insert(event.process, event.index + 1),
                 ("ok", "read") => _ = fate.last_reads.insert(event.node.clone(), event),
-                ("ok", "write" | "cas" | "delete" | "send") => {
+                ("ok", "write" | "cas" | "delete") => {
                     let is_cited =
                         calls.get(&event.process).is_some_and(|call| cited.contains(call));
                     if is_cited || !fate.is_cited {

@@ -17,8 +17,8 @@ use crate::support::rng::Seed;
 
 const FILE: &str = "schedules.json";
 const FORMAT: Format = Format { name: "the schedules of a campaign", version: 1, earlier: &[] };
-/// The first runs bring every kind of fault, and all that they reach is new.
-const FRESH_RUNS: u64 = 16;
+/// The first runs give every scenario its turn.
+const FRESH_RUNS: u64 = super::scenarios::TURNS.len() as u64;
 const KEPT_MAX: usize = 200;
 const MUTATIONS_MAX: usize = 8;
 /// A new template is new code, whereas a new sequence may only be another order of threads.

@@ -24,6 +24,8 @@ use crate::support::time::MILLISECOND;
 /// The faults that each schedule takes from the deck. With more, a finding would say little about which it needs.
 const DEALT: u64 = 4;
 const SEQUENCES_MAX: usize = 7;
+/// The further sequences that follow a slow restart.
+const INTERLUDES: usize = 2;
 /// In milliseconds: the service between two sequences, and a fault that is over before any timeout of the servers.
 const SERVICE: u64 = 150;
 const BRIEF: u64 = 300;
@@ -164,13 +166,17 @@ impl Stage<'_> {
             *[NodeRole::Same, NodeRole::Same, NodeRole::Feeder, NodeRole::Others].choose(rng)?
         };
 
+        // A leader cannot hand over to itself.
+        let role = second.directions.role.unwrap_or(role);
         let is_maintenance = second.kind.maintenance.is_some();
         let is_too_much = costs_data(first)
             && !(is_maintenance && role == NodeRole::Feeder || second.kind.part == Part::LinkSpeed);
         // These would only wait for the first fault, or end it early, or miss a node that is down.
         let is_void = after == After::Start
             && (second.kind == first.kind
-                || second.kind.part == Part::Links && first.kind.part == Part::Links
+                || first.kind.part == Part::Links
+                    && (second.kind.part == Part::Links
+                        || is_maintenance && role != NodeRole::Feeder)
                 || role == NodeRole::Same && stops_node(first));
         let needs_whole_turn =
             second.kind.rolling.is_some() || matches!(second.kind.part, Part::Disks | Part::Clocks);
@@ -192,8 +198,7 @@ impl Stage<'_> {
             After::End => BRIEF * self.slowness * MILLISECOND,
         };
         second.interval = (latest >> rng.random_range(0..4)).max(1).next_multiple_of(MILLISECOND);
-        // A leader cannot hand over to itself.
-        let role = second.directions.role.unwrap_or(role);
+
         Some(step(second, after, role))
     }
 
@@ -221,6 +226,17 @@ impl Stage<'_> {
         sequence
     }
 
+    /// A sequence that only delays messages, and waits for no node.
+    fn interlude(&self, rng: &mut Rng) -> Option<Sequence> {
+        let faults =
+            [Fault::Of(&FaultKind::PAUSE), Fault::Of(&FaultKind::PARTITION), Fault::OneWayLinks];
+        let first = self.with_role(self.brief(*faults.choose(rng)?)?, rng);
+        let second = (0..DECK.len())
+            .filter_map(|_| self.second(&first, rng))
+            .find(|it| !it.kind.changes_state && it.kind.maintenance.is_none());
+        Some(turn([first].into_iter().chain(second).collect(), WaitFor::Service))
+    }
+
     /// The schedule with this number. If it `isolates_leader`, it begins with that.
     pub(super) fn schedule(
         &self,
@@ -243,8 +259,18 @@ impl Stage<'_> {
         {
             firsts.insert(0, self.through_failover(isolation));
         }
-        (!firsts.is_empty())
-            .then(|| firsts.into_iter().map(|first| self.sequence(first, rng)).collect())
+        let mut schedule = Vec::new();
+        for first in firsts {
+            let sequence = self.sequence(first, rng);
+            let restarts =
+                sequence.iter().any(|fault| fault.kind.changes_state && stops_node(fault));
+            schedule.push(sequence);
+            // The seconds of a slow restart are the time in which the other nodes have to do without that node.
+            for _ in (0..INTERLUDES).filter(|_| restarts && self.slowness > 1) {
+                schedule.extend(self.interlude(rng));
+            }
+        }
+        Some(schedule).filter(|schedule| !schedule.is_empty())
     }
 
     /// Changes one thing about a schedule.

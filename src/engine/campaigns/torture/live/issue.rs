@@ -13,7 +13,7 @@ use crate::runs::verdict::Tested;
 use crate::support::escape::{markdown, markdown_block, markdown_code_cell};
 use crate::support::time::{Nanos, SECOND, show_duration};
 use crate::support::wording::{capitalised, counted};
-use crate::workloads::RunSpec;
+use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::live::{LEADER, LogLine, NEMESIS};
 use crate::worlds::servers::Setup;
 
@@ -26,7 +26,7 @@ const LAST_SECTION: &str = "\n## How to reproduce\n";
 const MEANINGS: [(&FaultKind, &str); 9] = [
     (
         &FaultKind::CRASH,
-        "is SIGKILL. With a power failure, the file system also drops what was not synced. With `when_log` or `when_file`, the kill waits for that line or file, and the restart follows at once",
+        "is SIGKILL. With a power failure, the file system also drops what was not synced. With `when_log` or `when_file`, the kill is only armed, and waits for that line or file. A further event says if it struck",
     ),
     (&FaultKind::PAUSE, "is SIGSTOP, until SIGCONT"),
     (&FaultKind::PARTITION, "drops packets between servers. Clients still reach every server"),
@@ -34,7 +34,10 @@ const MEANINGS: [(&FaultKind, &str); 9] = [
         &FaultKind::ISOLATE_UNTIL_SNAPSHOT,
         "drops the packets of one server until it needs a snapshot",
     ),
-    (&FaultKind::WIPE, "is SIGKILL, followed by a start with an empty directory"),
+    (
+        &FaultKind::WIPE,
+        "is SIGKILL, followed by a start with an empty directory. If the system needs that, the member is first removed and added again",
+    ),
     (&FaultKind::ROLLING_RESTART, "is an orderly shutdown by a signal"),
     (&FaultKind::SLOW_DISKS, "delays each sync by `factor` milliseconds"),
     (&FaultKind::SLOW_LINKS, "delays the packets between servers"),
@@ -67,7 +70,7 @@ impl Timeline {
                     all.leaders.push((at, text.to_owned()));
                     format!("leader: {text}")
                 }
-                (_, Some(damage)) => format!("on {source}: {damage}"),
+                (_, Some(done)) => format!("on {source}: {done}"),
                 _ => continue,
             };
             all.events.push((at, line.get(11..23).unwrap_or_default().to_owned(), event));
@@ -122,6 +125,13 @@ impl Display for Issue<'_> {
             markdown(&promise.because),
             markdown(promise.source)
         )?;
+        if self.workload.expect != Expectation::Promise {
+            writeln!(
+                f,
+                "The test asked for `{}`, which may be more than the system promises.\n",
+                self.workload.expect
+            )?;
+        }
         self.writes(f)?;
         self.faults(f)?;
         self.clients(f)?;
@@ -209,7 +219,7 @@ impl Issue<'_> {
         let shown = &rows[from..rows.len().min(from + EVENTS_MAX)];
         writeln!(
             f,
-            "## Faults\n\nThese are {} of {}. A new leader may be noticed late.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
+            "## Faults\n\nThese are {} of {}. A new leader may be noticed late, and a paused or isolated one still counts.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
             shown.len(),
             counted(rows.len() as u64, "event"),
             shown.join("\n")
@@ -271,7 +281,7 @@ impl Issue<'_> {
         if let Some(Setup { name, commands, files, .. }) = self.setups.first() {
             write!(
                 f,
-                "{} is started like this:\n\n{}",
+                "{} is started like this, in a directory with its name:\n\n{}",
                 markdown(name),
                 markdown_block(&commands.join("\n"))
             )?;
@@ -290,7 +300,7 @@ impl Issue<'_> {
             f,
             "## Attachments\n\n- `servers/`: the command line and the configuration of each server, and its data at the end of the test. After the \
          checks, Quorate may have written a few keys once more, to see that writes still succeed.\n\
-         - `log/`: the log of each server. `merged.log` has them all in order, with every fault.\n\
+         - `merged.log`: the logs of all servers in order, with every fault.\n\
          - `history.jsonl`: every request of a client, with its response."
         )?;
         self.left_out.iter().try_for_each(|sentence| writeln!(f, "- {}", markdown(sentence)))

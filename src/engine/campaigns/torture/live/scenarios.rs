@@ -100,8 +100,8 @@ pub(super) struct Shape {
     pub(super) strained: u32,
     /// Whether clients mostly write.
     pub(super) is_busy: bool,
-    /// The factor on the usual time of a run.
-    pub(super) length: u64,
+    /// The time of a run, for a system that restarts within a second.
+    pub(super) seconds: u64,
 }
 
 impl Shape {
@@ -110,16 +110,20 @@ impl Shape {
         clients: &[6, 10, 16, 32],
         ops_per_key: &[2, 4, 8, 8, 32, 200],
         rates: &[Some(200), Some(1000), None],
-        new_keys_max: 125,
+        new_keys_max: 60,
         has_all_settings: false,
         strained: 8,
         is_busy: false,
-        length: 1,
+        seconds: 10,
     };
+    /// Under a full load, nodes take several times as long to recover.
+    const DRAWN: Self =
+        Self { rates: &[Some(200), Some(200), Some(1000)], seconds: 15, ..Self::USUAL };
     const BUSY: Self = Self {
         clients: &[16, 32, 60],
         ops_per_key: &[8, 8, 32, 200],
         rates: &[None],
+        new_keys_max: 125,
         is_busy: true,
         ..Self::USUAL
     };
@@ -163,10 +167,8 @@ impl Scenario {
 
     pub(super) fn shape(self) -> Shape {
         match self {
-            Self::Drawn => Shape { nodes: &[3, 3, 3, 5, 3, 4, 2], length: 2, ..Shape::USUAL },
-            Self::IsolatedLeader => {
-                Shape { nodes: &[3, 3, 3, 3, 3, 5, 4], length: 2, ..Shape::USUAL }
-            }
+            Self::Drawn => Shape { nodes: &[3, 3, 3, 5, 3, 4, 2], ..Shape::DRAWN },
+            Self::IsolatedLeader => Shape { nodes: &[3, 3, 3, 3, 3, 5, 4], ..Shape::DRAWN },
             Self::NewMembers => Shape { nodes: &[3, 5, 3, 4], ..Shape::USUAL },
             Self::RapidKills => Shape { nodes: &[3, 3, 1, 5, 3, 2, 4], ..Shape::BUSY },
             // Clients contend most for keys that are just being created, if these last for several transactions.
@@ -176,11 +178,11 @@ impl Scenario {
                 ops_per_key: &[8, 16],
                 new_keys_max: 500,
                 has_all_settings: true,
-                length: 2,
+                seconds: 20,
                 ..Shape::BUSY
             },
             Self::CatchUp => {
-                Shape { ops_per_key: &[200], has_all_settings: true, length: 2, ..Shape::BUSY }
+                Shape { ops_per_key: &[200], has_all_settings: true, seconds: 15, ..Shape::BUSY }
             }
             // Nothing overwrites the damaged data.
             Self::DamagedFiles => {
@@ -193,14 +195,14 @@ impl Scenario {
                 ops_per_key: &[2, 4],
                 rates: &[Some(40), Some(40), Some(200)],
                 strained: 2,
-                length: 2,
+                seconds: 20,
                 ..Shape::USUAL
             },
             Self::Relapse => Shape {
                 nodes: &[3, 3, 3, 5],
                 ops_per_key: &[2, 4, 8],
                 rates: &[Some(200)],
-                length: 2,
+                seconds: 15,
                 ..Shape::USUAL
             },
             // A single node has no other copy that hides a missing sync. It has every second round, since a campaign of ten

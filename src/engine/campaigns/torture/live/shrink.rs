@@ -129,9 +129,9 @@ impl LiveCampaign {
             // That would be more runs in the user's cluster than were asked for.
             return Ok(());
         }
-        let [happened, suspects] =
-            [SCHEDULE, SUSPECTS].map(|name| read_workload(&dir.join(name)).ok());
-        let (mut search, mut done) = (Search::new(happened.unwrap_or(workload), suspects), 0);
+        // A recording only replaces the workload once it has shown the finding itself.
+        let recordings = [SUSPECTS, SCHEDULE].map(|name| read_workload(&dir.join(name)).ok());
+        let (mut search, mut done) = (Search::new(workload, recordings.into_iter().flatten()), 0);
         let (begun, first) = (Instant::now(), search.best.clone());
         let is_past = |thirds: u32| {
             deadline.is_some_and(|end| {

@@ -62,10 +62,22 @@ impl Stage<'_> {
                         && self.machine.can_skew_clocks
                         && system.db.clock_skew_unsupported().is_none()
                 }
-                _ if *kind == FaultKind::WIPE => is_known && n >= 3 && self.real.has_leader(),
-                _ if *kind == FaultKind::SLOW_DISKS => self.machine.can_slow_disks,
+                // Only a comparison of the replicas shows whether the node got everything back.
+                _ if *kind == FaultKind::WIPE => is_known && n >= 3 && system.replicas.is_some(),
+                _ if *kind == FaultKind::SLOW_DISKS => {
+                    self.machine.can_slow_disks && self.syncs_each_write()
+                }
                 _ => *kind != FaultKind::FULL_DISKS || self.machine.has_own_disks,
             }
+    }
+
+    fn syncs_each_write(&self) -> bool {
+        let RealCluster { system, modes, spec } = self.real;
+        let crash = self.fault(&FaultKind::CRASH, &[One], (1, 1));
+        let buffers = crash.is_none_or(|crash| {
+            RunSpec { nemesis: vec![crash], ..self.workload.clone() }.kills_buffered_writes()
+        });
+        !buffers && system.db.unsynced(*modes, spec).is_none()
     }
 
     /// The fault, unless it conflicts with the cluster or weakens its guarantee.

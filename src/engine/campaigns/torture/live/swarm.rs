@@ -29,8 +29,7 @@ const SUBSTITUTES: [Scenario; 3] =
     [Scenario::InFlight, Scenario::IsolatedLeader, Scenario::PausedLeaders];
 /// The draws of a cluster of one size, before the next size is tried.
 const ATTEMPTS: usize = 12;
-/// The time of a run, for a system that restarts within a second.
-const RUN_TIME: Nanos = 10 * SECOND;
+
 /// The time that the upgrade of one node may take.
 const UPGRADE_TIME: Nanos = 5 * SECOND;
 /// The most operations on a key of a server of the user.
@@ -282,6 +281,8 @@ impl Swarm<'_> {
             let has_cas = object == Object::Register
                 && self.real.system.facts().has_cas
                 && super::offered::allows_cas(variant)
+// After one stale read, sequential consistency cannot be decided with them.
+&& (variant.promise().condition != Condition::Sequential || variant.config.n == 1)
                 && ops_per_key.is_none_or(|ops| ops >= 8)
                 && !self.needs_batches(scenario)
                 && (variant.offers(DELETE) || rng.random_ratio(1, 3));
@@ -382,8 +383,10 @@ impl Swarm<'_> {
         if self.varies(Aspect::Time) {
             let has_upgrade = self.real.spec().programs.upgrade_to.is_some();
             let upgrade = UPGRADE_TIME * u64::from(variant.config.n) * u64::from(has_upgrade);
-            let own = scenario.shape().length * RUN_TIME;
-            clients.time_limit = (own + upgrade) * slowness;
+            let has_faults = scenario != Scenario::Saturation || !self.varies(Aspect::Faults);
+            clients.time_limit =
+                scenario.shape().seconds * SECOND * if has_faults { slowness } else { 1 }
+                    + upgrade * slowness;
         }
         // The final reads are repeated for as long as replicas differ, so the first need not wait for them.
         if self.varies(Aspect::Time) && self.real.system.replicas.is_some() {

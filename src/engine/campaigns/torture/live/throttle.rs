@@ -1,5 +1,6 @@
 //! When a campaign begins another run: while the machine has room for it, and the time limit will not discard it.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, Instant};
 
@@ -15,9 +16,9 @@ pub(super) struct Throttle {
     /// The number of clusters that may run now.
     pub(super) jobs: usize,
     deadline: Option<Instant>,
-    /// The nanoseconds that each run took beyond the time of its load, in ascending order. A limit on its operations makes
+    /// By workload, the nanoseconds that each run took beyond the time of its load, in ascending order. A limit on its operations makes
     /// that negative.
-    overheads: Vec<i64>,
+    overheads: BTreeMap<usize, Vec<i64>>,
 }
 
 /// The load average of the last minute, per core. Both are those of the host, also in a container.
@@ -34,12 +35,13 @@ pub(super) fn load_per_core() -> Option<f64> {
 
 impl Throttle {
     pub(super) fn new(jobs: usize, deadline: Option<Instant>) -> Self {
-        Self { jobs_max: jobs, jobs, deadline, overheads: Vec::new() }
+        Self { jobs_max: jobs, jobs, deadline, overheads: BTreeMap::new() }
     }
 
-    pub(super) fn note_run(&mut self, took: Duration, load_time: Nanos) {
-        self.overheads.push((took.as_nanos() as i64).saturating_sub_unsigned(load_time));
-        self.overheads.sort_unstable();
+    pub(super) fn note_run(&mut self, workload: usize, took: Duration, load_time: Nanos) {
+        let overheads = self.overheads.entry(workload).or_default();
+        overheads.push((took.as_nanos() as i64).saturating_sub_unsigned(load_time));
+        overheads.sort_unstable();
     }
 
     /// Adapts the number of clusters after a run. Returns whether the machine is overloaded.
@@ -61,12 +63,13 @@ impl Throttle {
     /// `None` if the run would not end in time. Until one run has ended, that is unknown.
     pub(super) fn time_for(
         &self,
+        workload: usize,
         wanted: Nanos,
         may_be_shorter: bool,
         now: Instant,
     ) -> Option<Nanos> {
         let Some((deadline, overhead)) =
-            self.deadline.zip(self.overheads.get(self.overheads.len() * 2 / 3))
+            self.deadline.zip(self.overheads.get(&workload).map(|all| all[(all.len() - 1) / 2]))
         else {
             return Some(wanted);
         };
@@ -87,10 +90,10 @@ mod tests {
     fn no_run_begins_that_would_end_after_the_deadline() {
         let now = Instant::now();
         let mut throttle = Throttle::new(1, Some(now + Duration::from_secs(20)));
-        assert_eq!(throttle.time_for(60 * SECOND, true, now), Some(60 * SECOND));
-        throttle.note_run(Duration::from_secs(15), 10 * SECOND);
+        assert_eq!(throttle.time_for(0, 60 * SECOND, true, now), Some(60 * SECOND));
+        throttle.note_run(0, Duration::from_secs(15), 10 * SECOND);
         let time_for = |(wanted, may_be_shorter): (Nanos, bool)| {
-            Some(throttle.time_for(wanted * SECOND, may_be_shorter, now)? / SECOND)
+            Some(throttle.time_for(0, wanted * SECOND, may_be_shorter, now)? / SECOND)
         };
         assert_eq!(
             [(15, false), (16, false), (30, true), (31, true)].map(time_for),

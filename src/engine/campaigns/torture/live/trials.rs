@@ -94,7 +94,7 @@ impl State<'_> {
                     .iter()
                     .all(|it| it.directions.after.is_some() || it.directions.wait_for.is_some());
             let Some(time) =
-                self.throttle.time_for(variant.clients.time_limit, may_be_shorter, begun)
+                self.throttle.time_for(workload, variant.clients.time_limit, may_be_shorter, begun)
             else {
                 return Ok(None);
             };
@@ -115,7 +115,7 @@ impl State<'_> {
         let Finished { mut row, covered, logged, evidence, .. } = finished;
         let (workload, took) = (self.plan.trial(trial.number).0, trial.begun.elapsed());
         let base = &self.plan.workloads[workload];
-        self.throttle.note_run(took, trial.variant.clients.time_limit);
+        self.throttle.note_run(workload, took, trial.variant.clients.time_limit);
         let is_overloaded =
             self.throttle.note_load(load_per_core().unwrap_or(0.0), row.inconclusive.is_some());
         if let Some(known) = &mut row.circumstances {
@@ -153,7 +153,7 @@ impl LiveCampaign {
         watch: &mut dyn FnMut(&Tally),
     ) -> Result<Tally> {
         let done = tally.numbers().clone();
-        let mut left = plan.trials().filter(|trial| !done.contains(trial));
+        let mut left = plan.trials().filter(|trial| !done.contains(trial)).peekable();
         let (sender, results) = channel();
         let mut idle: Vec<_> = (1..=self.jobs)
             .rev()
@@ -173,9 +173,10 @@ impl LiveCampaign {
                 while self.jobs - idle.len() < state.throttle.jobs
                     && !self.cancel.is_requested()
                     && (limits.goes_on)(&tally)
-                    && let Some(number) = left.next()
+                    && let Some(&number) = left.peek()
                     && let Some(trial) = state.draw(number)?
                 {
+                    left.next();
                     let (sender, slot) = (sender.clone(), idle.pop().expect("each job has a slot"));
                     scope.spawn(move || {
                         let result =

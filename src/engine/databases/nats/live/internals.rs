@@ -117,6 +117,12 @@ async fn replica(cluster: &Cluster, node: NodeId) -> io::Result<Option<Replica>>
     {
         return Ok(None);
     }
+    // Such a server cannot lead. Asking it to would only leave the stream without a leader, and hold up its recovery.
+    let own = items(&group["replicas"])
+        .find(|replica| replica["name"] == server.name() && replica["current"] != true);
+    if let Some(lag @ 1..) = own.and_then(|replica| replica["lag"].as_u64()) {
+        return Err(io::Error::other(format!("the leader reports that it lags by {lag} entries")));
+    }
     lead(cluster, node).await?;
     let last = own_stream(cluster, node).await?["state"]["last_seq"].take();
     let (mut contents, mut next) = (BTreeMap::new(), 1);

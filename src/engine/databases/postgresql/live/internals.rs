@@ -49,7 +49,7 @@ pub(crate) const INTERNALS: Internals = Internals {
     has_value_sizes: true,
     key_prefix: "the row ",
     requests: |_, _| {
-        "A register is a row of the table `quorate_registers`, and each operation on it is one prepared statement.".to_owned()
+        "A register is a row of the table `quorate_registers`, and each operation on it is one prepared statement. The fault `compact` is `VACUUM`, and `defragment` is `VACUUM FULL`, both always on the primary. `snapshot` is `CHECKPOINT`.".to_owned()
     },
     campaign: Some(CampaignScale { slowness: 1, failover: 1000, cores: 1 }),
     ..Internals::UNKNOWN

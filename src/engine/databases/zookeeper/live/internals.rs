@@ -90,7 +90,7 @@ pub(crate) const INTERNALS: Internals = Internals {
     has_value_sizes: true,
     key_prefix: "the znode /quorate-",
     requests: |_, _| {
-        "A read is a `getData`, a write a `setData` or a `create`, and a compare-and-set a `setData` with the version that the client has read. A version in this report is an `mzxid`.".to_owned()
+        "A read is a `getData`, a write a `setData` or a `create`, and a compare-and-set a `setData` with the version that the client has read. Beside a value, a version is the `mzxid` in decimal.".to_owned()
     },
     // The other limits count ticks, and stay as long as they were.
     short_timeouts: Some((

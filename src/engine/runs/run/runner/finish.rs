@@ -17,8 +17,8 @@ use crate::worlds::World;
 /// Fraction (1/n) of the timeout to wait for nodes that return errors while others serve reads.
 const ERRORS_SHARE: Nanos = 12;
 
-/// Fraction (1/n) of the timeout after which the wait begins anew without the nodes that have refused a damaged file.
-const REFUSAL_SHARE: Nanos = 6;
+/// After so many timeouts of a client, the wait begins anew if a node has refused a damaged file meanwhile.
+const REFUSAL_TIMEOUTS: Nanos = 2;
 
 /// How long nodes are down that crash after the last operation.
 const DOWN: Nanos = 100 * MILLISECOND;
@@ -169,12 +169,18 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                 waiting.warn_at(until - timeout / 2, &self.workload.node_names);
             }
             // A node may give up on a damaged file while clients wait for it.
-            let part = if can_refuse { self.world.now() + timeout / REFUSAL_SHARE } else { until };
-            self.carry_out(&mut waiting, part.min(until), watch)?;
-            let is_cut_short =
-                part < until && self.world.now() >= part && self.stopped_at.is_none();
-            if !is_cut_short {
-                return Ok(waiting.silent().collect());
+            while refusing == self.refusing_nodes() {
+                let part = if can_refuse {
+                    self.world.now() + REFUSAL_TIMEOUTS * self.workload.sim.timeout
+                } else {
+                    until
+                };
+                self.carry_out(&mut waiting, part.min(until), watch)?;
+                let is_cut_short =
+                    part < until && self.world.now() >= part && self.stopped_at.is_none();
+                if !is_cut_short {
+                    return Ok(waiting.silent().collect());
+                }
             }
         }
     }

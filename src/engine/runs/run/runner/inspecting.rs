@@ -18,7 +18,9 @@ const CONFIRMED_AFTER: Nanos = 2 * SECOND;
 /// The pauses between two rounds double up to this length.
 const PAUSE_MOST: Nanos = SECOND;
 /// The time to read a replica once other nodes have used up the limit.
-const READ_LEAST: Nanos = 2 * SECOND;
+const READ_LEAST: Nanos = 5 * SECOND;
+/// Some systems are read one key at a time, so a large replica needs more than the limit.
+const READ_PER_KEY: Nanos = SECOND / 100;
 
 type Replicas = Vec<(NodeId, Result<Replica, String>)>;
 
@@ -68,7 +70,8 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let begun = self.world.now();
         let mut suspected: Option<(Divergence, Nanos, u32)> = None;
         let limit = self.workload.clients.restart_timeout / 2;
-        let (mut late_rounds, mut patience) = (0, limit.max(READ_LEAST));
+        let (mut late_rounds, mut patience) =
+            (0, limit.max(READ_LEAST + self.keys.len() as u64 * READ_PER_KEY));
         for round in 0.. {
             if self.stopped_at.is_some() {
                 break;

@@ -84,6 +84,15 @@ impl Lifecycle {
     }
 }
 
+impl super::Node {
+    /// Says in its log what was done to it.
+    fn note(&self, what: &str) -> io::Result<()> {
+        self.logs.first().map_or(Ok(()), |log| {
+            writeln!(File::options().append(true).open(log)?, "quorate: {what}")
+        })
+    }
+}
+
 impl Installed {
     pub(super) fn lifecycle(&mut self, id: NodeId) -> &mut Lifecycle {
         &mut self.nodes[usize::from(id)].lifecycle
@@ -168,9 +177,7 @@ impl Installed {
             };
             node.lifecycle.disk.is_damaged = true;
             done.set();
-            if let Some(log) = node.logs.first() {
-                writeln!(File::options().append(true).open(log)?, "quorate: {what}")?;
-            }
+            node.note(&what)?;
         }
         Ok(())
     }
@@ -220,6 +227,9 @@ impl Installed {
         let restarts = shutdown.is_some_and(|shutdown| shutdown.restarts);
         node.lifecycle.is_struck = fired.is_some();
         node.stop();
+        if node.lifecycle.is_struck {
+            let _ = node.note("the timed kill has struck");
+        }
         if loses_power {
             self.lose_power(id)?;
         }

@@ -14,10 +14,11 @@ use crate::worlds::servers::Setup;
 /// A larger file is no configuration.
 const FILE_BYTES_MAX: u64 = 100_000;
 
-/// The setup of a node whose programs have never run. Paths begin at the directory that has those of all nodes.
+/// The setup of a node whose programs have never run. Paths begin at its directory, in which they run.
 pub(super) fn of(member: &Member, services: &[Service]) -> Setup {
     let disks = member.dir.parent().unwrap_or(&member.dir).to_string_lossy();
-    let word = |word: &OsStr| shell_word(&word.to_string_lossy().replace(&*disks, ".")).to_string();
+    let word =
+        |word: &OsStr| shell_word(&word.to_string_lossy().replace(&*disks, "..")).to_string();
     let line = |Service { command, .. }: &Service| {
         let variables = command
             .get_envs()
@@ -29,7 +30,7 @@ pub(super) fn of(member: &Member, services: &[Service]) -> Setup {
         path.metadata().ok().filter(|it| it.len() <= FILE_BYTES_MAX)?;
         Some((
             path.strip_prefix(&member.dir).ok()?.to_owned(),
-            fs::read_to_string(&path).ok()?.replace(&*disks, "."),
+            fs::read_to_string(&path).ok()?.replace(&*disks, ".."),
         ))
     });
     Setup {

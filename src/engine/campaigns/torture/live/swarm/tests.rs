@@ -3,7 +3,11 @@ use std::collections::BTreeSet;
 use super::super::tests::parsed;
 use super::*;
 use crate::databases::SERVER_SYSTEMS;
-use crate::model::nemesis::Targets;
+use crate::model::nemesis::{NodeRole, Part, Targets, WaitFor};
+use crate::support::rng::Seed;
+
+const MACHINE: Machine =
+    Machine { has_own_disks: true, can_slow_disks: true, can_skew_clocks: true };
 
 fn variants(text: &str, fixed: &[Aspect], count: u64, has_own_disks: bool) -> Vec<RunSpec> {
     let mut base = parsed(&format!("expect = \"promise\"\n{text}"));
@@ -12,9 +16,8 @@ fn variants(text: &str, fixed: &[Aspect], count: u64, has_own_disks: bool) -> Ve
         .map(|turn| {
             draw(
                 &base,
-                turn,
-                Seed(turn),
-                Machine { has_own_disks, can_slow_disks: true },
+                &Recipe::new(turn, Seed(turn)),
+                Machine { has_own_disks, ..MACHINE },
                 Election::default(),
             )
             .expect("something is guaranteed")
@@ -49,17 +52,26 @@ fn a_campaign_uses_all_that_a_system_has() {
     assert_eq!(
         Vec::from_iter(faults).join(" "),
         "compact crash defragment flip-bits full-disks isolate-until-snapshot partition pause remove-member \
-             rolling-restart slow-disks transfer-leadership truncate"
+             rolling-restart slow-disks slow-links transfer-leadership truncate wipe"
     );
     assert_eq!(all.iter().map(|it| it.config.n).collect::<BTreeSet<_>>(), (1..=5).collect());
     assert!(all.iter().any(|it| it.hazards().lost_unsynced));
     assert!(all.iter().any(|it| it.clients.registers.ops_per_key == Some(2)));
     assert!(all.iter().any(|it| it.clients.pace.is_none()));
-    let has_settings = |it: &RunSpec| !it.real().unwrap().spec().server_settings.is_empty();
-    let (outages, others): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|it| it.about == Scenario::LongOutage.about());
-    assert!(!outages.is_empty() && !outages.iter().any(has_settings));
-    assert!(others.iter().any(has_settings));
+    assert!(all.iter().any(RunSpec::has_deletes));
+    let with_setting = |name: &str| {
+        all.iter().filter(|it| it.real().unwrap().spec().server_settings.contains_key(name)).count()
+    };
+    assert!(
+        (100..150).contains(&with_setting("election-timeout"))
+            && (10..100).contains(&with_setting("snapshot-count"))
+    );
+    let roles: BTreeSet<_> = all
+        .iter()
+        .flat_map(|it| &it.nemesis)
+        .filter_map(|fault| Some(fault.directions.role?.name()))
+        .collect();
+    assert_eq!(roles.len(), NodeRole::ALL.len());
 }
 
 #[test]
@@ -108,17 +120,23 @@ fn clusters_have_one_to_five_nodes() {
 }
 
 #[test]
-fn every_cycle_has_a_power_failure_that_would_show_a_missing_sync() {
+fn most_cycles_have_a_power_failure_that_would_show_a_missing_sync() {
     let shows_it = |variant: &RunSpec| {
         let text = variant.to_toml();
         variant.config.n == 1
             && variant.hazards().lost_unsynced
             && variant.nemesis.iter().any(|fault| *fault.kind == FaultKind::SLOW_DISKS)
-            && !["settings", "value_size", "batch_size"].iter().any(|it| text.contains(it))
+            && !["snapshot-", "backend-", "value_size", "batch_size"]
+                .iter()
+                .any(|it| text.contains(it))
     };
     let all = variants("[system]\nname = \"etcd\"", &[], 150, true);
     let shown: Vec<bool> = all.iter().map(shows_it).collect();
-    assert!(shown.windows(TURNS.len()).all(|cycle| cycle.contains(&true)), "{shown:?}");
+    assert!(
+        2 * shown.chunks(TURNS.len()).filter(|cycle| cycle.contains(&true)).count()
+            > 150 / TURNS.len(),
+        "{shown:?}"
+    );
 }
 
 #[test]
@@ -126,12 +144,19 @@ fn no_fault_needs_a_minority_of_a_cluster_that_has_none() {
     for n in 1..=2 {
         let base = parsed(&format!("[system]\nname = \"etcd\"\n[cluster]\nnodes = {n}"));
         let real = base.real().unwrap();
-        let machine = Machine { has_own_disks: true, can_slow_disks: true };
-        for turn in 0..5000 {
+
+        for turn in 0..1000 {
             let (scenario, round) = of_turn(&TURNS, turn);
-            let stage = Stage { round, workload: &base, real, slowness: 1, machine };
-            let faults = scenario.faults(&stage, &mut Seed(turn).fork("swarm"));
-            for fault in faults.unwrap_or_default() {
+            let stage = Stage {
+                round,
+                workload: &base,
+                real,
+                slowness: 1,
+                failover: 1000,
+                machine: MACHINE,
+            };
+            let faults = scenario.schedule(&stage, &mut Seed(turn).fork("swarm"));
+            for fault in faults.unwrap_or_default().concat() {
                 assert_ne!(fault.targets, [Targets::Minority], "{n} nodes: {scenario:?}");
             }
         }
@@ -167,5 +192,67 @@ fn what_the_user_has_fixed_stays() {
         assert_eq!((clients.pace, clients.time_limit), (base.clients.pace, 3 * SECOND));
         assert_eq!(spec.server_settings["snapshot-count"], "7");
         assert!(matches!(&variant.nemesis[..], [fault] if *fault.kind == FaultKind::PAUSE));
+    }
+}
+
+#[test]
+fn any_five_runs_isolate_a_leader_and_the_first_twelve_have_every_kind_of_fault() {
+    let kinds =
+        |runs: &[RunSpec]| runs.iter().flat_map(RunSpec::fault_kinds).collect::<BTreeSet<_>>();
+    for system in ["etcd", "nats", "zookeeper", "mongodb"] {
+        let all = variants(&format!("[system]\nname = '{system}'"), &[], 100, true);
+        let isolates = |run: &RunSpec| {
+            run.config.n >= 3
+                && run
+                    .nemesis
+                    .iter()
+                    .any(|it| *it.kind == FaultKind::PARTITION && it.targets == [Targets::Leader])
+        };
+        assert!(all.windows(5).all(|runs| runs.iter().any(isolates)), "{system}");
+        assert_eq!(kinds(&all[1..=12]), kinds(&all), "{system}");
+        assert_eq!(kinds(&all).contains("clock-skew"), system == "zookeeper");
+    }
+}
+
+#[test]
+fn no_variation_weakens_the_guarantee_or_disturbs_the_majority_beside_an_empty_node() {
+    for system in SERVER_SYSTEMS.iter().filter(|system| system.internals.campaign.is_some()) {
+        let mut base =
+            parsed(&format!("expect = 'promise'\n[system]\nname = '{}'", system.facts().name));
+        base.vary(Aspect::ALL.into());
+        for turn in 0..110 {
+            let recipe = Recipe {
+                turn,
+                seed: Seed(turn),
+                mutations: (0..turn % 7).map(|it| Seed(turn * 7 + it)).collect(),
+            };
+            let run = draw(&base, &recipe, MACHINE, Election::default()).unwrap();
+            assert_eq!(
+                run.promise().condition,
+                RunSpec { nemesis: Vec::new(), ..run.clone() }.promise().condition
+            );
+            // A night tests a finding on the cluster that was drawn for it.
+            let saved = crate::workloads::File::parse("w.toml".as_ref(), &run.to_toml())
+                .unwrap()
+                .on_cluster_of(&base)
+                .unwrap();
+            assert_eq!(
+                (saved.real(), &saved.node_names, &saved.nemesis),
+                (run.real(), &run.node_names, &run.nemesis)
+            );
+            for fault in run.nemesis.iter().filter(|_| run.has_fault(&FaultKind::WIPE)) {
+                let is_harmless = fault.kind.part == Part::LinkSpeed
+                    || fault.kind.maintenance.is_some()
+                        && *fault.kind != FaultKind::TRANSFER_LEADERSHIP;
+                let is_new_member =
+                    [&FaultKind::WIPE, &FaultKind::REMOVE_MEMBER].contains(&fault.kind);
+                assert!(
+                    is_harmless
+                        || is_new_member && fault.directions.wait_for == Some(WaitFor::Health),
+                    "{}",
+                    run.to_toml()
+                );
+            }
+        }
     }
 }

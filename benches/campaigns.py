@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""Compares two ways to run the default campaign on a real system, in turns on the same machine.
+
+    benches/campaigns.py QUORATE etcd@3.7 --against EARLIER    faults and inconclusive runs, against another program
+    benches/campaigns.py QUORATE etcd@3.7                      what the servers log, with feedback and without
+
+Releases up to a3ca010 do not count their faults. For them, every fault in the log of a finished run counts as
+confirmed, which favours them.
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import re
+import subprocess
+import tempfile
+import time
+from collections import Counter
+from pathlib import Path
+
+# The line of a fault that begins, in a merged log.
+FAULT = re.compile(r" \(nemesis\) (?!heal|restart|resume|replace|(?:restore|reset|free|end|start|add)-)([a-z-]+):")
+# These leave all nodes running and connected, so they cost little time.
+MILD = {
+    *("compact", "defragment", "snapshot", "transfer-leadership"),
+    *("slow-links", "slow-disks", "clock-skew", "skew-clocks"),
+}
+
+
+def campaign(command: list[str], store: Path) -> dict[str, int]:
+    """Runs a campaign, and returns its figures."""
+    logs = store.with_name(store.name + "-logs")
+    logs.mkdir(parents=True)
+    with (
+        store.with_name(store.name + ".txt").open("w") as output,
+        subprocess.Popen([*command, "--store", store], stdout=output, stderr=output) as process,
+    ):
+        while process.poll() is None:
+            time.sleep(2)
+            # A campaign deletes the log of a run that has passed.
+            for log in store.glob("runs/*/merged.log"):
+                with contextlib.suppress(OSError):
+                    os.link(log, logs / log.parent.name)
+    rows = [json.loads(line) for line in (store / "rows.jsonl").read_text().splitlines()]
+    faults: Counter[str] = Counter()
+    for row in rows:
+        if (store / "schedules.json").exists():
+            faults.update(row.get("circumstances", {}).get("injected", {}))
+        else:
+            faults.update(FAULT.findall((logs / str(row["seed"])).read_text(errors="replace")))
+    figures = {
+        "runs": len(rows),
+        "inconclusive runs": sum("inconclusive" in row for row in rows),
+        "faults": faults.total(),
+        "faults that stop or cut off a node": sum(count for kind, count in faults.items() if kind not in MILD),
+    }
+    if (store / "schedules.json").exists():
+        (corpus,) = json.loads((store / "schedules.json").read_text())["workloads"].values()
+        figures |= {name: len(points) for name, points in corpus["seen"].items()}
+    return figures
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("quorate", help="the program")
+    parser.add_argument("systems", nargs="+", metavar="NAME@VERSION")
+    parser.add_argument("--against", metavar="EARLIER", help="another program (default: the same without feedback)")
+    parser.add_argument("--time-limit", default="10m", help="of each campaign (default: 10m)")
+    parser.add_argument("--seed", default="1")
+    parser.add_argument("--keep", type=Path, metavar="DIR", help="an empty folder for the stores of the campaigns")
+    args = parser.parse_args()
+    peer = [args.against] if args.against else ["env", "QUORATE_NO_FEEDBACK=1", args.quorate]
+    options = ["--time-limit", args.time_limit, "--seed", args.seed, "--shrink-runs", "0"]
+    with tempfile.TemporaryDirectory() as temporary:
+        for system in args.systems:
+            theirs, ours = (
+                campaign([*program, "torture", "--system", system, *options], Path(args.keep or temporary, system, name))
+                for name, program in [("peer", peer), ("own", [args.quorate])]
+            )
+            for name, other in theirs.items():
+                ratio = f", {ours[name] / other:.2f} times as many" if other else ""
+                print(f"{system}, {name}: {ours[name]} against {other}{ratio}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
