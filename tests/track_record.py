@@ -54,7 +54,16 @@ class Bug:
 
 
 def after_kills(run: Run) -> bool:
-    return run.faults - {"slow-disks"} == {"crash"}
+    """Whether nodes were killed, and none has lost data by another fault."""
+    return "crash" in run.faults and not run.faults & {*DAMAGE, "wipe", "full-disks"}
+
+
+def has_diverged(run: Run) -> bool:
+    return bool(run.findings & DIVERGED) and not run.faults & DAMAGE
+
+
+def was_killed_while_defragmenting(run: Run) -> bool:
+    return run.logs.count('"msg":"defragmenting"') > len(re.findall('"msg":"(finished defragmenting|defragmented)', run.logs))
 
 
 BUGS = [
@@ -62,14 +71,19 @@ BUGS = [
         "etcd #13766",
         "etcd@3.5.2",
         "etcd@3.5.6",
-        lambda run: run.nodes > 1 and after_kills(run) and bool(run.findings & DIVERGED),
+        lambda run: run.nodes > 1 and after_kills(run) and has_diverged(run) and "defragment" not in run.faults,
     ),
-    Bug("etcd #14370", "etcd@3.5.4", "etcd@3.5.6", lambda run: run.nodes == 1 and after_kills(run)),
-    Bug("etcd #14685", "etcd@3.5.5", "etcd@3.5.6", lambda run: {"crash", "defragment"} <= run.faults),
+    Bug(
+        "etcd #14370",
+        "etcd@3.5.4",
+        "etcd@3.5.6",
+        lambda run: run.nodes == 1 and after_kills(run) and "defragment" not in run.faults and "node-failure" not in run.findings,
+    ),
+    Bug("etcd #14685", "etcd@3.5.5", "etcd@3.5.6", lambda run: has_diverged(run) and was_killed_while_defragmenting(run)),
     Bug("PostgreSQL G2-item", "postgresql@12.3", "postgresql@18", lambda run: "G2-item" in run.findings),
     Bug("NATS #6888", "nats@2.10.22", "nats", lambda run: after_kills(run) and run.has_lost_its_stream),
     Bug("NATS #7549", "nats@2.12.1", None, lambda run: bool(re.search("^quorate: .*KV_quorate/msgs", run.logs, re.M))),
-    Bug("ZOOKEEPER-2846", "zookeeper@3.9.5", None, lambda run: FROM_DISK in run.logs and not run.faults & DAMAGE),
+    Bug("ZOOKEEPER-2846", "zookeeper@3.9.5", None, lambda run: has_diverged(run) and FROM_DISK in run.logs),
     Bug(
         "ZOOKEEPER-3911",
         "zookeeper@3.6.1",

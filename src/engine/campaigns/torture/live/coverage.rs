@@ -53,7 +53,7 @@ impl Coverage {
         for line in lines {
             match LogLine::parse(&line).filter(|line| line.at.is_some()) {
                 Some(LogLine { source: NEMESIS, text, .. }) => {
-                    fault = point(text.split(':').next())
+                    fault = point(text.split(':').next());
                 }
                 Some(LogLine { source: LEADER, text, .. }) => text.clone_into(&mut leaders),
                 // The frames of a stack trace belong to the line before them.

@@ -19,7 +19,7 @@ use crate::model::nemesis::{
     After, Cause, FaultKind, FaultSchedule, Moment, NodeRole, Part, WaitFor,
 };
 use crate::support::rng::Rng;
-use crate::support::time::MILLISECOND;
+use crate::support::time::{MILLISECOND, SECOND};
 
 /// The faults that each schedule takes from the deck. With more, a finding would say little about which it needs.
 const DEALT: u64 = 4;
@@ -259,6 +259,8 @@ impl Stage<'_> {
         {
             firsts.insert(0, self.through_failover(isolation));
         }
+        let has_interludes =
+            self.slowness > 1 && self.workload.clients.time_limit >= 10 * self.slowness * SECOND;
         let mut schedule = Vec::new();
         for first in firsts {
             let sequence = self.sequence(first, rng);
@@ -266,7 +268,7 @@ impl Stage<'_> {
                 sequence.iter().any(|fault| fault.kind.changes_state && stops_node(fault));
             schedule.push(sequence);
             // The seconds of a slow restart are the time in which the other nodes have to do without that node.
-            for _ in (0..INTERLUDES).filter(|_| restarts && self.slowness > 1) {
+            for _ in (0..INTERLUDES).filter(|_| restarts && has_interludes) {
                 schedule.extend(self.interlude(rng));
             }
         }

@@ -359,7 +359,7 @@ fn new_members(stage: &Stage<'_>) -> Option<Vec<Sequence>> {
     // A node may be healthy before it has all data again. So the same follower is wiped each time, and a majority stays sound.
     let same_follower = |wipe: FaultSchedule| {
         directed(aimed(wipe, NodeRole::Follower), |directions| {
-            directions.prefer = (0..stage.workload.config.n).rev().collect()
+            directions.prefer = (0..stage.workload.config.n).rev().collect();
         })
     };
     let wipe = stage.fault(&FaultKind::WIPE, &[One], (500, 200)).map(same_follower);

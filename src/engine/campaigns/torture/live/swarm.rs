@@ -16,7 +16,7 @@ use crate::databases::internals::{CampaignScale, Internals};
 use crate::databases::live::{Modes, RealCluster};
 use crate::databases::own::functions::DELETE;
 use crate::model::generator::{Mix, Pace, interval_of_rate};
-use crate::model::nemesis::FaultKind;
+use crate::model::nemesis::{FaultKind, Part};
 use crate::model::promise::Condition;
 use crate::model::protocol::Object;
 use crate::support::rng::Rng;
@@ -179,6 +179,7 @@ impl Swarm<'_> {
         } else {
             variant.nemesis.iter_mut().for_each(|fault| variant::stretch(fault, rng));
         }
+        self.keep_decidable(&mut variant, promised);
         variant.prepare_for_faults();
         variant.check()?;
         if promised <= Condition::WrittenValues {
@@ -281,8 +282,6 @@ impl Swarm<'_> {
             let has_cas = object == Object::Register
                 && self.real.system.facts().has_cas
                 && super::offered::allows_cas(variant)
-// After one stale read, sequential consistency cannot be decided with them.
-&& (variant.promise().condition != Condition::Sequential || variant.config.n == 1)
                 && ops_per_key.is_none_or(|ops| ops >= 8)
                 && !self.needs_batches(scenario)
                 && (variant.offers(DELETE) || rng.random_ratio(1, 3));
@@ -375,6 +374,30 @@ impl Swarm<'_> {
             && variant.lacks_deletes().is_none();
         if is_possible && rng.random_ratio(1, 3) {
             variant.lifecycle.deletes = 1;
+        }
+    }
+
+    /// After one stale read, sequential consistency cannot be decided with deletes or compare-and-sets. So only runs that are
+    /// unlikely to have one keep them: those whose reads ask the leader, and in which no replaced leader lives on.
+    fn keep_decidable(&self, variant: &mut RunSpec, promised: Condition) {
+        let asks_leader = self
+            .real
+            .system
+            .facts()
+            .reads
+            .last()
+            .is_some_and(|mode| mode.name == cluster(variant).modes.read);
+        let only_kills = variant
+            .nemesis
+            .iter()
+            .all(|fault| fault.kind.changes_state && fault.kind.part == Part::Nodes);
+        let may_be_stale = variant.config.n > 1 && !(asks_leader && only_kills);
+        if promised == Condition::Sequential
+            && may_be_stale
+            && self.varies(Aspect::Values)
+            && variant.clients.registers.object == Object::Register
+        {
+            (variant.lifecycle.deletes, variant.clients.registers.mix.cas) = (0, 0);
         }
     }
 

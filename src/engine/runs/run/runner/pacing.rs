@@ -161,8 +161,12 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let is_unserved = (mix.read > 0 && pacing.read_at.is_none())
             || (mix.write + mix.cas > 0 && pacing.written_at.is_none());
         let overtime = now - *pacing.overtime_from.get_or_insert(now);
-        let goes_on = (is_unserved || has_turn_left)
-            && overtime < clients.time_limit.min(clients.restart_timeout);
+        let limit = if self.nemesis.has_turn_left() {
+            clients.restart_timeout
+        } else {
+            clients.time_limit.min(clients.restart_timeout)
+        };
+        let goes_on = (is_unserved || has_turn_left) && overtime < limit;
         if goes_on {
             self.generator.set_deadline(now + RECONNECT);
         }

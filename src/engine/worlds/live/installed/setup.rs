@@ -17,8 +17,7 @@ const FILE_BYTES_MAX: u64 = 100_000;
 /// The setup of a node whose programs have never run. Paths begin at its directory, in which they run.
 pub(super) fn of(member: &Member, services: &[Service]) -> Setup {
     let disks = member.dir.parent().unwrap_or(&member.dir).to_string_lossy();
-    let word =
-        |word: &OsStr| shell_word(&word.to_string_lossy().replace(&*disks, "..")).to_string();
+    let word = |word: &OsStr| shell_word(word.to_string_lossy().replace(&*disks, ".."));
     let line = |Service { command, .. }: &Service| {
         let variables = command
             .get_envs()

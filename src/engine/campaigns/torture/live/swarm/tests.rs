@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use super::super::tests::parsed;
 use super::*;
 use crate::databases::SERVER_SYSTEMS;
-use crate::model::nemesis::{NodeRole, Part, Targets, WaitFor};
+use crate::model::nemesis::{NodeRole, Targets, WaitFor};
 use crate::support::rng::Seed;
 
 const MACHINE: Machine =
