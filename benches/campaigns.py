@@ -75,7 +75,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as temporary:
         for system in args.systems:
             theirs, ours = (
-                campaign([*program, "torture", "--system", system, *options], Path(args.keep or temporary, system, name))
+                campaign(
+                    [*program, "torture", "--system", system, *options], Path(args.keep or temporary, system, name)
+                )
                 for name, program in [("peer", peer), ("own", [args.quorate])]
             )
             for name, other in theirs.items():

@@ -63,7 +63,9 @@ def has_diverged(run: Run) -> bool:
 
 
 def was_killed_while_defragmenting(run: Run) -> bool:
-    return run.logs.count('"msg":"defragmenting"') > len(re.findall('"msg":"(finished defragmenting|defragmented)', run.logs))
+    return run.logs.count('"msg":"defragmenting"') > len(
+        re.findall('"msg":"(finished defragmenting|defragmented)', run.logs)
+    )
 
 
 BUGS = [
@@ -77,9 +79,16 @@ BUGS = [
         "etcd #14370",
         "etcd@3.5.4",
         "etcd@3.5.6",
-        lambda run: run.nodes == 1 and after_kills(run) and "defragment" not in run.faults and "node-failure" not in run.findings,
+        lambda run: (
+            run.nodes == 1
+            and after_kills(run)
+            and "defragment" not in run.faults
+            and "node-failure" not in run.findings
+        ),
     ),
-    Bug("etcd #14685", "etcd@3.5.5", "etcd@3.5.6", lambda run: has_diverged(run) and was_killed_while_defragmenting(run)),
+    Bug(
+        "etcd #14685", "etcd@3.5.5", "etcd@3.5.6", lambda run: has_diverged(run) and was_killed_while_defragmenting(run)
+    ),
     Bug("PostgreSQL G2-item", "postgresql@12.3", "postgresql@18", lambda run: "G2-item" in run.findings),
     Bug("NATS #6888", "nats@2.10.22", "nats", lambda run: after_kills(run) and run.has_lost_its_stream),
     Bug("NATS #7549", "nats@2.12.1", None, lambda run: bool(re.search("^quorate: .*KV_quorate/msgs", run.logs, re.M))),
