@@ -70,20 +70,20 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         let begun = self.world.now();
         let mut suspected: Option<(Divergence, Nanos, u32)> = None;
         let limit = self.workload.clients.restart_timeout / 2;
-        let (mut late_rounds, mut patience) =
+        let (mut late_rounds, mut time_left) =
             (0, limit.max(READ_LEAST + self.keys.len() as u64 * READ_PER_KEY));
         for round in 0.. {
             if self.stopped_at.is_some() {
                 break;
             }
-            let (replicas, now) = (self.read_replicas(silent, &mut patience), self.world.now());
+            let (replicas, now) = (self.read_replicas(silent, &mut time_left), self.world.now());
             suspected = divergence(&replicas).map(|found| match suspected.take() {
                 Some((before, since, times)) if before.is_like(&found) => (found, since, times + 1),
                 _ => (found, now, 1),
             });
             late_rounds += u32::from(now - begun >= limit);
             // A difference that only shows in the last round still gets the rounds that confirm it.
-            let is_late = (round >= CONFIRMATIONS || patience == 0)
+            let is_late = (round >= CONFIRMATIONS || time_left == 0)
                 && late_rounds > if suspected.is_some() { CONFIRMATIONS } else { 0 };
             self.timing.service.store.replicas = match (&suspected, unsettled(&replicas)) {
                 (Some((found, since, times)), _)
@@ -108,17 +108,17 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
         Ok(())
     }
 
-    /// `patience` is the time that failed reads may still take.
-    fn read_replicas(&mut self, silent: NodeSet, patience: &mut Nanos) -> Replicas {
+    /// `time_left` is the time that failed reads may still take.
+    fn read_replicas(&mut self, silent: NodeSet, time_left: &mut Nanos) -> Replicas {
         let refusing = self.refusing_nodes();
         let nodes = (0..self.workload.config.n)
             .filter(|node| !silent.contains(*node) && !refusing.contains(*node));
         let read = |node| {
             let begun = self.world.now();
             let replica =
-                self.world.servers()?.replica(node, READ_LEAST.max(*patience)).transpose()?;
+                self.world.servers()?.replica(node, READ_LEAST.max(*time_left)).transpose()?;
             if replica.is_err() {
-                *patience = patience.saturating_sub(self.world.now() - begun);
+                *time_left = time_left.saturating_sub(self.world.now() - begun);
             }
             Some((node, replica))
         };
