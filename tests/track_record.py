@@ -63,9 +63,8 @@ def has_diverged(run: Run) -> bool:
 
 
 def was_killed_while_defragmenting(run: Run) -> bool:
-    return run.logs.count('"msg":"defragmenting"') > len(
-        re.findall('"msg":"(finished defragmenting|defragmented)', run.logs)
-    )
+    """A small database is done within milliseconds, so the kill may follow the last line of the defragmentation."""
+    return bool(re.search(r'"msg":"defragmenting".*\n(.*\n){0,5}(quorate: the timed kill|.*"Running: ")', run.logs))
 
 
 BUGS = [

@@ -25,7 +25,7 @@ use rustix::process::{
 pub use supervisor::{OnParentDeath, STOP, Supervisor, supervise};
 use table::stop_descendants;
 pub use table::{Identity, end_orphans, exists};
-pub(crate) use table::{descendants, signal_descendants};
+pub(crate) use table::{descendants, prepare_kill, signal_descendants};
 
 /// How much of the end of a log is read for its last lines.
 const LAST_BYTES: u64 = 4 << 10;

@@ -123,6 +123,18 @@ pub(crate) fn descendants(of: u32) -> Vec<u32> {
     descendants_in(&all(), &BTreeSet::from([of])).iter().map(|entry| entry.process.id).collect()
 }
 
+/// Returns a function that kills all descendants of a process. It reaches those of today at once, whereas a look at all processes
+/// takes milliseconds.
+pub(crate) fn prepare_kill(of: u32) -> impl FnOnce() {
+    let known = descendants_in(&all(), &BTreeSet::from([of]));
+    move || {
+        for entry in known.iter().rev() {
+            entry.process.signal(Signal::KILL);
+        }
+        signal_descendants(of, Signal::KILL);
+    }
+}
+
 /// Signals all descendants of a process. Returns whether there are any.
 pub(crate) fn signal_descendants(of: u32, signal: Signal) -> bool {
     let found = descendants_in(&all(), &BTreeSet::from([of]));

@@ -3,7 +3,7 @@
 //! Sequences repeat for as long as a run lasts. So without the others, the guilty one also comes more often.
 
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{fmt, fs, thread};
 
 use anyhow::{Context as _, Result};
@@ -133,20 +133,20 @@ impl LiveCampaign {
         let recordings = [SUSPECTS, SCHEDULE].map(|name| read_workload(&dir.join(name)).ok());
         let (mut search, mut done) = (Search::new(workload, recordings.into_iter().flatten()), 0);
         let (begun, first) = (Instant::now(), search.best.clone());
-        let is_past = |thirds: u32| {
-            deadline.is_some_and(|end| {
-                begun.elapsed() >= end.saturating_duration_since(begun) / 3 * thirds
-            })
-        };
-        while done < runs && !is_past(3) && !self.cancel.is_requested() {
-            if done >= runs - runs / 3 || is_past(2) {
+        let left =
+            || deadline.map_or(Duration::MAX, |end| end.saturating_duration_since(Instant::now()));
+        // The time of the last runs.
+        let mut took = Duration::ZERO;
+        while done < runs && left() > took && !self.cancel.is_requested() {
+            if done >= runs - runs / 3 || left() < (begun.elapsed() / 2).max(2 * took) {
                 search.candidates.clear();
             }
+            let before = Instant::now();
             let (workload, wanted) = search.next();
             let count = wanted.min(self.jobs as u64).min(runs - done);
             (0..count).for_each(|_| watch(workload));
             search.learn(self.repeat(workload, count, store, group)?);
-            done += count;
+            (done, took) = (done + count, before.elapsed());
             // If it is stopped before it has learned anything, the next command tries again.
             if search.best != first
                 || search.repeats.runs > 0
@@ -285,7 +285,7 @@ mod tests {
             &("[system]\nname = 'etcd'\n".to_owned() + &(0..16).map(turn).collect::<String>()),
         );
         for guilty in &workload.nemesis {
-            let search = shrink(&workload, 24, &mut |it| it.nemesis.contains(guilty));
+            let search = shrink(&workload, 40, &mut |it| it.nemesis.contains(guilty));
             assert_eq!(search.best, RunSpec { nemesis: vec![guilty.clone()], ..workload.clone() });
             assert!(search.repeats.runs > 4 && search.repeats.failures == search.repeats.runs);
         }

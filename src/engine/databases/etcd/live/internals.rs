@@ -216,7 +216,12 @@ async fn lead(cluster: &Cluster, node: NodeId) -> Result<(), String> {
 async fn replica(cluster: &Cluster, node: NodeId) -> Result<Replica, String> {
     let applied =
         |state: Json| number(&state["raftAppliedIndex"]).ok_or("it reports no applied index");
-    let before = applied(state(cluster, node).await?)?;
+    let status = state(cluster, node).await?;
+    // After a snapshot, a member reports its old index until it applies the next entry. This request adds one that changes nothing.
+    if number(&status["raftIndex"]) > number(&status["raftAppliedIndex"]) {
+        call(cluster, node, "/v3/maintenance/alarm", &json!({ "action": "GET" })).await?;
+    }
+    let before = applied(status)?;
     let mut range = all();
     (range["serializable"], range["keys_only"]) = (true.into(), true.into());
     let range = call(cluster, node, "/v3/kv/range", &range).await?;

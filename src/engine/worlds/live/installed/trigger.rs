@@ -9,7 +9,7 @@ use super::confirmation::Flag;
 use super::files::matching;
 use super::logs::LogTail;
 use crate::model::nemesis::Trigger;
-use crate::support::process::{Signal, signal_descendants};
+use crate::support::process::prepare_kill;
 
 /// The shortest pause between two looks.
 const LOOK_EVERY: Duration = Duration::from_millis(1);
@@ -47,6 +47,7 @@ impl TimedKill {
             }
         };
         let (has_fired, (stop, stopped)) = (Flag::default(), channel());
+        let kills: Vec<_> = supervisors.into_iter().map(prepare_kill).collect();
         let flag = has_fired.clone();
         let watcher = thread::spawn(move || {
             let mut pause = LOOK_EVERY;
@@ -54,8 +55,8 @@ impl TimedKill {
                 let begun = Instant::now();
                 if has_happened() {
                     flag.set();
-                    for supervisor in supervisors {
-                        signal_descendants(supervisor, Signal::KILL);
+                    for kill in kills {
+                        kill();
                     }
                     return;
                 }
