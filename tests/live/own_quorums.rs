@@ -193,7 +193,7 @@ fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
         .trim();
     let (text, folder) = (read(&shell, issue), issue.trim_end_matches("/issue.md"));
     for part in [
-        "| last read through n3 |",
+        "| returned ",
         "cannot reach",
         "**the first affected write is acknowledged**",
         "QUORATE_FLAW=sloppy-quorum",

@@ -124,6 +124,16 @@ pub struct Divergence {
 }
 
 impl Divergence {
+    /// What a node has of something that differs; `None` if its replica was not compared, or if that does not differ.
+    pub(crate) fn value_on(&self, node: NodeId, name: &str) -> Option<&str> {
+        let (place, (_, values)) =
+            self.differences.iter().enumerate().find(|(_, (other, _))| *other == name)?;
+        let of_others = self.others.iter().map(|(node, values)| (node, &values[place]));
+        let (_, value) =
+            self.nodes.iter().zip(values).chain(of_others).find(|(other, _)| **other == node)?;
+        Some(value.as_deref().unwrap_or("nothing"))
+    }
+
     /// Whether the same nodes differ in the same names. Their position may move on without any write.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         self.nodes == other.nodes && self.differences.keys().eq(other.differences.keys())

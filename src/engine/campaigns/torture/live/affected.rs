@@ -12,9 +12,12 @@ use crate::runs::timing::ReplicaComparison;
 use crate::support::time::Nanos;
 use crate::workloads::RunSpec;
 
-/// By key, the positions of the invocations that its counterexample cites. Replicas that differ cite none.
 #[derive(Debug, Default)]
-pub(super) struct Affected(BTreeMap<u64, BTreeSet<u32>>);
+pub(super) struct Affected {
+    /// By key, the positions of the invocations that its counterexample cites. Replicas that differ cite none.
+    keys: BTreeMap<u64, BTreeSet<u32>>,
+    pub(super) replicas: ReplicaComparison,
+}
 
 /// A line of a history.
 #[derive(Debug, Clone, Deserialize)]
@@ -95,7 +98,7 @@ impl Affected {
                 .filter_map(number)
                 .for_each(|key| _ = keys.entry(key).or_default());
         }
-        Self(keys)
+        Self { keys, replicas: store.replicas.clone() }
     }
 
     /// Looks the keys up in the lines of their history. The earliest write comes first.
@@ -103,10 +106,10 @@ impl Affected {
         let (mut fates, mut calls) = (BTreeMap::<u64, Fate>::new(), BTreeMap::new());
         // The events of faults and transactions have no key.
         for event in history
-            .take_while(|_| !self.0.is_empty())
+            .take_while(|_| !self.keys.is_empty())
             .filter_map(|line| serde_json::from_str::<Event>(&line).ok())
         {
-            let Some(cited) = self.0.get(&event.key) else { continue };
+            let Some(cited) = self.keys.get(&event.key) else { continue };
             let fate = fates
                 .entry(event.key)
                 .or_insert_with(|| Fate { key: event.key, ..Fate::default() });

@@ -37,7 +37,7 @@ fn is_word(token: &str) -> bool {
 }
 
 /// A line without its numbers, times, identifiers and absolute paths.
-fn template(line: &str) -> Vec<&str> {
+pub(super) fn template(line: &str) -> Vec<&str> {
     let parts = line.split([' ', '"', '\'', '=']).filter(|part| !part.starts_with('/'));
     let tokens = parts.flat_map(|part| {
         part.split(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '-' | '_'))

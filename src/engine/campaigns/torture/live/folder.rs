@@ -7,7 +7,8 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::affected::Affected;
-use super::issue::{self, Issue, Timeline};
+use super::issue::{self, Issue};
+use super::timeline::Timeline;
 use super::{Finished, NODE_FAILURE, Repeats};
 use crate::campaigns::nightly::size;
 use crate::campaigns::torture::evidence_of;
@@ -56,7 +57,17 @@ pub(super) fn fill(
     let left_out = save_servers(dir, &setups, servers)?;
     let evidence =
         findings.iter().map(|finding| evidence_of(&run.evidence, &run.row, finding)).collect();
-    let issue = Issue { workload, real, evidence, fates, timeline, moment, setups, left_out };
+    let issue = Issue {
+        workload,
+        real,
+        evidence,
+        fates,
+        replicas: affected.replicas,
+        timeline,
+        moment,
+        setups,
+        left_out,
+    };
     dir.replace(ISSUE, |out| write!(out, "{issue}"))?;
     add_reproduction(dir.path(), &workload_file::text(workload, Some(seed)), None)
 }

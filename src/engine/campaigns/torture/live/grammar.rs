@@ -89,7 +89,8 @@ impl Stage<'_> {
             _ if fault.kind.maintenance.is_some() => 2000 + self.failover,
             // A program reads its skew once a second.
             Part::Clocks => 2000,
-            Part::Disks | Part::LinkSpeed => 2 * BRIEF,
+            Part::Disks => 3 * BRIEF,
+            Part::LinkSpeed => 2 * BRIEF,
             Part::Nodes | Part::Links => BRIEF,
         };
         Some(FaultSchedule {
@@ -188,6 +189,14 @@ impl Stage<'_> {
             || may_kill_leader && !self.affords_election(rng)
         {
             return None;
+        }
+        // A node that is still starting sends no packet that a cut could drop.
+        if second.kind.part == Part::Links
+            && role == NodeRole::Same
+            && stops_node(first)
+            && first.kind.changes_state
+        {
+            second.duration += SECOND * self.slowness / 2;
         }
         // A recovery has phases of all lengths.
         let latest = match after {

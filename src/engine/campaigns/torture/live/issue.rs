@@ -5,21 +5,23 @@ use std::fmt::{self, Display, Formatter};
 use super::Repeats;
 use super::affected::Fate;
 use super::folder::REPRODUCTION;
+use super::timeline::Timeline;
 use crate::databases::live::RealCluster;
 use crate::model::nemesis::{
     After, FaultKind, FaultSchedule, NodeRole, Targets, Trigger, sequences,
 };
+use crate::runs::timing::ReplicaComparison;
 use crate::runs::verdict::Tested;
 use crate::support::escape::{markdown, markdown_block, markdown_code_cell};
 use crate::support::time::{Nanos, SECOND, show_duration};
 use crate::support::wording::{capitalised, counted};
 use crate::workloads::{Expectation, RunSpec};
-use crate::worlds::live::{LEADER, LogLine, NEMESIS};
 use crate::worlds::servers::Setup;
 
 const KEYS_MAX: usize = 10;
-const EVENTS_MAX: usize = 24;
-const STEPS_MAX: usize = 8;
+/// The cause may come long after the write that it destroys.
+const EVENTS_MAX: usize = 120;
+const STEPS_MAX: usize = 16;
 const LAST_SECTION: &str = "\n## How to reproduce\n";
 
 /// The faults whose names do not say what was done.
@@ -47,50 +49,13 @@ const MEANINGS: [(&FaultKind, &str); 9] = [
     ),
 ];
 
-/// Quorate's own lines in a merged log.
-#[derive(Debug, Default)]
-pub(super) struct Timeline {
-    /// Faults and new leaders, each with its time in the run and on the clock.
-    events: Vec<(Nanos, String, String)>,
-    leaders: Vec<(Nanos, String)>,
-    pub(super) end: Nanos,
-}
-
-impl Timeline {
-    pub(super) fn read(lines: impl Iterator<Item = String>) -> Self {
-        let mut all = Self::default();
-        for line in lines {
-            let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else {
-                continue;
-            };
-            all.end = at;
-            let event = match (source, text.strip_prefix("quorate: ")) {
-                (NEMESIS, _) => text.to_owned(),
-                (LEADER, _) => {
-                    all.leaders.push((at, text.to_owned()));
-                    format!("leader: {text}")
-                }
-                (_, Some(done)) => format!("on {source}: {done}"),
-                _ => continue,
-            };
-            all.events.push((at, line.get(11..23).unwrap_or_default().to_owned(), event));
-        }
-        all
-    }
-
-    fn leader_at(&self, time: Nanos) -> &str {
-        let last =
-            self.leaders.iter().rfind(|(at, _)| *at <= time).filter(|(_, leader)| leader != "none");
-        last.map_or("not known", |(_, leader)| leader)
-    }
-}
-
 pub(super) struct Issue<'a> {
     pub(super) workload: &'a RunSpec,
     pub(super) real: &'a RealCluster,
     /// Of each finding.
     pub(super) evidence: Vec<&'a str>,
     pub(super) fates: Vec<Fate>,
+    pub(super) replicas: ReplicaComparison,
     pub(super) timeline: Timeline,
     /// The time of the first affected write, or of the failure of a node.
     pub(super) moment: Option<Nanos>,
@@ -113,10 +78,19 @@ impl Display for Issue<'_> {
             self.evidence.first().and_then(|it| it.split(['\n', ';']).next()).unwrap_or_default();
         writeln!(f, "# {}: {}\n\n## What happened\n", markdown(&product), markdown(first))?;
         self.evidence.iter().try_for_each(|evidence| f.write_str(&markdown_block(evidence)))?;
+        if let ReplicaComparison::Unsettled { node, why, waited } = &self.replicas {
+            writeln!(
+                f,
+                "Besides, the replica of {} could not be compared with the others within {}: {}.\n",
+                markdown(&self.workload.node_names[usize::from(*node)]),
+                show_duration(*waited),
+                markdown(why)
+            )?;
+        }
         let promise = self.workload.promise();
         writeln!(
             f,
-            "## What was expected\n\nServers with sound disks keep running, and end with the same data."
+            "## What was expected\n\nA server may only stop if its disk is full or damaged. All servers that keep running end with the same data."
         )?;
         writeln!(
             f,
@@ -133,6 +107,19 @@ impl Display for Issue<'_> {
             )?;
         }
         self.writes(f)?;
+        let warnings: Vec<String> = self
+            .timeline
+            .warnings()
+            .iter()
+            .map(|(at, line)| format!("{} {line}", seconds(*at)))
+            .collect();
+        if !warnings.is_empty() {
+            write!(
+                f,
+                "## Errors and rare warnings\n\nEach is the first line of its kind. Some may only tell of a fault.\n\n{}",
+                markdown_block(&warnings.join("\n"))
+            )?;
+        }
         self.faults(f)?;
         self.clients(f)?;
         self.servers(&product, f)
@@ -161,28 +148,34 @@ impl Issue<'_> {
         if times.len() > KEYS_MAX {
             writeln!(f, "The table has the first {KEYS_MAX}.")?;
         }
-        let reads: Vec<String> =
-            names.iter().map(|name| format!("last read through {}", markdown(name))).collect();
+        let reads: Vec<String> = names.iter().map(|name| markdown(name)).collect();
         writeln!(
             f,
-            "A server may pass a read on to another one.\n\n| key | write | acknowledged | through | leader then | {} |\n{}|",
+            "Each row has the write that the counterexample cites, or else the last acknowledged one. A server *has* what is in its own \
+             replica. It *returned* the answer to its last read, which may have come from another server.\n\n| key | write | acknowledged | through | last seen to lead | {} |\n{}|",
             reads.join(" | "),
             "|---".repeat(5 + names.len())
         )?;
         for Fate { key, write, last_reads, .. } in self.fates.iter().take(KEYS_MAX) {
             let Some(write) = write else { continue };
+            let key = format!("{}{key}", self.real.system.internals.key_prefix);
             let own = [
-                format!("{}{key}", self.real.system.internals.key_prefix),
+                key.clone(),
                 write.content(),
                 seconds(write.time),
                 write.node.clone(),
                 self.timeline.leader_at(write.time).to_owned(),
             ];
-            let reads = names.iter().map(|name| {
+            let reads = (0..).zip(names).map(|(node, name)| {
+                if let ReplicaComparison::Diverged(replicas) = &self.replicas
+                    && let Some(value) = replicas.value_on(node, &key)
+                {
+                    return format!("has {value}");
+                }
                 last_reads
                     .get(name)
                     .filter(|read| read.time > write.time)
-                    .map_or("not read".to_owned(), super::affected::Event::content)
+                    .map_or("not read".to_owned(), |read| format!("returned {}", read.content()))
             });
             writeln!(
                 f,
@@ -355,6 +348,7 @@ pub(super) fn with_reproduction(
     let mut text = issue.rsplit_once(LAST_SECTION).map_or(issue, |(before, _)| before).to_owned()
         + LAST_SECTION
         + "\n";
+    text += "This was found with Quorate, a test harness that starts the servers, injects faults, and checks what clients saw.\n\n";
     let release = workload.real().and_then(|real| real.spec.programs.release.as_ref());
     let install =
         release.map(|release| format!("quorate systems install {release}\n")).unwrap_or_default();

@@ -20,6 +20,7 @@ mod shrink;
 mod stage;
 mod swarm;
 mod throttle;
+mod timeline;
 mod trials;
 mod variant;
 

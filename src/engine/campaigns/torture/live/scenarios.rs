@@ -33,27 +33,27 @@ pub(super) enum Scenario {
 
 /// Any five turns in a row isolate a leader. The default seed begins with the turn 1, and has every kind of fault within twelve.
 pub(super) const TURNS: [Scenario; 22] = [
-    Scenario::Drawn,
-    Scenario::IsolatedLeader,
-    Scenario::RapidKills,
-    Scenario::Drawn,
-    Scenario::TimedKills,
-    Scenario::DamagedFiles,
-    Scenario::IsolatedLeader,
-    Scenario::PowerFailures,
-    Scenario::Drawn,
-    Scenario::CatchUp,
-    Scenario::NewMembers,
-    Scenario::IsolatedLeader,
-    Scenario::DamagedFiles,
-    Scenario::LongOutage,
-    Scenario::Relapse,
     Scenario::Saturation,
     Scenario::IsolatedLeader,
     Scenario::RapidKills,
     Scenario::Drawn,
     Scenario::TimedKills,
+    Scenario::DamagedFiles,
+    Scenario::IsolatedLeader,
     Scenario::PowerFailures,
+    Scenario::RapidKills,
+    Scenario::CatchUp,
+    Scenario::NewMembers,
+    Scenario::IsolatedLeader,
+    Scenario::DamagedFiles,
+    Scenario::Saturation,
+    Scenario::Relapse,
+    Scenario::LongOutage,
+    Scenario::IsolatedLeader,
+    Scenario::PowerFailures,
+    Scenario::DamagedFiles,
+    Scenario::Relapse,
+    Scenario::RapidKills,
     Scenario::IsolatedLeader,
 ];
 
@@ -110,20 +110,23 @@ impl Shape {
         clients: &[6, 10, 16, 32],
         ops_per_key: &[2, 4, 8, 8, 32, 200],
         rates: &[Some(200), Some(1000), None],
-        new_keys_max: 60,
+        new_keys_max: 125,
         has_all_settings: false,
         strained: 8,
         is_busy: false,
         seconds: 10,
     };
     /// Under a full load, nodes take several times as long to recover.
-    const DRAWN: Self =
-        Self { rates: &[Some(200), Some(200), Some(1000)], seconds: 15, ..Self::USUAL };
+    const DRAWN: Self = Self {
+        rates: &[Some(200), Some(200), Some(1000)],
+        new_keys_max: 60,
+        seconds: 15,
+        ..Self::USUAL
+    };
     const BUSY: Self = Self {
         clients: &[16, 32, 60],
         ops_per_key: &[8, 8, 32, 200],
         rates: &[None],
-        new_keys_max: 125,
         is_busy: true,
         ..Self::USUAL
     };
@@ -173,7 +176,7 @@ impl Scenario {
             Self::RapidKills => Shape { nodes: &[3, 3, 1, 5, 3, 2, 4], ..Shape::BUSY },
             // Clients contend most for keys that are just being created, if these last for several transactions.
             Self::Saturation => Shape {
-                nodes: &[1, 3, 2],
+                nodes: &[3, 1, 1, 2],
                 clients: &[16, 32],
                 ops_per_key: &[8, 16],
                 new_keys_max: 500,

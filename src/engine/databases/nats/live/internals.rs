@@ -42,7 +42,7 @@ pub(crate) const INTERNALS: Internals = Internals {
     key_prefix: "the subject $KV.quorate.k",
     requests: |real, nodes| {
         format!(
-            "The stream was created with `{}`. A write is a publish that waits for its `PubAck`. A compare-and-set adds `Nats-Expected-Last-Subject-Sequence`. A read gets the last message of a subject. A version is a sequence number of the stream.",
+            "The stream was created with `{}`. A write is a publish that waits for its `PubAck`. A compare-and-set adds `Nats-Expected-Last-Subject-Sequence`. A read gets the last message of a subject. A version is a sequence number of the stream. A `confirmed` read also publishes to `$KV.quorate.confirmation`. After the last fault, the leader is asked to step down for each server in turn, so that its replica can be read.",
             bucket::config_with(bucket::replicas_of(real.spec(), nodes.into()))
         )
     },

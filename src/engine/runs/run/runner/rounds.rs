@@ -92,7 +92,10 @@ impl<W: DerefMut<Target: World>> Runner<'_, W> {
                 (self.recorder.position(), self.keys.iter().copied().collect());
             let through_all = (keys.len() * counts.1) as u64;
             let ops = match self.final_nodes {
-                None if let Some(readers) = self.readers_needed(silent) => {
+                // Once something is missing, more reads help: a node may pass each to any replica.
+                None if reads.quiet == quiet
+                    && let Some(readers) = self.readers_needed(silent) =>
+                {
                     (keys.len() as u64 * readers).max(self.ops.min(SPARE_READS))
                 }
                 None => self.ops.max(if is_by_all { through_all } else { 0 }),
