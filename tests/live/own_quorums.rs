@@ -178,9 +178,9 @@ fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
         return;
     }
     let shell = copy_of("tests/live/flawed");
-    // An isolated node of this store answers alone, whatever the timing.
+    // An isolated node of this store answers alone, after most of a second. Deletes would hide that its reads are stale.
     let store = read(&shell, "quorum.toml").replace("exec ", "QUORATE_FLAW=sloppy-quorum exec ");
-    let load = "[clients]\nrate = 60\ncount = 6\nkeys = 2\ntime_limit = '6s'\n";
+    let load = "[clients]\nrate = 60\ncount = 15\nkeys = 2\nmix = { read = 4, write = 1 }\ntimeout = '3s'\ntime_limit = '6s'\n";
     let faults =
         "[[nemesis]]\nfault = 'partition'\nshapes = ['one']\ninterval = '300ms'\nduration = '8s'\n";
     shell.write("w.toml", format!("{store}\n{load}{faults}"));
