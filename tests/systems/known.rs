@@ -29,7 +29,9 @@ impl Run {
     fn of(system: &str, workload: &str, options: &str) -> (Self, Called) {
         let shell = Shell::new();
         let path = project(&format!("workloads/systems/{workload}.toml"));
-        let called = shell.quorate(&format!("run {path} --seed 1 {options}"));
+        // A run that expects an allowed anomaly also tests every guarantee.
+        let release = release_for_guarantees(system);
+        let called = shell.quorate(&format!("run {path} --seed 1 {release} {options}"));
         // Each caller asserts the exact code: with `ends`, or with `shows` if it needs an anomaly.
         assert!(matches!(called.code, Some(0..=2)), "{called:#?}");
         let dir = shell.only_run();
@@ -89,7 +91,7 @@ fn holds(system: &str, workload: &str, judgement: &str) -> Option<Run> {
     if !is_there(system) {
         return None;
     }
-    let (run, called) = Run::of(system, workload, &release_for_guarantees(system));
+    let (run, called) = Run::of(system, workload, "");
     called.ends(0);
     assert_eq!(run.verdict["judgement"], judgement.replace(' ', "-"), "{:#}", run.verdict);
     assert!(run.has_evidence(), "{:#}", run.verdict);
