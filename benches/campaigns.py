@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
-"""Compares two ways to run the default campaign on a real system, in turns on the same machine.
+"""Compares two ways to run the default campaign on a real system.
 
     benches/campaigns.py QUORATE etcd@3.7 --against EARLIER    faults and inconclusive runs, against another program
-    benches/campaigns.py QUORATE etcd@3.7                      what the servers log, with feedback and without
+    benches/campaigns.py QUORATE etcd@3.7 --after STORE        what the servers log, with feedback and without
+
+Two programs take turns on the whole machine. The campaigns with feedback and without run side by side, with one cluster
+each. Both begin with the schedules in STORE, as a second night does, and count only what that campaign has not reached.
 
 Releases up to a3ca010 do not count their faults. For them, every fault in the log of a finished run counts as
 confirmed, which favours them.
@@ -13,10 +16,12 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 # The line of a fault that begins, in a merged log.
@@ -28,10 +33,21 @@ MILD = {
 }
 
 
-def campaign(command: list[str], store: Path) -> dict[str, int]:
+def reached(store: Path | None) -> Counter[str]:
+    """The numbers of templates and of sequences that a store has seen."""
+    if not store or not (store / "schedules.json").exists():
+        return Counter()
+    (corpus,) = json.loads((store / "schedules.json").read_text())["workloads"].values()
+    return Counter({name: len(points) for name, points in corpus["seen"].items()})
+
+
+def campaign(command: list[str], store: Path, after: Path | None) -> dict[str, int]:
     """Runs a campaign, and returns its figures."""
     logs = store.with_name(store.name + "-logs")
     logs.mkdir(parents=True)
+    if after:
+        store.mkdir()
+        shutil.copy(after / "schedules.json", store)
     with (
         store.with_name(store.name + ".txt").open("w") as output,
         subprocess.Popen([*command, "--store", store], stdout=output, stderr=output) as process,
@@ -52,13 +68,11 @@ def campaign(command: list[str], store: Path) -> dict[str, int]:
     figures = {
         "runs": len(rows),
         "inconclusive runs": sum("inconclusive" in row for row in rows),
+        "runs with a finding": sum(bool(row.get("found")) for row in rows),
         "faults": faults.total(),
         "faults that stop or cut off a node": sum(count for kind, count in faults.items() if kind not in MILD),
     }
-    if (store / "schedules.json").exists():
-        (corpus,) = json.loads((store / "schedules.json").read_text())["workloads"].values()
-        figures |= {name: len(points) for name, points in corpus["seen"].items()}
-    return figures
+    return figures | {f"new {name}": count - reached(after)[name] for name, count in reached(store).items()}
 
 
 def main() -> None:
@@ -66,20 +80,19 @@ def main() -> None:
     parser.add_argument("quorate", help="the program")
     parser.add_argument("systems", nargs="+", metavar="NAME@VERSION")
     parser.add_argument("--against", metavar="EARLIER", help="another program (default: the same without feedback)")
+    parser.add_argument("--after", type=Path, metavar="STORE", help="an earlier campaign on the same system")
     parser.add_argument("--time-limit", default="10m", help="of each campaign (default: 10m)")
     parser.add_argument("--seed", default="1")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="an empty folder for the stores of the campaigns")
     args = parser.parse_args()
     peer = [args.against] if args.against else ["env", "QUORATE_NO_FEEDBACK=1", args.quorate]
     options = ["--time-limit", args.time_limit, "--seed", args.seed, "--shrink-runs", "0"]
-    with tempfile.TemporaryDirectory() as temporary:
+    options += [] if args.against else ["--jobs", "1"]
+    with tempfile.TemporaryDirectory() as temporary, ThreadPoolExecutor(1 if args.against else 2) as pool:
         for system in args.systems:
-            theirs, ours = (
-                campaign(
-                    [*program, "torture", "--system", system, *options], Path(args.keep or temporary, system, name)
-                )
-                for name, program in [("peer", peer), ("own", [args.quorate])]
-            )
+            commands = [[*program, "torture", "--system", system, *options] for program in (peer, [args.quorate])]
+            stores = [Path(args.keep or temporary, system, name) for name in ("peer", "own")]
+            theirs, ours = pool.map(campaign, commands, stores, [args.after] * 2)
             for name, other in theirs.items():
                 ratio = f", {ours[name] / other:.2f} times as many" if other else ""
                 print(f"{system}, {name}: {ours[name]} against {other}{ratio}", flush=True)
