@@ -117,6 +117,12 @@ impl ExplainArgs {
             database.from.push(path.to_owned());
             return self.deployment(None, &database);
         }
+        self.workload_file(name)
+    }
+
+    /// What a workload file, or a built-in workload, describes.
+    fn workload_file(&self, name: &str) -> Result<Configured> {
+        let path = Path::new(name);
         self.system.refuse_quorums(name)?;
         if let Some(mut file) = load(path).ok().filter(|file| file.has("runbook")) {
             file.apply_overrides(Overrides {
