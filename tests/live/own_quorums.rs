@@ -205,8 +205,21 @@ fn a_finding_gets_a_folder_that_can_be_filed_and_from_which_it_comes_back() {
     {
         assert!(shell.path(&format!("{folder}/{file}")).is_file(), "{file}");
     }
-    assert!(read(&shell, &format!("{folder}.toml")).contains("[finding.repeats]"));
     shell.quorate(&format!("run {folder}/reproduce.toml")).ends(1);
+
+    // The more rarely a finding came back, the more runs it takes to show that it is gone.
+    let saved = read(&shell, &format!("{folder}.toml"));
+    let (before, repeats) = saved.split_once("[finding.repeats]").expect("it was repeated");
+    let after = repeats.splitn(4, '\n').last().unwrap();
+    let needed = [10, 5, 1].map(|failures| {
+        let repeats = format!("[finding.repeats]\nfailures = {failures}\nruns = 10\n");
+        shell.write("rate.toml", [before, &repeats, after].concat());
+        let out = shell.quorate("regress rate.toml --time-limit 1ms").ends(2).out;
+        let words: Vec<&str> = out.split_whitespace().collect();
+        let told = words.windows(4).find(|it| it[..3] == ["after", "0", "of"]).expect(&out);
+        told[3].parse::<u32>().unwrap()
+    });
+    assert!(needed[0] < needed[1] && needed[1] < needed[2], "{needed:?}");
 }
 
 /// Campaigns of five minutes. What they find depends on the machine, so they belong to `.ci/weekly`.

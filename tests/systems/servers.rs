@@ -60,6 +60,17 @@ fn current_etcd_survives_timed_kills_and_disk_faults() {
 }
 
 #[test]
+fn a_member_of_etcd_whose_last_entry_came_in_a_snapshot_can_be_compared() {
+    if is_there("etcd") {
+        install("etcd@3.6");
+        let settings = "settings = { snapshot-count = 10, snapshot-catchup-entries = 10 }";
+        let until_the_end = "fault = \"crash\"\ntargets = [\"one\"]\nrole = \"follower\"\n\
+                             interval = \"1s\"\nduration = \"1m\"";
+        passes("etcd@3.6", settings, 6, &[until_the_end]);
+    }
+}
+
+#[test]
 fn a_rolling_upgrade_of_etcd_passes_under_load() {
     if is_there("etcd") {
         install("etcd@3.5 etcd@3.6");
