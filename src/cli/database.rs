@@ -56,6 +56,9 @@ pub(super) struct DatabaseArgs {
     /// The name or the file of the cluster to look at, if these files describe several.
     #[arg(long, value_name = "NAME", requires = "deployment")]
     cluster: Option<String>,
+    /// Let Helm, Kustomize and Compose download the charts and files that these files refer to.
+    #[arg(long, requires = "deployment")]
+    pub(super) fetch: bool,
     /// The keyspaces or topics of these files to look at (default: all).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     only: Vec<String>,
@@ -165,7 +168,7 @@ impl DatabaseArgs {
     }
 
     fn options(&self, system: Option<&str>, counts: Vec<String>) -> Result<Options> {
-        let is_chosen = self.folder()?.is_some() || self.cluster.is_some();
+        let is_chosen = self.folder()?.is_some() || self.cluster.is_some() || self.fetch;
         let chosen = || {
             self.checkout()?
                 .chosen(self.cluster.as_deref())
@@ -208,8 +211,8 @@ impl DatabaseArgs {
     /// The clusters in the directory or the files after `--from`.
     pub(super) fn checkout(&self) -> Result<Checkout> {
         match self.folder()? {
-            Some(folder) => Checkout::of_folder(folder, None),
-            None => Checkout::of_files(&self.files()?),
+            Some(folder) => Checkout::of_folder(folder, None, self.fetch),
+            None => Checkout::of_files(&self.files()?, self.fetch),
         }
         .map_err(Error::msg)
     }

@@ -135,8 +135,7 @@ impl QuestionArgs {
             junit: self.junit.as_deref(),
         };
         self.repository.lint(
-            database.folder()?,
-            || database.checkout(),
+            database,
             Lint { requirements: &requirements, question: &question },
             shown,
         )

@@ -1,13 +1,16 @@
 //! `quorate explain` for all clusters of a repository.
 
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail};
 use clap::Args;
 use quorate_engine::explain::{Accepted, Checkout, Lint};
+use quorate_engine::runs::store::replace;
 use quorate_engine::workloads::Caveats;
 use quorate_output::report::{Document, Linted, required};
 
+use super::database::DatabaseArgs;
 use super::output::{OutputArgs, append_file, write_file};
 use super::{Exit, print};
 
@@ -19,6 +22,9 @@ pub(super) struct RepositoryArgs {
     /// Findings that are accepted, each with a reason (default: .quorate-accepted.toml in the directory of --from).
     #[arg(long, value_name = "FILE", requires = "deployment")]
     accepted: Option<PathBuf>,
+    /// Add all of today's errors and unknowns to the file of accepted findings, so that only new ones fail.
+    #[arg(long, value_name = "REASON", requires = "deployment", num_args = 0..=1, default_missing_value = "Not reviewed yet.")]
+    accept_all: Option<String>,
     /// Also print each finding as an annotation for a workflow of GitHub.
     #[arg(long, requires = "deployment", conflicts_with = "json")]
     annotations: bool,
@@ -42,28 +48,40 @@ impl RepositoryArgs {
         let all = [
             ("--against", self.against.is_some()),
             ("--accepted", self.accepted.is_some()),
+            ("--accept-all", self.accept_all.is_some()),
             ("--annotations", self.annotations),
             ("--sarif", self.sarif.is_some()),
         ];
         all.into_iter().find(|(_, is_given)| *is_given).map(|(name, _)| name)
     }
 
-    fn accepted(&self, folder: Option<&Path>) -> Result<Accepted> {
-        let usual = folder.map(|folder| folder.join(Accepted::FILE)).filter(|path| path.exists());
-        let Some(path) = self.accepted.clone().or(usual) else { return Ok(Accepted::default()) };
+    /// The path and the text of the file of accepted findings.
+    fn accepted(&self, folder: Option<&Path>) -> Result<(PathBuf, String)> {
+        let path = self.accepted.clone().or(folder.map(|folder| folder.join(Accepted::FILE)));
+        match &self.accept_all {
+            Some(_) if path.is_none() => bail!(
+                "--accept-all needs a file to write; expected --accepted FILE, or a directory after --from"
+            ),
+            Some(reason) if reason.trim().is_empty() => bail!("--accept-all: expected a reason"),
+            _ => {}
+        }
+        let path = path.unwrap_or_default();
+        if !path.exists() && (self.accepted.is_none() || self.accept_all.is_some()) {
+            return Ok((path, String::new()));
+        }
         let text = quorate_engine::support::text::read(&path)
             .with_context(|| format!("cannot read {}", path.display()))?;
-        Accepted::parse(&text).map_err(Error::msg).with_context(|| path.display().to_string())
+        Ok((path, text))
     }
 
-    /// Judges a folder, or else the clusters that `listed` reads from files.
+    /// Judges a folder, or else the clusters in some files.
     pub(super) fn lint(
         &self,
-        folder: Option<&Path>,
-        listed: impl FnOnce() -> Result<Checkout>,
+        database: &DatabaseArgs,
         lint: Lint<'_>,
         shown: Shown<'_>,
     ) -> Result<Exit> {
+        let folder = database.folder()?;
         let is_page = shown.markdown == Some(Path::new("-"));
         if is_page && shown.output.json {
             bail!("--markdown without a file conflicts with --json; expected one of the two");
@@ -71,17 +89,31 @@ impl RepositoryArgs {
         if self.against.is_some() && folder.is_none() {
             bail!("--against compares two directories; expected one after --from, too");
         }
-        let accepted = self.accepted(folder)?;
-        let read = |root: &Path, other: Option<&Path>| {
-            Checkout::of_folder(root, other).map_err(Error::msg)
+        let (path, text) = self.accepted(folder)?;
+        let parse = |text: &str| {
+            Accepted::parse(text).map_err(Error::msg).with_context(|| path.display().to_string())
         };
-        let head = folder.map_or_else(listed, |folder| read(folder, self.against.as_deref()))?;
+        let mut accepted = parse(&text)?;
+        let read = |root: &Path, other: Option<&Path>| {
+            Checkout::of_folder(root, other, database.fetch).map_err(Error::msg)
+        };
+        let head = folder
+            .map_or_else(|| database.checkout(), |folder| read(folder, self.against.as_deref()))?;
         let base = self
             .against
             .as_deref()
             .map(|base| read(base, folder))
             .transpose()
             .context("--against")?;
+        if let Some(reason) = &self.accept_all {
+            let longer =
+                lint.accept_all(&head, base.as_ref(), &text, reason).map_err(Error::msg)?;
+            accepted = parse(&longer)?;
+            if longer != text {
+                replace(&path, |out| Ok(out.write_all(longer.as_bytes())?))?;
+                eprintln!("wrote {}; review it, and commit it", path.display());
+            }
+        }
         let report = lint.report(&head, base.as_ref(), &accepted);
         let words = required(lint.requirements).join(", ");
         let linted = Linted {

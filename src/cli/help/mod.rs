@@ -41,8 +41,8 @@ const SUBJECTS: [(&str, &str); 21] = [
          clients_in",
     ),
     ("Database settings", "rf factors read write pr pw min_insync with set"),
-    ("Deployment of a database", "cluster only racks node controllers down"),
-    ("Repository", "against accepted annotations sarif"),
+    ("Deployment of a database", "cluster fetch only racks node controllers down"),
+    ("Repository", "against accepted accept_all annotations sarif"),
     ("Questions about a database", "restart change"),
     (
         "History",

@@ -110,7 +110,8 @@ impl InitArgs {
         }
         let (mut database, mut origin) = (self.database.clone(), None);
         if !database.is_named(self.system.as_deref()) {
-            let checkout = Checkout::of_folder(Path::new("."), None).map_err(Error::msg)?;
+            let checkout =
+                Checkout::of_folder(Path::new("."), None, database.fetch).map_err(Error::msg)?;
             if let Some((name, place)) = checkout.first().map_err(Error::msg)? {
                 (database, origin) = (database.of_cluster(Path::new("."), name), Some(place));
             }

@@ -28,6 +28,8 @@ pub struct Unknown {
     pub(crate) blocks: Blocks,
     /// The only dataset that it concerns; empty for all.
     pub(crate) dataset: String,
+    /// The line that causes it, and a hash of the value there.
+    pub cause: Option<(Origin, u64)>,
 }
 
 /// What else may be true.
@@ -53,6 +55,8 @@ pub(crate) enum Otherwise {
     Needed(Box<Dataset>),
     /// Nodes with the same address fail together.
     Together,
+    /// The pods have these risks, too.
+    Exposed(Vec<Risk>),
 }
 
 /// The gates that cannot pass while an unknown might decide them.
@@ -72,7 +76,14 @@ impl Unknown {
         otherwise: Otherwise,
     ) -> Self {
         let (assumed, remedy) = (assumed.into(), remedy.into());
-        Self { assumed, remedy, otherwise, blocks: Blocks::Every, dataset: String::new() }
+        Self {
+            assumed,
+            remedy,
+            otherwise,
+            blocks: Blocks::Every,
+            dataset: String::new(),
+            cause: None,
+        }
     }
 
     /// An unknown with which no gate passes.
@@ -83,6 +94,11 @@ impl Unknown {
     /// The same, if it only qualifies the headline.
     pub(crate) fn stated(self) -> Self {
         Self { blocks: Blocks::Nothing, ..self }
+    }
+
+    /// The same, if it only matters where these risks do.
+    pub(crate) fn risking(self, risks: Vec<Risk>) -> Self {
+        Self { otherwise: Otherwise::Exposed(risks), ..self }
     }
 
     /// The same, if it concerns only one dataset.
@@ -125,8 +141,10 @@ pub(crate) enum RiskKind {
     /// It lets none go.
     NoEvictions,
     NoBudget,
+    /// A rolling update replaces the nodes at once.
+    Rollout,
     /// Their data ends with their pods.
-    Forgets,
+    Ephemeral,
 }
 
 /// What runs the containers of a cluster.

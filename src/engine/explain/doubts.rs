@@ -165,6 +165,9 @@ impl Deployment {
             Otherwise::Needed(dataset) => {
                 changed(&|other| other.dependencies.push(Dataset::clone(dataset)))
             }
+            Otherwise::Exposed(risks) => {
+                changed(&|other| other.knowledge.risks.extend_from_slice(risks))
+            }
             Otherwise::Together => changed(&|other| other.knowledge.source = Source::Cluster),
         })
     }

@@ -108,7 +108,7 @@ impl Options {
                 Err(format!("{path} describes a whole deployment; expected no other file"))
             }
             (files, None) if manifests::are_among(files) => {
-                Checkout::of_files(files)?.chosen(None)?.deployment.clone()
+                Checkout::of_files(files, false)?.chosen(None)?.deployment.clone()
             }
             (files, None) => files::read(files),
         }

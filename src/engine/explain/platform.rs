@@ -20,14 +20,19 @@ impl Exposure {
     /// The requirement that it breaks, if that is among these.
     pub(super) fn breaks(&self, requirements: &Requirements) -> Option<Requirement> {
         let (requirement, is_required) = match self.risk.kind {
-            RiskKind::OneMachine | RiskKind::Evictions => {
+            RiskKind::OneMachine | RiskKind::Evictions | RiskKind::Rollout => {
                 (Requirement::Failures, requirements.failures > 0)
             }
             RiskKind::OneZone => (Requirement::Rack, requirements.zones.contains(&Domain::Rack)),
-            RiskKind::Forgets => (Requirement::Durability, requirements.durability),
+            RiskKind::Ephemeral => (Requirement::Durability, requirements.durability),
             RiskKind::PreferablyApart | RiskKind::NoEvictions | RiskKind::NoBudget => return None,
         };
         is_required.then_some(requirement)
+    }
+
+    /// The percentage of the nodes that it hits. More replicas with the same risk are no worse.
+    pub(super) fn gravity(&self, nodes: usize) -> usize {
+        100 * self.risk.nodes.len() / nodes.max(1)
     }
 
     /// The name of its rule in a report, and the change that ends it.
@@ -35,15 +40,16 @@ impl Exposure {
         const APART: &str = "podAntiAffinity with requiredDuringSchedulingIgnoredDuringExecution and topologyKey kubernetes.io/hostname";
         let most = self.spare.max(1);
         match self.risk.kind {
-            RiskKind::OneMachine => ("one-machine", format!("add a {APART}")),
+            RiskKind::OneMachine => ("one-machine", format!("add a {APART}, and let the pods use enough machines")),
             RiskKind::PreferablyApart => ("preferred-affinity", format!("use a {APART}")),
             RiskKind::OneZone => {
-                ("one-zone", "add topologySpreadConstraints with topologyKey topology.kubernetes.io/zone and maxSkew 1".to_owned())
+                ("one-zone", "add topologySpreadConstraints with topologyKey topology.kubernetes.io/zone and maxSkew 1, and let the pods use three zones".to_owned())
             }
-            RiskKind::Evictions => ("evictions", format!("set maxUnavailable to {most}")),
+            RiskKind::Evictions => ("evictions", format!("cover all these pods with one budget, and set its maxUnavailable to {most}")),
+            RiskKind::Rollout => ("rollout", format!("use a rolling update with maxUnavailable {most}")),
             RiskKind::NoEvictions => ("no-evictions", format!("set maxUnavailable to {most}")),
             RiskKind::NoBudget => ("no-budget", format!("add a PodDisruptionBudget with maxUnavailable {most}")),
-            RiskKind::Forgets => ("ephemeral", "keep the data in a persistent volume claim".to_owned()),
+            RiskKind::Ephemeral => ("ephemeral", "keep the data and the write-ahead log in a persistent volume claim".to_owned()),
         }
     }
 }
@@ -69,10 +75,11 @@ fn weakness(risk: &Risk, stopped: Option<&str>, has_state: bool) -> Option<Weakn
         RiskKind::Evictions => {
             (Severity::EvictionsStop, format!("the disruption budget allows evicting {pods} at once, which stops {}", stopped?))
         }
-        RiskKind::Forgets if has_state => {
+        RiskKind::Rollout => (Severity::EvictionsStop, format!("an update replaces {pods} at once, which stops {}", stopped?)),
+        RiskKind::Ephemeral if has_state => {
             (Severity::PodForgets, "a pod that is replaced forgets acknowledged writes, since its data is in no persistent volume".to_owned())
         }
-        RiskKind::Forgets => return None,
+        RiskKind::Ephemeral => return None,
         RiskKind::OneZone => (Severity::Scheduling, format!("{pods} may share one zone, whose loss stops {}", stopped?)),
         RiskKind::PreferablyApart => {
             (Severity::Scheduling, format!("if machines are short, {pods} may share one, whose loss stops {}", stopped?))
@@ -108,14 +115,25 @@ impl Deployment {
             let is_told = spare == 0 && kinds.len() == risk.nodes.len();
             let stopped = operations(now.reads && !left.reads, now.writes && !left.writes)
                 .filter(|_| !is_told);
-            let has_state = nodes
+            let has_state = nodes.iter().any(|node| {
+                is_hit(node)
+                    && !node.roles.iter().all(|role| matches!(role, Role::Sentinel | Role::Arbiter))
+            });
+            // Several sets of pods may have one cause.
+            if all
                 .iter()
-                .any(|node| is_hit(node) && !node.roles.iter().all(|role| *role == Role::Sentinel));
+                .any(|it: &Exposure| (it.risk.kind, &it.risk.origin) == (risk.kind, &risk.origin))
+            {
+                continue;
+            }
             all.extend(weakness(risk, stopped, has_state).map(|weakness| Exposure {
                 risk: risk.clone(),
                 weakness,
                 spare,
             }));
+        }
+        if all.iter().any(|it| it.risk.kind == RiskKind::OneMachine) {
+            all.retain(|it| it.risk.kind != RiskKind::PreferablyApart);
         }
         all.stable_sort_by_key(|exposure| exposure.weakness.severity);
         Ok(all)

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use quorate_engine::databases::manifests::NO_CLUSTER;
 use quorate_engine::explain::{Examined, Finding, Gate, Level, Report, State};
 use quorate_engine::runs::judge::Headline;
 use quorate_engine::support::escape;
@@ -33,7 +34,25 @@ fn clause(finding: &Finding) -> String {
     } else {
         format!(" ({})", abridged(&finding.datasets, 3))
     };
-    format!("{}: {}{datasets}", finding.cluster, finding.text)
+    let line = if finding.has_line {
+        ""
+    } else {
+        ". A renderer computes the value, so its line is unknown"
+    };
+    format!(
+        "{}{}: {}{datasets}{line}",
+        finding.cluster,
+        through(&finding.deployed_by),
+        finding.text
+    )
+}
+
+fn through(deployers: &[String]) -> String {
+    if deployers.is_empty() {
+        String::new()
+    } else {
+        format!(", deployed by {}", abridged(deployers, 3))
+    }
 }
 
 fn message(finding: &Finding) -> String {
@@ -43,7 +62,7 @@ fn message(finding: &Finding) -> String {
 }
 
 fn in_short(cluster: &Examined) -> String {
-    let Examined { name, path, line, system, nodes, assumed } = cluster;
+    let Examined { name, path, line, system, nodes, assumed, deployed_by } = cluster;
     let what = if system.is_empty() {
         "not read".to_owned()
     } else {
@@ -54,7 +73,7 @@ fn in_short(cluster: &Examined) -> String {
     } else {
         format!(", assuming that {}", assumed.join(", and that "))
     };
-    format!("{path}:{line} {name}: {what}{assumed}")
+    format!("{path}:{line} {name}{}: {what}{assumed}", through(deployed_by.as_slice()))
 }
 
 impl Linted<'_> {
@@ -74,6 +93,9 @@ impl Linted<'_> {
                 return Headline::inconclusive(
                     "no cluster was found that Quorate reads; docs/repositories.md lists those",
                 );
+            }
+            Gate::Passed { clusters: 0 } => {
+                return Headline::holds("No new finding, but no cluster was checked");
             }
             Gate::Passed { clusters } => counted(clusters as u64, "cluster"),
         };
@@ -114,6 +136,17 @@ impl Linted<'_> {
         let old = findings
             .iter()
             .filter(|it| it.state == State::Old && (self.is_detailed || it.level != Level::Advice));
+        let (others, named): (Vec<_>, Vec<_>) = skipped
+            .iter()
+            .partition(|(_, why)| why == NO_CLUSTER && !self.is_detailed && skipped.len() > 3);
+        let mut skipped =
+            cut(named.iter().map(|(path, why)| format!("{path}: {why}")).collect(), LISTED_MAX);
+        if !others.is_empty() {
+            skipped.push(format!(
+                "{} with only the name of a database; --details lists all",
+                counted(others.len() as u64, "file")
+            ));
+        }
         [
             ("required", vec![self.required.to_owned()]),
             ("clusters", cut(clusters.iter().map(in_short).collect(), LISTED_MAX)),
@@ -122,13 +155,7 @@ impl Linted<'_> {
                 "not new",
                 cut(old.map(|it| format!("{} {}", place(it), clause(it))).collect(), LISTED_MAX),
             ),
-            (
-                "skipped",
-                cut(
-                    skipped.iter().map(|(path, why)| format!("{path}: {why}")).collect(),
-                    LISTED_MAX,
-                ),
-            ),
+            ("skipped", skipped),
             ("notes", cut(notes.clone(), LISTED_MAX)),
         ]
     }
@@ -207,7 +234,8 @@ impl Linted<'_> {
         out
     }
 
-    /// A log of SARIF 2.1.0, without the findings that the base branch has.
+    /// A log of SARIF 2.1.0, without the findings that the base branch has. GitHub shows every result as open, even a
+    /// suppressed one, so the accepted findings are among the properties of the run.
     pub fn sarif(&self) -> Value {
         let findings = || self.report.findings.iter().filter(|it| it.state != State::Old);
         let result = |finding: &Finding| {
@@ -232,7 +260,9 @@ impl Linted<'_> {
         let rules: Vec<Value> = rules.into_iter().map(|rule| json!({ "id": rule })).collect();
         let driver =
             json!({ "name": "Quorate", "version": env!("CARGO_PKG_VERSION"), "rules": rules });
-        json!({ "version": "2.1.0", "runs": [{ "tool": { "driver": driver }, "results": findings().map(result).collect::<Vec<_>>() }] })
+        let (open, accepted): (Vec<Value>, Vec<Value>) =
+            findings().map(result).partition(|it| it["suppressions"].is_null());
+        json!({ "version": "2.1.0", "runs": [{ "tool": { "driver": driver }, "results": open, "properties": { "accepted": accepted } }] })
     }
 }
 

@@ -1,10 +1,14 @@
 //! Cassandra in a repository: containers, the resources of K8ssandra, and the consistency levels of drivers.
 
+mod k8ssandra;
+
 use crate::cluster::{Deployment, Otherwise, Source, Unknown};
 use crate::databases::files::file::File;
-use crate::databases::manifests::pods::{Apart, Pods, add_risks, evictions};
+use crate::databases::manifests::pods::Pods;
 use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, extension, nearest};
+use crate::databases::manifests::risks::add_risks;
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, native};
 use crate::model::topology::{Node, Origin};
@@ -12,7 +16,8 @@ use crate::support::sort::StableSort as _;
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["cassandra", "k8ssandra", "scylla", "datastax", "keyspace"],
-    unread: &["ScyllaCluster"],
+    fields: include_str!("manifests/fields.toml"),
+    directories,
     clusters,
     is_of_client: |name, _| {
         is_level(name)
@@ -100,6 +105,21 @@ fn is_server(process: &Process) -> bool {
             || seeds(process).exists() && !is_tool)
 }
 
+fn directories(process: &Process) -> Option<Vec<Directory>> {
+    let [data, log] = match is_server(process).then_some(&process.image)? {
+        image if image.contains("bitnami") && image.contains("scylla") => {
+            ["/bitnami/scylladb/data"; 2]
+        }
+        image if image.contains("bitnami") => ["/bitnami/cassandra/data"; 2],
+        image if image.contains("google-samples") => ["/cassandra_data"; 2],
+        image if image.contains("scylla") => ["/var/lib/scylla/data", "/var/lib/scylla/commitlog"],
+        _ => ["/var/lib/cassandra/data", "/var/lib/cassandra/commitlog"],
+    };
+    let given = |name: &str| process.option(&name.replace('_', "-")).or(process.configured(name));
+    let of_log = given("commitlog_directory").or(process.variable("CASSANDRA_COMMITLOG_DIR"));
+    Some(vec![Directory::new(given("data_file_directories"), data), Directory::new(of_log, log)])
+}
+
 fn seeds(process: &Process) -> Tree {
     process.option("seeds").or(process.any_variable(&["CASSANDRA_SEEDS", "SEEDS"]))
 }
@@ -126,7 +146,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
         pods: Vec::new(),
     };
     let found: Vec<Found<'_>> =
-        groups.into_iter().map(of_processes).chain(of_operators(repository)).collect();
+        groups.into_iter().map(of_processes).chain(k8ssandra::clusters(repository)).collect();
     let mut files = vec![Vec::new(); found.len()];
     let is_schema = |(path, text): &(&str, &str)| {
         extension(path) == "cql"
@@ -146,7 +166,7 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
             .and_then(|(nodes, settings)| deployment(nodes, &[schema, settings].concat()));
         if found.processes.is_empty() {
             if let Ok(it) = &mut deployment {
-                add_risks(it, &found.pods.iter().collect::<Vec<_>>());
+                add_risks(it, &found.pods);
                 it.knowledge.fixes.extend([
                     ("one-machine", "remove softPodAntiAffinity or allowMultipleNodesPerWorker"),
                     ("one-zone", "give each rack the nodeAffinityLabels of a zone"),
@@ -285,116 +305,4 @@ fn in_containers(servers: &[&Process]) -> Result<(Vec<Node>, Vec<Tree>), String>
         ));
     }
     Ok((nodes, settings))
-}
-
-/// The clusters of K8ssandra, and the data centres of its cass-operator.
-fn of_operators(repository: &Repository) -> Vec<Found<'_>> {
-    let whole = repository.objects("K8ssandraCluster").map(|it| {
-        (
-            it.at("metadata.name"),
-            it.clone(),
-            it.at("spec.cassandra"),
-            it.at("spec.cassandra.datacenters").items().to_vec(),
-        )
-    });
-    let mut all: Vec<_> = whole.collect();
-    for centre in repository.objects("CassandraDatacenter") {
-        let (name, folder) =
-            (centre.at("spec.clusterName"), crate::databases::manifests::repository::folder);
-        let is_new = |centres: &[Tree]| {
-            centres.iter().all(|it| !it.at("metadata.name").is(centre.at("metadata.name").text()))
-        };
-        repository.mark(centre);
-        match all.iter_mut().find(|(own, first, _, centres)| {
-            own.is(name.text()) && folder(&first.path) == folder(&centre.path) && is_new(centres)
-        }) {
-            Some((.., centres)) => centres.push(centre.clone()),
-            None => all.push((name, centre.clone(), Tree::default(), vec![centre.clone()])),
-        }
-    }
-    let found = |(name, place, shared, centres): (Tree, Tree, Tree, Vec<Tree>)| {
-        let mut pods = Vec::new();
-        let nodes = centres
-            .iter()
-            .map(|centre| of_centre(centre, &shared, &mut pods))
-            .collect::<Result<Vec<_>, _>>();
-        let sync =
-            centres.iter().map(|it| it.get("spec").or(it.clone())).chain([shared]).map(|it| {
-                it.at("config.cassandraYaml")
-                    .or(it.at("config.cassandra-yaml"))
-                    .get("commitlog_sync")
-            });
-        let sync = sync
-            .filter(Tree::exists)
-            .map(|mode| mode.with_text(&format!("commitlog_sync: {}", mode.text())))
-            .collect();
-        Found {
-            name: name.text().to_owned(),
-            place,
-            nodes: nodes.map(|nodes| (nodes.concat(), sync)),
-            processes: Vec::new(),
-            pods,
-        }
-    };
-    all.into_iter().map(found).collect()
-}
-
-fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<Node>, String> {
-    let spec = centre.get("spec").or(centre.clone());
-    let (name, size) =
-        (spec.get("datacenterName").or(centre.at("metadata.name")), spec.get("size"));
-    if spec.get("stopped").truth("stopped")? == Some(true) {
-        return Err(spec.get("stopped").wrong("this data centre is stopped"));
-    }
-    // A rack only fails by itself if its pods are tied to some machines.
-    let is_tied = |rack: &Tree| {
-        ["nodeAffinityLabels", "zone", "affinity"].iter().any(|name| rack.get(name).exists())
-    };
-    let racks = Some(spec.get("racks").or(shared.get("racks")))
-        .filter(|it| it.items().iter().all(is_tied))
-        .unwrap_or_default();
-    let has_budget = !centre
-        .at("metadata.annotations")
-        .get("cassandra.datastax.com/disable-pdb-creation")
-        .is("true");
-    let node = |number: usize| {
-        let rack =
-            racks.items().get(number % racks.items().len().max(1)).map(|rack| rack.get("name"));
-        let mut node = Node {
-            region: name.text().to_owned(),
-            ..Node::listed(format!("{}-{number}", name.text()), size.origin())
-        };
-        (node.rack, node.origins.rack) = rack
-            .map_or(("default".to_owned(), Origin::VendorDefault), |it| {
-                (it.text().to_owned(), it.origin())
-            });
-        node.origins.region = name.origin();
-        node
-    };
-    let nodes: Vec<Node> = (0..size
-        .count("size")?
-        .ok_or_else(|| centre.wrong("expected the size of this data centre"))?)
-        .map(node)
-        .collect();
-    let sharing = spec
-        .get("allowMultipleNodesPerWorker")
-        .or(spec.get("softPodAntiAffinity"))
-        .or(shared.get("softPodAntiAffinity"));
-    let machines = if sharing.truth("softPodAntiAffinity")? == Some(true) {
-        Apart::No
-    } else {
-        Apart::Required
-    };
-    let names = nodes.iter().map(|node| node.name.clone()).collect();
-    let budget = evictions(&spec, nodes.len())?.unwrap_or((1, size));
-    // The operator's rule covers the pods of all data centres.
-    pods.push(Pods {
-        names,
-        place: sharing,
-        machines,
-        avoids_all: true,
-        budget: Some(budget).filter(|_| has_budget),
-        ..Pods::default()
-    });
-    Ok(nodes)
 }

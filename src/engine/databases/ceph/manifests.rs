@@ -12,7 +12,7 @@ use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["min_size", "pri-aff", "rule_id"],
-    unread: &["CephCluster"],
+
     outputs: Some((
         "ceph",
         "`ceph osd pool ls detail`, `ceph osd tree` and `ceph osd crush rule dump`",

@@ -1,14 +1,14 @@
 //! etcd in containers. Its options and its variables mean the same in every image.
 
-use crate::cluster::Unknown;
 use crate::databases::manifests::process::{Process, grouped};
 use crate::databases::manifests::repository::Repository;
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::Node;
 
 pub(super) const MANIFESTS: Manifests =
-    Manifests { words: &["etcd"], unread: &["EtcdCluster"], clusters, ..Manifests::BASE };
+    Manifests { words: &["etcd"], directories, clusters, ..Manifests::BASE };
 
 fn is_server(process: &Process) -> bool {
     let has_option = ["listen-client-urls", "initial-cluster", "config-file"]
@@ -20,6 +20,15 @@ fn is_server(process: &Process) -> bool {
             && setting(process, "initial-cluster").exists()
             && setting(process, "name").exists()
             && !process.runs(&["etcdctl"])
+}
+
+fn directories(process: &Process) -> Option<Vec<Directory>> {
+    // The default is in the working directory, which is the root in etcd's own images.
+    let usual = if process.working_directory.is_empty() { "/default.etcd" } else { "default.etcd" };
+    let default = process.by_image(&[("bitnami", "/bitnami/etcd/data"), ("etcd", usual)]);
+    is_server(process).then(|| {
+        Directory::new(setting(process, "data-dir"), default).with_log(setting(process, "wal-dir"))
+    })
 }
 
 fn setting(process: &Process, name: &str) -> Tree {
@@ -118,15 +127,18 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     let cluster = |servers: Vec<&Process>| {
         let deployment = nodes(&servers).map(|nodes| {
             let mut deployment = described("etcd", nodes);
-            if let Some(place) = servers
-                .iter()
-                .map(|it| setting(it, "unsafe-no-fsync"))
-                .find(|it| it.exists() && !it.is("false"))
-            {
-                deployment.knowledge.unknowns.push(Unknown::opaque(
-                    "writes reach a disk",
-                    format!("remove unsafe-no-fsync at {}", place.origin()),
-                ));
+            for (name, assumed) in [
+                ("unsafe-no-fsync", "writes reach a disk"),
+                ("force-new-cluster", "the members stay one cluster"),
+            ] {
+                let set = servers
+                    .iter()
+                    .map(|it| setting(it, name))
+                    .find(|it| it.exists() && !it.is("false"));
+                deployment
+                    .knowledge
+                    .unknowns
+                    .extend(set.map(|place| place.doubt(assumed, format!("remove {name}"))));
             }
             deployment
         });

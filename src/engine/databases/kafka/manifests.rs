@@ -17,13 +17,8 @@ use crate::support::sort::StableSort as _;
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["kafka", "msk", "bootstrap.servers"],
-    unread: &[
-        "KafkaCluster",
-        "KRaftController",
-        "aiven_kafka",
-        "aws_msk_serverless_cluster",
-        "google_managed_kafka_cluster",
-    ],
+    fields: include_str!("manifests/fields.toml"),
+    directories: containers::directories,
     clusters: |repository| {
         let of_strimzi = strimzi::clusters(repository).into_iter();
         (containers::clusters(repository).into_iter())

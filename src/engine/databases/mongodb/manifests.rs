@@ -3,19 +3,14 @@
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, extension, nearest};
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described, native};
 use crate::model::topology::{Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
-    words: &["mongo", "rs.initiate"],
-    unread: &[
-        "MongoDB",
-        "MongoDBCommunity",
-        "PerconaServerMongoDB",
-        "mongodbatlas_cluster",
-        "mongodbatlas_advanced_cluster",
-    ],
+    words: &["mongo", "rs.initiate", "defaultwriteconcern"],
+    directories,
     clusters,
     is_of_client: |_, value| {
         value.text().starts_with("mongodb://") || value.text().starts_with("mongodb+srv://")
@@ -93,6 +88,19 @@ fn is_server(process: &Process) -> bool {
             || is_image && (process.has_usual_command() || set_of(process).exists()))
 }
 
+fn directories(process: &Process) -> Option<Vec<Directory>> {
+    let default = if process.is_of_bitnami() {
+        "/bitnami/mongodb/data/db"
+    } else if process.runs(&["--configsvr"]) {
+        "/data/configdb"
+    } else {
+        "/data/db"
+    };
+    is_server(process).then(|| {
+        vec![Directory::new(process.option("dbpath").or(process.configured("dbPath")), default)]
+    })
+}
+
 /// The name of its replica set.
 fn set_of(process: &Process) -> Tree {
     let lines = process
@@ -134,8 +142,9 @@ fn clusters(repository: &Repository) -> Vec<Cluster> {
     groups
         .iter()
         .map(|servers| {
-            let deployment =
-                deployment(repository, servers).map(|it| with_default_concern(it, servers));
+            let deployment = deployment(repository, servers)
+                .map(|it| with_default_concern(it, servers))
+                .and_then(|it| with_scripted_concern(it, repository, servers));
             Cluster::of_processes(repository, servers, deployment)
         })
         .chain(lone_routers(repository))
@@ -176,6 +185,67 @@ fn with_default_concern(mut deployment: Deployment, servers: &[&Process]) -> Dep
     deployment
 }
 
+/// Sets the weakest default write concern of any call of `setDefaultRWConcern`.
+fn with_scripted_concern(
+    mut deployment: Deployment,
+    repository: &Repository,
+    servers: &[&Process],
+) -> Result<Deployment, String> {
+    const FIELD: &str = "defaultWriteConcern";
+    let (mut all, (.., values)) = (Vec::new(), OPTIONS[0]);
+    for script in scripts(repository, servers, FIELD) {
+        for call in script.text().split(FIELD).skip(1) {
+            let words = call
+                .split('}')
+                .next()
+                .unwrap_or_default()
+                .split(|it: char| !it.is_ascii_alphanumeric() && it != '$');
+            let value = words
+                .filter(|it| !it.is_empty())
+                .skip_while(|it| *it != "w")
+                .nth(1)
+                .unwrap_or_default();
+            let place = script.lines().find(|it| it.text().contains(FIELD)).unwrap_or_default();
+            if place.exists() {
+                all.extend(
+                    place
+                        .with_text(value)
+                        .choice("the default write concern", values)?
+                        .map(|it| (it, place.origin())),
+                );
+                repository.mark(&script);
+            }
+        }
+    }
+    if let Some((value, origin)) = all.into_iter().min_by_key(|it| it.0) {
+        deployment.datasets[0].settings.retain(|(name, _)| name != "w");
+        deployment.datasets[0].set("w", value, origin);
+    }
+    Ok(deployment)
+}
+
+/// The commands and files of the processes beside these servers, and the nearest scripts that have a word.
+fn scripts(repository: &Repository, servers: &[&Process], word: &str) -> Vec<Tree> {
+    let beside = repository.processes.iter().filter(|it| it.scope == servers[0].scope);
+    let of_processes = beside.flat_map(|it| {
+        it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file)).cloned()
+    });
+    let loose = repository
+        .candidates()
+        .filter(|(path, text)| ["js", "sh"].contains(&extension(path)) && text.contains(word));
+    let loose = nearest(&servers[0].place.path, loose, |(path, _)| path);
+    // A script in another example belongs to the servers there.
+    let is_own = |(path, _): &(&str, &str)| {
+        let near = nearest(path, repository.processes.iter().filter(|it| is_server(it)), |it| {
+            &it.place.path
+        });
+        near.iter().any(|it| it.scope == servers[0].scope)
+    };
+    of_processes
+        .chain(loose.into_iter().filter(is_own).map(|(path, text)| Tree::of_file(path, text)))
+        .collect()
+}
+
 /// Each object with `members` that follows a call to initiate a set, as the only thing in its text.
 fn configurations(script: &Tree) -> Vec<Tree> {
     let text = script.text().replace("\\\"", "\"").replace("\\$", "$").replace('\\', " ");
@@ -207,21 +277,12 @@ fn configurations(script: &Tree) -> Vec<Tree> {
 
 /// The set that a script beside these servers initiates with them.
 fn initiated(repository: &Repository, servers: &[&Process]) -> Option<Result<Deployment, String>> {
-    let beside = repository.processes.iter().filter(|it| it.scope == servers[0].scope);
-    let of_processes = beside.flat_map(|it| {
-        it.scripts.iter().flat_map(Tree::each).chain(it.files.iter().map(|(_, file)| file)).cloned()
-    });
-    let loose = repository.candidates().filter(|(path, text)| {
-        ["js", "sh"].contains(&extension(path)) && text.contains("rs.initiate")
-    });
-    let loose = nearest(&servers[0].place.path, loose, |(path, _)| path)
-        .into_iter()
-        .map(|(path, text)| Tree::of_file(path, text));
     let name = set_of(servers[0]);
     let is_own = |config: &Tree| config.text().contains(name.text()) || name.text().contains('$');
-    let (script, config) = of_processes.chain(loose).find_map(|script| {
-        Some((script.clone(), configurations(&script).into_iter().find(is_own)?))
-    })?;
+    let (script, config) =
+        scripts(repository, servers, "rs.initiate").into_iter().find_map(|script| {
+            Some((script.clone(), configurations(&script).into_iter().find(is_own)?))
+        })?;
     repository.mark(&script);
     // A script may repeat its configuration, in case the set exists already.
     let argument = |call: &str| {
@@ -263,7 +324,7 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
         })?;
         let mode = process.variable("MONGODB_REPLICA_SET_MODE");
         let role =
-            [("arbiter", Role::Arbiter), ("hidden", Role::Learner), ("primary", Role::Primary)]
+            [("arbiter", Role::Arbiter), ("hidden", Role::Passive), ("primary", Role::Primary)]
                 .into_iter()
                 .find(|(name, _)| mode.is(name));
         for mut node in process.nodes()? {

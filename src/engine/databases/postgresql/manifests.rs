@@ -3,16 +3,19 @@
 mod patroni;
 mod patronictl;
 
-use crate::cluster::{Dataset, Deployment, Unknown};
-use crate::databases::manifests::pods::{Apart, Pods, add_risks, labels_of_operator};
+use crate::cluster::{Dataset, Deployment};
+use crate::databases::manifests::labels::labels_of_operator;
+use crate::databases::manifests::pods::{Budget, Pods};
 use crate::databases::manifests::repository::Repository;
+use crate::databases::manifests::risks::add_risks;
 use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, Manifests, described};
+use crate::databases::manifests::{Cluster, Manifests, described, fields};
 use crate::model::topology::{Node, Origin};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["postgres", "patroni", "spilo", "synchronous_mode", "+ cluster:", "lag in mb"],
-    unread: &["PerconaPGCluster", "PostgresCluster", "postgresql"],
+    fields: include_str!("manifests/fields.toml"),
+    directories: patroni::directories,
     outputs: Some(("patroni", "`patronictl list`, patroni.yml")),
     clusters,
     ..Manifests::BASE
@@ -23,13 +26,11 @@ const COPY: &str =
     "this is a copy of another cluster, and takes no writes; expected the cluster that it follows";
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let is_own = |it: &&Tree| {
-        ["postgresql.cnpg.io", "postgresql.k8s.enterprisedb.io"]
-            .iter()
-            .any(|api| it.get("apiVersion").text().starts_with(api))
-    };
-    let of_operator = repository.objects("Cluster").filter(is_own).map(|it| {
-        Cluster::new(it.at("metadata.name").text(), it, cloud_native(it)).managed_by(OPERATOR)
+    let resources =
+        repository.take("Cluster", &["postgresql.cnpg.io", "postgresql.k8s.enterprisedb.io"]);
+    let of_operator = resources.into_iter().map(|it| {
+        Cluster::new(it.at("metadata.name").text(), it, cloud_native(repository, it))
+            .managed_by(OPERATOR)
     });
     let mut all: Vec<Cluster> = of_operator.chain(patroni::clusters(repository)).collect();
     // Any other replication is set up by scripts.
@@ -63,7 +64,7 @@ fn add_parameters(dataset: &mut Dataset, parameters: &[Tree]) -> Result<(), Stri
     Ok(())
 }
 
-fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
+fn cloud_native(repository: &Repository, resource: &Tree) -> Result<Deployment, String> {
     let (spec, name) = (resource.get("spec"), resource.at("metadata.name"));
     let [enabled, primary, own] =
         ["enabled", "primary", "self"].map(|key| spec.get("replica").get(key));
@@ -100,34 +101,30 @@ fn cloud_native(resource: &Tree) -> Result<Deployment, String> {
         dataset.set_origin("any-standby", Origin::VendorDefault);
     }
     add_parameters(dataset, &[spec.at("postgresql.parameters")])?;
-    if let Some(name) = ["maxStandbyNamesFromCluster", "standbyNamesPre", "standbyNamesPost"]
-        .iter()
-        .find(|it| synchronous.get(it).exists())
-    {
-        let remedy = format!("{name} is not read, so describe the cluster as TOML");
-        deployment
-            .knowledge
-            .unknowns
-            .push(Unknown::opaque("any of its standbys, and no other, confirms commits", remedy));
-    }
+    deployment.knowledge.unknowns.extend(fields::unknowns("CloudNativePG", resource));
     let given = [resource.at("metadata.labels"), spec.at("inheritedMetadata.labels")];
     let labels = labels_of_operator(
         &given,
         &[("cnpg.io/cluster", name.text())],
         &["cnpg.io/", "k8s.enterprisedb.io/", "app.kubernetes.io/", "postgresql"],
     );
-    let (affinity, mut pods) = (spec.get("affinity"), Pods::new(names, &spec, &labels));
-    let apart = match affinity.get("enablePodAntiAffinity").truth("enablePodAntiAffinity")? {
-        Some(false) => Apart::No,
-        _ if affinity.get("podAntiAffinityType").is("required") => Apart::Required,
-        _ => Apart::Preferred,
-    };
-    pods.keep_apart(affinity.get("topologyKey").text(), apart);
+    let (affinity, mut pods) = (spec.get("affinity"), Pods::new(names, resource, &spec, &labels));
+    if affinity.get("enablePodAntiAffinity").truth("enablePodAntiAffinity")? != Some(false) {
+        pods.keep_apart(
+            &affinity.get("topologyKey"),
+            affinity.get("podAntiAffinityType").is("required"),
+        );
+    }
+    pods.add_anti_affinity(&affinity.get("additionalPodAntiAffinity"));
+    pods.add_node_selector(&affinity.get("nodeSelector"));
     pods.place = affinity.get("enablePodAntiAffinity").or(affinity);
-    pods.budget = (spec.get("enablePDB").truth("enablePDB")? != Some(false)).then_some((1, count));
-    add_risks(&mut deployment, &[&pods]);
-    let apart =
-        "set spec.affinity.enablePodAntiAffinity to true, and podAntiAffinityType to required";
+    if spec.get("enablePDB").truth("enablePDB")? == Some(false) {
+        pods.find_budget(repository, resource)?;
+    } else {
+        pods.budget = Some(Budget::new("", &count, 0)?);
+    }
+    add_risks(&mut deployment, &[pods]);
+    let apart = "set spec.affinity.enablePodAntiAffinity to true and podAntiAffinityType to required, and let the pods use enough machines";
     deployment.knowledge.fixes.extend([
         ("durability", "set spec.postgresql.synchronous to method any, number 1 and dataDurability required, with 3 instances or more"),
         ("one-machine", apart),

@@ -4,20 +4,15 @@ mod cluster;
 
 use crate::cluster::Deployment;
 use crate::databases::manifests::process::{Process, grouped, words};
-use crate::databases::manifests::repository::{Repository, extension, file_name, nearest};
+use crate::databases::manifests::repository::{Repository, closest, extension, file_name};
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, described};
 use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["redis", "valkey", "myself,", "performing cluster check"],
-    unread: &[
-        "RedisCluster",
-        "RedisFailover",
-        "RedisReplication",
-        "RedisSentinel",
-        "google_redis_cluster",
-    ],
+    directories,
     outputs: Some(("redis cluster", "`CLUSTER NODES`, `redis-cli --cluster check`")),
     clusters: |repository| {
         in_containers(repository).into_iter().chain(cluster::all(repository)).collect()
@@ -154,6 +149,26 @@ fn is_redis(process: &Process) -> bool {
         || process.has_image(&images) && !is_tool
 }
 
+fn directories(process: &Process) -> Option<Vec<Directory>> {
+    let redis = is_redis(process).then(|| Redis::all_of(process).remove(0))?;
+    let usual = if process.working_directory.is_empty() { "/data" } else { "." };
+    let default = match (process.is_of_bitnami(), process.image.contains("valkey")) {
+        (true, true) => "/bitnami/valkey/data",
+        (true, false) => "/bitnami/redis/data",
+        (false, _) => usual,
+    };
+    // A script may start the server with any of its files.
+    let lines = process
+        .files
+        .iter()
+        .filter(|(path, _)| !path.contains("sentinel"))
+        .flat_map(|(_, file)| file.lines());
+    let in_file = lines.filter_map(|it| Some(it.with_text(it.text().strip_prefix("dir ")?))).last();
+    let given = process.option("dir").or(in_file.unwrap_or_else(|| redis.after("dir", 1)));
+    let given = if given.is("./") { Tree::default() } else { given };
+    Some(Vec::from_iter((!redis.is_sentinel()).then(|| Directory::new(given, default))))
+}
+
 /// The processes that reach each other. Those that are all Sentinels join the nearest that are all servers.
 fn scopes(repository: &Repository) -> Vec<Vec<&Process>> {
     let all = grouped(repository.processes.iter().filter(|it| is_redis(it)), |_| String::new());
@@ -164,7 +179,7 @@ fn scopes(repository: &Repository) -> Vec<Vec<&Process>> {
         all.into_iter().partition(|scope| are_all(scope, true));
     for sentinels in watchers {
         let unwatched = all.iter().enumerate().filter(|(_, scope)| are_all(scope, false));
-        match nearest(&sentinels[0].place.path, unwatched, |(_, scope)| &scope[0].place.path)[..] {
+        match closest(&sentinels[0].place, unwatched, |(_, scope)| &scope[0].place)[..] {
             [(place, _)] => all[place].extend(sentinels),
             _ => all.push(sentinels),
         }

@@ -4,14 +4,15 @@ use std::net::IpAddr;
 
 use crate::cluster::Unknown;
 use crate::databases::manifests::process::{Process, grouped, host};
-use crate::databases::manifests::repository::{Repository, nearest};
+use crate::databases::manifests::repository::{Repository, closest};
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::{Node, Role};
 
 pub(super) const MANIFESTS: Manifests = Manifests {
     words: &["zookeeper", "zoo_servers", ":2888"],
-    unread: &["ZookeeperCluster", "Zookeeper"],
+    directories,
     clusters,
     ..Manifests::BASE
 };
@@ -27,6 +28,29 @@ fn is_server(process: &Process) -> bool {
     is_image
         || process.runs(&starts)
         || process.any_variable(&["ZOO_MY_ID", "ZOO_SERVER_ID", "ZOOKEEPER_SERVER_ID"]).exists()
+}
+
+fn directories(process: &Process) -> Option<Vec<Directory>> {
+    let given = |option: &str, variable: &str| {
+        let names = ["ZOO", "ZK"].map(|prefix| format!("{prefix}_{variable}"));
+        process.option(option).or(process.any_variable(&[&names[0], &names[1]]))
+    };
+    let (data, log) = (given("data_dir", "DATA_DIR"), given("data_log_dir", "DATA_LOG_DIR"));
+    let in_file = is_server(process).then(|| process.configured("dataDir"))?;
+    Some(if in_file.text().starts_with('/') {
+        Directory::new(in_file, "").with_log(process.configured("dataLogDir"))
+    } else if process.is_of_bitnami() {
+        Directory::new(data, "/bitnami/zookeeper/data").with_log(log)
+    } else if process.has_image(&["zookeeper"]) {
+        vec![Directory::new(data, "/data"), Directory::new(log, "/datalog")]
+    } else if process.has_image(&["cp-zookeeper", "kubernetes-zookeeper", "k8szk"]) {
+        vec![
+            Directory::new(data, "/var/lib/zookeeper/data"),
+            Directory::new(log, "/var/lib/zookeeper/log"),
+        ]
+    } else {
+        Directory::new(data, "").with_log(log)
+    })
 }
 
 /// The entries of its list of servers, such as `zoo1:2888:3888:observer`.
@@ -178,8 +202,8 @@ pub(crate) fn ensemble_at<'a>(
     // An address that is a variable or that of the engine's host leads to the only one there is.
     let is_sole = all.len() == 1 && all[0][0].scope == client.scope;
     let servers =
-        nearest(&client.place.path, all.into_iter().filter(|it| is_sole || is_named(it)), |it| {
-            &it[0].place.path
+        closest(&client.place, all.into_iter().filter(|it| is_sole || is_named(it)), |it| {
+            &it[0].place
         })
         .pop()?;
     for process in &servers {

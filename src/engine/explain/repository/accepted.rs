@@ -2,13 +2,17 @@
 
 use std::path::Path;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-use super::Finding;
+use super::{Finding, Gate, Level, Report};
 use crate::support::wording::list;
 
+/// A file without a version has version 1, which lacks `deployed_by` and `text`.
+const VERSION: i64 = 2;
+const NO_CLUSTER: &str = "no-cluster";
+
 /// The names of all rules.
-const RULES: [&str; 17] = [
+const RULES: [&str; 22] = [
     "failures",
     "rack",
     "data-centre",
@@ -22,13 +26,18 @@ const RULES: [&str; 17] = [
     "evictions",
     "no-evictions",
     "no-budget",
+    "rollout",
     "ephemeral",
     "unsafe-change",
+    "moved",
+    "shrunk",
+    "vanished",
+    NO_CLUSTER,
     "unknown",
     "unread",
 ];
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
     /// A file or a folder.
@@ -36,12 +45,15 @@ struct Entry {
     rule: Option<String>,
     cluster: Option<String>,
     dataset: Option<String>,
+    deployed_by: Option<String>,
+    text: Option<String>,
     reason: String,
 }
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Accepted {
+    version: Option<i64>,
     #[serde(default)]
     accept: Vec<Entry>,
 }
@@ -51,6 +63,13 @@ impl Accepted {
     pub const FILE: &str = ".quorate-accepted.toml";
 
     pub fn parse(text: &str) -> Result<Self, String> {
+        let version =
+            text.parse::<toml::Table>().ok().and_then(|it| it.get("version")?.as_integer());
+        if let Some(version) = version.filter(|it| *it > VERSION) {
+            return Err(format!(
+                "it has version {version}, and this Quorate reads up to {VERSION}; upgrade Quorate"
+            ));
+        }
         let all: Self = toml::from_str(text).map_err(|error| error.to_string())?;
         for Entry { path, rule, reason, .. } in &all.accept {
             if let Some(rule) = rule.as_ref().filter(|rule| !RULES.contains(&rule.as_str())) {
@@ -75,12 +94,24 @@ impl Accepted {
         let covers = |(_, entry): &(usize, &Entry)| {
             let path = Path::new(&entry.path);
             let path = path.strip_prefix(".").unwrap_or(path);
-            [&finding.path, of_cluster].iter().any(|own| Path::new(own).starts_with(path))
+            finding
+                .deployed_by
+                .iter()
+                .map(String::as_str)
+                .chain([&finding.path, of_cluster])
+                .any(|own| Path::new(own).starts_with(path))
                 && entry.rule.as_ref().is_none_or(|rule| rule == finding.rule)
                 && entry.cluster.as_ref().is_none_or(|cluster| *cluster == finding.cluster)
                 && entry.dataset.as_ref().is_none_or(|dataset| finding.datasets.contains(dataset))
+                && entry.deployed_by.as_ref().is_none_or(|path| finding.deployed_by.contains(path))
+                && entry.text.as_ref().is_none_or(|text| *text == finding.text)
         };
         self.accept.iter().enumerate().find(covers).map(|(place, entry)| (place, &*entry.reason))
+    }
+
+    /// The number of the entry which accepts that there is no cluster.
+    pub(super) fn no_cluster(&self) -> Option<usize> {
+        self.accept.iter().position(|entry| entry.rule.as_deref() == Some(NO_CLUSTER))
     }
 
     /// A sentence for each entry that has covered nothing.
@@ -94,4 +125,36 @@ impl Accepted {
             )
         })
     }
+}
+
+/// A file with further entries, each of which covers one open finding and nothing else. The user's own entries and comments stay.
+pub(super) fn extended(text: &str, report: &Report, reason: &str) -> String {
+    let entry = |path: &str, rule: &str| Entry {
+        path: path.to_owned(),
+        rule: Some(rule.to_owned()),
+        reason: reason.to_owned(),
+        ..Entry::default()
+    };
+    let of_finding = |it: &Finding| Entry {
+        cluster: Some(it.cluster.clone()),
+        dataset: it.datasets.first().cloned(),
+        deployed_by: it.deployed_by.first().cloned(),
+        text: Some(it.text.clone()),
+        ..entry(&it.path, it.rule)
+    };
+    let mut accept: Vec<Entry> =
+        report.open(Level::Error).chain(report.open(Level::Unknown)).map(of_finding).collect();
+    accept.extend(matches!(report.gate(), Gate::NoCluster).then(|| entry(".", NO_CLUSTER)));
+    accept.sort();
+    accept.dedup();
+    if accept.is_empty() {
+        return text.to_owned();
+    }
+    let own: String = text
+        .split_inclusive('\n')
+        .filter(|line| !line.replace(' ', "").starts_with("version="))
+        .collect();
+    let new =
+        toml::to_string(&Accepted { version: None, accept }).expect("texts are valid in TOML");
+    format!("version = {VERSION}\n\n{}", format!("{}\n\n{new}", own.trim()).trim_start())
 }

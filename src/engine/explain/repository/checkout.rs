@@ -1,14 +1,16 @@
 //! The clusters in a folder, or in the files that the user has listed.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use rayon::prelude::*;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::databases::manifests::repository::{BYTES_MAX, extension, file_name, folder};
+use crate::databases::manifests::repository::{BYTES_MAX, extension, file_name};
 use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{self, Cluster, native};
+use crate::databases::manifests::{self, Cluster, Input, native};
 use crate::explain::file;
 use crate::support::wording::some_of;
 
@@ -20,7 +22,6 @@ const FOREIGN: [&str; 7] =
 pub struct Checkout {
     /// The folder that all paths begin in; empty for listed files.
     root: PathBuf,
-    texts: BTreeMap<String, String>,
     pub(super) clusters: Vec<Cluster>,
     pub(super) skipped: Vec<(String, String)>,
 }
@@ -37,9 +38,21 @@ fn text_of(path: &Path) -> Result<String, String> {
     crate::support::text::read(path).map_err(|error| error.to_string())
 }
 
+/// A file that is not read, with as much as can be seen of it; `None` if that has no sign of a cluster.
+fn suspect(root: &Path, path: &str) -> Option<Tree> {
+    let (whole, mut bytes) = (root.join(path), Vec::new());
+    if !["yml", "yaml", "tf", "properties"].contains(&extension(path)) {
+        return None;
+    }
+    let is_seen = whole.is_file()
+        && File::open(whole).and_then(|it| it.take(16 * BYTES_MAX).read_to_end(&mut bytes)).is_ok();
+    let text = String::from_utf8_lossy(&bytes);
+    (!is_seen || manifests::may_hold_cluster(&text)).then(|| Tree::of_file(path, &text))
+}
+
 impl Checkout {
     /// Reads a folder, without the checkout `other` if that is inside.
-    pub fn of_folder(root: &Path, other: Option<&Path>) -> Result<Self, String> {
+    pub fn of_folder(root: &Path, other: Option<&Path>, may_fetch: bool) -> Result<Self, String> {
         std::fs::read_dir(root)
             .map_err(|error| format!("cannot read {}: {error}", root.display()))?;
         let other = other.and_then(|it| {
@@ -52,7 +65,7 @@ impl Checkout {
         let is_own = |entry: &DirEntry| {
             let is_folder = entry.depth() > 0 && entry.file_type().is_dir();
             let is_foreign = is_folder && FOREIGN.iter().any(|name| entry.file_name() == *name);
-            if is_foreign && entry.file_name() != ".git" {
+            if is_foreign && entry.file_name() == "vendor" {
                 skipped.push((
                     relative(entry.path()),
                     "tools fetch or build what is in this folder".to_owned(),
@@ -65,7 +78,7 @@ impl Checkout {
                 Ok(entry) if entry.file_type().is_dir() => {}
                 Ok(entry) => paths.push(entry.into_path()),
                 Err(error) => unread.push((
-                    relative(error.path().unwrap_or(root)),
+                    Tree::of_file(&relative(error.path().unwrap_or(root)), ""),
                     "this folder cannot be read".to_owned(),
                 )),
             }
@@ -79,53 +92,53 @@ impl Checkout {
         for (path, text) in paths.par_iter().filter_map(read).collect::<Vec<_>>() {
             match text {
                 Ok(text) => drop(texts.insert(path, text)),
-                // Only these define clusters by themselves.
-                Err(why) if ["yml", "yaml", "tf"].contains(&extension(&path)) => {
-                    unread.push((path, why));
-                }
-                Err(why) => skipped.push((path, why)),
+                Err(why) => unread.extend(suspect(root, &path).map(|file| (file, why))),
             }
         }
-        let mut checkout = Self::of_texts(texts);
-        let unread = unread
-            .into_iter()
-            .map(|(path, why)| Cluster::new(file_name(&path), &Tree::of_file(&path, ""), Err(why)));
+        let mut checkout = Self::of_texts(texts, Input { root: Some(root.to_owned()), may_fetch });
+        let unread = unread.into_iter().map(|(file, why)| {
+            Cluster::new(
+                file_name(&file.path),
+                &file,
+                Err(format!("{why}; correct that, or accept this finding")),
+            )
+        });
         checkout.clusters.extend(unread);
         checkout.skipped.extend(skipped);
         Ok(Self { root: root.to_owned(), ..checkout })
     }
 
-    fn of_texts(texts: BTreeMap<String, String>) -> Self {
+    fn of_texts(texts: BTreeMap<String, String>, input: Input) -> Self {
         let is_own = |(path, text): &(String, String)| {
             extension(path) == "toml" && file::is_deployment(text)
         };
-        let (own, others): (BTreeMap<_, _>, _) = texts.clone().into_iter().partition(is_own);
-        let manifests::Survey { mut clusters, skipped } = manifests::survey(others, false);
+        let (own, others): (BTreeMap<_, _>, _) = texts.into_iter().partition(is_own);
+        let manifests::Survey { mut clusters, skipped } = manifests::survey(others, input);
         clusters.extend(own.iter().map(|(path, text)| Self::of_deployment(path, text)));
-        Self { root: PathBuf::new(), texts, clusters, skipped }
+        Self { root: PathBuf::new(), clusters, skipped }
     }
 
     fn of_deployment(path: &str, text: &str) -> Cluster {
         let deployment = file::read(path, text).map_err(|error| native::without_quote(&error));
         Cluster::new(
             file_name(path).trim_end_matches(".toml"),
-            &Tree::of_file(path, ""),
+            &Tree::of_file(path, text),
             deployment,
         )
     }
 
     /// Each of these files must be part of a cluster. The user means it even if it is a single server.
-    pub fn of_files(files: &[(String, String)]) -> Result<Self, String> {
+    pub fn of_files(files: &[(String, String)], may_fetch: bool) -> Result<Self, String> {
         let mut clusters = match files {
             [(path, text)] if file::is_deployment(text) => vec![Self::of_deployment(path, text)],
-            _ => manifests::read(files)?,
+            _ => manifests::read(files, may_fetch)?,
         };
         if clusters.iter().all(|cluster| cluster.is_single) {
             for cluster in &mut clusters {
                 cluster.is_single = false;
             }
         }
-        Ok(Self { texts: files.iter().cloned().collect(), clusters, ..Self::default() })
+        Ok(Self { clusters, ..Self::default() })
     }
 
     /// A path as the user would type it.
@@ -142,19 +155,39 @@ impl Checkout {
     /// The first cluster that can be read, as [`Self::chosen`] names it, and its file and line; `None` if there is no cluster.
     pub fn first(&self) -> Result<Option<(String, String)>, String> {
         let best = self.clusters.iter().min_by_key(|it| (it.deployment.is_err(), it.is_single));
-        let Some(Cluster { name, path, line, deployment, .. }) = best else { return Ok(None) };
+        let Some(cluster @ Cluster { path, line, deployment, .. }) = best else { return Ok(None) };
         let path = self.shown(path);
         deployment.as_ref().map_err(|problem| format!("{path}:{line}: {problem}"))?;
-        Ok(Some((format!("{path}:{name}"), format!("{path}:{line}"))))
+        Ok(Some((self.full_name(cluster), format!("{path}:{line}"))))
+    }
+
+    /// `FILE:NAME`, with the file that deploys a cluster if its own does not tell it from others.
+    fn full_name(&self, cluster: &Cluster) -> String {
+        let is_shared = self
+            .clusters
+            .iter()
+            .filter(|it| (&it.path, &it.name) == (&cluster.path, &cluster.name))
+            .count()
+            > 1;
+        format!(
+            "{}:{}",
+            self.shown(cluster.deployed_by().filter(|_| is_shared).unwrap_or(&cluster.path)),
+            cluster.name
+        )
     }
 
     /// The cluster with this name, file or `FILE:NAME`, or else the only one.
     pub fn chosen(&self, wanted: Option<&str>) -> Result<&Cluster, String> {
-        let full = |cluster: &Cluster| format!("{}:{}", self.shown(&cluster.path), cluster.name);
+        let full = |cluster: &Cluster| self.full_name(cluster);
         let is_meant = |cluster: &&Cluster| match wanted {
-            Some(wanted) => [cluster.name.clone(), self.shown(&cluster.path), full(cluster)]
-                .iter()
-                .any(|name| name == wanted),
+            Some(wanted) => [
+                cluster.name.clone(),
+                self.shown(&cluster.path),
+                self.shown(cluster.deployed_by().unwrap_or(&cluster.path)),
+                full(cluster),
+            ]
+            .iter()
+            .any(|name| name == wanted),
             None => !cluster.is_single || self.clusters.iter().all(|other| other.is_single),
         };
         let found: Vec<&Cluster> = self.clusters.iter().filter(is_meant).collect();
@@ -177,25 +210,40 @@ impl Checkout {
         }
     }
 
-    /// What a cluster of `head` was in this checkout. It may have moved, or have another name.
-    pub(super) fn counterpart(&self, cluster: &Cluster, head: &Self) -> Option<&Cluster> {
-        let is_same =
-            |one: &Cluster, other: &Cluster| (&one.path, &one.name) == (&other.path, &other.name);
-        let system = |it: &Cluster| it.deployment.as_ref().map(|it| it.system.clone()).ok();
-        let alike = || self.clusters.iter().filter(|old| system(old) == system(cluster));
-        let gone = || alike().filter(|old| !head.clusters.iter().any(|new| is_same(old, new)));
-        alike()
-            .find(|old| is_same(old, cluster))
-            .or_else(|| gone().find(|old| old.name == cluster.name || old.path == cluster.path))
-    }
-
-    /// Whether the files beside a path are the same in `head`. For a template, these are all of its chart.
-    pub(super) fn is_unchanged_around(&self, path: &str, head: &Self) -> bool {
-        let chart = format!("/{path}").rfind("/templates/").map(|end| &path[..end]);
-        let is_near = |(other, _): &(&String, &String)| {
-            chart.map_or_else(|| folder(other) == folder(path), |chart| other.starts_with(chart))
-        };
-        self.texts.contains_key(path)
-            && self.texts.iter().filter(is_near).eq(head.texts.iter().filter(is_near))
+    /// For each cluster of `head`, the index of what it was in this checkout. It may have moved, or have another name.
+    pub(super) fn counterparts(&self, head: &Self) -> Vec<Option<usize>> {
+        type Likeness = fn(&Cluster, &Cluster) -> bool;
+        const FROM_THE_SUREST: [Likeness; 6] = [
+            |old, new| {
+                (&old.path, old.deployed_by(), old.digest)
+                    == (&new.path, new.deployed_by(), new.digest)
+            },
+            |old, new| {
+                (&old.path, old.deployed_by(), &old.name)
+                    == (&new.path, new.deployed_by(), &new.name)
+            },
+            |old, new| old.digest == new.digest,
+            |old, new| (&old.path, &old.name) == (&new.path, &new.name),
+            |old, new| old.name == new.name || old.path == new.path,
+            |old, new| {
+                old.deployment.is_ok()
+                    && !old.is_single
+                    && (new.is_single || old.deployment == new.deployment)
+            },
+        ];
+        let mut found = vec![None; head.clusters.len()];
+        for is_like in FROM_THE_SUREST {
+            for (place, new) in head.clusters.iter().enumerate() {
+                let fits = |(index, old): &(usize, &Cluster)| {
+                    let systems = old.deployment.as_ref().ok().zip(new.deployment.as_ref().ok());
+                    is_like(old, new)
+                        && systems.is_none_or(|(old, new)| old.system == new.system)
+                        && !found.contains(&Some(*index))
+                };
+                found[place] =
+                    found[place].or_else(|| Some(self.clusters.iter().enumerate().find(fits)?.0));
+            }
+        }
+        found
     }
 }

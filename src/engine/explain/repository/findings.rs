@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Examined, Finding, Level, Lint, State};
 use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Replication, Risk, Source, Unknown};
-use crate::databases::manifests::Cluster;
+use crate::databases::manifests::{Cluster, split_place};
 use crate::databases::settings::System;
 use crate::explain::{Asked, Group, Options, Outcome, Requirement, Review, Severity, Unmet};
 use crate::model::topology::{Origin, Role, some_of};
@@ -27,7 +27,7 @@ impl Judged {
         text: String,
         fix: String,
     ) -> &mut Finding {
-        let Examined { name, path, line, .. } = &self.examined;
+        let Examined { name, path, line, deployed_by, .. } = &self.examined;
         let (path, line) = match origin {
             Origin::File { path, line } if !path.is_empty() => (path.clone(), *line),
             _ => (path.clone(), *line),
@@ -45,17 +45,15 @@ impl Judged {
             fix,
             datasets,
             gravity: 0,
+            has_line: line > 0,
+            deployed_by: Vec::from_iter(deployed_by.clone()),
+            digest: None,
         });
         &mut self.findings[end]
     }
 
     fn add_unread(&mut self, why: &str) {
-        // The reason may begin with its place.
-        let place = why.split_once(": ").and_then(|(place, rest)| {
-            let (path, line) = place.rsplit_once(':')?;
-            Some((Origin::File { path: path.to_owned(), line: line.parse().ok()? }, rest))
-        });
-        let (origin, why) = place.unwrap_or((Origin::Assumed, why));
+        let (origin, why) = split_place(why).unwrap_or((Origin::Assumed, why));
         self.add((Level::Unknown, "unread"), &origin, why.to_owned(), String::new());
     }
 }
@@ -86,9 +84,16 @@ fn rule(requirement: Requirement) -> &'static str {
 
 impl Lint<'_> {
     pub(super) fn judge(self, cluster: &Cluster) -> Judged {
-        let (name, path, line) = (cluster.name.clone(), cluster.path.clone(), cluster.line.max(1));
-        let examined =
-            Examined { name, path, line, system: String::new(), nodes: 0, assumed: Vec::new() };
+        let (name, path, line) = (cluster.name.clone(), cluster.path.clone(), cluster.line);
+        let examined = Examined {
+            name,
+            path,
+            line,
+            system: String::new(),
+            nodes: 0,
+            assumed: Vec::new(),
+            deployed_by: cluster.deployed_by().map(str::to_owned),
+        };
         let mut judged = Judged { examined, findings: Vec::new(), deployment: None };
         let completed =
             |read| Options { discovered: Some(read), ..Options::default() }.deployment();
@@ -98,14 +103,12 @@ impl Lint<'_> {
                 let exposures = cluster.risks.iter().filter_map(Risk::exposure);
                 for exposure in exposures.filter(|it| it.breaks(self.requirements).is_some()) {
                     let (rule, fix) = exposure.rule_and_fix();
-                    judged
-                        .add(
-                            (Level::Error, rule),
-                            &exposure.risk.origin,
-                            exposure.weakness.text,
-                            fix,
-                        )
-                        .gravity = exposure.risk.nodes.len();
+                    judged.add(
+                        (Level::Error, rule),
+                        &exposure.risk.origin,
+                        exposure.weakness.text,
+                        fix,
+                    );
                 }
             }
             Ok(deployment) => {
@@ -123,6 +126,11 @@ impl Lint<'_> {
                 judged.deployment = Some(deployment);
             }
         }
+        for finding in judged.findings.iter_mut().filter(|it| it.rule == "unread") {
+            finding.digest = Some(cluster.digest);
+        }
+        judged.examined.line = judged.examined.line.max(1);
+        judged.examined.assumed.dedup();
         judged
     }
 
@@ -167,12 +175,16 @@ impl Lint<'_> {
                 // It is the fault of the pods, so the worst dataset speaks for all.
                 let is_known = |it: &Finding| {
                     it.rule == rule
-                        && *origin == Origin::File { path: it.path.clone(), line: it.line }
+                        && *origin
+                            == Origin::File {
+                                path: it.path.clone(),
+                                line: if it.has_line { it.line } else { 0 },
+                            }
                 };
                 if !judged.findings.iter().any(is_known) {
                     judged
                         .add((level, rule), origin, exposure.weakness.text.clone(), fix)
-                        .gravity = exposure.risk.nodes.len();
+                        .gravity = exposure.gravity(deployment.topology.nodes.len());
                 }
             }
             for weakness in group.weaknesses.iter().filter(|it| it.severity == Severity::Setting) {
@@ -341,6 +353,12 @@ impl Lint<'_> {
                 );
             }
         }
+        let exposures = review
+            .groups
+            .iter()
+            .flat_map(|it| &it.exposures)
+            .filter(|it| it.breaks(self.requirements).is_some());
+        all.extend(exposures.map(|it| (it.rule_and_fix().0, Vec::new())));
         all.extend(review.invalid.into_iter().map(|(name, _)| ("invalid", vec![name])));
         Some(all)
     }
@@ -394,13 +412,16 @@ impl Lint<'_> {
             Outcome::Inconclusive(open) => open.clone(),
             Outcome::Failed(_) => self.doubts(judged, deployment, system),
         };
-        for Unknown { assumed, remedy, .. } in open {
-            judged.add(
-                (Level::Unknown, "unknown"),
-                &Origin::Assumed,
-                format!("it is unknown whether {assumed}"),
-                remedy,
-            );
+        for Unknown { assumed, remedy, cause, .. } in open {
+            let (origin, digest) = cause.unzip();
+            judged
+                .add(
+                    (Level::Unknown, "unknown"),
+                    &origin.unwrap_or_default(),
+                    format!("it is unknown whether {assumed}"),
+                    remedy,
+                )
+                .digest = digest;
         }
     }
 }

@@ -52,6 +52,13 @@ pub struct Finding {
     pub fix: String,
     /// Empty if it concerns all data.
     pub datasets: Vec<String>,
+    /// The overlays, releases and files of values with which the cluster has it.
+    pub deployed_by: Vec<String>,
+    /// False if a renderer computes the value to blame. `line` is then 1.
+    pub has_line: bool,
+    /// A hash of what an unknown is about, if the rest of its cluster does not matter.
+    #[serde(skip)]
+    digest: Option<u64>,
     /// Of two findings of one rule, the worse one has more.
     #[serde(skip)]
     gravity: usize,
@@ -68,6 +75,7 @@ pub struct Examined {
     pub nodes: usize,
     /// The assumptions that decide its result, as clauses.
     pub assumed: Vec<String>,
+    pub deployed_by: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -79,6 +87,8 @@ pub struct Report {
     pub skipped: Vec<(String, String)>,
     pub notes: Vec<String>,
     pub has_base: bool,
+    /// Whether it is no news, and no mistake, if no cluster can be checked.
+    may_lack_clusters: bool,
 }
 
 /// What is asked of every cluster.
@@ -90,38 +100,71 @@ pub struct Lint<'a> {
 
 impl Lint<'_> {
     pub fn report(self, head: &Checkout, base: Option<&Checkout>, accepted: &Accepted) -> Report {
-        let results = head.clusters.par_iter().map(|cluster| {
-            let old = base.and_then(|base| base.counterpart(cluster, head));
+        let mut report = self.examine(head, base, accepted);
+        report.tidy(head);
+        report
+    }
+
+    /// The text of a file of accepted findings, with an entry for each further finding that fails the check.
+    pub fn accept_all(
+        self,
+        head: &Checkout,
+        base: Option<&Checkout>,
+        text: &str,
+        reason: &str,
+    ) -> Result<String, String> {
+        Ok(accepted::extended(text, &self.examine(head, base, &Accepted::parse(text)?), reason))
+    }
+
+    fn examine(self, head: &Checkout, base: Option<&Checkout>, accepted: &Accepted) -> Report {
+        let nothing = Checkout::default();
+        let earlier = base.unwrap_or(&nothing);
+        let counterparts = earlier.counterparts(head);
+        let results = head.clusters.par_iter().zip(&counterparts).map(|(cluster, old)| {
+            let old = old.map(|index| &earlier.clusters[index]);
             if cluster.is_single && old.is_none_or(|old| old.is_single) {
                 return None;
             }
             let mut judged = self.judge(cluster);
-            if let Some((base, old)) = base.zip(old) {
-                self.compare(&mut judged, old, base.is_unchanged_around(&cluster.path, head));
+            if let Some(old) = old {
+                self.compare(&mut judged, old);
             }
             Some(judged)
         });
         let mut report =
             Report { skipped: head.skipped.clone(), has_base: base.is_some(), ..Report::default() };
-        let mut is_used = vec![false; accepted.len()];
+        let mut findings = Vec::new();
         for (cluster, judged) in head.clusters.iter().zip(results.collect::<Vec<_>>()) {
-            let Some(mut judged) = judged else {
+            let Some(judged) = judged else {
                 let why = format!("{} is a single server, as for development", cluster.name);
                 report.skipped.push((cluster.path.clone(), why));
                 continue;
             };
-            for finding in &mut judged.findings {
-                if let Some((place, reason)) = accepted.reason(finding, &cluster.path) {
-                    (is_used[place], finding.state) = (true, State::Accepted(reason.to_owned()));
-                }
-            }
             let notes = judged.deployment.iter().flat_map(|deployment| &deployment.notes);
             report.notes.extend(notes.map(|note| format!("{}: {note}", cluster.name)));
-            report.findings.extend(judged.findings);
+            findings.extend(judged.findings.into_iter().map(|it| (it, &cluster.path)));
             report.clusters.push(judged.examined);
         }
+        for (_, old) in earlier
+            .clusters
+            .iter()
+            .enumerate()
+            .filter(|(index, old)| !old.is_single && !counterparts.contains(&Some(*index)))
+        {
+            findings.extend(self.vanished(old).findings.into_iter().map(|it| (it, &old.path)));
+        }
+        let mut is_used = vec![false; accepted.len()];
+        for (mut finding, of_cluster) in findings {
+            if let Some((place, reason)) = accepted.reason(&finding, of_cluster) {
+                (is_used[place], finding.state) = (true, State::Accepted(reason.to_owned()));
+            }
+            report.findings.push(finding);
+        }
+        report.may_lack_clusters = !report.findings.is_empty() || !earlier.clusters.is_empty();
+        if let Some(place) = accepted.no_cluster().filter(|_| report.clusters.is_empty()) {
+            (is_used[place], report.may_lack_clusters) = (true, true);
+        }
         report.notes.extend(accepted.unused(&is_used));
-        report.tidy(head);
         report
     }
 }
@@ -144,7 +187,7 @@ impl Report {
             return Gate::Unknown(first);
         }
         match self.clusters.iter().filter(|cluster| !cluster.system.is_empty()).count() {
-            0 => Gate::NoCluster,
+            0 if !self.may_lack_clusters => Gate::NoCluster,
             clusters => Gate::Passed { clusters },
         }
     }
@@ -158,13 +201,22 @@ impl Report {
                     == (&kept.state, &kept.path, kept.line, &kept.cluster, &kept.text, &kept.fix);
             if is_same {
                 kept.datasets.append(&mut next.datasets);
-                kept.datasets.dedup();
+                kept.deployed_by.append(&mut next.deployed_by);
+                for list in [&mut kept.datasets, &mut kept.deployed_by] {
+                    list.sort();
+                    list.dedup();
+                }
             }
             is_same
         });
         self.skipped.sort();
-        let paths = self.findings.iter_mut().map(|it| &mut it.path);
-        let paths = paths.chain(self.clusters.iter_mut().map(|it| &mut it.path));
+        self.skipped.dedup();
+        self.notes.dedup();
+        let paths =
+            self.findings.iter_mut().flat_map(|it| it.deployed_by.iter_mut().chain([&mut it.path]));
+        let paths = paths.chain(
+            self.clusters.iter_mut().flat_map(|it| it.deployed_by.iter_mut().chain([&mut it.path])),
+        );
         for path in paths.chain(self.skipped.iter_mut().map(|(path, _)| path)) {
             *path = checkout.shown(path);
         }

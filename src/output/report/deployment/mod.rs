@@ -90,7 +90,11 @@ impl Explained<'_> {
             Outcome::Failed(text) => Headline::violated(format!("{text}{assuming}"), false),
             Outcome::Inconclusive(open) => {
                 let Unknown { assumed, remedy, .. } = &open[0];
-                Headline::inconclusive(format!("it is unknown whether {assumed}; {remedy}"))
+                let place = open[0]
+                    .cause
+                    .as_ref()
+                    .map_or(String::new(), |(origin, _)| format!(" ({origin})"));
+                Headline::inconclusive(format!("it is unknown whether {assumed}{place}; {remedy}"))
             }
         })
     }

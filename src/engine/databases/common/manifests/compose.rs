@@ -1,169 +1,104 @@
-//! The services of a Compose file, as processes.
+//! The services of a Compose project, as processes. Its files have been merged, and its variables replaced.
 
 use super::image::{self, Image};
 use super::process::{Process, is_for_data, words};
 use super::repository::{Repository, beside, file_name};
+use super::storage::{Lifetime, Mount};
 use super::tree::{Kind, Tree, last};
+use super::variables;
 
-/// Services may extend each other in a circle.
-const EXTENSIONS_MAX: usize = 10;
+/// Whether a service says what it runs, and does not only change one of another file.
+pub(super) fn is_whole(service: &Tree) -> bool {
+    !service.get("image").text().is_empty()
+        || ["build", "extends", "provider"].iter().any(|it| service.get(it).exists())
+}
 
-/// The services of a document; missing unless it is a Compose file. Its first format had them at the top.
+/// The services of a document. The first format had them at the top.
 pub(super) fn services(document: &Tree) -> Tree {
-    let is_service = |(_, service): &(String, Tree)| {
-        ["image", "build", "extends"].iter().any(|it| service.get(it).exists())
-    };
-    let is_old =
-        file_name(&document.path).contains("compose") && !document.get("services").exists();
-    let services = if is_old { document.clone() } else { document.get("services") };
-    if services.entries().iter().any(is_service) { services } else { Tree::default() }
+    let is_old = file_name(&document.path).contains("compose")
+        && document.entries().iter().any(|(name, it)| !name.starts_with("x-") && is_whole(it));
+    document.get("services").or(if is_old { document.clone() } else { Tree::default() })
 }
 
-/// Replaces `${NAME}` and `${NAME:-DEFAULT}`. A variable without a value stays, so that nothing takes it for a number.
-pub(super) fn interpolated(tree: &Tree, variables: &[(String, Tree)]) -> Tree {
-    match &tree.kind {
-        Kind::List(items) => {
-            tree.with(Kind::List(items.iter().map(|item| interpolated(item, variables)).collect()))
-        }
-        Kind::Map(entries) => tree.with(Kind::Map(
-            entries.iter().map(|(name, it)| (name.clone(), interpolated(it, variables))).collect(),
-        )),
-        _ if tree.text().contains('$') => {
-            let (mut text, mut rest) = (String::new(), tree.text());
-            while let Some((before, after)) = rest.split_once('$') {
-                let is_name = |it: char| it.is_ascii_alphanumeric() || it == '_';
-                let (inside, left) = match after.strip_prefix('{').and_then(|it| it.split_once('}'))
-                {
-                    Some(braced) => braced,
-                    None => after.split_at(after.find(|it| !is_name(it)).unwrap_or(after.len())),
-                };
-                let (name, default) =
-                    inside.split_at(inside.find(|it| !is_name(it)).unwrap_or(inside.len()));
-                let known = Some(last(variables, name, tree)).filter(Tree::exists);
-                let value = known
-                    .as_ref()
-                    .map(Tree::text)
-                    .or(default.trim_start_matches(':').strip_prefix('-'));
-                text += before;
-                text += value.unwrap_or("$");
-                rest =
-                    if value.is_some() { left } else { after.strip_prefix('$').unwrap_or(after) };
-            }
-            tree.with_text(&(text + rest))
-        }
-        _ => tree.clone(),
-    }
-}
-
-/// The variables in a mapping, or in a list or a file of `NAME=VALUE`. One without a value comes from the user's shell.
-pub(super) fn variables(tree: &Tree) -> Vec<(String, Tree)> {
-    let of_text = |item: Tree| match item.text().trim_start_matches("export ").split_once('=') {
-        Some((name, value)) => {
-            (name.trim().to_owned(), item.with_text(value.trim().trim_matches(['"', '\''])))
-        }
-        None => (item.text().to_owned(), item.with(Kind::Unknown)),
-    };
-    let of_entry = |(name, value): &(String, Tree)| {
-        (name.clone(), value.clone().or(value.with(Kind::Unknown)))
-    };
-    tree.items()
-        .iter()
-        .cloned()
-        .chain(tree.lines())
-        .map(of_text)
-        .chain(tree.entries().iter().map(of_entry))
-        .collect()
+/// The source and the target of a volume, in either syntax.
+fn ends(volume: &Tree) -> [String; 2] {
+    let mut parts = volume.text().split(':');
+    ["source", "target"]
+        .map(|name| volume.get(name).text().to_owned() + parts.next().unwrap_or_default())
 }
 
 /// The source of a volume, if a server keeps its data there.
 fn disk(volume: &Tree) -> Option<String> {
-    let long = [volume.get("source"), volume.get("target")];
-    let parts: Vec<&str> = if long[0].exists() {
-        long.iter().map(Tree::text).collect()
-    } else {
-        volume.text().split(':').collect()
-    };
-    let is_written = !parts.contains(&"ro") && !volume.get("read_only").is("true");
-    (is_written && is_for_data(parts.get(1)?)).then(|| format!("{} {}", volume.path, parts[0]))
+    let [source, target] = ends(volume);
+    let is_written = !volume.text().ends_with(":ro") && !volume.get("read_only").is("true");
+    (is_written && !source.is_empty() && is_for_data(&target)).then_some(source)
 }
 
-struct Project<'a> {
+#[derive(Debug)]
+pub(super) struct Project {
+    /// Relative paths begin in the folder of its file.
+    pub(super) document: Tree,
+    /// Those of `.env`.
+    pub(super) variables: Vec<(String, Tree)>,
+}
+
+struct Reader<'a> {
     repository: &'a Repository,
-    document: Tree,
-    variables: Vec<(String, Tree)>,
+    document: &'a Tree,
+    variables: &'a [(String, Tree)],
 }
 
-pub(super) fn processes(repository: &Repository, document: &Tree) -> Vec<Process> {
-    let variables = repository
-        .file(&beside(&document.path, ".env"))
-        .map(|file| variables(&file))
-        .unwrap_or_default();
-    let project = Project { repository, document: interpolated(document, &variables), variables };
-    let name = file_name(&document.path);
-    let overrides = ["yml", "yaml"]
-        .map(|end| format!("{}.override.{end}", name.rsplit_once('.').map_or(name, |it| it.0)));
-    let overrides =
-        overrides.iter().flat_map(|name| project.documents(&beside(&document.path, name)));
-    let overrides: Vec<Tree> = overrides.map(|it| it.get("services")).collect();
-    let all = services(&project.document);
+pub(super) fn processes(
+    repository: &Repository,
+    Project { document, variables }: &Project,
+) -> Vec<Process> {
     let process = |(name, service): &(String, Tree)| {
         let mut process = Process {
             name: name.clone(),
-            place: service.clone(),
-            scope: document.path.to_string(),
+            place: Tree { deployer: document.deployer.clone(), ..service.clone() },
+            scope: format!("{} {}", document.path, document.scope()),
             ..Process::default()
         };
-        let layers = project.layers(service, &project.document, 0).map(|mut layers| {
-            layers.extend(overrides.iter().map(|services| services.get(name)).filter(Tree::exists));
-            layers
-        });
-        let read =
-            project.fill(&mut process, layers.as_deref().unwrap_or(std::slice::from_ref(service)));
-        process.problem = layers.err().or(read.err());
+        process.problem =
+            Reader { repository, document, variables }.fill(&mut process, service).err();
         process
     };
-    all.entries().iter().filter(|(name, _)| !name.starts_with("x-")).map(process).collect()
+    services(document)
+        .entries()
+        .iter()
+        .filter(|(name, _)| !name.starts_with("x-"))
+        .map(process)
+        .collect()
 }
 
-impl Project<'_> {
-    fn documents(&self, path: &str) -> Vec<Tree> {
-        let documents = self
-            .repository
-            .file(path)
-            .and_then(|file| super::yaml::documents(path, file.text()).ok());
-        documents.iter().flatten().map(|document| interpolated(document, &self.variables)).collect()
+impl Reader<'_> {
+    /// A container counts as a machine with a disk, so only what is in memory does not last.
+    fn mounts(&self, service: &Tree) -> Vec<Mount> {
+        let mount = |path: String, is_in_memory: bool, volume: &Tree| Mount {
+            path,
+            lifetime: Some(if is_in_memory { Lifetime::Pod } else { Lifetime::Persistent }),
+            volume: volume.clone(),
+        };
+        let mut all = vec![mount("/".to_owned(), false, service)];
+        all.extend(
+            service.get("tmpfs").each().iter().map(|it| mount(ends(it)[0].clone(), true, it)),
+        );
+        for volume in service.get("volumes").items() {
+            let [source, target] = ends(volume);
+            let kinds = [
+                volume.get("type"),
+                self.document.get("volumes").get(&source).at("driver_opts.type"),
+            ];
+            let is_in_memory =
+                kinds.iter().any(|it| it.is("tmpfs")) || source.starts_with("/dev/shm");
+            all.push(mount(if target.is_empty() { source } else { target }, is_in_memory, volume));
+        }
+        all
     }
 
-    /// A service after those that it extends.
-    fn layers(&self, service: &Tree, document: &Tree, depth: usize) -> Result<Vec<Tree>, String> {
-        let extends = service.get("extends");
-        if !extends.exists() {
-            return Ok(vec![service.clone()]);
-        }
-        let file = extends.get("file");
-        let document = if file.exists() {
-            self.documents(&beside(&service.path, file.text())).pop().unwrap_or_default()
-        } else {
-            document.clone()
-        };
-        let base = document
-            .get("services")
-            .or(document.clone())
-            .get(extends.get("service").or(extends.clone()).text());
-        if !base.exists() || depth > EXTENSIONS_MAX {
-            return Err(extends.wrong("the service that this extends is not here"));
-        }
-        Ok([self.layers(&base, &document, depth + 1)?, vec![service.clone()]].concat())
-    }
-
-    fn fill(&self, process: &mut Process, layers: &[Tree]) -> Result<(), String> {
-        let place = process.place.clone();
-        let get = |path: &str| {
-            layers.iter().rev().fold(place.get(""), |found, layer| found.or(layer.at(path)))
-        };
-        let all = |name: &str| {
-            layers.iter().flat_map(|layer| layer.get(name).each().to_vec()).collect::<Vec<_>>()
-        };
+    fn fill(&self, process: &mut Process, service: &Tree) -> Result<(), String> {
+        let get = |path: &str| service.at(path);
+        let all = |name: &str| service.get(name).each().to_vec();
         let image = self.image(process, &get("image"), get("build"));
         process.shares_host = get("network_mode").is("host");
         // Another entrypoint also removes the command of the image.
@@ -184,9 +119,10 @@ impl Project<'_> {
         for entry in all("env_file") {
             match self
                 .repository
-                .file(&beside(&entry.path, entry.get("path").or(entry.clone()).text()))
+                .file(&beside(&self.document.path, entry.get("path").or(entry.clone()).text()))
             {
-                Some(file) => process.variables.extend(variables(&file)),
+                Some(file) => process.variables.extend(variables::of_file(&file, self.variables)),
+                None if entry.get("required").is("false") => {}
                 None => {
                     missing = Some(entry.wrong(format!(
                         "{} gets variables from a file that is not here",
@@ -195,16 +131,27 @@ impl Project<'_> {
                 }
             }
         }
-        process
-            .variables
-            .extend(layers.iter().flat_map(|layer| variables(&layer.get("environment"))));
+        process.variables.extend(variables::listed(&get("environment"), self.variables));
         process.files = all("volumes").iter().flat_map(|volume| self.mounted(volume)).collect();
         process.files.extend(all("configs").iter().map(|config| self.configured(config)));
         let is_hidden = |path: &str| process.files.iter().any(|(own, _)| own == path);
         let inherited: Vec<_> =
             image.files.into_iter().filter(|(path, _)| !is_hidden(path)).collect();
         process.files.splice(..0, inherited);
-        process.disks = all("volumes").iter().filter_map(disk).collect();
+        process.disks = all("volumes")
+            .iter()
+            .filter_map(disk)
+            .map(|it| format!("{} {it}", process.scope))
+            .collect();
+        process.mounts = self.mounts(service);
+        get("working_dir").text().clone_into(&mut process.working_directory);
+        let active = last(self.variables, "COMPOSE_PROFILES", service);
+        if !all("profiles")
+            .iter()
+            .any(|own| active.text().split(',').any(|it| it == "*" || own.is(it.trim())))
+        {
+            process.profiles = get("profiles");
+        }
         process.follow_scripts();
         process.count = get("deploy.replicas").or(get("scale"));
         process.instances = vec![process.name.clone()];
@@ -220,7 +167,7 @@ impl Project<'_> {
     /// Gives a process its image, and returns what a Dockerfile adds to that. Another service may build it.
     fn image(&self, process: &mut Process, name: &Tree, build: Tree) -> Image {
         process.set_image(name);
-        let services = services(&self.document);
+        let services = services(self.document);
         let builders = services
             .entries()
             .iter()
@@ -229,7 +176,10 @@ impl Project<'_> {
         // Patroni has no official image, so one without a vendor was built by hand, and the Dockerfile beside this file tells how.
         let is_local = !name.text().contains('/') && process.image.contains("patroni");
         let build = build.or(if is_local { name.with_text(".") } else { Tree::default() });
-        let Some(image) = build.exists().then(|| image::built(self.repository, &build)).flatten()
+        let Some(image) = build
+            .exists()
+            .then(|| image::built(self.repository, &self.document.path, &build))
+            .flatten()
         else {
             return Image::default();
         };
@@ -242,16 +192,9 @@ impl Project<'_> {
 
     /// The files that a volume brings from the repository.
     fn mounted(&self, volume: &Tree) -> Vec<(String, Tree)> {
-        let (source, target) = (volume.get("source"), volume.get("target"));
-        let mut parts = volume.text().split(':');
-        let (source, target) = if source.exists() {
-            (source.text(), target.text())
-        } else {
-            (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
-        };
-        let source = ["$PWD", "${PWD}"]
-            .iter()
-            .fold(source.to_owned(), |source, here| source.replacen(here, ".", 1));
+        let [source, target] = ends(volume);
+        let source =
+            ["$PWD", "${PWD}"].iter().fold(source, |source, here| source.replacen(here, ".", 1));
         if !source.starts_with(['.', '/', '~', '$']) {
             return Vec::new();
         }
@@ -259,15 +202,15 @@ impl Project<'_> {
         let ends = source
             .match_indices('/')
             .filter(|_| !source.starts_with('.'))
-            .map(|(at, _)| beside(&volume.path, &source[at + 1..]));
+            .map(|(at, _)| beside(&self.document.path, &source[at + 1..]));
         let known = ends
             .filter(|_| source.contains('.'))
             .find(|path| self.repository.texts().any(|(own, _)| own == path));
-        let path = known.unwrap_or_else(|| beside(&volume.path, &source));
+        let path = known.unwrap_or_else(|| beside(&self.document.path, &source));
         let inside = self.repository.files_in(&path);
         if inside.is_empty() {
             return vec![(
-                target.to_owned(),
+                target,
                 self.repository.file(&path).unwrap_or_else(|| volume.with(Kind::Unknown)),
             )];
         }
@@ -282,7 +225,7 @@ impl Project<'_> {
         let source = self.document.get("configs").get(name.text());
         let file = self
             .repository
-            .file(&beside(&config.path, source.get("file").text()))
+            .file(&beside(&self.document.path, source.get("file").text()))
             .unwrap_or_else(|| config.with(Kind::Unknown));
         (config.get("target").or(name).text().to_owned(), source.get("content").or(file))
     }

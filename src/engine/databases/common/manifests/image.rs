@@ -2,9 +2,9 @@
 
 use parse_dockerfile::{Command, Dockerfile, Instruction, Source, Stage};
 
-use super::compose::interpolated;
 use super::repository::{Repository, beside, file_name};
 use super::tree::{Kind, Tree, last};
+use super::variables::{self, interpolated};
 
 #[derive(Debug, Default)]
 pub(super) struct Image {
@@ -23,10 +23,10 @@ pub(super) fn is_dockerfile(path: &str) -> bool {
 }
 
 /// The image for the `build` of a service; `None` if its Dockerfile is missing or cannot be parsed.
-pub(super) fn built(repository: &Repository, build: &Tree) -> Option<Image> {
+pub(super) fn built(repository: &Repository, project: &str, build: &Tree) -> Option<Image> {
     let context = build.get("context").or(build.clone());
     let context = beside(
-        &build.path,
+        project,
         &format!("{}/Dockerfile", Some(context.text()).filter(|it| !it.is_empty()).unwrap_or(".")),
     );
     let named = Some(build.get("dockerfile")).filter(Tree::exists);
@@ -37,9 +37,10 @@ pub(super) fn built(repository: &Repository, build: &Tree) -> Option<Image> {
             .into_iter()
             .find(|it| it.path.eq_ignore_ascii_case(&path))
     };
-    let file = repository.file(&path).or_else(in_any_case)?;
+    let inline = Some(build.get("dockerfile_inline")).filter(Tree::exists);
+    let file = inline.or_else(|| repository.file(&path)).or_else(in_any_case)?;
     let dockerfile = parse_dockerfile::parse(file.text()).ok()?;
-    let given = super::compose::variables(&build.get("args"));
+    let given = variables::listed(&build.get("args"), &[]);
     let mut builder = Builder {
         repository,
         file: &file,
@@ -111,7 +112,8 @@ struct Builder<'a> {
 impl Builder<'_> {
     /// A text at the line of an offset in the Dockerfile.
     fn at(&self, text: &str, offset: usize) -> Tree {
-        let line = 1 + self.file.text().get(..offset).unwrap_or_default().matches('\n').count();
+        let line = self.file.line
+            + self.file.text().get(..offset).unwrap_or_default().matches('\n').count();
         Tree { line, ..self.file.with(Kind::Text(text.into())) }
     }
 

@@ -1,17 +1,19 @@
 //! The containers of StatefulSets, Deployments and other pods, as processes.
 
-use std::path::Path;
-
-use super::pods::Pods;
+use super::labels::{has_labels, share_namespace};
+use super::pods::{HOST, Pods};
 use super::process::{Process, is_for_data, words};
-use super::repository::{Repository, folder};
+use super::repository::{Repository, closest};
+use super::storage::{Lifetime, Mount};
 use super::tree::{Kind, Tree, last};
-use crate::support::sort::StableSort as _;
+use crate::cluster::Unknown;
+
+/// The kinds of objects that run a known number of pods.
+pub(super) const WORKLOADS: [&str; 6] =
+    ["StatefulSet", "Deployment", "ReplicaSet", "ReplicationController", "Job", "Pod"];
 
 pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> {
-    if !["StatefulSet", "Deployment", "ReplicaSet", "ReplicationController", "Job", "Pod"]
-        .contains(&object.get("kind").text())
-    {
+    if !WORKLOADS.contains(&object.get("kind").text()) {
         return Vec::new();
     }
     let (name, template, count) = (
@@ -24,15 +26,15 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
         .map(|number| format!("{name}-{number}"))
         .collect();
     let (labels, spec) = (template.at("metadata.labels"), template.get("spec"));
-    let is_own = |service: &&Tree| super::pods::has_labels(&labels, &service.at("spec.selector"));
+    let is_own = |service: &&Tree| has_labels(&labels, &service.at("spec.selector"));
     let services =
         repository.objects("Service").filter(is_own).map(|service| service.at("metadata.name"));
     let aliases: Vec<String> =
         services.chain([object.at("spec.serviceName")]).map(|it| it.text().to_owned()).collect();
-    let (prepares, budget) =
-        (spec.get("initContainers"), Pods::budget_of(repository, &labels, instances.len()));
+    let (prepares, (pods, problem)) =
+        (spec.get("initContainers"), pods(repository, object, &instances));
     let process = |container: &Tree| {
-        let reader = Container { repository, spec: &spec, own: container };
+        let reader = Container { repository, object, spec: &spec, own: container };
         let (variables, missing) = reader.variables();
         let command = |container: &Tree| {
             ["command", "args"].map(|name| expanded(&container.get(name), &variables))
@@ -40,7 +42,7 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
         let mut process = Process {
             name: name.clone(),
             place: object.clone(),
-            scope: format!("{}/ {}", folder(&object.path), object.at("metadata.namespace").text()),
+            scope: format!("{} {}", object.scope(), object.at("metadata.namespace").text()),
             instances: instances.clone(),
             count: count.clone(),
             aliases: aliases.clone(),
@@ -51,19 +53,19 @@ pub(super) fn processes(repository: &Repository, object: &Tree) -> Vec<Process> 
                 .into_iter()
                 .chain(prepares.items().iter().flat_map(|it| reader.files(it)))
                 .collect(),
-            problem: size.clone().err().or(missing).or(budget.clone().err()),
+            problem: size.clone().err().or(missing).or(problem.clone()),
             pods: Some(Pods {
-                budget: budget.clone().ok().flatten(),
-                ..Pods::new(instances.clone(), &spec, &labels)
+                unknowns: [pods.unknowns.clone(), reader.secrets()].concat(),
+                ..pods.clone()
             }),
+            mounts: reader.mounts(&pods),
+            working_directory: container.get("workingDir").text().to_owned(),
             disks: reader.claims(),
             variables,
             ..Process::default()
         };
         process.set_image(&container.get("image"));
         process.follow_scripts();
-        let forgets = reader.forgets(object, &data_directory(&process));
-        process.pods.iter_mut().for_each(|pods| pods.forgets.clone_from(&forgets));
         process
     };
     spec.get("containers").items().iter().map(process).collect()
@@ -91,6 +93,7 @@ fn expanded(tree: &Tree, variables: &[(String, Tree)]) -> Tree {
 
 struct Container<'a> {
     repository: &'a Repository,
+    object: &'a Tree,
     spec: &'a Tree,
     own: &'a Tree,
 }
@@ -101,12 +104,25 @@ impl Container<'_> {
         let named = self
             .repository
             .objects("ConfigMap")
-            .filter(|it| it.at("metadata.name").text() == name.text());
-        let found = super::repository::nearest(&name.path, named, |it| &it.path).pop();
+            .filter(|it| {
+                it.at("metadata.name").text() == name.text() && share_namespace(it, self.object)
+            })
+            .filter(|it| !self.repository.is_of_variant(it, self.object));
+        let found = closest(self.object, named, |it| it).pop();
         found.map_or_else(|| name.with(Kind::Unknown), |it| it.get("data"))
     }
 
-    /// Its variables, and why there may be more. Those of a Secret are taken for passwords.
+    /// Secrets are not read, so one that can set any variable is taken to have only passwords.
+    fn secrets(&self) -> Vec<Unknown> {
+        let has_any = self.own.get("envFrom").items().iter().any(|it| it.get("secretRef").exists());
+        let unknown = Unknown::opaque(
+            "its Secrets have no settings of the database",
+            "name each variable in env",
+        );
+        Vec::from_iter(has_any.then(|| unknown.stated()))
+    }
+
+    /// Its variables, and why there may be more.
     fn variables(&self) -> (Vec<(String, Tree)>, Option<String>) {
         let (mut all, mut missing) = (Vec::new(), None);
         for source in
@@ -145,9 +161,29 @@ impl Container<'_> {
     /// The files that a container of this pod gets from ConfigMaps.
     fn files(&self, container: &Tree) -> Vec<(String, Tree)> {
         let mut files = Vec::new();
-        for mount in container.get("volumeMounts").items() {
+        let sources = |mount: &Tree| {
+            let volume = self.volume(mount);
+            let all = volume.at("projected.sources").or(volume);
+            all.each().iter().map(|it| (mount.clone(), it.clone())).collect::<Vec<_>>()
+        };
+        for (mount, volume) in container.get("volumeMounts").items().iter().flat_map(sources) {
             let (source, target, part) =
-                (self.volume(mount).get("configMap"), mount.get("mountPath"), mount.get("subPath"));
+                (volume.get("configMap"), mount.get("mountPath"), mount.get("subPath"));
+            // A Secret only counts as a file of settings if the mount or the command names one in it.
+            if volume.get("secret").exists() {
+                let named = ["command", "args"]
+                    .iter()
+                    .flat_map(|it| words(&container.get(it)))
+                    .chain([target.clone()]);
+                let paths = named.filter_map(|word| {
+                    Some(word.text()[word.text().find(target.text())?..].to_owned())
+                });
+                let is_of_settings =
+                    |path: &String| super::may_describe(path) && !path.contains("jaas");
+                files.extend(
+                    paths.filter(is_of_settings).map(|path| (path, mount.with(Kind::Unknown))),
+                );
+            }
             let data =
                 if source.exists() { self.config_map(&source.get("name")) } else { continue };
             let renamed = source.get("items");
@@ -188,91 +224,94 @@ impl Container<'_> {
         self.own.get("volumeMounts").items().iter().filter_map(claim).collect()
     }
 
-    /// The place that shows that its data ends with its pod, if it does.
-    fn forgets(&self, object: &Tree, directory: &Tree) -> Option<Tree> {
-        let (mounts, claims) =
-            (self.own.get("volumeMounts"), object.at("spec.volumeClaimTemplates"));
-        let lasts = |mount: &Tree| {
-            let is_passing = |volume: Tree| {
-                let passing = [
-                    "name",
-                    "emptyDir",
-                    "configMap",
-                    "secret",
-                    "projected",
-                    "downwardAPI",
-                    "ephemeral",
-                ];
-                // A folder of the machine is lost to a pod that starts on another.
-                let may_move = ["nodeName", "nodeSelector", "affinity.nodeAffinity"]
-                    .iter()
-                    .all(|it| !self.spec.at(it).exists());
-                volume
-                    .entries()
-                    .iter()
-                    .all(|(kind, _)| passing.contains(&&**kind) || kind == "hostPath" && may_move)
-            };
-            claims.items().iter().any(|it| it.at("metadata.name").is(mount.get("name").text()))
-                || !is_passing(self.volume(mount))
+    /// The root of its image, and the volumes to which it can write.
+    fn mounts(&self, pods: &Pods) -> Vec<Mount> {
+        let claims = self.object.at("spec.volumeClaimTemplates");
+        let mount = |mount: &Tree| {
+            let claim = claims
+                .items()
+                .iter()
+                .find(|it| it.at("metadata.name").is(mount.get("name").text()));
+            let volume = claim.cloned().unwrap_or_else(|| self.volume(mount)).or(mount.clone());
+            let source = volume.entries().iter().find(|(kind, _)| kind != "name");
+            // A volume without a source is an `emptyDir`.
+            let (kind, place) = source.map_or(("emptyDir", &volume), |(kind, place)| (kind, place));
+            let kind = if claim.is_some() { "persistentVolumeClaim" } else { kind };
+            let lifetime = Lifetime::of_volume(|it| it == kind, pods.domains(HOST) == Some(1));
+            // Any other label may select a single machine, too.
+            let may_stay = pods.pins.keys().any(|key| !key.contains("kubernetes.io/"));
+            let is_written = !mount.get("readOnly").is("true")
+                && !["configMap", "secret", "projected", "downwardAPI"].contains(&kind);
+            is_written.then(|| Mount {
+                path: mount.get("mountPath").text().to_owned(),
+                lifetime: lifetime.filter(|it| !(*it == Lifetime::Host && may_stay)),
+                volume: place.clone(),
+            })
         };
-        let is_empty = |volume: &Tree| volume.entries().iter().any(|(kind, _)| kind == "emptyDir");
-        let mut empty: Vec<Tree> =
-            mounts.items().iter().map(|mount| self.volume(mount)).filter(is_empty).collect();
-        empty.stable_sort_by_key(|volume| volume.get("name").text().contains("data"));
-        // One that is named for the data counts, even if something else lasts.
-        let has_data =
-            |volume: &Tree| ["data", "datadir"].iter().any(|name| volume.get("name").is(name));
-        let place = empty.last().map_or_else(|| self.own.clone(), |volume| volume.get("emptyDir"));
-        if !mounts.items().iter().any(lasts) || empty.iter().any(has_data) {
-            return Some(place);
-        }
-        let holds_it =
-            |mount: &&Tree| Path::new(directory.text()).starts_with(mount.get("mountPath").text());
-        let innermost = mounts
-            .items()
-            .iter()
-            .filter(holds_it)
-            .max_by_key(|mount| mount.get("mountPath").text().len());
-        let is_inside =
-            |mount: &Tree| Path::new(mount.get("mountPath").text()).starts_with(directory.text());
-        let is_kept = innermost.is_some_and(lasts)
-            || mounts.items().iter().any(|it| is_inside(it) && lasts(it));
-        (directory.exists() && !is_kept).then(|| directory.clone())
+        let root = Mount {
+            path: "/".to_owned(),
+            lifetime: Some(Lifetime::Container),
+            volume: self.own.clone(),
+        };
+        [root]
+            .into_iter()
+            .chain(self.own.get("volumeMounts").items().iter().filter_map(mount))
+            .collect()
     }
 }
 
-/// The directory in which a server keeps its data, if its command or its variables show that.
-fn data_directory(process: &Process) -> Tree {
-    let variables = [
-        "ETCD_DATA_DIR",
-        "KAFKA_LOG_DIRS",
-        "KAFKA_CFG_LOG_DIRS",
-        "ZOO_DATA_DIR",
-        "PGDATA",
-        "PATRONI_POSTGRESQL_DATA_DIR",
-    ];
-    let given = process
-        .option("data-dir")
-        .or(process.option("dbpath"))
-        .or(process.any_variable(&variables));
-    if !given.exists()
-        && process.has_image(&["etcd"])
-        && !process.is_of_bitnami()
-        && process.files.is_empty()
-    {
-        // The default of etcd is in the working directory, which is the root in its images.
-        return process.place.with_text("/default.etcd");
+/// How many of the pods of an object an update stops at once.
+fn batch(object: &Tree, size: usize) -> Result<Option<(usize, Tree)>, String> {
+    let strategy = object.at("spec.updateStrategy").or(object.at("spec.strategy"));
+    let (kind, limit) = (strategy.get("type"), strategy.at("rollingUpdate.maxUnavailable"));
+    if kind.is("Recreate") || kind.is("OnDelete") {
+        return Ok(kind.is("Recreate").then_some((size, kind)));
     }
-    let is_usual = process.files.is_empty()
-        && process.has_usual_command()
-        && !process.variables.iter().any(|(name, _)| name.ends_with("_DIR"));
-    let usual = match super::repository::file_name(&process.image) {
-        name if process.is_of_bitnami() && !name.contains('-') => format!("/bitnami/{name}/data"),
-        "mongo" => "/data/db".to_owned(),
-        "cassandra" => "/var/lib/cassandra".to_owned(),
-        _ => String::new(),
+    let limit =
+        limit.or(strategy.with_text(if object.get("kind").is("Deployment") { "25%" } else { "1" }));
+    // Unlike a disruption budget, both controllers round a percentage down.
+    let count = match limit.text().strip_suffix('%') {
+        Some(share) => {
+            limit.with_text(share).count("maxUnavailable")?.map(|share| share * size / 100)
+        }
+        None => limit.number("maxUnavailable")?,
     };
-    let given = if is_usual { given.or(process.place.with_text(&usual)) } else { given };
-    let first = given.text().split(',').next().unwrap_or_default();
-    if first.starts_with('/') { given.with_text(first) } else { Tree::default() }
+    Ok(count.filter(|count| *count > 1).map(|count| (count, limit)))
+}
+
+fn pods(repository: &Repository, object: &Tree, names: &[String]) -> (Pods, Option<String>) {
+    let template = object.at("spec.template").or(object.clone());
+    let mut pods =
+        Pods::new(names.to_vec(), object, &template.get("spec"), &template.at("metadata.labels"));
+    let (budget, batch) = (pods.find_budget(repository, object), batch(object, names.len()));
+    pods.batch = batch.clone().unwrap_or_default();
+    let images = |it: &Tree| {
+        it.at("spec.template.spec.containers").items().first().map(|it| it.get("image").digest())
+    };
+    for rule in pods.rules.iter_mut().filter(|rule| rule.spread.is_some()) {
+        let selector = rule.selector.clone().unwrap_or_default();
+        if let Some(other) = repository
+            .neighbours(object, &selector)
+            .into_iter()
+            .find(|it| images(it) != images(object))
+        {
+            let assumed = format!(
+                "the spread keeps these pods on different machines, though it also counts those of {}",
+                other.at("metadata.name").text()
+            );
+            rule.doubt = Some(selector.doubt(assumed, "select only the pods of the database"));
+        }
+    }
+    let scalers = ["HorizontalPodAutoscaler", "ScaledObject"]
+        .iter()
+        .flat_map(|kind| repository.objects(kind));
+    for scaler in scalers.filter(|it| {
+        it.scope() == object.scope()
+            && it.at("spec.scaleTargetRef.name").is(object.at("metadata.name").text())
+    }) {
+        pods.unknowns.push(
+            scaler.doubt("the autoscaler keeps the number of servers", "remove the autoscaler"),
+        );
+    }
+    (pods, budget.and(batch).err())
 }

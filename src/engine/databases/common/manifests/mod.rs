@@ -1,29 +1,40 @@
 //! Finds clusters in what people keep in git: Compose files, resources of Kubernetes, Terraform, and the settings of clients.
 //!
-//! A [`Repository`] parses the files once. Each database then picks its own from there, with its [`Manifests`].
+//! A [`Repository`] parses the files once, and has the vendors' programs render overlays and charts.
+//! Each database then picks its own from there, with its [`Manifests`].
 
 mod compose;
+pub(crate) mod fields;
 mod image;
 mod kubernetes;
+pub(crate) mod labels;
 pub(crate) mod native;
 pub(crate) mod pods;
 pub mod process;
+mod render;
 pub mod repository;
+pub(crate) mod risks;
 mod script;
 mod settings;
+mod signs;
+pub(crate) mod storage;
 pub(crate) mod terraform;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tree;
 mod unread;
+mod variables;
 pub(crate) mod yaml;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
+use self::pods::Pods;
 use self::process::Process;
-use self::repository::{Repository, extension, file_name, nearest};
+use self::repository::{Repository, closest, extension, file_name};
+use self::storage::{Directory, Storage};
 use self::tree::Tree;
-use crate::cluster::{Dataset, Deployment, Platform, Risk, Source, Unknown};
+use crate::cluster::{Dataset, Deployment, Otherwise, Platform, Risk, RiskKind, Source, Unknown};
 use crate::databases::{DATABASES, files};
 use crate::model::topology::{Node, Origin};
 use crate::support::sort::StableSort as _;
@@ -41,8 +52,10 @@ pub(crate) type Store<'a> = (Vec<&'a Process>, Result<Vec<Node>, String>);
 pub(crate) struct Manifests {
     /// Words in lower case. Each file that concerns the database has one, or its path does.
     pub(crate) words: &'static [&'static str],
-    /// The resources of operators and of Terraform that are such a cluster, but that `clusters` does not read.
-    pub(crate) unread: &'static [&'static str],
+    /// The tables of [`fields`] for the resources that `clusters` reads, as TOML.
+    pub(crate) fields: &'static str,
+    /// Where a process keeps its data and its log; `None` unless it is a server of this database.
+    pub(crate) directories: fn(&Process) -> Option<Vec<Directory>>,
     /// A product and the output of its tools that `clusters` reads, for a user who gave something else.
     pub(crate) outputs: Option<(&'static str, &'static str)>,
     pub(crate) clusters: fn(&Repository) -> Vec<Cluster>,
@@ -55,7 +68,8 @@ pub(crate) struct Manifests {
 impl Manifests {
     pub(crate) const BASE: Self = Self {
         words: &[],
-        unread: &[],
+        fields: "",
+        directories: |_| None,
         outputs: None,
         clusters: |_| Vec::new(),
         is_of_client: |_, _| false,
@@ -63,17 +77,21 @@ impl Manifests {
     };
 }
 
+fn all() -> impl Iterator<Item = &'static Manifests> {
+    DATABASES.iter().filter_map(|database| database.manifests)
+}
+
 fn names_database(lower: &str) -> bool {
-    DATABASES
-        .iter()
-        .filter_map(|database| database.manifests)
-        .flat_map(|it| it.words)
-        .any(|word| lower.contains(word))
+    all().flat_map(|it| it.words).any(|word| lower.contains(word))
 }
 
 /// Whether a file with this name is worth reading.
 pub(crate) fn may_describe(path: &str) -> bool {
-    const EXTENSIONS: [&str; 17] = [
+    const EXTENSIONS: [&str; 21] = [
+        "jsonnet",
+        "libsonnet",
+        "cue",
+        "nomad",
         "yml",
         "yaml",
         "tf",
@@ -101,6 +119,7 @@ pub(crate) fn may_describe(path: &str) -> bool {
     EXTENSIONS.contains(&extension(path))
         || is_variant
         || file_name(path).starts_with(".env")
+        || ["Kustomization", "Makefile", "hosts", "inventory"].contains(&file_name(path))
         || image::is_dockerfile(path)
 }
 
@@ -116,6 +135,9 @@ pub struct Cluster {
     pub(crate) is_single: bool,
     /// If it cannot be read, the risks of its pods that no setting of a database could remove.
     pub(crate) risks: Vec<Risk>,
+    place: Tree,
+    /// A hash of what defines it, which tells whether a pull request touches it.
+    pub(crate) digest: u64,
 }
 
 impl Cluster {
@@ -127,7 +149,18 @@ impl Cluster {
             deployment,
             is_single: false,
             risks: Vec::new(),
+            place: place.clone(),
+            digest: place.digest(),
         }
+    }
+
+    pub(crate) fn add_inputs<'a>(&mut self, inputs: impl IntoIterator<Item = &'a Tree>) {
+        self.digest = inputs.into_iter().fold(self.digest, |sum, it| sum.wrapping_add(it.digest()));
+    }
+
+    /// The overlay, release or file of values that deploys it, unless that is its own file.
+    pub(crate) fn deployed_by(&self) -> Option<&str> {
+        Some(self.place.home()).filter(|home| *home != self.path)
     }
 
     /// The cluster that these processes form, with the risks of their pods. It is named after the first.
@@ -139,7 +172,10 @@ impl Cluster {
         for process in all {
             repository.mark_process(process);
         }
-        let pods: Vec<_> = all.iter().filter_map(|process| process.pods.as_ref()).collect();
+        let pods: Vec<Pods> = all
+            .iter()
+            .filter_map(|it| Some(Pods { storage: it.storage(), ..it.pods.clone()? }))
+            .collect();
         let (Some(first), mut is_single) = (all.first(), false) else {
             return Self::new("", &Tree::default(), deployment);
         };
@@ -153,7 +189,7 @@ impl Cluster {
             deployment.knowledge.platform =
                 Some(if pods.is_empty() { Platform::Compose } else { Platform::Kubernetes });
             if !pods.is_empty() {
-                pods::add_risks(deployment, &pods);
+                risks::add_risks(deployment, &pods);
             } else if members > 1 {
                 deployment.notes.push("Each container counts as a machine of its own.".to_owned());
             }
@@ -163,11 +199,22 @@ impl Cluster {
         } else {
             ""
         };
-        Self {
+        let mut cluster = Self {
             is_single,
-            risks: if deployment.is_err() { pods::certain_risks(all) } else { Vec::new() },
+            risks: if deployment.is_err() { risks::certain(all) } else { Vec::new() },
             ..Self::new(if name.is_empty() { &first.name } else { name }, &first.place, deployment)
+        };
+        for process in all {
+            cluster.add_inputs(
+                process
+                    .variables
+                    .iter()
+                    .chain(&process.files)
+                    .map(|it| &it.1)
+                    .chain([&process.place]),
+            );
         }
+        cluster
     }
 
     /// The same cluster, whose plans go through this tool.
@@ -207,7 +254,47 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
         )
         .stated()
     });
-    shared.into_iter().chain(built).collect()
+    let mut unknowns: Vec<Unknown> = shared.into_iter().chain(built).collect();
+    for process in all {
+        let Process { name, place, profiles, .. } = process;
+        if process.pods.is_some() {
+            unknowns.extend(fields::unknowns(place.get("kind").text(), place));
+            continue;
+        }
+        unknowns.extend(fields::unknowns("ComposeService", place));
+        if let Storage::Ephemeral(volume) | Storage::Unknown(volume, _) = process.storage() {
+            let risk = Risk {
+                kind: RiskKind::Ephemeral,
+                nodes: process.instances.clone(),
+                origin: volume.origin(),
+            };
+            let remedy = "name a data directory that is not in a tmpfs";
+            unknowns.push(
+                volume
+                    .doubt(format!("{name} keeps its data on a disk"), remedy)
+                    .risking(vec![risk]),
+            );
+        }
+        let starts_without = |other: &&Process| {
+            other.image == process.image
+                && !other
+                    .profiles
+                    .items()
+                    .iter()
+                    .any(|it| profiles.items().iter().any(|own| own.is(it.text())))
+        };
+        if !profiles.is_empty() && all.iter().any(starts_without) {
+            let remedy = "remove its profile, or name that in COMPOSE_PROFILES in .env";
+            let unknown =
+                profiles.doubt(format!("{name} is started, since it needs a profile"), remedy);
+            let optional = all.iter().filter(|it| it.profiles.digest() == profiles.digest());
+            unknowns.push(Unknown {
+                otherwise: Otherwise::Down(optional.flat_map(|it| it.instances.clone()).collect()),
+                ..unknown
+            });
+        }
+    }
+    unknowns
 }
 
 /// A cluster in which all data has the same settings. The files describe all of it, so other settings have their defaults.
@@ -232,32 +319,46 @@ pub(crate) struct Survey {
     pub(crate) skipped: Vec<(String, String)>,
 }
 
+/// Where files come from.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Input {
+    /// The folder in which their paths begin; `None` if the user has listed each.
+    pub(crate) root: Option<PathBuf>,
+    /// Whether renderers may download charts and bases.
+    pub(crate) may_fetch: bool,
+}
+
+/// Why most files that name a database are skipped.
+pub const NO_CLUSTER: &str = "it describes no cluster that Quorate reads";
+
+/// The origin with which a reason begins, and the rest of it.
+pub(crate) fn split_place(why: &str) -> Option<(Origin, &str)> {
+    let (place, rest) = why.split_once(": ")?;
+    let (path, line) = place.rsplit_once(':')?;
+    Some((Origin::File { path: path.to_owned(), line: line.parse().ok()? }, rest))
+}
+
+/// Whether a file that cannot be read may hold a cluster.
+pub(crate) fn may_hold_cluster(text: &str) -> bool {
+    !text.contains("kind: CustomResourceDefinition") && !signs::in_text(text).is_empty()
+        || text.contains("\nkind: StatefulSet") && signs::product(text).is_some()
+}
+
 /// Finds the clusters in the files of a folder, or in those that the user has listed.
-pub(crate) fn survey(texts: BTreeMap<String, String>, is_listed: bool) -> Survey {
-    let is_template = |(path, text): &(String, String)| {
-        unread::is_template(text) && !["tf", "sh", "js"].contains(&extension(path))
-    };
-    let (templates, texts): (BTreeMap<_, _>, _) = texts.into_iter().partition(is_template);
-    let repository = Repository::new(texts, is_listed);
-    let mut clusters: Vec<Cluster> = DATABASES
-        .iter()
-        .filter_map(|it| it.manifests)
-        .flat_map(|it| (it.clusters)(&repository))
-        .collect();
+pub(crate) fn survey(texts: BTreeMap<String, String>, input: Input) -> Survey {
+    let repository = Repository::new(texts, input);
+    let mut clusters: Vec<Cluster> = all().flat_map(|it| (it.clusters)(&repository)).collect();
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
     }
-    let is_client = |(name, value): &&(String, Tree)| {
-        DATABASES.iter().filter_map(|it| it.manifests).any(|it| (it.is_of_client)(name, value))
-    };
-    let clients: Vec<&(String, Tree)> = repository.settings.iter().filter(is_client).collect();
-    clusters.extend(native::clusters(&repository, &clients, clusters.is_empty()));
+    let clients: Vec<&Setting> = repository.settings.iter().collect();
+    clusters.extend(native::clusters(
+        &repository,
+        &clients,
+        clusters.is_empty() && repository.unread.is_empty(),
+    ));
     add_clients(&repository, &mut clusters, &clients);
     clusters.extend(unread::all(&repository, &clusters));
-    clusters.extend(unread::templates(
-        templates.iter().map(|(path, text)| (&**path, &**text)),
-        is_listed,
-    ));
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
     }
@@ -269,12 +370,17 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, is_listed: bool) -> Survey
         None if clients.iter().any(|(_, value)| *value.path == *path) => {
             "it has settings of clients, but no cluster of their database was found".to_owned()
         }
-        None => "it describes no cluster that Quorate reads".to_owned(),
+        None => NO_CLUSTER.to_owned(),
     };
-    let is_left =
-        |path: &&str| !repository.is_used(path) && (is_listed || file_name(path) != ".env");
+    let is_left = |path: &&str| {
+        !repository.is_used(path) && (repository.is_listed || file_name(path) != ".env")
+    };
     let skipped = repository.candidates().map(|(path, _)| path).filter(is_left);
-    Survey { skipped: skipped.map(|path| (path.to_owned(), why(path))).collect(), clusters }
+    let mut skipped: Vec<_> = skipped.map(|path| (path.to_owned(), why(path))).collect();
+    let of_tests =
+        repository.of_tests.intersection(&repository.relevant).filter(|it| !repository.is_used(it));
+    skipped.extend(of_tests.map(|path| (path.clone(), "it belongs to tests".to_owned())));
+    Survey { clusters, skipped }
 }
 
 /// Gives the settings of each client to the nearest clusters of its database.
@@ -290,15 +396,11 @@ fn add_clients(repository: &Repository, clusters: &mut [Cluster], clients: &[&(S
         let mut by_cluster = BTreeMap::<usize, Vec<&(String, Tree)>>::new();
         for setting in clients.iter().filter(|(name, value)| (manifests.is_of_client)(name, value))
         {
-            let mut near = nearest(
-                &setting.1.path,
-                own.iter().map(|place| (*place, &*clusters[*place].path)),
-                |(_, path)| path,
-            );
-            if near.iter().any(|(_, path)| **path == *setting.1.path) {
-                near.retain(|(_, path)| **path == *setting.1.path);
-            }
-            for (place, _) in near {
+            for (place, _) in closest(
+                &setting.1,
+                own.iter().map(|place| (*place, &clusters[*place].place)),
+                |(_, it)| it,
+            ) {
                 repository.mark(&setting.1);
                 by_cluster.entry(place).or_default().push(setting);
             }
@@ -316,29 +418,27 @@ fn add_clients(repository: &Repository, clusters: &mut [Cluster], clients: &[&(S
 
 /// Whether only [`survey`] can read some of these files. The databases' own readers take all others.
 pub fn are_among(files: &[(String, String)]) -> bool {
-    let repository = Repository::new(files.iter().cloned().collect(), true);
+    let repository = Repository::new(files.iter().cloned().collect(), Input::default());
     let has_objects = repository.objects.keys().any(|kind| kind != "ConfigMap");
     let is_own = |path: &str| {
         files.iter().any(|(own, text)| own == path && files::system_of(own, text).is_some())
     };
-    let all = || DATABASES.iter().filter_map(|it| it.manifests);
-    let is_new_client = |(name, value): &(String, Tree)| {
-        !is_own(&value.path) && all().any(|it| (it.is_of_client)(name, value))
-    };
     has_objects
+        || !repository.unread.is_empty()
         || !repository.processes.is_empty()
         || files.iter().any(|(path, text)| {
             extension(path) == "tf" || unread::is_template(text) && !is_own(path)
         })
         || repository.broken.keys().any(|path| !is_own(path))
         || repository.documents.iter().any(|it| !it.entries().is_empty() && !is_own(&it.path))
-        || repository.settings.iter().any(is_new_client)
+        || repository.settings.iter().any(|(_, value)| !is_own(&value.path))
         || all().any(|it| !(it.clusters)(&repository).is_empty())
 }
 
 /// The clusters in files that the user has listed. Each file must be part of one.
-pub(crate) fn read(files: &[(String, String)]) -> Result<Vec<Cluster>, String> {
-    let Survey { clusters, skipped } = survey(files.iter().cloned().collect(), true);
+pub(crate) fn read(files: &[(String, String)], may_fetch: bool) -> Result<Vec<Cluster>, String> {
+    let Survey { clusters, skipped } =
+        survey(files.iter().cloned().collect(), Input { root: None, may_fetch });
     let Some((path, why)) =
         skipped.first().filter(|_| clusters.iter().all(|it| it.deployment.is_ok()))
     else {
@@ -351,7 +451,7 @@ pub(crate) fn read(files: &[(String, String)]) -> Result<Vec<Cluster>, String> {
             && !text.contains("image:")
     };
     let helm = if files.iter().any(is_plain) && why.contains("no cluster that") {
-        format!(". If it has values: {}", unread::HELM)
+        format!(". If it has the values of a chart, {}", render::RENDER_IT)
     } else {
         String::new()
     };

@@ -122,9 +122,10 @@ pub(super) fn clusters(
                     it.name.is_empty() && it.replicas.as_ref().is_none_or(|it| it.total() == 1)
                 })
         });
+        let texts: String = own.iter().map(|(_, text)| &**text).collect();
         Some(Cluster {
             is_single,
-            ..Cluster::new(system, &Tree::of_file(&own[0].0, ""), deployment)
+            ..Cluster::new(system, &Tree::of_file(&own[0].0, &texts), deployment)
         })
     };
     groups.into_iter().filter_map(cluster).collect()

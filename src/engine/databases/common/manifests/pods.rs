@@ -1,14 +1,32 @@
-//! What Kubernetes adds: where pods may run, how many may be evicted, and whether their data outlives them.
+//! What a manifest says about some pods: where they may run, and how many may be stopped at once.
 
-use super::process::Process;
-use super::repository::{Repository, nearest};
-use super::tree::{Kind, Tree};
-use crate::cluster::{Deployment, Risk, RiskKind, Unknown};
-use crate::model::topology::Origin;
-use crate::support::sort::StableSort as _;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// How many zones a spread is taken to have, unless it names a minimum.
-const ZONES: usize = 3;
+use super::fields;
+use super::labels::{selects, share_namespace};
+use super::repository::{Repository, closest};
+use super::storage::Storage;
+use super::tree::Tree;
+use crate::cluster::Unknown;
+
+pub(crate) const HOST: &str = "kubernetes.io/hostname";
+pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
+pub(crate) const REGION: &str = "topology.kubernetes.io/region";
+const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
+
+/// The standard name of a label of machines.
+pub(crate) fn standard(key: &str) -> &str {
+    match key {
+        "metadata.name" => HOST,
+        "failure-domain.beta.kubernetes.io/zone"
+        | "topology.ebs.csi.aws.com/zone"
+        | "topology.gke.io/zone"
+        | "topology.disk.csi.azure.com/zone" => ZONE,
+        "failure-domain.beta.kubernetes.io/region" => REGION,
+        other => other,
+    }
+}
 
 /// The pods of one StatefulSet, or of one pool of an operator.
 #[derive(Debug, Clone, Default)]
@@ -16,264 +34,229 @@ pub(crate) struct Pods {
     pub(crate) names: Vec<String>,
     /// Where rules for their placement are, or would be.
     pub(crate) place: Tree,
-    /// Missing if an operator chooses them.
-    pub(crate) labels: Tree,
-    pub(crate) machines: Apart,
-    pub(crate) zones: Apart,
-    /// The selector of the rule that keeps them apart, which may also cover other pods.
-    pub(crate) avoided: Tree,
-    /// Whether that rule covers all pods of the cluster.
-    pub(crate) avoids_all: bool,
-    /// How many may be evicted at once, and where that stands.
-    pub(crate) budget: Option<(usize, Tree)>,
-    /// The place that shows that their data ends with them.
-    pub(crate) forgets: Option<Tree>,
+    pub(super) labels: Tree,
+    namespace: Tree,
+    pub(super) rules: Vec<Rule>,
+    /// By a label of machines, the only values that their machines may have, and the line that says so.
+    pub(super) pins: BTreeMap<String, (BTreeSet<String>, Tree)>,
+    pub(crate) budget: Option<Budget>,
+    /// How many an update replaces at once, and where that stands.
+    pub(crate) batch: Option<(usize, Tree)>,
+    pub(crate) storage: Storage,
+    pub(crate) unknowns: Vec<Unknown>,
 }
 
-/// How firmly pods are kept in different places.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Apart {
-    #[default]
-    No,
-    Preferred,
-    /// Evenly over so many places.
-    Spread(usize),
-    Required,
+/// An anti-affinity, or a spread constraint.
+#[derive(Debug, Clone)]
+pub(super) struct Rule {
+    pub(super) key: Tree,
+    /// `None` for all pods of the cluster.
+    pub(super) selector: Option<Tree>,
+    pub(super) is_required: bool,
+    pub(super) spread: Option<Spread>,
+    /// Why it may keep no pods apart.
+    pub(super) doubt: Option<Unknown>,
 }
 
-/// Whether `labels` has all of `wanted`, which has some.
-pub(super) fn has_labels(labels: &Tree, wanted: &Tree) -> bool {
-    !wanted.entries().is_empty()
-        && wanted.entries().iter().all(|(name, value)| labels.get(name).text() == value.text())
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Spread {
+    pub(super) max_skew: usize,
+    pub(super) min_domains: Option<usize>,
 }
 
-/// The labels of an operator's pods: those in these mappings, and then its own. It may set more whose names begin with an `open` one.
-pub(crate) fn labels_of_operator(given: &[Tree], own: &[(&str, &str)], open: &[&str]) -> Tree {
-    let place = Tree::default();
-    let own = own.iter().map(|(name, value)| ((*name).to_owned(), place.with_text(value)));
-    let open = open.iter().map(|start| ((*start).to_owned(), place.with(Kind::Unknown)));
-    place.with(Kind::Map(
-        given.iter().flat_map(Tree::entries).cloned().chain(own).chain(open).collect(),
-    ))
+impl Rule {
+    fn new(key: Tree, selector: Option<Tree>, is_required: bool) -> Self {
+        let doubt = (![HOST, ZONE, REGION].contains(&standard(key.text()))).then(|| {
+            let assumed = format!("the label {} tells enough machines and zones apart", key.text());
+            key.doubt(assumed, format!("use {HOST} for machines, and {ZONE} for zones"))
+        });
+        Self { key, selector, is_required, spread: None, doubt }
+    }
+
+    pub(super) fn selects(&self, pods: &Pods) -> bool {
+        self.selector.as_ref().is_none_or(|selector| selects(selector, &pods.labels))
+    }
 }
 
-/// Whether a label selector matches. Labels that are not known are taken to fit.
-fn selects(selector: &Tree, labels: &Tree) -> bool {
-    let is_open = |name: &str| {
-        !labels.get(name).exists()
-            && labels.entries().iter().any(|(start, it)| it.is_unknown() && name.starts_with(start))
-    };
-    let fits = |rule: &Tree| {
-        if is_open(rule.get("key").text()) {
-            return true;
+/// A disruption budget. All pods whose budgets have the same name share it.
+#[derive(Debug, Clone)]
+pub(crate) struct Budget {
+    pub(super) name: String,
+    pub(super) evictions: usize,
+    pub(super) place: Tree,
+}
+
+/// A number of pods, or a percentage of `total` that is rounded up.
+pub(super) fn share(
+    spec: &Tree,
+    name: &str,
+    total: usize,
+) -> Result<Option<(usize, Tree)>, String> {
+    let value = spec.get(name);
+    let number = match value.text().strip_suffix('%') {
+        Some(share) => {
+            value.with_text(share).count(name)?.map(|share| (share * total).div_ceil(100))
         }
-        let label = labels.get(rule.get("key").text());
-        let is_in = rule
-            .get("values")
-            .items()
-            .iter()
-            .any(|value| label.exists() && value.text() == label.text());
-        match rule.get("operator").text() {
-            "In" => is_in,
-            "NotIn" => !is_in,
-            operator => label.exists() == (operator == "Exists"),
-        }
+        None => value.number(name)?,
     };
-    let wanted = selector.get("matchLabels");
-    let has_all = wanted
-        .entries()
-        .iter()
-        .all(|(name, value)| is_open(name) || labels.get(name).text() == value.text());
-    selector.exists()
-        && (!labels.exists()
-            || has_all && selector.get("matchExpressions").items().iter().all(fits))
+    Ok(number.map(|number| (number, value)))
 }
 
-/// How many of so many pods a disruption budget lets go at once. Kubernetes rounds percentages up.
-pub(crate) fn evictions(budget: &Tree, pods: usize) -> Result<Option<(usize, Tree)>, String> {
-    let number = |name: &str| {
-        let value = budget.get(name);
-        let number = match value.text().strip_suffix('%') {
-            Some(share) => {
-                value.with_text(share).count(name)?.map(|share| (share * pods).div_ceil(100))
-            }
-            None => value.number(name)?,
-        };
-        Ok::<_, String>(number.map(|number| (number, value)))
-    };
-    let of_minimum =
-        number("minAvailable")?.map(|(least, place)| (pods.saturating_sub(least), place));
-    Ok(number("maxUnavailable")?.or(of_minimum))
+impl Budget {
+    /// The budget in a `spec` that covers so many pods. Operators allow one eviction by default.
+    pub(crate) fn new(name: &str, spec: &Tree, pods: usize) -> Result<Self, String> {
+        let of_minimum = share(spec, "minAvailable", pods)?
+            .map(|(least, place)| (pods.saturating_sub(least), place));
+        let (evictions, place) =
+            share(spec, "maxUnavailable", pods)?.or(of_minimum).unwrap_or((1, spec.clone()));
+        Ok(Self { name: name.to_owned(), evictions, place })
+    }
 }
 
 impl Pods {
-    /// Pods with the rules in the `spec` of their template.
-    pub(crate) fn new(names: Vec<String>, spec: &Tree, labels: &Tree) -> Self {
-        let anti = spec.at("affinity.podAntiAffinity");
-        let mut pods =
-            Self { names, place: anti.clone(), labels: labels.clone(), ..Self::default() };
-        let (required, preferred) = (
-            anti.get("requiredDuringSchedulingIgnoredDuringExecution"),
-            anti.get("preferredDuringSchedulingIgnoredDuringExecution"),
-        );
-        let required = required.items().iter().map(|rule| (rule.clone(), Apart::Required));
-        let preferred =
-            preferred.items().iter().map(|rule| (rule.get("podAffinityTerm"), Apart::Preferred));
-        let spreads = spec.get("topologySpreadConstraints");
-        let spreads = spreads.items().iter().map(|rule| {
-            let is_firm =
-                !rule.get("whenUnsatisfiable").is("ScheduleAnyway") && rule.get("maxSkew").is("1");
-            let places = rule.get("minDomains").count("").ok().flatten().filter(|count| *count > 1);
-            (
-                rule.clone(),
-                if is_firm { Apart::Spread(places.unwrap_or(ZONES)) } else { Apart::Preferred },
-            )
-        });
-        for (rule, apart) in required
-            .chain(preferred)
-            .chain(spreads)
-            .filter(|(rule, _)| selects(&rule.get("labelSelector"), labels))
-        {
-            pods.keep_apart(rule.get("topologyKey").text(), apart);
-            if apart > Apart::Preferred {
-                pods.avoided = rule.get("labelSelector");
+    /// The pods of an object, with the rules in the `spec` of their template.
+    pub(crate) fn new(names: Vec<String>, object: &Tree, spec: &Tree, labels: &Tree) -> Self {
+        let (place, namespace) =
+            (spec.at("affinity.podAntiAffinity"), object.at("metadata.namespace"));
+        let mut pods = Self {
+            names,
+            place: place.clone(),
+            labels: labels.clone(),
+            namespace,
+            ..Self::default()
+        };
+        pods.add_anti_affinity(&place);
+        for constraint in spec.get("topologySpreadConstraints").items() {
+            let is_required = !constraint.get("whenUnsatisfiable").is("ScheduleAnyway");
+            let mut rule = Rule::new(
+                constraint.get("topologyKey"),
+                Some(constraint.get("labelSelector")),
+                is_required,
+            );
+            let [max_skew, min_domains] = ["maxSkew", "minDomains"]
+                .map(|name| constraint.get(name).count(name).ok().flatten());
+            if max_skew.is_none() {
+                rule.doubt =
+                    Some(constraint.doubt("the pods are spread evenly", "set maxSkew to 1"));
+            }
+            let min_domains = min_domains.filter(|count| *count > 1);
+            rule.spread = Some(Spread { max_skew: max_skew.unwrap_or(1).max(1), min_domains });
+            // Most clusters have one region.
+            if standard(rule.key.text()) != REGION || min_domains.is_some() {
+                pods.rules.push(rule);
             }
         }
+        pods.pin(HOST, &spec.get("nodeName"));
+        pods.add_node_selector(&spec.get("nodeSelector"));
+        pods.add_node_affinity(&spec.at("affinity.nodeAffinity"));
         pods
     }
 
-    /// Adds a rule for the places that a label of the machines tells apart.
-    pub(crate) fn keep_apart(&mut self, key: &str, apart: Apart) {
-        let is_zone = key.contains("zone") || key.contains("rack");
-        if is_zone {
-            self.zones = self.zones.max(apart);
+    pub(crate) fn add_anti_affinity(&mut self, affinity: &Tree) {
+        let (required, preferred) = (affinity.get(REQUIRED), affinity.get(PREFERRED));
+        let preferred = preferred.items().iter().map(|it| (it.get("podAffinityTerm"), false));
+        for (term, is_required) in
+            required.items().iter().map(|it| (it.clone(), true)).chain(preferred)
+        {
+            let mut rule =
+                Rule::new(term.get("topologyKey"), Some(term.get("labelSelector")), is_required);
+            let (listed, selector) = (term.get("namespaces"), term.get("namespaceSelector"));
+            let has_own = listed.items().iter().any(|it| it.is(self.namespace.text()))
+                || selector.is_empty() && (selector.exists() || listed.is_empty());
+            if !has_own {
+                if self.namespace.exists() && !selector.exists() {
+                    continue;
+                }
+                let assumed = "the anti-affinity covers the namespace of the pods, and keeps them on different machines";
+                rule.doubt = Some(
+                    selector.or(listed).doubt(assumed, "remove namespaces and namespaceSelector"),
+                );
+            }
+            self.rules.push(rule);
         }
-        // A spread over machines is taken to find one for each pod.
-        self.machines = self.machines.max(if !is_zone && apart > Apart::Preferred {
-            Apart::Required
-        } else {
-            apart
-        });
     }
 
-    /// What the disruption budget of pods with these labels allows.
-    pub(super) fn budget_of(
+    /// Adds an operator's own anti-affinity against all pods of the cluster. Its key is the host name if it is missing.
+    pub(crate) fn keep_apart(&mut self, key: &Tree, is_required: bool) {
+        self.rules.push(Rule::new(
+            if key.is_empty() { key.with_text(HOST) } else { key.clone() },
+            None,
+            is_required,
+        ));
+    }
+
+    /// Allows only machines whose label has this value, or one in this list.
+    pub(crate) fn pin(&mut self, key: &str, values: &Tree) {
+        if !values.is_empty() {
+            let allowed: BTreeSet<String> =
+                values.each().iter().map(|it| it.text().to_owned()).collect();
+            let (known, _) = self
+                .pins
+                .entry(standard(key).to_owned())
+                .or_insert((allowed.clone(), values.clone()));
+            known.retain(|value| allowed.contains(value));
+        }
+    }
+
+    pub(crate) fn add_node_selector(&mut self, selector: &Tree) {
+        for (key, value) in selector.entries() {
+            self.pin(key, value);
+        }
+    }
+
+    /// A machine needs to match only one term, so a label only counts if every term lists its values.
+    pub(crate) fn add_node_affinity(&mut self, affinity: &Tree) {
+        let lists = |term: &Tree| -> BTreeMap<String, Tree> {
+            let all = [term.get("matchExpressions"), term.get("matchFields")];
+            let all = all.iter().flat_map(Tree::items).filter(|it| it.get("operator").is("In"));
+            all.map(|it| (standard(it.get("key").text()).to_owned(), it.get("values"))).collect()
+        };
+        let terms: Vec<_> =
+            affinity.get(REQUIRED).get("nodeSelectorTerms").items().iter().map(lists).collect();
+        for (key, first) in terms.first().into_iter().flatten() {
+            if terms.iter().all(|term| term.contains_key(key)) {
+                self.pin(
+                    key,
+                    &first.with_items(terms.iter().flat_map(|term| term[key].items()).cloned()),
+                );
+            }
+        }
+    }
+
+    pub(crate) fn is_pinned(&self) -> bool {
+        !self.pins.is_empty()
+    }
+
+    /// How many values of a label their machines can have; `None` if any number.
+    pub(super) fn domains(&self, key: &str) -> Option<usize> {
+        [key, HOST].iter().filter_map(|key| Some(self.pins.get(*key)?.0.len())).min()
+    }
+
+    /// Finds the `PodDisruptionBudget` of the pods of an object.
+    pub(crate) fn find_budget(
+        &mut self,
         repository: &Repository,
-        labels: &Tree,
-        pods: usize,
-    ) -> Result<Option<(usize, Tree)>, String> {
-        let all = repository
-            .objects("PodDisruptionBudget")
-            .filter(|it| labels.exists() && selects(&it.at("spec.selector"), labels));
-        let Some(budget) = nearest(&labels.path, all, |it| &it.path).pop() else { return Ok(None) };
-        evictions(&budget.get("spec"), pods)
-    }
-
-    /// As many of them as may be in one place.
-    fn together(&self, apart: Apart) -> &[String] {
-        let most = match apart {
-            Apart::Required => 1,
-            Apart::Spread(places) => self.names.len().div_ceil(places),
-            Apart::No | Apart::Preferred => self.names.len(),
+        object: &Tree,
+    ) -> Result<(), String> {
+        let covers = |it: &&Tree| {
+            selects(&it.at("spec.selector"), &self.labels)
+                && share_namespace(it, object)
+                && it.at("spec.minAvailable").or(it.at("spec.maxUnavailable")).exists()
+                && !repository.is_of_variant(it, object)
         };
-        &self.names[..most.min(self.names.len())]
-    }
-}
-
-/// The risk that the pods which may be in one place fail together.
-fn shared(all: &[&Pods], kind: RiskKind, apart: fn(&Pods) -> Apart) -> Option<Risk> {
-    let (mut nodes, mut present) = (Vec::new(), Vec::<&Pods>::new());
-    for pods in all {
-        let avoids = |other: &&Pods| {
-            pods.avoids_all || other.labels.exists() && selects(&pods.avoided, &other.labels)
-        };
-        if apart(pods) < Apart::Required || !present.iter().any(avoids) {
-            nodes.extend(pods.together(apart(pods)).iter().cloned());
-            present.push(pods);
-        }
-    }
-    let weakest =
-        all.iter().min_by_key(|pods| (apart(pods), std::cmp::Reverse(pods.names.len())))?;
-    let kind = if kind == RiskKind::OneMachine && apart(weakest) == Apart::Preferred {
-        RiskKind::PreferablyApart
-    } else {
-        kind
-    };
-    Some(Risk { kind, nodes, origin: weakest.place.origin() })
-}
-
-/// The risks of these pods that hold for any database: all are on one machine, or one keeps no data.
-pub(super) fn certain_risks(processes: &[&Process]) -> Vec<Risk> {
-    let mut all: Vec<&Pods> = processes.iter().filter_map(|it| it.pods.as_ref()).collect();
-    all.stable_sort_by_key(|pods| &pods.names);
-    all.dedup_by_key(|pods| &pods.names);
-    let count: usize = all.iter().map(|pods| pods.names.len()).sum();
-    let together = shared(&all, RiskKind::OneMachine, |pods| pods.machines)
-        .filter(|risk| risk.kind == RiskKind::OneMachine && count > 1 && risk.nodes.len() == count);
-    let has_state = |it: &&&Process| {
-        it.place.get("kind").is("StatefulSet")
-            && !format!("{} {}", it.name, it.image).contains("sentinel")
-    };
-    let forgetful = processes.iter().filter(has_state).filter_map(|it| {
-        let origin = it.pods.as_ref()?.forgets.as_ref()?.origin();
-        Some(Risk { kind: RiskKind::Forgets, nodes: it.instances.clone(), origin })
-    });
-    together.into_iter().chain(forgetful).collect()
-}
-
-/// Adds the risks of these pods to their cluster. Its nodes get zones as their racks, if all pods are spread over those.
-pub(crate) fn add_risks(deployment: &mut Deployment, all: &[&Pods]) {
-    let Deployment { knowledge, topology, .. } = deployment;
-    let mut all = all.to_vec();
-    all.stable_sort_by_key(|pods| &pods.names);
-    for pods in &all {
-        let risk = |kind, nodes: &[String], place: &Tree| Risk {
-            kind,
-            nodes: nodes.to_vec(),
-            origin: place.origin(),
-        };
-        knowledge
-            .risks
-            .extend(pods.forgets.iter().map(|place| risk(RiskKind::Forgets, &pods.names, place)));
-        knowledge.risks.push(match &pods.budget {
-            None => risk(RiskKind::NoBudget, &pods.names, &pods.place),
-            Some((0, place)) => risk(RiskKind::NoEvictions, &pods.names, place),
-            Some((most, place)) => {
-                risk(RiskKind::Evictions, &pods.names[..pods.names.len().min(*most)], place)
+        for found in
+            closest(object, repository.objects("PodDisruptionBudget").filter(covers), |it| it)
+        {
+            let mut total = self.names.len();
+            for other in repository.neighbours(object, &found.at("spec.selector")) {
+                total += other.at("spec.replicas").count("the number of replicas")?.unwrap_or(1);
             }
-        });
-    }
-    all.dedup_by_key(|pods| &pods.names);
-    knowledge.risks.extend(shared(&all, RiskKind::OneMachine, |pods| pods.machines));
-    if all.iter().any(|pods| pods.machines == Apart::Preferred && pods.names.len() > 1) {
-        knowledge.unknowns.push(
-            Unknown::opaque(
-                "the pods got machines of their own",
-                "make the anti-affinity required",
-            )
-            .stated(),
-        );
-    }
-    if all.iter().any(|pods| matches!(pods.zones, Apart::Spread(_))) {
-        knowledge.unknowns.push(
-            Unknown::opaque("enough zones have machines for the pods", "set minDomains").stated(),
-        );
-    }
-    if topology.nodes.iter().any(|node| node.rack != topology.nodes[0].rack) {
-        return;
-    }
-    if all.iter().any(|pods| pods.zones <= Apart::Preferred)
-        || topology.nodes.iter().any(|node| !node.rack.is_empty())
-    {
-        return knowledge.risks.extend(shared(&all, RiskKind::OneZone, |pods| pods.zones));
-    }
-    for pods in all {
-        let zones = if let Apart::Spread(zones) = pods.zones { zones } else { usize::MAX };
-        for node in &mut topology.nodes {
-            if let Some(place) = pods.names.iter().position(|name| *name == node.name) {
-                (node.rack, node.origins.rack) =
-                    (format!("zone{}", place % zones + 1), Origin::Assumed);
-            }
+            let budget = Budget::new(found.at("metadata.name").text(), &found.get("spec"), total)?;
+            self.unknowns.extend(fields::unknowns("PodDisruptionBudget", found));
+            // Several are alternatives, since Kubernetes evicts no pod that has two.
+            self.budget =
+                self.budget.take().into_iter().chain([budget]).max_by_key(|it| it.evictions);
         }
+        Ok(())
     }
 }

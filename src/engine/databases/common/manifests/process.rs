@@ -1,6 +1,7 @@
 //! A container with all its instances, as a Compose file or a resource of Kubernetes describes it.
 
 use super::pods::Pods;
+use super::storage::Mount;
 use super::tree::{Tree, last};
 use crate::model::topology::Node;
 
@@ -34,6 +35,12 @@ pub(crate) struct Process {
     pub(crate) files: Vec<(String, Tree)>,
     /// The volumes with its data that other containers can mount, too.
     pub(crate) disks: Vec<String>,
+    /// Where it can write, beginning with the root. Files that it only gets are not among these.
+    pub(crate) mounts: Vec<Mount>,
+    /// Empty if it is that of the image.
+    pub(crate) working_directory: String,
+    /// It only starts if the user asks for one of these.
+    pub(crate) profiles: Tree,
     /// Why its description is incomplete.
     pub(crate) problem: Option<String>,
     /// `None` in a Compose file.
@@ -119,6 +126,32 @@ impl Process {
             rest => Some(word.with_text(rest.strip_prefix('=')?)),
         };
         self.words.iter().enumerate().rev().find_map(value).unwrap_or_else(|| self.variable(""))
+    }
+
+    /// The value in the last line of its files and scripts that is `NAME=VALUE`, `NAME: VALUE`, or a list of YAML with that name.
+    pub(crate) fn configured(&self, name: &str) -> Tree {
+        let texts =
+            self.files.iter().map(|(_, file)| file).chain(self.scripts.iter().flat_map(Tree::each));
+        let lines: Vec<Tree> =
+            texts.filter(|it| it.text().contains(name)).flat_map(Tree::lines).collect();
+        let value = |(index, line): (usize, &Tree)| {
+            let rest = line.text().trim_start_matches("export ").strip_prefix(name)?;
+            let value = rest
+                .trim_start()
+                .strip_prefix(['=', ':'])?
+                .split(" #")
+                .next()?
+                .trim_matches([' ', '[', ']']);
+            let items: Vec<&str> =
+                lines[index + 1..].iter().map_while(|it| it.text().strip_prefix("- ")).collect();
+            Some(line.with_text(&if value.is_empty() { items.join(",") } else { value.to_owned() }))
+        };
+        lines.iter().enumerate().rev().find_map(value).unwrap_or_else(|| self.variable(""))
+    }
+
+    /// The value for the first of these words that its image's name has; empty if it has none.
+    pub(crate) fn by_image(&self, values: &[(&str, &'static str)]) -> &'static str {
+        values.iter().find(|(word, _)| self.image.contains(word)).map_or("", |(_, value)| value)
     }
 
     /// Its files whose name in the container fits.

@@ -5,10 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rayon::prelude::*;
 
+use super::labels::{selects, share_namespace};
 use super::process::Process;
+use super::render::files::{Documents, Files};
+use super::render::helm::CHART;
+use super::render::{Rendered, is_object, objects_in, render};
 use super::terraform::{self, Resource, Source};
 use super::tree::Tree;
-use super::{compose, kubernetes, settings, yaml};
+use super::{Cluster, Input, compose, kubernetes, settings, signs, yaml};
 use crate::databases::files::file::without_colours;
 
 /// Larger files are data, not configuration.
@@ -28,11 +32,17 @@ pub(crate) struct Repository {
     pub(super) objects: BTreeMap<String, Vec<Tree>>,
     pub(crate) processes: Vec<Process>,
     pub(crate) resources: Vec<Resource>,
-    /// What may be the settings of clients, by names such as `spring.kafka.producer.acks`.
+    /// What could not be rendered.
+    pub(super) unread: Vec<Cluster>,
+    /// The paths of the files that belong to tests.
+    pub(super) of_tests: BTreeSet<String>,
+    /// The settings of clients, by names such as `spring.kafka.producer.acks`.
     pub(crate) settings: Vec<(String, Tree)>,
     /// Why files could not be parsed, by path.
     pub(super) broken: BTreeMap<String, String>,
     used: RefCell<BTreeSet<String>>,
+    /// The versions and kinds of the objects that readers have taken.
+    read: RefCell<BTreeSet<[String; 2]>>,
     /// The processes that are part of any cluster, by their scope and name.
     taken: RefCell<BTreeSet<(String, String)>>,
     /// The processes that are part of the cluster of another database, by their scope and name.
@@ -93,105 +103,224 @@ pub(crate) fn nearest<T>(
 fn is_yaml(path: &str, text: &str, is_listed: bool) -> bool {
     let starts = ["apiVersion:", "services:", "scope:"];
     ["yml", "yaml"].contains(&extension(path))
+        || file_name(path) == "Kustomization"
+        || extension(path) == "json" && text.contains("\"apiVersion\"")
         || extension(path) == "conf" && text.lines().any(|line| line.trim_end() == "bootstrap:")
         || is_listed && text.lines().any(|line| starts.iter().any(|it| line.starts_with(it)))
 }
 
+/// The candidates that belong to an object: those that are deployed with it, or else the nearest, and those of its own file first.
+pub(crate) fn closest<T>(
+    object: &Tree,
+    candidates: impl IntoIterator<Item = T>,
+    tree_of: impl Fn(&T) -> &Tree,
+) -> Vec<T> {
+    let prefer = |all: &mut Vec<T>, is_preferred: &dyn Fn(&Tree) -> bool| {
+        if all.iter().any(|it| is_preferred(tree_of(it))) {
+            all.retain(|it| is_preferred(tree_of(it)));
+        }
+    };
+    let mut all: Vec<T> = candidates.into_iter().collect();
+    prefer(&mut all, &|it| it.deployer.is_some() && it.deployer == object.deployer);
+    let mut all = nearest(object.home(), all, |it| tree_of(it).home());
+    // The overlays of one environment are usually in folders of the same name.
+    prefer(&mut all, &|it| {
+        it.deployer.is_some() && file_name(folder(it.home())) == file_name(folder(object.home()))
+    });
+    prefer(&mut all, &|it| it.path == object.path);
+    all
+}
+
+fn type_of(object: &Tree) -> [String; 2] {
+    ["apiVersion", "kind"].map(|name| object.get(name).text().to_owned())
+}
+
+fn is_namesake(one: &Tree, other: &Tree) -> bool {
+    one.at("metadata.name").is(other.at("metadata.name").text())
+}
+
+/// Whether a file belongs to tests. Beside a folder for production, `test` is an environment.
+fn is_of_tests(path: &str, texts: &BTreeMap<String, String>) -> bool {
+    let has = |start: String| {
+        texts.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start))
+    };
+    let is_theirs = |own: &str| match file_name(own) {
+        "test" => {
+            !["prod", "prd", "stag", "dev/"]
+                .iter()
+                .any(|it| has(format!("{}{it}", own.trim_end_matches("test"))))
+                && !own.ends_with("overlays/test")
+        }
+        name => [
+            "tests",
+            "testdata",
+            "__tests__",
+            "fixtures",
+            "e2e",
+            "integrationTest",
+            "integration-tests",
+        ]
+        .contains(&name),
+    };
+    path.match_indices('/').any(|(end, _)| is_theirs(&path[..end]))
+        || file_name(path).starts_with("application-test.")
+}
+
+/// The words of files that name no database, but may change one.
+const INDIRECT: [&str; 9] = [
+    "kind: poddisruptionbudget",
+    "kind: configmap",
+    "kind: secret",
+    "scaletargetref",
+    "kustomization",
+    "fluxcd.io",
+    "argoproj.io",
+    "services:",
+    "compose",
+];
+
 impl Repository {
-    pub(super) fn new(mut texts: BTreeMap<String, String>, is_listed: bool) -> Self {
+    pub(super) fn new(mut texts: BTreeMap<String, String>, input: Input) -> Self {
         // The output of a tool may have been copied from a terminal or a web page.
         for (_, text) in
             texts.iter_mut().filter(|(path, _)| ["txt", "out", ""].contains(&extension(path)))
         {
             *text = without_colours(text).replace('\u{a0}', " ");
         }
-        let parsed = texts.par_iter().filter_map(|(path, text)| {
-            let lower = format!("{path}\n{text}").to_ascii_lowercase();
-            let is_relevant = super::names_database(&lower);
-            let is_wanted = is_listed
-                || is_relevant
-                || ["kind: poddisruptionbudget", "kind: configmap", "kustomization"]
-                    .iter()
-                    .any(|it| lower.contains(it));
-            is_wanted.then(|| {
-                (
-                    path.clone(),
-                    is_relevant,
-                    is_yaml(path, text, is_listed).then(|| yaml::documents(path, text)),
-                )
-            })
-        });
-        let (parsed, mut all) =
-            (parsed.collect::<Vec<_>>(), Self { texts, is_listed, ..Self::default() });
-        let mut projects = Vec::new();
-        for (path, is_relevant, documents) in parsed {
-            match documents {
-                Some(Ok(documents)) => {
-                    for document in documents {
-                        all.add(document, &mut projects);
-                    }
-                }
-                Some(Err(why)) => drop(all.broken.insert(path.clone(), why)),
-                None => {
-                    all.settings
-                        .extend(settings::of_file(&Tree::of_file(&path, &all.texts[&path])));
-                }
-            }
-            all.relevant.extend(is_relevant.then_some(path));
-        }
-        all.remove_patches();
-        // An override is part of the file that it is named after.
-        let is_override = |it: &Tree| it.path.contains(".override.") && !is_listed;
-        let of_projects = projects
+        let is_listed = input.root.is_none();
+        let of_tests =
+            texts.keys().filter(|path| !is_listed && is_of_tests(path, &texts)).cloned().collect();
+        let mut all = Self { texts, is_listed, of_tests, ..Self::default() };
+        let parsed = all.parse();
+        let or_empty = |(path, own): (&String, &Documents)| {
+            own.clone().unwrap_or_else(|_| vec![Tree::of_file(path, "")])
+        };
+        let mut documents: Vec<Tree> = parsed.iter().flat_map(or_empty).collect();
+        all.broken = parsed
             .iter()
-            .filter(|it| !is_override(it))
-            .flat_map(|it| compose::processes(&all, it));
-        let is_relevant = |object: &&Tree| is_listed || all.relevant.contains(&*object.path);
+            .filter_map(|(path, it)| Some((path.clone(), it.as_ref().err()?.clone())))
+            .collect();
+        let unparsed: Vec<String> = all
+            .candidates()
+            .map(|it| it.0.to_owned())
+            .filter(|it| !parsed.contains_key(it))
+            .collect();
+        let files = Files {
+            root: &input.root.unwrap_or_default(),
+            texts: &all.texts,
+            parsed: parsed.into(),
+        };
+        let Rendered { mut objects, projects, unread, consumed } =
+            render(files, &documents, input.may_fetch);
+        all.broken.retain(|path, _| !consumed.contains(path));
+        documents.retain(|it| !consumed.contains(&*it.path));
+        objects.extend(objects_in(documents.clone()));
+        for object in objects {
+            all.objects.entry(object.get("kind").text().to_owned()).or_default().push(object);
+        }
+        let is_relevant =
+            |it: &Tree| is_listed || it.deployer.is_some() || all.relevant.contains(&*it.path);
+        documents.retain(|it| !is_object(it) && is_relevant(it));
         let of_objects = all
             .objects
             .values()
             .flatten()
-            .filter(is_relevant)
+            .filter(|it| is_relevant(it))
             .flat_map(|it| kubernetes::processes(&all, it));
-        all.processes =
-            of_projects.chain(of_objects).filter(|it| !it.instances.is_empty()).collect();
-        let variables = all.processes.iter().flat_map(|process| &process.variables);
-        all.settings.extend(variables.map(|(name, value)| (settings::dotted(name), value.clone())));
-        all.settings.extend(all.documents.iter().flat_map(settings::of_document));
+        let processes =
+            projects.iter().flat_map(|it| compose::processes(&all, it)).chain(of_objects);
+        let processes: Vec<Process> = processes.filter(|it| !it.instances.is_empty()).collect();
+
+        let unparsed = unparsed.iter().filter(|it| !consumed.contains(*it));
+        let mut found: Vec<_> = unparsed
+            .flat_map(|it| settings::of_file(it, &Tree::of_file(it, &all.texts[it])))
+            .collect();
+        found.extend(documents.iter().flat_map(settings::of_document));
+        let mut add = |owner: &Tree, own: Vec<(String, Tree)>| {
+            found.extend(
+                own.into_iter()
+                    .map(|(name, it)| (name, Tree { deployer: owner.deployer.clone(), ..it })),
+            );
+        };
+        for process in &processes {
+            add(&process.place, process.variables.iter().flat_map(settings::of_entry).collect());
+            add(&process.place, process.words.iter().flat_map(settings::of_options).collect());
+        }
+        for map in all.objects("ConfigMap").filter(|it| is_relevant(it)) {
+            add(map, map.get("data").entries().iter().flat_map(settings::of_entry).collect());
+        }
+        found.retain(|(name, value)| {
+            !name.starts_with("%test") && super::all().any(|it| (it.is_of_client)(name, value))
+        });
+        all.used.get_mut().extend(consumed);
         all.add_modules();
-        all
+        Self { documents, processes, settings: found, unread, ..all }
     }
 
-    fn add(&mut self, document: Tree, projects: &mut Vec<Tree>) {
-        let kind = document.get("kind");
-        if kind.text().ends_with("List") {
-            document.get("items").items().iter().for_each(|item| self.add(item.clone(), projects));
-        } else if !kind.text().is_empty() && document.get("apiVersion").exists() {
-            self.objects.entry(kind.text().to_owned()).or_default().push(document);
-        } else if compose::services(&document).exists() {
-            projects.push(document);
-        } else {
-            self.documents.push(document);
-        }
+    /// Notes which files name a database. Returns the documents of these, and of the files that may change them.
+    fn parse(&mut self) -> BTreeMap<String, Documents> {
+        let (is_listed, of_tests) = (self.is_listed, &self.of_tests);
+        let has_charts = self.texts.keys().any(|path| file_name(path) == CHART);
+        let parsed = self.texts.par_iter().map(|(path, text)| {
+            let lower = format!("{path}\n{text}").to_ascii_lowercase();
+            let is_yaml = is_yaml(path, text, is_listed);
+            let is_relevant = super::names_database(&lower)
+                || extension(path) != "js" && signs::may_name_product(&lower);
+            let is_wanted = || {
+                is_listed
+                    || is_relevant
+                    || has_charts
+                    || INDIRECT.iter().any(|it| lower.contains(it))
+            };
+            (
+                path,
+                is_relevant,
+                (is_yaml && !of_tests.contains(path) && is_wanted())
+                    .then(|| yaml::documents(path, text)),
+            )
+        });
+        let parsed: Vec<_> = parsed.collect();
+        self.relevant = parsed.iter().filter(|it| it.1).map(|it| it.0.clone()).collect();
+        parsed
+            .into_iter()
+            .filter_map(|(path, _, documents)| Some((path.clone(), documents?)))
+            .collect()
     }
 
-    /// A patch of Kustomize looks like an object, but is only a part of one.
-    fn remove_patches(&mut self) {
-        let overlays = self
-            .objects("Kustomization")
-            .chain(&self.documents)
-            .filter(|it| file_name(&it.path).starts_with("kustomization."));
-        let lists: Vec<Tree> =
-            overlays.flat_map(|it| [it.get("patches"), it.get("patchesStrategicMerge")]).collect();
-        let path = |entry: &Tree| beside(&entry.path, entry.get("path").or(entry.clone()).text());
-        let patches: BTreeSet<String> = lists.iter().flat_map(Tree::items).map(path).collect();
-        for objects in self.objects.values_mut() {
-            objects.retain(|object| !patches.contains(&*object.path));
-        }
+    /// The other objects that are deployed with one, and whose pods a selector matches.
+    pub(super) fn neighbours(&self, object: &Tree, selector: &Tree) -> Vec<&Tree> {
+        let is_selected = |it: &&Tree| {
+            let labels = it.at("spec.template").or((*it).clone()).at("metadata.labels");
+            selects(selector, &labels)
+                && it.scope() == object.scope()
+                && share_namespace(it, object)
+                && !is_namesake(it, object)
+        };
+        kubernetes::WORKLOADS
+            .iter()
+            .filter(|it| **it != "Job")
+            .flat_map(|kind| self.objects(kind))
+            .filter(is_selected)
+            .collect()
+    }
+
+    /// Whether something is deployed with another variant of an object, and so not with this one.
+    pub(crate) fn is_of_variant(&self, part: &Tree, object: &Tree) -> bool {
+        part.deployer != object.deployer
+            && match part.deployer {
+                Some(_) => self.objects(object.get("kind").text()).any(|it| {
+                    it.deployer == part.deployer
+                        && (is_namesake(it, object) || it.path == object.path)
+                }),
+                // The kustomization beside it leaves it out.
+                None => self.texts.contains_key(&beside(&part.path, "kustomization.yaml")),
+            }
     }
 
     fn add_modules(&mut self) {
-        let is_of_terraform = |path: &&String| ["tf", "tfvars"].contains(&extension(path));
+        let is_of_terraform = |path: &&String| {
+            ["tf", "tfvars"].contains(&extension(path)) && !self.of_tests.contains(*path)
+        };
         let mut folders: BTreeSet<&str> =
             self.relevant.iter().filter(is_of_terraform).map(|path| folder(path)).collect();
         // The caller of a module need not name its database.
@@ -215,16 +344,21 @@ impl Repository {
                 Err(why) => drop(self.broken.insert(path.clone(), why)),
             }
         }
-        self.resources = terraform::resources(&modules, super::names_database);
+        self.resources = terraform::resources(&modules, |kind| {
+            signs::product(kind).is_some() || signs::is_hosted_cluster(kind)
+        });
     }
 
     pub(crate) fn objects(&self, kind: &str) -> impl Iterator<Item = &Tree> + use<'_> {
         self.objects.get(kind).into_iter().flatten()
     }
 
-    /// The path and the text of each file.
+    /// The path and the text of each file, apart from those of tests.
     pub(crate) fn texts(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.texts.iter().map(|(path, text)| (&**path, &**text))
+        self.texts
+            .iter()
+            .filter(|it| !self.of_tests.contains(it.0))
+            .map(|(path, text)| (&**path, &**text))
     }
 
     /// The files that name a database, or all if the user has listed them.
@@ -273,6 +407,20 @@ impl Repository {
         self.mark_path(&value.path);
     }
 
+    /// The objects of a kind whose API group begins with one of these. The caller answers for them.
+    pub(crate) fn take(&self, kind: &str, groups: &[&str]) -> Vec<&Tree> {
+        let is_own =
+            |it: &&Tree| groups.iter().any(|group| it.get("apiVersion").text().starts_with(group));
+        let all: Vec<&Tree> =
+            self.objects(kind).filter(is_own).inspect(|it| self.mark(it)).collect();
+        self.read.borrow_mut().extend(all.iter().map(|it| type_of(it)));
+        all
+    }
+
+    pub(super) fn has_read(&self, object: &Tree) -> bool {
+        self.read.borrow().contains(&type_of(object))
+    }
+
     pub(crate) fn mark_path(&self, path: &str) {
         self.used.borrow_mut().insert(path.to_owned());
     }
@@ -281,7 +429,7 @@ impl Repository {
     pub(crate) fn mark_process(&self, process: &Process) {
         self.taken.borrow_mut().insert((process.scope.clone(), process.name.clone()));
         let values = process.variables.iter().chain(&process.files).map(|(_, value)| value);
-        let budget = process.pods.iter().flat_map(|pods| &pods.budget).map(|(_, place)| place);
+        let budget = process.pods.iter().flat_map(|pods| &pods.budget).map(|it| &it.place);
         values
             .chain(budget)
             .chain([&process.place, &process.count])

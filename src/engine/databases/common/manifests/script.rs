@@ -1,9 +1,9 @@
 //! What can be told about the shell script that starts a server: the files that it writes, and the command that it ends in.
 
-use super::compose::interpolated;
 use super::process::{Process, words};
 use super::repository::{extension, file_name};
 use super::tree::{Kind, Tree};
+use super::variables::interpolated;
 
 /// The files that a script writes with `cat > PATH <<END`, each with its path.
 fn here_documents(script: &Tree) -> Vec<(String, Tree)> {
@@ -54,25 +54,13 @@ fn last_command(script: &Tree) -> Vec<Tree> {
 impl Process {
     /// Adds what the scripts in its command do.
     pub(super) fn follow_scripts(&mut self) {
-        // A default in the script must not stand in for a value that is set elsewhere.
-        let hidden = |(name, value): &(String, Tree)| {
-            (
-                name.clone(),
-                if value.is_unknown() {
-                    value.with_text(&format!("${name}"))
-                } else {
-                    value.clone()
-                },
-            )
-        };
-        let variables: Vec<(String, Tree)> = self.variables.iter().map(hidden).collect();
         let is_run =
             |(path, _): &&(String, Tree)| extension(path) == "sh" && self.runs(&[file_name(path)]);
         let scripts: Vec<Tree> = self
             .files
             .iter()
             .filter(is_run)
-            .map(|(_, file)| interpolated(file, &variables))
+            .map(|(_, file)| interpolated(file, &self.variables))
             .collect();
         let written: Vec<_> = self
             .scripts

@@ -4,7 +4,15 @@ use super::repository::{extension, file_name};
 use super::tree::Tree;
 
 pub(super) fn dotted(name: &str) -> String {
-    name.trim().trim_matches(['"', '[', ']']).to_ascii_lowercase().replace(['_', '-'], ".")
+    let (mut dotted, mut previous) = (String::with_capacity(name.len()), ' ');
+    for it in name.trim().trim_matches(['"', '[', ']']).chars() {
+        if previous.is_ascii_lowercase() && it.is_ascii_uppercase() {
+            dotted.push('.');
+        }
+        dotted.push(if "_-[".contains(it) { '.' } else { it.to_ascii_lowercase() });
+        previous = it;
+    }
+    dotted
 }
 
 /// A placeholder of Spring, as in `${ACKS:all}`, stands for its default.
@@ -26,15 +34,37 @@ pub(super) fn of_document(document: &Tree) -> Vec<(String, Tree)> {
             .map(|text| (dotted(name), value(inner, text)));
         own.into_iter().chain(nested).collect::<Vec<_>>()
     };
-    document.entries().iter().flat_map(of_entry).collect()
+    document
+        .entries()
+        .iter()
+        .flat_map(of_entry)
+        .chain(document.items().iter().flat_map(of_document))
+        .collect()
+}
+
+/// Those in an entry of a ConfigMap, or in a variable. Either may hold a whole file.
+pub(super) fn of_entry((name, value): &(String, Tree)) -> Vec<(String, Tree)> {
+    if ["yml", "yaml", "json"].contains(&extension(name)) || name.ends_with("_JSON") {
+        return super::yaml::embedded(value).iter().flatten().flat_map(of_document).collect();
+    }
+    [of_file(name, value), of_options(value), vec![(dotted(name), value.clone())]].concat()
+}
+
+/// Those in options such as `-DNAME=VALUE` and `--NAME=VALUE`.
+pub(super) fn of_options(text: &Tree) -> Vec<(String, Tree)> {
+    let setting = |word: &str| {
+        let (name, own) = word.strip_prefix("-D").or(word.strip_prefix("--"))?.split_once('=')?;
+        name.contains('.').then(|| (dotted(name), value(text, own)))
+    };
+    text.text().split_whitespace().filter_map(setting).collect()
 }
 
 /// Those of Java's properties, of a file of variables, or of HOCON with its blocks.
-pub(super) fn of_file(file: &Tree) -> Vec<(String, Tree)> {
-    let is_fit = ["properties", "conf", "env", "ini"].contains(&extension(&file.path))
-        || file_name(&file.path).starts_with(".env");
+pub(super) fn of_file(path: &str, file: &Tree) -> Vec<(String, Tree)> {
+    let is_fit = ["properties", "conf", "env", "ini"].contains(&extension(path))
+        || file_name(path).starts_with(".env");
     let (mut all, mut blocks) = (Vec::new(), Vec::<String>::new());
-    for line in file.lines().filter(|line| is_fit && !line.text().starts_with("//")) {
+    for line in file.lines().take_while(|_| is_fit).filter(|line| !line.text().starts_with("//")) {
         let text = line
             .text()
             .split(" #")
@@ -43,7 +73,7 @@ pub(super) fn of_file(file: &Tree) -> Vec<(String, Tree)> {
             .split(" //")
             .next()
             .unwrap_or_default();
-        let has_blocks = extension(&file.path) == "conf" && !text.contains("${");
+        let has_blocks = extension(path) == "conf" && !text.contains("${");
         for part in text.split_inclusive(|it| has_blocks && "{}".contains(it)) {
             if let Some(name) = part.strip_suffix('{').filter(|_| has_blocks) {
                 blocks.push(dotted(name.trim().trim_end_matches(['=', ':'])));

@@ -49,6 +49,7 @@ impl<'a> Source<'a> {
             path: Arc::clone(&self.path),
             line: before.matches('\n').count() + 1,
             kind: Kind::Unknown,
+            deployer: None,
         }
     }
 

@@ -21,7 +21,10 @@ const FILES: [(&str, &str); 4] = [
 ];
 
 fn of(path: &str, text: &str) -> Survey {
-    survey([(path.to_owned(), text.to_owned())].into(), false)
+    survey(
+        [(path.to_owned(), text.to_owned())].into(),
+        Input { root: Some("absent".into()), may_fetch: false },
+    )
 }
 
 fn json() -> impl Strategy<Value = Json> {

@@ -1,14 +1,29 @@
 //! A value of YAML or of Terraform, which knows its line. No error quotes a value, since it may be a secret.
 
+use std::hash::BuildHasher as _;
 use std::sync::Arc;
 
+use rustc_hash::FxBuildHasher;
+
+use crate::cluster::Unknown;
 use crate::model::topology::Origin;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Tree {
     pub(crate) path: Arc<str>,
+    /// 0 if a renderer has computed the value, and no line could be found that sets it.
     pub(crate) line: usize,
     pub(super) kind: Kind,
+    /// Only whole objects and services have one.
+    pub(crate) deployer: Option<Arc<Deployer>>,
+}
+
+/// An overlay, a release or a file of values, which deploys some objects together.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Deployer {
+    pub(crate) path: String,
+    /// One file may have several.
+    pub(super) number: usize,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -19,6 +34,8 @@ pub(super) enum Kind {
     /// It is set elsewhere, as by a Secret or a variable.
     Unknown,
     Text(Arc<str>),
+    /// A word without quotes, which a renderer may take for a number or a boolean.
+    Word(Arc<str>),
     /// A text whose lines are those of its file.
     Block(Arc<str>),
     List(Arc<[Tree]>),
@@ -27,11 +44,71 @@ pub(super) enum Kind {
 
 impl Tree {
     pub(crate) fn of_file(path: &str, text: &str) -> Self {
-        Self { path: path.into(), line: 1, kind: Kind::Block(text.into()) }
+        Self { path: path.into(), line: 1, kind: Kind::Block(text.into()), deployer: None }
     }
 
     pub(super) fn with(&self, kind: Kind) -> Self {
-        Self { path: Arc::clone(&self.path), line: self.line, kind }
+        Self {
+            path: Arc::clone(&self.path),
+            line: self.line,
+            kind,
+            deployer: self.deployer.clone(),
+        }
+    }
+
+    /// The file that decides which other objects are near to this one.
+    pub(crate) fn home(&self) -> &str {
+        self.deployer.as_ref().map_or(&self.path, |deployer| &deployer.path)
+    }
+
+    /// Objects with the same scope are deployed together, or are in one folder.
+    pub(crate) fn scope(&self) -> String {
+        match &self.deployer {
+            Some(deployer) => format!("{} {}", deployer.path, deployer.number),
+            None => format!("{}/", super::repository::folder(&self.path)),
+        }
+    }
+
+    pub(super) fn with_items(&self, items: impl IntoIterator<Item = Self>) -> Self {
+        self.with(Kind::List(items.into_iter().collect()))
+    }
+
+    /// This mapping with another value for a name. A missing value removes the name.
+    pub(super) fn with_entry(&self, name: &str, value: Self) -> Self {
+        let others = self.entries().iter().filter(|(own, _)| own != name).cloned();
+        self.with(Kind::Map(
+            others.chain(value.exists().then(|| (name.to_owned(), value))).collect(),
+        ))
+    }
+
+    /// The same structure with other scalars. `change` also gets the name under which a scalar or its list stands.
+    pub(super) fn map(&self, name: &str, change: &dyn Fn(&str, &Self) -> Self) -> Self {
+        match &self.kind {
+            Kind::List(items) => self.with_items(items.iter().map(|item| item.map(name, change))),
+            Kind::Map(entries) => self.with(Kind::Map(
+                entries.iter().map(|(name, it)| (name.clone(), it.map(name, change))).collect(),
+            )),
+            _ => change(name, self),
+        }
+    }
+
+    /// The entries of all mappings in it, at any depth.
+    pub(super) fn descendants(&self) -> Vec<&(String, Self)> {
+        let inner = self.entries().iter().map(|(_, value)| value).chain(self.items());
+        self.entries().iter().chain(inner.flat_map(Self::descendants)).collect()
+    }
+
+    /// Whether it is missing, or an empty text, list or mapping.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.is_unknown()
+            && self.text().is_empty()
+            && self.items().is_empty()
+            && self.entries().is_empty()
+    }
+
+    /// A hash of its content, which ignores lines and comments.
+    pub(crate) fn digest(&self) -> u64 {
+        FxBuildHasher.hash_one(super::yaml::written(self))
     }
 
     /// Another text at the same place.
@@ -71,7 +148,7 @@ impl Tree {
     /// Empty unless it is a text.
     pub(crate) fn text(&self) -> &str {
         match &self.kind {
-            Kind::Text(text) | Kind::Block(text) => text,
+            Kind::Text(text) | Kind::Word(text) | Kind::Block(text) => text,
             _ => "",
         }
     }
@@ -124,6 +201,11 @@ impl Tree {
     /// The origin of a setting that has its default unless this exists.
     pub(crate) fn origin_or_default(&self) -> Origin {
         if self.exists() { self.origin() } else { Origin::VendorDefault }
+    }
+
+    /// An unknown that this value causes.
+    pub(crate) fn doubt(&self, assumed: impl Into<String>, remedy: impl Into<String>) -> Unknown {
+        Unknown { cause: Some((self.origin(), self.digest())), ..Unknown::opaque(assumed, remedy) }
     }
 
     pub(crate) fn wrong(&self, problem: impl std::fmt::Display) -> String {

@@ -1,44 +1,19 @@
 //! What may describe a cluster, but is not read. A repository with such a file cannot pass.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
+use super::Cluster;
 use super::process::{Process, grouped};
-use super::repository::{Repository, beside, extension, file_name, folder};
+use super::render::RENDER_IT;
+use super::repository::{Repository, extension, file_name, folder};
+use super::signs::{self, Sign};
 use super::tree::Tree;
-use super::{Cluster, names_database};
-use crate::databases::DATABASES;
+use crate::support::sort::StableSort as _;
 
-pub(super) const HELM: &str = "the values and templates of a Helm chart are not read; expected it rendered, as in \
-                               `helm template CHART -f VALUES | quorate explain --from -`";
-
-/// The kinds of clusters whose databases have a rule, but no manifests.
-const KINDS: [&str; 3] = ["InnoDBCluster", "PerconaXtraDBCluster", "RabbitmqCluster"];
+const DESCRIBE_IT: &str = "describe the cluster in a deployment as TOML, and accept this finding";
 
 fn unread(place: &Tree, name: &str, why: &str) -> Cluster {
     Cluster::new(name, place, Err(place.wrong(why)))
-}
-
-fn is_named(text: &str) -> bool {
-    names_database(&text.to_ascii_lowercase())
-}
-
-/// Whether a document has the values of a chart for a database, or for one among others.
-fn has_values(document: &Tree) -> bool {
-    let has_size = |tree: &Tree| {
-        ["replicaCount", "replicas", "architecture", "clusterSize"]
-            .iter()
-            .any(|it| tree.get(it).exists())
-    };
-    let is_sized =
-        |tree: &Tree| has_size(tree) || tree.entries().iter().any(|(_, inner)| has_size(inner));
-    let is_values =
-        file_name(&document.path).contains("values") || document.get("replicaCount").exists();
-    let own: String = document.path.rsplit('/').take(2).collect();
-    let is_own =
-        (is_named(&own) || is_named(document.at("image.repository").text())) && is_sized(document);
-    is_values
-        && (is_own
-            || document.entries().iter().any(|(name, inner)| is_named(name) && is_sized(inner)))
 }
 
 /// Whether a file is a template of Helm, which may or may not be valid YAML.
@@ -49,81 +24,182 @@ pub(super) fn is_template(text: &str) -> bool {
             .any(|it| text.contains(it))
 }
 
-/// The templates of a Helm chart that create a database.
-pub(super) fn templates<'a>(
-    files: impl Iterator<Item = (&'a str, &'a str)>,
-    is_listed: bool,
-) -> Vec<Cluster> {
-    let has_cluster = |(path, text): &(&str, &str)| {
-        let is_cluster = |line: &str| {
-            line.trim().strip_prefix("kind: ").is_some_and(|it| {
-                ["StatefulSet", "Cluster", "Kafka", "KafkaTopic", "K8ssandraCluster"].contains(&it)
-            })
-        };
-        (is_named(path)
-            || text.lines().any(|line| {
-                ["image:", "- name:"].iter().any(|it| line.trim().starts_with(it)) && is_named(line)
-            })
-            || text.contains("apiVersion: postgresql.cnpg")
-            || text.contains("strimzi.io"))
-            && text.lines().any(is_cluster)
-    };
-    files
-        .filter(|file| is_listed || has_cluster(file))
-        .map(|(path, _)| unread(&Tree::of_file(path, ""), "chart", HELM))
-        .collect()
+pub(super) fn all(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
+    let of_terraform = repository
+        .candidates()
+        .filter(|(path, _)| extension(path) == "tf")
+        .flat_map(objects_in_terraform);
+    let mut all = [
+        repository.unread.clone(),
+        resources(repository),
+        look_alikes(repository),
+        ansible(repository),
+        of_terraform.collect(),
+    ]
+    .concat();
+    let has_cluster = found.iter().any(|it| !it.is_single);
+    let documents: BTreeMap<&str, &Tree> =
+        repository.documents.iter().map(|it| (&*it.path, it)).collect();
+    for (path, text) in repository
+        .candidates()
+        .filter(|(path, _)| !repository.is_used(path) || extension(path) == "tf")
+    {
+        if all.iter().all(|it| it.path != path) {
+            all.extend(file(
+                repository,
+                &Tree::of_file(path, text),
+                documents.get(path).copied(),
+                has_cluster,
+            ));
+        }
+    }
+    all
 }
 
-pub(super) fn all(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
-    let mut all = Vec::new();
-    let is_about_one = |path: &str, text: &str| {
-        let is_image = |line: &str| {
-            (line.contains("image:")
-                || line.starts_with("apiVersion:")
-                || line.starts_with("resource "))
-                && is_named(line)
-        };
-        repository.is_listed
-            || is_named(file_name(path)) && extension(path) == "tf"
-            || text.lines().any(is_image)
+/// A file that no reader has used, if it has the signs of a cluster. Settings only count if the repository `has_cluster`.
+fn file(
+    repository: &Repository,
+    file: &Tree,
+    document: Option<&Tree>,
+    has_cluster: bool,
+) -> Option<Cluster> {
+    let (path, text) = (&*file.path, file.text());
+    let (name, mut found) = (file_name(path), signs::in_text(text));
+    found.retain(|(_, sign)| has_cluster || *sign != Sign::Setting);
+    let at = |is_meant: &dyn Fn(Sign) -> bool| {
+        found.iter().find(|it| is_meant(it.1)).map(|it| Tree { line: it.0, ..file.clone() })
     };
-    for (path, _) in repository
-        .candidates()
-        .filter(|(path, text)| repository.broken.contains_key(*path) && is_about_one(path, text))
+    if is_template(text)
+        && text.contains("kind:")
+        && extension(path) != "sh"
+        && (repository.broken.contains_key(path) || path == "-")
     {
-        all.push(Cluster::new(
-            file_name(path),
-            &Tree::of_file(path, ""),
-            Err(repository.broken[path].clone()),
+        let is_suspect = repository.is_listed || !found.is_empty() || text.contains("StatefulSet");
+        return is_suspect.then(|| {
+            unread(file, "chart", &format!("this template has no Chart.yaml; {RENDER_IT}"))
+        });
+    }
+    if let Some(why) = repository.broken.get(path) {
+        let is_suspect = repository.is_listed
+            || !found.is_empty()
+            || ["StatefulSet", "bootstrap:", "image: ", "resource \""]
+                .iter()
+                .any(|it| text.contains(it))
+                && signs::product(name).is_some();
+        return is_suspect.then(|| {
+            Cluster::new(name, file, Err(format!("{why}; correct it, or render it first")))
+        });
+    }
+    let is_of_objects = document.is_none() && ["yml", "yaml", "json"].contains(&extension(path));
+    if is_of_objects || ["txt", "out", "js"].contains(&extension(path)) || path.starts_with(".git")
+    {
+        return None;
+    }
+    if let Some(place) = at(&|sign| sign == Sign::Chart) {
+        return Some(unread(
+            &place,
+            "release",
+            &format!("Quorate does not follow this way to install a chart; {RENDER_IT}"),
         ));
     }
-    all.extend(
-        repository
-            .documents
-            .iter()
-            .filter(|it| has_values(it) && !repository.is_used(&it.path))
-            .map(|it| unread(it, "values", HELM)),
-    );
-    let releases = repository.objects("HelmRelease").map(|it| it.at("spec.chart.spec.chart"));
-    let releases =
-        releases.chain(repository.objects("Application").map(|it| it.at("spec.source.chart")));
-    let is_database = |chart: &Tree| {
-        is_named(chart.text())
-            && !["operator", "exporter", "-ui", "strimzi"]
-                .iter()
-                .any(|it| chart.text().contains(it))
+    if let Some(values) = document {
+        let mut names = path
+            .rsplit('/')
+            .take(2)
+            .map(|it| it.replace("values", "").replace(".yaml", "").replace(".yml", ""));
+        let is_values = path.contains("values") || values.get("replicaCount").exists();
+        let is_own = signs::is_database_chart(name) || names.any(|it| signs::server(&it).is_some());
+        let has_size = || {
+            values.descendants().iter().any(|it| {
+                ["replicaCount", "replicas", "architecture", "clusterSize", "instances"]
+                    .contains(&&*it.0)
+            })
+        };
+        if is_values && is_own && has_size()
+            || signs::cluster_in_values(values).is_some()
+                && !values.get("spec").exists()
+                && (is_values || !text.contains("apiVersion"))
+        {
+            return Some(unread(
+                values,
+                "values",
+                &format!("it is unknown which chart gets these values; {RENDER_IT}"),
+            ));
+        }
+    }
+    let is_cluster = |sign: Sign| match sign {
+        Sign::Image(_) => {
+            text.contains("StatefulSet") || found.iter().filter(|it| it.1 == sign).count() > 2
+        }
+        Sign::Setting => document.is_some_and(|it| it.get("services").exists()),
+        Sign::Resource | Sign::Chart => true,
     };
-    all.extend(releases.filter(is_database).map(|chart| unread(&chart, "release", HELM)));
-    all.extend(resources(repository));
-    all.extend(
-        repository
-            .candidates()
-            .filter(|(path, _)| extension(path) == "tf")
-            .flat_map(objects_in_terraform),
-    );
-    all.extend(kustomizations(repository, found));
-    all.extend(look_alikes(repository));
-    all
+    let place = at(&is_cluster).filter(|_| extension(path) != "tf")?;
+    Some(unread(
+        &place,
+        name,
+        "Quorate does not read this kind of file; pipe what it deploys to `quorate explain --from -`",
+    ))
+}
+
+/// Names each thing once, at its first place, however many parts it has.
+fn once<K: Ord>(
+    repository: &Repository,
+    parts: impl IntoIterator<Item = (K, Cluster)>,
+) -> Vec<Cluster> {
+    let mut all = BTreeMap::<K, Cluster>::new();
+    for (key, part) in parts {
+        repository.mark_path(&part.path);
+        all.entry(key)
+            .and_modify(|it| it.digest = it.digest.wrapping_add(part.digest))
+            .or_insert(part);
+    }
+    all.into_values().collect()
+}
+
+/// The groups of an inventory that have several hosts, and the plays, that are named after a database.
+fn ansible(repository: &Repository) -> Vec<Cluster> {
+    let mut named = Vec::<(String, Tree)>::new();
+    for document in &repository.documents {
+        let is_group = |it: &&(String, Tree)| {
+            let hosts = it.1.get("hosts");
+            (hosts.entries().len() > 1 || hosts.entries().iter().any(|it| it.0.contains('[')))
+                && hosts.entries().iter().all(|it| it.1.text().is_empty())
+        };
+        named.extend(document.descendants().into_iter().filter(is_group).cloned());
+        for play in document.items().iter().filter(|it| it.get("hosts").exists()) {
+            let roles = play.get("roles");
+            let names = roles
+                .items()
+                .iter()
+                .map(|it| it.get("role").or(it.clone()))
+                .chain([play.get("hosts")]);
+            named.extend(names.map(|it| (it.text().to_owned(), play.clone())));
+        }
+    }
+    for (path, text) in
+        repository.candidates().filter(|(path, _)| ["ini", ""].contains(&extension(path)))
+    {
+        let lines: Vec<Tree> = Tree::of_file(path, text).lines().collect();
+        for group in lines
+            .chunk_by(|_, next| !next.text().starts_with('['))
+            .filter(|it| it[0].text().starts_with('['))
+        {
+            let is_host = |it: &Tree| {
+                it.text().split_once('=').is_none_or(|(name, _)| name.trim().contains(' '))
+            };
+            if (group.len() > 2 || group[1..].iter().any(|it| it.text().contains('[')))
+                && group[1..].iter().all(is_host)
+            {
+                named.push((group[0].text().to_owned(), group[0].with_items(group.to_vec())));
+            }
+        }
+    }
+    let part = |(name, place): &(String, Tree)| {
+        let product = signs::product(name).filter(|_| !signs::is_tool(name))?;
+        Some((product, unread(place, product, &format!("Ansible is not read; {DESCRIBE_IT}"))))
+    };
+    once(repository, named.iter().filter_map(part))
 }
 
 /// The objects of Kubernetes in a file of Terraform that may be a cluster.
@@ -149,51 +225,79 @@ fn objects_in_terraform((path, text): (&str, &str)) -> Vec<Cluster> {
                 ]
             )
         };
-        let is_named = |line: &Tree| is_named(line.text());
+        let is_named = |line: &Tree| signs::product(line.text()).is_some();
         (block[0].text().contains("kubernetes_stateful_set") || block.iter().any(is_kind))
             && block.iter().any(is_named)
     };
     let why = "objects of Kubernetes in Terraform are not read; expected them as YAML, as in `kubectl get KIND -o yaml | quorate explain --from -`";
-    blocks.filter(is_cluster).map(|block| unread(&block[0], "object", why)).collect()
+    blocks
+        .filter(is_cluster)
+        .map(|block| unread(&block[0].with_items(block.to_vec()), "object", why))
+        .collect()
 }
 
+/// The resources of operators, of clouds and of other installers that no reader has taken.
 fn resources(repository: &Repository) -> Vec<Cluster> {
-    let kinds: Vec<&str> = DATABASES
-        .iter()
-        .filter_map(|it| it.manifests)
-        .flat_map(|it| it.unread)
-        .chain(&KINDS)
-        .copied()
-        .collect();
-    let objects = kinds.iter().flat_map(|kind| repository.objects(kind));
-    let objects = objects.map(|it| {
-        (
-            format!("{} of {}", it.get("kind").text(), it.get("apiVersion").text()),
-            it.at("metadata.name").text().to_owned(),
-            it,
-        )
-    });
-    let resources = repository
+    let mut parts = Vec::new();
+    for object in repository.objects.values().flatten().filter(|it| !repository.has_read(it)) {
+        let [kind, group, name] =
+            ["kind", "apiVersion", "metadata.name"].map(|it| object.at(it).text().to_owned());
+        let is_server = |(key, it): &&(String, Tree)| {
+            key == "image" && signs::server_of_image(it.text()).is_some()
+        };
+        let wraps = |(key, it): &&(String, Tree)| {
+            ["chart", "remoteChart"].contains(&&**key)
+                && signs::is_database_chart(it.get("name").or(it.clone()).text())
+                || it.each().iter().any(|it| {
+                    it.get("spec").exists()
+                        && signs::operator(it.get("apiVersion").text(), it.get("kind").text())
+                            .is_some()
+                })
+        };
+        // Any other kind may run pods in a way of its own, or create further objects.
+        let is_known = super::kubernetes::WORKLOADS.contains(&&*kind)
+            || ["Service", "ConfigMap", "CronJob", "CustomResourceDefinition"].contains(&&*kind)
+            || group.contains("toolkit.fluxcd.io")
+            || kind == "HelmRelease"
+            || kind.starts_with("Application");
+        let holds_one = || {
+            let body = object.with_entry("metadata", Tree::default());
+            let has_several = kind == "DaemonSet" || signs::replication(object).is_some();
+            body.descendants().iter().any(|it| wraps(it) || has_several && is_server(it))
+        };
+        let product = signs::operator(&group, &kind);
+        if product.is_some() || !is_known && signs::product(&group).is_none() && holds_one() {
+            let place = Tree { deployer: None, ..object.clone() };
+            let cluster = unread(
+                &place,
+                &name,
+                &format!("the resource {kind} of {group} is not read; {DESCRIBE_IT}"),
+            );
+            parts.push((!kind.ends_with("Cluster"), (folder(&object.path), product), cluster));
+        }
+    }
+    parts.stable_sort_by_key(|(is_part, ..)| *is_part);
+    let is_hosted = |kind: &str| {
+        signs::is_hosted_cluster(kind)
+            && !["aws_msk_cluster", "confluent_kafka_cluster"].contains(&kind)
+            || kind.contains('/')
+                && !kind.starts_with('.')
+                && !kind.contains("msk")
+                && !signs::is_tool(kind)
+    };
+    let hosted = repository
         .resources
         .iter()
-        .filter(|it| kinds.contains(&&*it.kind))
-        .map(|it| (it.kind.clone(), it.name.clone(), &it.body));
-    let why = |kind: String| {
-        format!("the resource {kind} is not read; expected a deployment as TOML that describes it")
+        .filter(|it| is_hosted(&it.kind) && !it.body.get("num_cache_nodes").is("1"));
+    let kind = |it: &str| {
+        if it.contains('/') { "this module".to_owned() } else { format!("the resource {it}") }
     };
-    let has_servers = |it: &&Tree| {
-        repository.relevant.contains(&*it.path)
-            && it.get("objects").items().iter().any(|it| it.get("kind").is("StatefulSet"))
-    };
-    let why_not = "a Template of OpenShift is not read; expected it rendered, as in `oc process -f FILE -o yaml | quorate explain --from -`";
-    let templates = repository
-        .objects("Template")
-        .filter(has_servers)
-        .map(|it| unread(it, "template", why_not));
-    objects
-        .chain(resources)
-        .map(|(kind, name, place)| unread(place, &name, &why(kind)))
-        .chain(templates)
+    let hosted = hosted.map(|it| {
+        unread(&it.body, &it.name, &format!("{} is not read; {DESCRIBE_IT}", kind(&it.kind)))
+    });
+    once(repository, parts.into_iter().map(|(_, key, cluster)| (key, cluster)))
+        .into_iter()
+        .chain(hosted)
         .collect()
 }
 
@@ -213,61 +317,67 @@ fn is_of_server(variable: &str, word: &str) -> bool {
         && ENDS.iter().any(|end| variable.ends_with(end))
 }
 
-/// The word by which a process that no reader has taken seems to be a server of a database.
+/// The database of which a process that no reader has taken seems to be a server.
 fn resemblance(process: &Process) -> Option<&'static str> {
-    const TOOLS: [&str; 8] =
-        ["exporter", "operator", "connect", "proxy", "-ui", "init", "setup", "client"];
+    const CLIENTS: [&str; 9] = [
+        "console-",
+        "-perf-",
+        "-cli",
+        "benchmark",
+        "-stress",
+        "kcat",
+        "kafka-topics",
+        "connect-distributed",
+        "mirror-maker",
+    ];
     // What is built on the usual image may start its server in any way.
     let image = if process.is_built { "" } else { file_name(&process.image) };
-    let name = process.name.to_ascii_lowercase();
-    let parts = |text: &str| {
-        text.split(|it: char| !it.is_ascii_alphabetic())
-            .filter(|it| !it.is_empty())
-            .map(str::to_owned)
-            .collect::<Vec<_>>()
+    let is_client = |word: &Tree| {
+        !word.text().starts_with('-') && CLIENTS.iter().any(|it| word.text().contains(it))
     };
-    let is_only = |text: &str, word: &str| {
-        let neutral = [
-            "server",
-            "cluster",
-            "node",
-            "db",
-            "broker",
-            "master",
-            "replica",
-            "slave",
-            "sentinel",
-            "primary",
-            "secondary",
-        ];
-        let (parts, is_word) = (parts(text), |it: &String| it.trim_end_matches("db") == word);
-        parts.iter().any(is_word)
-            && parts.iter().all(|it| is_word(it) || neutral.contains(&&**it) || it.len() == 1)
+    let only_waits = process.words.len() < 6 && process.runs(&["sleep", "tail"]);
+    if signs::is_tool(image)
+        || signs::is_tool(&process.name.replace("test", ""))
+        || process.place.get("kind").is("Job")
+        || only_waits
+        || process.words.iter().any(is_client)
+    {
+        return None;
+    }
+    let has_reader = |word: &&str| super::names_database(word) && *word != "postgres";
+    if process.place.get("kind").is("StatefulSet") {
+        let name = process.name.replace("zk", "zookeeper");
+        let has_claim = process.place.at("spec.volumeClaimTemplates").exists();
+        let by_name = signs::server(&name).or(signs::product(&name).filter(|_| has_claim));
+        if let Some(word) = signs::product(image).or(by_name) {
+            return Some(word);
+        }
+    }
+    let of_file = |(path, _): &(String, Tree)| {
+        signs::server(file_name(path).split_once(".y")?.0).filter(|it| !image.starts_with(it))
     };
-    // Few things but a database's servers are in a StatefulSet with its name.
-    let is_stateful = process.place.get("kind").is("StatefulSet");
-    let has_part = |word: &str| {
-        parts(&format!("{image} {name}"))
-            .iter()
-            .any(|it| it.trim_end_matches("db") == word || (&**it, word) == ("zk", "zookeeper"))
+    let has_variables = |word: &&str| {
+        image.is_empty()
+            && process.variables.iter().filter(|it| is_of_server(&it.0, word)).count() > 1
     };
-    let fits = |word: &&str| {
-        // The readers know the usual image, and have found that it runs a tool here.
-        !image.starts_with(*word)
-            && process
-                .files
-                .iter()
-                .any(|(path, _)| file_name(path).starts_with(&format!("{word}.y")))
-            || image != *word && (is_only(image, word) || is_only(&name, word))
-            || image.is_empty()
-                && process.variables.iter().filter(|(name, _)| is_of_server(name, word)).count() > 1
-            || is_stateful && (image == *word || has_part(word))
+    // The readers know the usual image, and have found that it runs a tool here.
+    let named = signs::server(image)
+        .or(signs::server(&process.name))
+        .filter(|it| image != *it || !has_reader(it));
+    // Several servers of PostgreSQL or MySQL are rarely one cluster.
+    let is_replicated = || {
+        ["replica", "slave", "standby", "master", "primary", "galera", "wsrep"].iter().any(|it| {
+            super::yaml::written(&process.place).to_ascii_lowercase().contains(it)
+                || process.name.contains(it)
+        }) && process.pods.is_none()
     };
-    let mut words = DATABASES.iter().filter_map(|it| it.manifests).flat_map(|it| it.words).copied();
-    // Several servers of plain PostgreSQL are rarely one cluster.
-    words
-        .find(|word| *word != "postgres" && fits(word))
-        .filter(|_| !TOOLS.iter().any(|tool| image.contains(tool) || name.contains(tool)))
+    named
+        .filter(|it| {
+            !["postgres", "timescale", "mysql", "mariadb", "percona"].contains(it)
+                || is_replicated()
+        })
+        .or(process.files.iter().find_map(of_file).filter(has_reader))
+        .or(process.variables.iter().filter_map(|it| signs::product(&it.0)).find(has_variables))
 }
 
 /// Several processes that seem to be servers of one database, but that are in no cluster.
@@ -285,43 +395,16 @@ fn look_alikes(repository: &Repository) -> Vec<Cluster> {
             format!("the image {}", first.image)
         };
         let why = format!(
-            "this seems to run {word}, but it is unknown how {image} forms a cluster; expected a deployment as TOML that describes it"
+            "this seems to run {word}, but it is unknown how {image} forms a cluster; {DESCRIBE_IT}"
         );
-        Cluster {
-            risks: super::pods::certain_risks(&all),
-            ..unread(&first.place, &first.name, &why)
-        }
+        let cluster = Cluster::of_processes(repository, &all, Err(first.place.wrong(why)));
+        Cluster { name: first.name.clone(), ..cluster }
     };
     groups
         .into_iter()
-        .filter(|all| all.iter().map(|it| it.instances.len()).sum::<usize>() > 1)
+        .filter(|all| {
+            all.iter().flat_map(|it| &it.instances).any(|name| *name != all[0].instances[0])
+        })
         .map(cluster)
         .collect()
-}
-
-/// The overlays that change the objects of a cluster.
-fn kustomizations(repository: &Repository, found: &[Cluster]) -> Vec<Cluster> {
-    let all = repository.objects("Kustomization").chain(&repository.documents);
-    let all: Vec<&Tree> =
-        all.filter(|it| file_name(&it.path).starts_with("kustomization.")).collect();
-    let changes = |overlay: &&&Tree| {
-        let changing =
-            ["patches", "patchesStrategicMerge", "patchesJson6902", "replicas", "components"];
-        let (mut paths, mut open) = (BTreeSet::new(), vec![**overlay]);
-        while let Some(next) = open.pop() {
-            for entry in [next.get("resources"), next.get("bases")].iter().flat_map(Tree::items) {
-                let path = beside(&next.path, entry.text());
-                open.extend(
-                    all.iter().filter(|it| folder(&it.path) == path && !paths.contains(&path)),
-                );
-                paths.insert(path);
-            }
-        }
-        changing.iter().any(|name| overlay.get(name).exists())
-            && found.iter().any(|cluster| {
-                paths.contains(&cluster.path) || paths.contains(folder(&cluster.path))
-            })
-    };
-    let why = "Kustomize changes a cluster here; expected it rendered, as in `kubectl kustomize FOLDER | quorate explain --from -`";
-    all.iter().filter(changes).map(|overlay| unread(overlay, "overlay", why)).collect()
 }

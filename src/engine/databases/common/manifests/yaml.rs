@@ -33,7 +33,7 @@ impl Open {
         } else {
             Kind::List(self.children.into())
         };
-        Tree { path: Arc::clone(path), line: self.line, kind }
+        Tree { path: Arc::clone(path), line: self.line, kind, deployer: None }
     }
 }
 
@@ -60,8 +60,67 @@ fn entries(children: &[Tree]) -> Vec<(String, Tree)> {
     merged
 }
 
-/// The documents of a file.
+fn is_word(text: &str) -> bool {
+    text.ends_with(|it: char| it.is_ascii_alphanumeric())
+        && text.bytes().all(|it| it.is_ascii_alphanumeric() || b"._+-".contains(&it))
+}
+
+/// A tree as YAML in one line. What is unknown becomes null.
+pub(super) fn written(tree: &Tree) -> String {
+    let quoted = |text: &str| serde_json::Value::from(text).to_string();
+    match &tree.kind {
+        Kind::Missing | Kind::Unknown => "null".to_owned(),
+        Kind::Word(word) => word.to_string(),
+        Kind::Text(text) | Kind::Block(text) => quoted(text),
+        Kind::List(items) => {
+            format!("[{}]", items.iter().map(written).collect::<Vec<_>>().join(", "))
+        }
+        Kind::Map(entries) => {
+            let entries =
+                entries.iter().map(|(name, it)| format!("{}: {}", quoted(name), written(it)));
+            format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
+        }
+    }
+}
+
+/// The documents in a text that stands within another file.
+pub(crate) fn embedded(text: &Tree) -> Result<Vec<Tree>, String> {
+    documents(&text.path, &("\n".repeat(text.line.saturating_sub(1)) + text.text()))
+}
+
+/// The documents of a file. It may have what the standard forbids, but the programs that read such files accept.
 pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
+    const REPAIRS_MAX: usize = 200;
+    let first = match strict(path, text) {
+        Ok(documents) => return Ok(documents),
+        Err(why) => why,
+    };
+    let (mut lines, mut why) = (text.lines().map(str::to_owned).collect::<Vec<_>>(), first.clone());
+    for _ in 0..REPAIRS_MAX {
+        let number =
+            why[path.len() + 1..].split(':').next().and_then(|it| it.parse::<usize>().ok());
+        let Some(line) = number.and_then(|number| lines.get_mut(number.checked_sub(1)?)) else {
+            break;
+        };
+        let margin = " ".repeat(DEPTH_MAX);
+        if why.contains("invalid indentation") && !line.starts_with(&margin) {
+            // Parsers that descend from libyaml ignore the indentation between brackets.
+            line.insert_str(0, &margin);
+        } else if line.contains(" @") {
+            // Maven replaces `@NAME@` before Spring reads the file.
+            *line = line.replacen(" @", " $@", 1);
+        } else {
+            break;
+        }
+        match strict(path, &lines.join("\n")) {
+            Ok(documents) => return Ok(documents),
+            Err(next) => why = next,
+        }
+    }
+    Err(first)
+}
+
+fn strict(path: &str, text: &str) -> Result<Vec<Tree>, String> {
     let path: Arc<str> = path.into();
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
     let (mut anchors, mut expanded) = (BTreeMap::<usize, (Tree, Size)>::new(), 0);
@@ -88,6 +147,10 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
             }
             Event::MappingEnd | Event::SequenceEnd => {
                 let Some(ended) = open.pop() else { continue };
+                let mut names = ended.children.iter().step_by(2);
+                if ended.is_map && names.any(|name| matches!(name.kind, Kind::Map(_))) {
+                    return Err(format!("{path}:{line}: this is no valid YAML, but a template"));
+                }
                 let (size, anchor) = (
                     Size { values: ended.size.values + 1, depth: ended.size.depth + 1 },
                     ended.anchor,
@@ -98,12 +161,13 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
                 let size = Size { values: 1 + text.len() / 64, depth: 0 };
                 let kind = match style {
                     ScalarStyle::Plain if ["", "~", "null"].contains(&&*text) => Kind::Missing,
+                    ScalarStyle::Plain if is_word(&text) => Kind::Word(text.into()),
                     ScalarStyle::Literal => Kind::Block(text.into()),
                     _ => Kind::Text(text.into()),
                 };
                 // The text of a block begins below its sign.
                 let line = line + usize::from(style == ScalarStyle::Literal);
-                (Tree { path: Arc::clone(&path), line, kind }, size, anchor)
+                (Tree { path: Arc::clone(&path), line, kind, deployer: None }, size, anchor)
             }
             Event::Alias(anchor) => {
                 let (tree, size) = anchors

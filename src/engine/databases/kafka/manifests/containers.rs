@@ -5,7 +5,8 @@ use super::super::properties::{OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::manifests::process::{Process, grouped, host, words};
-use crate::databases::manifests::repository::{Repository, extension, nearest};
+use crate::databases::manifests::repository::{Repository, extension};
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::{Tree, last};
 use crate::databases::manifests::{Cluster, absent};
 use crate::databases::zookeeper::ensemble_at;
@@ -92,6 +93,18 @@ fn is_server(process: &Process) -> bool {
             && !creates
             && !process.runs(&["zookeeper-server-start.sh", "zookeeper-server-start"])
             && (has_role() || process.has_image(&IMAGES) && process.has_usual_command())
+}
+
+pub(super) fn directories(process: &Process) -> Option<Vec<Directory>> {
+    let default = process.by_image(&[
+        ("bitnami", "/bitnami/kafka/data"),
+        ("confluentinc/", "/var/lib/kafka/data"),
+        ("wurstmeister/", "/kafka/kafka-logs"),
+        ("apache/", "/tmp/kafka-logs"),
+    ]);
+    let logs =
+        is_server(process).then(|| setting(process, "log.dirs").or(setting(process, "log.dir")))?;
+    Some(Directory::new(logs, default).with_log(setting(process, "metadata.log.dir")))
 }
 
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
@@ -291,12 +304,7 @@ fn topics(repository: &Repository, servers: &[&Process]) -> Vec<Topic> {
             all.push(Topic { name: parts[0].to_owned(), replicas, settings: Vec::new() });
         }
     }
-    let beside = nearest(
-        &servers[0].place.path,
-        repository.processes.iter().filter(|it| it.scope == servers[0].scope),
-        |it| &it.place.path,
-    );
-    for process in beside {
+    for process in repository.processes.iter().filter(|it| it.scope == servers[0].scope) {
         let scripts = process.scripts.iter().chain(
             process.files.iter().filter(|(path, _)| extension(path) == "sh").map(|(_, file)| file),
         );

@@ -5,73 +5,62 @@ use std::collections::BTreeMap;
 use super::super::internal;
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
-use crate::databases::manifests::Cluster;
-use crate::databases::manifests::pods::{Pods, add_risks, evictions, labels_of_operator};
-use crate::databases::manifests::repository::{Repository, folder, nearest};
+use crate::databases::manifests::labels::{labels_of_operator, share_namespace};
+use crate::databases::manifests::pods::{Budget, HOST, Pods, REGION, standard};
+use crate::databases::manifests::repository::{Repository, closest};
+use crate::databases::manifests::risks::add_risks;
+use crate::databases::manifests::storage::Storage;
 use crate::databases::manifests::tree::Tree;
+use crate::databases::manifests::{Cluster, fields};
 use crate::model::topology::{Node, Role};
-
-fn is_of_strimzi(object: &Tree) -> bool {
-    object.get("apiVersion").text().starts_with("kafka.strimzi.io")
-}
 
 fn cluster_of(part: &Tree) -> Tree {
     part.at("metadata.labels").get("strimzi.io/cluster")
 }
 
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let all: Vec<&Tree> = repository.objects("Kafka").filter(|it| is_of_strimzi(it)).collect();
-    // A pool or a topic belongs to the nearest clusters with its name, and to one in its own file before any other.
-    let owners = |part: &Tree| {
-        let fits = |place: &usize| {
-            let [own, other] = [part, all[*place]].map(|it| it.at("metadata.namespace"));
-            let is_named = !cluster_of(part).exists()
-                || cluster_of(part).is(all[*place].at("metadata.name").text());
-            is_named && (!own.exists() || !other.exists() || own.is(other.text()))
-        };
-        let mut near = nearest(
-            &part.path,
-            (0..all.len()).filter(fits).map(|place| (place, all[place])),
-            |(_, it)| &it.path,
-        );
-        if near.iter().any(|(_, it)| it.path == part.path) {
-            near.retain(|(_, it)| it.path == part.path);
-        }
-        near.into_iter().map(|(place, _)| place).collect::<Vec<usize>>()
-    };
+    let [all, pools, topics] = ["Kafka", "KafkaNodePool", "KafkaTopic"]
+        .map(|kind| repository.take(kind, &["kafka.strimzi.io"]));
     let (mut parts, mut orphans) = (vec![Vec::new(); all.len()], BTreeMap::<_, Vec<&Tree>>::new());
-    for part in repository
-        .objects("KafkaNodePool")
-        .chain(repository.objects("KafkaTopic"))
-        .filter(|it| is_of_strimzi(it))
-    {
-        let owners = owners(part);
-        repository.mark(part);
-        for place in &owners {
+    for part in pools.into_iter().chain(topics) {
+        let (name, is_pool) = (cluster_of(part), part.get("kind").is("KafkaNodePool"));
+        let fits = |(_, kafka): &(usize, &&Tree)| {
+            (!name.exists() || name.is(kafka.at("metadata.name").text()))
+                && (!is_pool || !repository.is_of_variant(part, kafka))
+                && share_namespace(part, kafka)
+        };
+        let owners = closest(part, all.iter().enumerate().filter(fits), |(_, it)| it);
+        for (place, _) in &owners {
             parts[*place].push(part);
         }
         if owners.is_empty() {
-            orphans
-                .entry((folder(&part.path), cluster_of(part).text().to_owned()))
-                .or_default()
-                .push(part);
+            orphans.entry((name.text().to_owned(), is_pool)).or_default().push(part);
         }
     }
+    let cluster = |name: &str, objects: &[&Tree], mut deployment: Result<Deployment, String>| {
+        if let Ok(deployment) = &mut deployment {
+            deployment
+                .knowledge
+                .unknowns
+                .extend(objects.iter().flat_map(|it| fields::unknowns(it.get("kind").text(), it)));
+        }
+        let mut cluster =
+            Cluster::new(if name.is_empty() { "topics" } else { name }, objects[0], deployment);
+        cluster.add_inputs(objects[1..].iter().copied());
+        cluster
+    };
     let whole = all.iter().zip(parts).map(|(kafka, parts)| {
-        Cluster::new(kafka.at("metadata.name").text(), kafka, deployment(kafka, &parts))
-    });
-    let partial = orphans.into_iter().map(|((_, name), parts)| {
-        Cluster::new(
-            if name.is_empty() { "topics" } else { &name },
-            parts[0],
-            without_cluster(&parts),
+        cluster(
+            kafka.at("metadata.name").text(),
+            &[&[*kafka], &parts[..]].concat(),
+            deployment(kafka, &parts),
         )
     });
-    let why = "this resource Kafka is not Strimzi's, and is not read; expected a deployment as TOML that describes it";
-    let others = repository.objects("Kafka").filter(|it| !is_of_strimzi(it));
-    let others =
-        others.map(|it| Cluster::new(it.at("metadata.name").text(), it, Err(it.wrong(why))));
-    whole.chain(partial).chain(others).collect()
+    whole
+        .chain(
+            orphans.iter().map(|((name, _), parts)| cluster(name, parts, without_cluster(parts))),
+        )
+        .collect()
 }
 
 fn topics(parts: &[&Tree]) -> Vec<Topic> {
@@ -135,13 +124,16 @@ fn pool(
         .map(|name| Node { roles: roles.to_vec(), ..Node::listed(name, count.origin()) })
         .collect();
     let template = spec.at("template.pod").or(shared.at("template.pod"));
-    let mut pods = Pods::new(names, &template, &labels(owners, (name, roles), &template));
+    let mut pods =
+        Pods::new(names, owners[0], &template, &labels(owners, (name, roles), &template));
     let storage = spec.get("storage").or(shared.get("storage"));
     let volumes = storage.get("volumes").or(storage);
-    pods.forgets =
+    let ephemeral =
         volumes.each().iter().map(|volume| volume.get("type")).find(|kind| kind.is("ephemeral"));
-    let budget = shared.at("template.podDisruptionBudget");
-    pods.budget = Some(evictions(&budget, size)?.unwrap_or((1, budget)));
+    pods.storage = ephemeral.map_or(Storage::Persistent, Storage::Ephemeral);
+    // All pools share one budget, and ZooKeeper has another.
+    let budget = if name == "zookeeper" { name } else { "kafka" };
+    pods.budget = Some(Budget::new(budget, &shared.at("template.podDisruptionBudget"), size)?);
     Ok((nodes, pods))
 }
 
@@ -149,6 +141,11 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
     let (kafka, keepers) = (resource.at("spec.kafka"), resource.at("spec.zookeeper"));
     let mut pools = Vec::new();
     for one in parts.iter().filter(|it| it.get("kind").is("KafkaNodePool")) {
+        if pools.iter().any(|(nodes, _): &(Vec<Node>, Pods)| {
+            nodes.iter().any(|it| it.name == format!("{}-0", one.at("metadata.name").text()))
+        }) {
+            return Err(one.wrong("this pool is defined twice; keep each variant in the file or the overlay of its Kafka"));
+        }
         let has = |name: &str| one.at("spec.roles").items().iter().any(|role| role.is(name));
         let roles: Vec<Role> = [("broker", Role::Voter), ("controller", Role::Controller)]
             .iter()
@@ -173,8 +170,10 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
     let nodes: Vec<Node> = pools.iter().flat_map(|(nodes, _)| nodes.clone()).collect();
     let brokers =
         [Broker { settings: kafka.get("config").entries().to_vec(), defaults: Vec::new() }];
-    let mut deployment = Kafka { brokers: &brokers, topics: &topics(parts) }
-        .deployment(nodes, kafka.get("rack").exists())?;
+    let mut deployment = Kafka { brokers: &brokers, topics: &topics(parts) }.deployment(
+        nodes,
+        !["", HOST, REGION].contains(&standard(kafka.at("rack.topologyKey").text())),
+    )?;
     if !deployment.topology.has(Role::Controller) {
         deployment
             .knowledge
@@ -193,6 +192,6 @@ fn deployment(resource: &Tree, parts: &[&Tree]) -> Result<Deployment, String> {
         );
         deployment.knowledge.unknowns.push(Unknown::opaque(assumed, "repeat it in the pool"));
     }
-    add_risks(&mut deployment, &pools.iter().map(|(_, pods)| pods).collect::<Vec<_>>());
+    add_risks(&mut deployment, &pools.into_iter().map(|(_, pods)| pods).collect::<Vec<_>>());
     Ok(deployment)
 }

@@ -8,10 +8,10 @@ use super::super::properties::{
 };
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
-use crate::databases::manifests::Cluster;
 use crate::databases::manifests::repository::{Repository, folder, nearest};
 use crate::databases::manifests::terraform::Resource;
 use crate::databases::manifests::tree::Tree;
+use crate::databases::manifests::{Cluster, fields};
 use crate::model::topology::Node;
 
 /// The module that stands for `aws_msk_cluster` and its configuration.
@@ -100,7 +100,15 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
                     .stated(),
                 );
             }
-            Cluster::new(name, &resource.body, deployment)
+            let mut cluster = Cluster::new(name, &resource.body, deployment);
+            cluster.add_inputs(
+                repository
+                    .resources
+                    .iter()
+                    .filter(|it| it.folder == resource.folder)
+                    .map(|it| &it.body),
+            );
+            cluster
         };
     found.chain(partial).map(cluster).collect()
 }
@@ -197,6 +205,9 @@ fn msk(
     let mut deployment =
         Kafka { brokers: &brokers, topics }.deployment((0..size).map(rack).collect(), true)?;
     deployment.knowledge.manager = Some("MSK".to_owned());
+    if cluster.kind == "aws_msk_cluster" {
+        deployment.knowledge.unknowns.extend(fields::unknowns(&cluster.kind, body));
+    }
     if is_guess {
         deployment.knowledge.unknowns.push(Unknown::opaque(
             "the cluster uses the configuration of the same name",

@@ -10,8 +10,9 @@ use crate::cluster::{Deployment, Unknown};
 use crate::databases::etcd::members_at;
 use crate::databases::manifests::process::{Process, grouped, host};
 use crate::databases::manifests::repository::{Repository, extension, folder, nearest};
+use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
-use crate::databases::manifests::{Cluster, described, yaml};
+use crate::databases::manifests::{Cluster, described, fields, yaml};
 use crate::model::topology::{Node, Origin, Role};
 
 pub(super) const STANDBYS: &str = "synchronous_standby_names";
@@ -22,16 +23,30 @@ fn is_configuration(document: &Tree) -> bool {
             && (document.get("restapi").exists() || document.get("postgresql").exists())
 }
 
+fn is_server(process: &Process) -> bool {
+    let has_variable = process
+        .any_variable(&["PATRONI_NAME", "SPILO_CONFIGURATION", "PATRONI_CONFIGURATION"])
+        .exists();
+    (process.runs(&["patroni", "patroni.py"]) || has_variable || process.image.contains("spilo"))
+        && !process.runs(&["etcd", "haproxy"])
+}
+
+pub(super) fn directories(process: &Process) -> Option<Vec<Directory>> {
+    let in_file = is_server(process)
+        .then(|| configuration(process).unwrap_or_default().at("postgresql.data_dir"))?;
+    let given = process
+        .variable("PATRONI_POSTGRESQL_DATA_DIR")
+        .or(in_file)
+        .or(process.any_variable(&["PGDATA", "PGROOT"]));
+    let default = process.by_image(&[("spilo", "/home/postgres/pgdata/pgroot")]);
+    Some(
+        Directory::new(given, default)
+            .with_log(process.configured("- waldir").or(process.configured("waldir"))),
+    )
+}
+
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
-    let is_server = |it: &&Process| {
-        it.runs(&["patroni", "patroni.py"])
-            || it
-                .any_variable(&["PATRONI_NAME", "SPILO_CONFIGURATION", "PATRONI_CONFIGURATION"])
-                .exists()
-            || it.image.contains("spilo")
-    };
-    let servers =
-        repository.processes.iter().filter(is_server).filter(|it| !it.runs(&["etcd", "haproxy"]));
+    let servers = repository.processes.iter().filter(|it| is_server(it));
     let groups = grouped(servers, |it| {
         it.any_variable(&["PATRONI_SCOPE", "SCOPE"])
             .or(configuration(it).unwrap_or_default().get("scope"))
@@ -99,6 +114,13 @@ fn refuse_standby(configuration: &Tree) -> Result<(), String> {
 
 /// The cluster with the settings in `bootstrap.dcs` of a configuration.
 pub(super) fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<Deployment, String> {
+    // Patroni lowers the number of synchronous standbys to those that it has.
+    let standbys = nodes
+        .iter()
+        .filter(|it| it.has_data())
+        .count()
+        .checked_sub(1)
+        .map_or(usize::MAX, |it| it.max(1));
     let (mut deployment, dynamic) =
         (described("postgresql", nodes), configuration.at("bootstrap.dcs"));
     let (dataset, mode, count) = (
@@ -111,7 +133,7 @@ pub(super) fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<De
         let list = format!(
             "{} {}",
             if mode.is("quorum") { "ANY" } else { "FIRST" },
-            count.count("synchronous_node_count")?.unwrap_or(1)
+            count.count("synchronous_node_count")?.unwrap_or(1).min(standbys)
         );
         dataset.set(STANDBYS, list, count.or(mode.clone()).origin());
         dataset.set(
@@ -126,6 +148,9 @@ pub(super) fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<De
     }
     for name in ["no-failover", "any-standby"] {
         dataset.set_origin(name, Origin::VendorDefault);
+    }
+    if dynamic.get("pause").truth("pause")? == Some(true) {
+        dataset.set("no-failover", "on", dynamic.get("pause").origin());
     }
     super::add_parameters(
         dataset,
@@ -153,15 +178,43 @@ pub(super) fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<De
 /// Whether the tags of a member keep it from being a synchronous standby.
 fn is_never_synchronous(configuration: &Tree) -> bool {
     let tags = configuration.get("tags");
-    tags.get("nosync").truth("nosync") == Ok(Some(true))
+    ["nosync", "nostream"].iter().any(|name| tags.get(name).truth(name) == Ok(Some(true)))
         || tags.get("sync_priority").text().parse().is_ok_and(|it: i64| it <= 0)
+}
+
+/// Adds what the configuration of a member leaves open, if the cluster has the settings of `first`.
+fn add_doubts(deployment: &mut Deployment, own: &Tree, first: &Tree) {
+    let knowledge = &mut deployment.knowledge;
+    knowledge.unknowns.extend(fields::unknowns("Patroni", own));
+    if is_never_synchronous(own) {
+        add_unknown_candidates(knowledge);
+    }
+    // Any member may be the one that bootstraps the cluster, or that leads it.
+    let value = |file: &Tree, path: &str| {
+        file.at(path).or(file.at("bootstrap.dcs").or(first.at("bootstrap.dcs")).at(path))
+    };
+    let parameters = ["postgresql.parameters.synchronous_commit", "postgresql.parameters.fsync"];
+    for path in parameters.into_iter().chain([
+        "synchronous_mode",
+        STRICT,
+        "synchronous_node_count",
+        "pause",
+    ]) {
+        let (mine, theirs) = (value(own, path), value(first, path));
+        if !mine.is(theirs.text()) {
+            let assumed = format!("it is harmless that the members differ in {path}");
+            knowledge
+                .unknowns
+                .push(mine.or(theirs).doubt(assumed, "give all members the same value"));
+        }
+    }
 }
 
 fn member(name: &str, configuration: &Tree, origin: Origin) -> Result<Node, String> {
     refuse_standby(configuration)?;
     let tags = configuration.get("tags");
     let is_passive = tags.get("nofailover").truth("nofailover")? == Some(true)
-        || tags.get("failover_priority").is("0");
+        || tags.get("failover_priority").text().parse().is_ok_and(|it: i64| it <= 0);
     Ok(Node {
         roles: vec![if is_passive { Role::Passive } else { Role::Voter }],
         ..Node::listed(name, origin)
@@ -179,8 +232,8 @@ fn of_files(files: &[&Tree]) -> Result<Deployment, String> {
     let first = files.iter().find(|file| file.at("bootstrap.dcs").exists()).unwrap_or(&files[0]);
     let mut deployment = with_settings(nodes, first)?;
     deployment.knowledge.settled_by(&["replicas"], "add the file of every member");
-    if files.iter().any(|file| is_never_synchronous(file)) {
-        add_unknown_candidates(&mut deployment.knowledge);
+    for file in files {
+        add_doubts(&mut deployment, file, first);
     }
     if !first.get("kubernetes").exists() {
         add_unknown_store(&mut deployment.knowledge);
@@ -193,9 +246,7 @@ fn configuration(process: &Process) -> Result<Tree, String> {
     let texts = [process.any_variable(&["PATRONI_CONFIGURATION", "SPILO_CONFIGURATION"])]
         .into_iter()
         .chain(files.into_iter().cloned());
-    let parsed = texts.flat_map(|text| {
-        yaml::documents(&text.path, &("\n".repeat(text.line.saturating_sub(1)) + text.text()))
-    });
+    let parsed = texts.flat_map(|text| yaml::embedded(&text));
     Ok(parsed.flatten().find(is_configuration).unwrap_or_default())
 }
 
@@ -232,8 +283,8 @@ fn in_containers(repository: &Repository, servers: &[&Process]) -> Cluster {
         let is_in_kubernetes = servers[0].variables.iter().any(|(name, _)| {
             name.starts_with("PATRONI_KUBERNETES") || name == "DCS_ENABLE_KUBERNETES_API"
         }) || first.get("kubernetes").exists();
-        if servers.iter().any(|it| configuration(it).is_ok_and(|own| is_never_synchronous(&own))) {
-            add_unknown_candidates(&mut deployment.knowledge);
+        for server in servers {
+            add_doubts(&mut deployment, &configuration(server)?, &first);
         }
         if stores.is_empty() && !is_in_kubernetes {
             add_unknown_store(&mut deployment.knowledge);

@@ -6,20 +6,10 @@ use serde_json::Value as Json;
 
 use super::super::recognise::{Container, is_about_roles, word};
 use crate::databases::live::System;
+pub(super) use crate::databases::manifests::storage::Lifetime;
 
 #[derive(Debug, Clone)]
 pub(super) struct Pod(pub(super) Json);
-
-/// What the files at a mount point end with, from the shortest life to the longest.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Lifetime {
-    /// The kubelet restarts a container from its image.
-    Container,
-    Pod,
-    /// A new pod only finds them if it happens to start on the same host.
-    Host,
-    Persistent,
-}
 
 /// The item of a list that has this name; null if there is none.
 fn named<'a>(list: &'a Json, name: &str) -> &'a Json {
@@ -112,13 +102,7 @@ impl Pod {
         let Some(mount) = mounts.find(is_there) else { return Lifetime::Container };
         let is = |kind: &str| !named(&spec["volumes"], text(&mount["name"]))[kind].is_null();
         let is_pinned = !spec["nodeSelector"]["kubernetes.io/hostname"].is_null();
-        if is("persistentVolumeClaim") || is("nfs") || is("hostPath") && is_pinned {
-            Lifetime::Persistent
-        } else if is("hostPath") {
-            Lifetime::Host
-        } else {
-            Lifetime::Pod
-        }
+        Lifetime::of_volume(is, is_pinned).unwrap_or(Lifetime::Pod)
     }
 
     /// Its containers, each with the name of the pod. Its owner stands for the service.
