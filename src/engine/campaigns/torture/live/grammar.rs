@@ -196,6 +196,10 @@ impl Stage<'_> {
             && stops_node(first)
             && first.kind.changes_state
         {
+            // If all nodes start, none sends one.
+            if is_alone {
+                return None;
+            }
             second.duration += SECOND * self.slowness / 2;
         }
         // A recovery has phases of all lengths.
