@@ -240,6 +240,20 @@ conda_install() {
     PATH=$prefix/bin:$PATH
 }
 
+# The programs with which `explain --from` renders charts, overlays and Compose projects.
+step_renderers() {
+    if command -v micromamba > /dev/null; then
+        conda_install renderers kubernetes-helm kustomize docker-compose
+        ln -sf "$PWD"/target/ci/renderers/bin/{helm,kustomize,docker-compose} "$bin"
+    else
+        export GOBIN=$PWD/$bin
+        retry go install helm.sh/helm/v3/cmd/helm@v3.19.0
+        retry go install sigs.k8s.io/kustomize/kustomize/v5@v5.7.1
+        retry go install github.com/docker/compose/v2/cmd@v2.40.3
+        mv "$bin/cmd" "$bin/docker-compose"
+    fi
+}
+
 # Tests docs/ci; arguments go to pytest. PyYAML comes with moto.
 run_recipes() {
     QUORATE=$PWD/$quorate "$venv/bin/python" -m pytest -q -p no:cacheprovider --tb=short "$@"

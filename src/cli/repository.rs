@@ -1,6 +1,5 @@
 //! `quorate explain` for all clusters of a repository.
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, bail};

@@ -22,6 +22,7 @@ mod examples;
 mod explain;
 #[cfg(unix)]
 mod fake_redis;
+mod fields;
 #[cfg(unix)]
 #[path = "../common/five_nights.rs"]
 mod five_nights;
@@ -60,6 +61,8 @@ mod recipes;
 mod regressions;
 #[cfg(unix)]
 mod releases;
+#[cfg(unix)]
+mod renderers;
 mod repositories;
 #[path = "../common/runbooks.rs"]
 mod runbooks;

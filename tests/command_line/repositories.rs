@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Shell, project};
 
-fn with_files(files: &[(&str, &str)]) -> Shell {
+pub(crate) fn with_files(files: &[(&str, &str)]) -> Shell {
     let shell = Shell::new();
     for (path, text) in files {
         fs::create_dir_all(shell.path(path).parent().expect("it has a folder"))
@@ -18,7 +18,7 @@ fn with_files(files: &[(&str, &str)]) -> Shell {
 }
 
 /// The open findings that are no advice, as `RULE PATH:LINE`.
-fn open(report: &Value) -> Vec<String> {
+pub(crate) fn open(report: &Value) -> Vec<String> {
     let all = report["findings"]
         .as_array()
         .expect("a list")
@@ -100,9 +100,12 @@ fn against_a_base_only_what_is_worse_fails() {
         let report = shell.quorate("explain --from . --against base --json").json();
         let has = |rule: &str| open(&report).iter().any(|it| it.starts_with(rule));
         assert_eq!(has("failures"), before >= 3 && after < 3, "{before} to {after}: {report:#}");
-        assert!(before != after || open(&report).is_empty(), "{report:#}");
+        assert!(before > after || open(&report).is_empty(), "{report:#}");
+        let tells =
+            |rule: &str| report["findings"].as_array().unwrap().iter().any(|it| it["rule"] == rule);
+        assert_eq!(tells("shrunk"), after < before, "{before} to {after}: {report:#}");
         assert!(
-            before < 2 || after < before + 2 || has("unsafe-change"),
+            before < 2 || after < before + 2 || tells("unsafe-change"),
             "{before} to {after}: {report:#}"
         );
     }
@@ -159,12 +162,26 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
             "objects.tf",
             "resource \"kubernetes_manifest\" \"k\" {\n  manifest = {\n    kind = \"Kafka\"\n  }\n}\n",
         ),
+        ("rook.yaml", "apiVersion: ceph.rook.io/v1\nkind: CephCluster\nmetadata: { name: c }\n"),
+        ("set.json", r#"{"apiVersion": "rabbitmq.com/v1", "kind": "RabbitmqCluster"}"#),
+        ("helmfile.yaml", "releases:\n  - chart: vendor/mongodb\n"),
+        ("chart.tf", "resource \"helm_release\" \"q\" {\n  chart = \"kafka\"\n}\n"),
+        ("cache.tf", "resource \"aws_elasticache_replication_group\" \"c\" {}\n"),
+        ("install.sh", "helm upgrade --install q vendor/kafka --set password=hunter2\n"),
+        ("hosts", "[zookeeper]\nz1 password=hunter2\nz2\n"),
+        ("application.yml", "kafka:\n  acks: 1\n broken: [\n"),
         ("bomb.yaml", &bomb),
         ("deep.yaml", &deep),
     ] {
         let shell = with_files(&[("good/compose.yaml", &etcd(3)), (name, text)]);
         let called = shell.quorate("explain --from . --details").ends(2);
         assert!(called.out.contains(name) && !called.out.contains("hunter2"), "{}", called.out);
+        // It only fails a pull request that touches it, and can be accepted.
+        let base =
+            with_files(&[("good/compose.yaml", &etcd(3)), (name, text), ("web.yaml", "a: 1")]);
+        shell.quorate(&format!("explain --from . --against {}", base.path("").display())).ends(0);
+        shell.quorate("explain --from . --accept-all").ends(0);
+        shell.quorate("explain --from .").ends(0);
     }
     with_files(&[("README.md", "etcd")]).quorate("explain --from .").ends(2);
 }
@@ -305,20 +322,125 @@ fn a_selector_keeps_the_pods_of_an_operator_apart_only_if_it_has_their_labels() 
 }
 
 #[test]
-fn an_overlay_that_changes_a_cluster_is_unknown_through_any_chain_of_bases() {
-    let cluster = fs::read_to_string(project("examples/repository/main/kafka/cluster.yaml"))
-        .expect("it is there");
-    for (key, base) in
-        [("resources", "../base/c.yaml"), ("resources", "../base"), ("bases", "../middle")]
-    {
-        let overlay = format!("{key}: [{base}]\npatches: [{{ path: p.json }}]\n");
-        let middle = ("middle/kustomization.yaml", "resources: [../base]\n");
-        let shell =
-            with_files(&[("base/c.yaml", &cluster), middle, ("top/kustomization.yaml", &overlay)]);
-        assert_eq!(
-            open(&shell.quorate("explain --from . --json").ends(2).json()),
-            ["unread top/kustomization.yaml:1"]
+fn after_accepting_all_only_new_findings_fail_and_sarif_has_no_others() {
+    for (before, after) in (1..=3).flat_map(|before| (1..=3).map(move |after| (before, after))) {
+        let shell = with_files(&[
+            ("kafka.tf", &msk(3, 3, before)),
+            (".quorate-accepted.toml", "# Ours.\n"),
+        ]);
+        shell.quorate("explain --from . --accept-all legacy").ends(0);
+        assert!(
+            fs::read_to_string(shell.path(".quorate-accepted.toml")).unwrap().contains("# Ours.")
         );
+        shell.write("kafka.tf", format!("# Lines move.\n{}", msk(3, 3, after)));
+        let is_new = after != before && after != 2;
+        shell.quorate("explain --from . --sarif q.sarif").ends(is_new.into());
+        let results = shell.json("q.sarif")["runs"][0]["results"].take();
+        assert_eq!(
+            results.as_array().unwrap().iter().any(|it| it["level"] != "note"),
+            is_new,
+            "{results:#}"
+        );
+    }
+    let shell = with_files(&[("compose.yaml", &etcd(1))]);
+    shell.quorate("explain --from .").ends(2);
+    assert!(
+        shell
+            .quorate("explain --from . --accept-all")
+            .ends(0)
+            .out
+            .contains("no cluster was checked")
+    );
+    shell.write("compose.yaml", etcd(2));
+    shell.quorate("explain --from .").ends(1);
+}
+
+#[test]
+fn a_cluster_that_moves_shrinks_or_vanishes_is_reported() {
+    for (members, code, rule) in [(3, 0, "[moved]"), (1, 1, "[shrunk]"), (0, 2, "[vanished]")] {
+        let (three, new) = (etcd(3), etcd(members));
+        let files = [
+            ("base/a/compose.yaml", &*three),
+            ("base/b/compose.yaml", &three),
+            ("a/compose.yaml", &three),
+            ("c/compose.yaml", &new),
+        ];
+        let called = with_files(&files).quorate("explain --from . --against base").ends(code);
+        assert!(called.out.contains(rule), "{}", called.out);
+    }
+}
+
+/// A `StatefulSet` whose pods have machines of their own, with a claim at some paths and an `emptyDir` at others.
+fn with_volumes(container: &Value, mounts: &[(&str, bool)]) -> String {
+    let mut container = container.clone();
+    let mount = |(path, lasts): &(&str, bool)| json!({ "mountPath": path, "name": if *lasts { "a" } else { "b" } });
+    container["volumeMounts"] = mounts.iter().map(mount).collect();
+    let apart = json!({ "requiredDuringSchedulingIgnoredDuringExecution": [{ "topologyKey": "kubernetes.io/hostname", "labelSelector": {} }] });
+    let pod = json!({ "containers": [container], "volumes": [{ "name": "b", "emptyDir": {} }], "affinity": { "podAntiAffinity": apart } });
+    let spec = json!({ "replicas": 3, "template": { "spec": pod }, "volumeClaimTemplates": [{ "metadata": { "name": "a" } }] });
+    format!(
+        "{:#}",
+        json!({ "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": { "name": "s" }, "spec": spec })
+    )
+}
+
+#[test]
+fn a_pod_keeps_its_data_exactly_if_both_the_data_and_the_log_are_in_claims() {
+    let env = |name: &str, value: &str| json!([{ "name": name, "value": value }]);
+    for (container, paths) in [
+        (
+            json!({ "image": "etcd", "args": ["--data-dir=/d/x", "--wal-dir=/w", "--initial-cluster=a=1,b=2,c=3"] }),
+            ["/d", "/w"],
+        ),
+        (
+            json!({ "image": "zookeeper", "env": env("ZOO_SERVERS", "s-0:1:2 s-1:1:2 s-2:1:2") }),
+            ["/data", "/datalog"],
+        ),
+        (
+            json!({ "image": "apache/kafka", "env": env("KAFKA_METADATA_LOG_DIR", "/m") }),
+            ["/tmp/kafka-logs", "/m"],
+        ),
+    ] {
+        for kinds in (0..9).map(|choice| {
+            [choice % 3, choice / 3].map(|kind| [None, Some(false), Some(true)][kind])
+        }) {
+            let own = paths.into_iter().zip(kinds).filter_map(|(path, lasts)| Some((path, lasts?)));
+            let text = with_volumes(&container, &own.chain([("/logs", true)]).collect::<Vec<_>>());
+            let found =
+                open(&with_files(&[("s.yaml", &text)]).quorate("explain --from . --json").json());
+            assert_eq!(
+                found.iter().any(|it| it.starts_with("ephemeral")),
+                kinds != [Some(true); 2],
+                "{text}{found:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_weak_client_counts_in_any_spelling_but_not_in_tests() {
+    let cluster =
+        fs::read_to_string(project("examples/repository/main/kafka/cluster.yaml")).unwrap();
+    for (name, text) in [
+        ("application.yml", "spring.cloud.stream.kafka.binder: { requiredAcks: 1 }\n"),
+        (
+            "application.yml",
+            "version: @project.version@\nspring.kafka.producer.acks: 1\nlist: [\n  a\n]\n",
+        ),
+        (
+            "map.yaml",
+            "apiVersion: v1\nkind: ConfigMap\ndata:\n  application.properties: |\n    spring.kafka.producer.acks=1\n",
+        ),
+        (
+            "compose.yaml",
+            "services:\n  app: { image: app, command: java -Dspring.kafka.producer.acks=1 }\n",
+        ),
+    ] {
+        for (folder, code) in [("src/main", 1), ("src/test", 0)] {
+            with_files(&[("kafka.yaml", &cluster), (&format!("{folder}/{name}"), text)])
+                .quorate("explain --from .")
+                .ends(code);
+        }
     }
 }
 

@@ -23,9 +23,8 @@ fn is_server(process: &Process) -> bool {
 }
 
 fn directories(process: &Process) -> Option<Vec<Directory>> {
-    // The default is in the working directory, which is the root in etcd's own images.
-    let usual = if process.working_directory.is_empty() { "/default.etcd" } else { "default.etcd" };
-    let default = process.by_image(&[("bitnami", "/bitnami/etcd/data"), ("etcd", usual)]);
+    // The default is in the working directory, which differs between the releases of etcd's own image.
+    let default = if process.is_of_bitnami() { "/bitnami/etcd/data" } else { "default.etcd" };
     is_server(process).then(|| {
         Directory::new(setting(process, "data-dir"), default).with_log(setting(process, "wal-dir"))
     })

@@ -43,7 +43,11 @@ fn directories(process: &Process) -> Option<Vec<Directory>> {
         Directory::new(data, "/bitnami/zookeeper/data").with_log(log)
     } else if process.has_image(&["zookeeper"]) {
         vec![Directory::new(data, "/data"), Directory::new(log, "/datalog")]
-    } else if process.has_image(&["cp-zookeeper", "kubernetes-zookeeper", "k8szk"]) {
+    } else if process.has_image(&["cp-zookeeper"]) {
+        ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"]
+            .map(|fixed| Directory::new(Tree::default(), fixed))
+            .into()
+    } else if process.has_image(&["kubernetes-zookeeper", "k8szk"]) {
         vec![
             Directory::new(data, "/var/lib/zookeeper/data"),
             Directory::new(log, "/var/lib/zookeeper/log"),

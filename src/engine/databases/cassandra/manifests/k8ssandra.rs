@@ -97,8 +97,13 @@ fn of_centre(centre: &Tree, shared: &Tree, pods: &mut Vec<Pods>) -> Result<Vec<N
         own.pin(ZONE, &rack.get("zone"));
         // A rack only fails by itself if its pods are tied to some machines.
         are_tied &= own.is_pinned();
-        for selector in ["nodeAffinityLabels", "nodeSelector"] {
-            own.add_node_selector(&spec.get(selector));
+        own.add_default_selector(&spec.get("nodeAffinityLabels"));
+        own.add_node_selector(&spec.get("nodeSelector"));
+        let (affinity, labels) =
+            (rack.at("affinity.nodeAffinity"), rack.get("nodeAffinityLabels").or(rack.get("zone")));
+        if affinity.exists() && labels.or(spec.get("nodeAffinityLabels")).exists() {
+            let remedy = "the operator lets a machine match either the affinity or the labels, so use only one of the two";
+            own.unknowns.push(affinity.doubt("the rack stays on its machines", remedy));
         }
         if sharing.truth("softPodAntiAffinity")? != Some(true) {
             own.keep_apart(&Tree::default(), true);

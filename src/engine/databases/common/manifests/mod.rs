@@ -135,7 +135,7 @@ pub struct Cluster {
     pub(crate) is_single: bool,
     /// If it cannot be read, the risks of its pods that no setting of a database could remove.
     pub(crate) risks: Vec<Risk>,
-    place: Tree,
+    pub(crate) place: Tree,
     /// A hash of what defines it, which tells whether a pull request touches it.
     pub(crate) digest: u64,
 }

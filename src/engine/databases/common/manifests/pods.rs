@@ -7,7 +7,7 @@ use super::labels::{selects, share_namespace};
 use super::repository::{Repository, closest};
 use super::storage::Storage;
 use super::tree::Tree;
-use crate::cluster::Unknown;
+use crate::cluster::{Risk, RiskKind, Unknown};
 
 pub(crate) const HOST: &str = "kubernetes.io/hostname";
 pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
@@ -35,7 +35,7 @@ pub(crate) struct Pods {
     /// Where rules for their placement are, or would be.
     pub(crate) place: Tree,
     pub(super) labels: Tree,
-    namespace: Tree,
+    pub(super) namespace: Tree,
     pub(super) rules: Vec<Rule>,
     /// By a label of machines, the only values that their machines may have, and the line that says so.
     pub(super) pins: BTreeMap<String, (BTreeSet<String>, Tree)>,
@@ -146,6 +146,23 @@ impl Pods {
                 pods.rules.push(rule);
             }
         }
+        // A machine has each of its ports once.
+        let is_of_host = |port: &Tree| {
+            port.get("hostPort").text().parse().is_ok_and(|it: u16| it > 0)
+                || spec.get("hostNetwork").is("true")
+        };
+        if spec
+            .get("containers")
+            .items()
+            .iter()
+            .any(|it| it.get("ports").items().iter().any(is_of_host))
+        {
+            pods.rules.push(Rule::new(
+                spec.with_text(HOST),
+                Some(labels.get("").with_entry("matchLabels", labels.clone())),
+                true,
+            ));
+        }
         pods.pin(HOST, &spec.get("nodeName"));
         pods.add_node_selector(&spec.get("nodeSelector"));
         pods.add_node_affinity(&spec.at("affinity.nodeAffinity"));
@@ -198,6 +215,13 @@ impl Pods {
         }
     }
 
+    /// The same for each label in a mapping that is not pinned yet.
+    pub(crate) fn add_default_selector(&mut self, selector: &Tree) {
+        let own = std::mem::take(&mut self.pins);
+        self.add_node_selector(selector);
+        self.pins.extend(own);
+    }
+
     pub(crate) fn add_node_selector(&mut self, selector: &Tree) {
         for (key, value) in selector.entries() {
             self.pin(key, value);
@@ -206,6 +230,18 @@ impl Pods {
 
     /// A machine needs to match only one term, so a label only counts if every term lists its values.
     pub(crate) fn add_node_affinity(&mut self, affinity: &Tree) {
+        let excludes =
+            |it: &&Tree| it.get("operator").is("NotIn") && standard(it.get("key").text()) == ZONE;
+        for rule in
+            affinity.get(REQUIRED).descendants().iter().flat_map(|it| it.1.items()).filter(excludes)
+        {
+            let risk =
+                Risk { kind: RiskKind::OneZone, nodes: self.names.clone(), origin: rule.origin() };
+            self.unknowns.push(
+                rule.doubt("enough zones are left for the pods", "list their zones with In")
+                    .risking(vec![risk]),
+            );
+        }
         let lists = |term: &Tree| -> BTreeMap<String, Tree> {
             let all = [term.get("matchExpressions"), term.get("matchFields")];
             let all = all.iter().flat_map(Tree::items).filter(|it| it.get("operator").is("In"));

@@ -71,7 +71,9 @@ pub(crate) enum Storage {
 }
 
 /// The `VOLUME`s of the usual images. Most runtimes give a container a new one, unless the pod mounts exactly that path.
-const IMAGE_VOLUMES: [(&str, &str); 6] = [
+const IMAGE_VOLUMES: [(&str, &str); 8] = [
+    ("mongo", "/data/configdb"),
+    ("kafka", "/var/lib/kafka/data"),
     ("mongo", "/data/db"),
     ("cassandra", "/var/lib/cassandra"),
     ("cp-kafka", "/var/lib/kafka/data"),

@@ -99,7 +99,7 @@ pub(super) fn directories(process: &Process) -> Option<Vec<Directory>> {
     let default = process.by_image(&[
         ("bitnami", "/bitnami/kafka/data"),
         ("confluentinc/", "/var/lib/kafka/data"),
-        ("wurstmeister/", "/kafka/kafka-logs"),
+        ("wurstmeister/", "/kafka/kafka-logs-HOSTNAME"),
         ("apache/", "/tmp/kafka-logs"),
     ]);
     let logs =

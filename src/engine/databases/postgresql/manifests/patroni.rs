@@ -34,11 +34,9 @@ fn is_server(process: &Process) -> bool {
 pub(super) fn directories(process: &Process) -> Option<Vec<Directory>> {
     let in_file = is_server(process)
         .then(|| configuration(process).unwrap_or_default().at("postgresql.data_dir"))?;
-    let given = process
-        .variable("PATRONI_POSTGRESQL_DATA_DIR")
-        .or(in_file)
-        .or(process.any_variable(&["PGDATA", "PGROOT"]));
-    let default = process.by_image(&[("spilo", "/home/postgres/pgdata/pgroot")]);
+    let given =
+        process.variable("PATRONI_POSTGRESQL_DATA_DIR").or(in_file).or(process.variable("PGDATA"));
+    let default = process.by_image(&[("spilo", "/home/postgres/pgdata/pgroot/data")]);
     Some(
         Directory::new(given, default)
             .with_log(process.configured("- waldir").or(process.configured("waldir"))),
@@ -141,6 +139,12 @@ pub(super) fn with_settings(nodes: Vec<Node>, configuration: &Tree) -> Result<De
             if is_strict { STRICT } else { LENIENT },
             dynamic.get(STRICT).or(mode).origin(),
         );
+    } else if let Some(own) = [configuration, &dynamic]
+        .iter()
+        .map(|it| it.at("postgresql.parameters").get(STANDBYS))
+        .find(|it| !it.is_empty())
+    {
+        return Err(own.wrong("Patroni may promote a standby that this list has not waited for; use synchronous_mode instead"));
     } else {
         for name in [STANDBYS, SETTING] {
             dataset.set_origin(name, mode.origin());
