@@ -183,11 +183,14 @@ impl Reported {
     /// The reports of the findings in real nodes: those in the archive, if it has them.
     fn reports(&self) -> String {
         let saved = self.concluded.saved();
+        let mut filed = Vec::new();
         let line = |(id, run): (String, &Path)| {
             let places = [self.findings.join(&id), run.to_owned()];
             let dir = places.iter().find(|dir| dir.join("report.html").is_file())?;
             let mut lines = format!("report       {}\n", dir.join("report.html").display());
-            if dir.join(live::ISSUE).is_file() {
+            // One text has all findings of its run.
+            if dir.join(live::ISSUE).is_file() && !filed.contains(&run.to_owned()) {
+                filed.push(run.to_owned());
                 lines += &format!("to file      {}\n", dir.join(live::ISSUE).display());
             }
             if let Some(repeats) =

@@ -69,7 +69,7 @@ fn name(workload: &RunSpec, node: NodeId) -> &str {
 
 fn diverged(
     workload: &RunSpec,
-    Divergence { nodes, position, differences, others }: &Divergence,
+    divergence @ Divergence { nodes, position, differences, others }: &Divergence,
 ) -> Corruption {
     let [one, other] = nodes.map(|node| name(workload, node));
     let mut story = vec![format!(
@@ -77,8 +77,9 @@ fn diverged(
          same data. They have {}.",
         counted(differences.len() as u64, "difference")
     )];
-    for (place, (what, values)) in differences.iter().enumerate().take(SHOWN_MAX) {
-        let [here, there] = values.each_ref().map(|value| value.as_deref().unwrap_or("nothing"));
+    for (place, what) in divergence.by_rarity().into_iter().take(SHOWN_MAX) {
+        let [here, there] =
+            differences[what].each_ref().map(|value| value.as_deref().unwrap_or("nothing"));
         let mut line = format!("For {what}, {one} has {here}, and {other} has {there}.");
         for (node, values) in others {
             line += &format!(

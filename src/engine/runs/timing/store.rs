@@ -134,6 +134,21 @@ impl Divergence {
         Some(value.as_deref().unwrap_or("nothing"))
     }
 
+    /// The indices and names of the differences, those of the rarest kind first. One lost write may shift the versions of all later ones.
+    pub(crate) fn by_rarity(&self) -> Vec<(usize, &String)> {
+        let kind = |name: &String| -> Vec<bool> {
+            let [one, other] =
+                self.differences[name].each_ref().map(|it| it.iter().flat_map(|it| it.split(' ')));
+            one.zip(other).map(|(one, other)| one == other).collect()
+        };
+        let mut counts = BTreeMap::<Vec<bool>, usize>::new();
+        self.differences.keys().for_each(|name| *counts.entry(kind(name)).or_default() += 1);
+        let mut all: Vec<_> =
+            self.differences.keys().enumerate().map(|it| (counts[&kind(it.1)], it)).collect();
+        all.sort_unstable();
+        all.into_iter().map(|(_, it)| it).collect()
+    }
+
     /// Whether the same nodes differ in the same names. Their position may move on without any write.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         self.nodes == other.nodes && self.differences.keys().eq(other.differences.keys())
@@ -219,4 +234,27 @@ pub(crate) struct Absence {
     pub(crate) is_disputed: bool,
     /// The time since the last fault was healed.
     pub(crate) waited: Nanos,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lost_write_comes_before_the_versions_that_it_has_shifted() {
+        for lost in 0..9 {
+            let values = |key: usize| {
+                [(key + 1, 5), (key, 5 - usize::from(key == lost))]
+                    .map(|it| Some(format!("revision {} after {} puts", it.0, it.1)))
+            };
+            let differences = (0..9).map(|key| (key.to_string(), values(key))).collect();
+            let divergence = Divergence {
+                nodes: [0, 1],
+                position: String::new(),
+                differences,
+                others: Vec::new(),
+            };
+            assert_eq!(divergence.by_rarity()[0], (lost, &lost.to_string()));
+        }
+    }
 }

@@ -44,12 +44,10 @@ pub(super) fn fill(
     servers: &mut dyn Servers,
 ) -> Result<()> {
     let Some(real) = workload.real() else { return Ok(()) };
-    let (fates, timeline) = (
-        affected.fates(lines(&dir.file("history.jsonl"))),
-        Timeline::read(lines(&dir.file(MERGED_LOG))),
-    );
+    let fates = affected.fates(lines(&dir.file("history.jsonl")));
     let findings = run.row.failures(workload);
     let first_write = fates.first().and_then(|fate| Some(fate.write.as_ref()?.time));
+    let timeline = Timeline::read(lines(&dir.file(MERGED_LOG)), first_write);
     let moment = first_write.or(findings.contains(&NODE_FAILURE).then_some(timeline.end));
     save_schedules(dir, (workload, seed), &recorded(&workload.nemesis, faults), moment)?;
 
@@ -131,7 +129,11 @@ pub(in crate::campaigns) fn add_reproduction(
 ) -> Result<()> {
     let Ok(text) = fs::read_to_string(dir.join(ISSUE)) else { return Ok(()) };
     replace(&dir.join(REPRODUCTION), |out| out.write_all(workload.as_bytes()))?;
-    let text =
-        issue::with_reproduction(&text, &super::read_workload(&dir.join(REPRODUCTION))?, repeats);
+    let text = issue::with_reproduction(
+        &text,
+        &super::read_workload(&dir.join(REPRODUCTION))?,
+        repeats,
+        dir.join(SUSPECTS).exists(),
+    );
     replace(&dir.join(ISSUE), |out| out.write_all(text.as_bytes()))
 }

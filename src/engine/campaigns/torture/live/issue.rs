@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use super::Repeats;
 use super::affected::Fate;
-use super::folder::REPRODUCTION;
+use super::folder::{REPRODUCTION, SUSPECTS};
 use super::timeline::Timeline;
 use crate::databases::live::RealCluster;
 use crate::model::nemesis::{
@@ -14,6 +14,7 @@ use crate::runs::timing::ReplicaComparison;
 use crate::runs::verdict::Tested;
 use crate::support::escape::{markdown, markdown_block, markdown_code_cell};
 use crate::support::time::{Nanos, SECOND, show_duration};
+use crate::support::version;
 use crate::support::wording::{capitalised, counted};
 use crate::workloads::{Expectation, RunSpec};
 use crate::worlds::servers::Setup;
@@ -28,7 +29,7 @@ const LAST_SECTION: &str = "\n## How to reproduce\n";
 const MEANINGS: [(&FaultKind, &str); 9] = [
     (
         &FaultKind::CRASH,
-        "is SIGKILL. With a power failure, the file system also drops what was not synced. With `when_log` or `when_file`, the kill is only armed, and waits for that line or file. A further event says if it struck",
+        "is SIGKILL. With a power failure, the server's own ext4 file system is also shut down, and drops what was not synced. With `when_log` or `when_file`, the kill is only armed, and waits for that line or file. A further event says if it struck",
     ),
     (&FaultKind::PAUSE, "is SIGSTOP, until SIGCONT"),
     (&FaultKind::PARTITION, "drops packets between servers. Clients still reach every server"),
@@ -40,7 +41,10 @@ const MEANINGS: [(&FaultKind, &str); 9] = [
         &FaultKind::WIPE,
         "is SIGKILL, followed by a start with an empty directory. If the system needs that, the member is first removed and added again",
     ),
-    (&FaultKind::ROLLING_RESTART, "is an orderly shutdown by a signal"),
+    (
+        &FaultKind::ROLLING_RESTART,
+        "is an orderly shutdown by a signal. A server that has only just started may end at once",
+    ),
     (&FaultKind::SLOW_DISKS, "delays each sync by `factor` milliseconds"),
     (&FaultKind::SLOW_LINKS, "delays the packets between servers"),
     (
@@ -116,7 +120,7 @@ impl Display for Issue<'_> {
         if !warnings.is_empty() {
             write!(
                 f,
-                "## Errors and rare warnings\n\nEach is the first line of its kind. Some may only tell of a fault.\n\n{}",
+                "## Errors and rare warnings\n\nOf each kind, this is the line nearest to the first affected write, or else to the end. Some may only tell of a fault.\n\n{}",
                 markdown_block(&warnings.join("\n"))
             )?;
         }
@@ -145,8 +149,18 @@ impl Issue<'_> {
             "## Affected writes\n\nThis concerns the writes to {}, which were acknowledged {when}.",
             counted(times.len() as u64, "key")
         )?;
+        let name = |key: u64| format!("{}{key}", self.real.system.internals.key_prefix);
+        let unusual = match &self.replicas {
+            ReplicaComparison::Diverged(replicas) => replicas.by_rarity(),
+            _ => Vec::new(),
+        };
+        let is_shown = |(place, fate): &(usize, &Fate)| {
+            *place < KEYS_MAX || unusual.iter().take(3).any(|it| *it.1 == name(fate.key))
+        };
         if times.len() > KEYS_MAX {
-            writeln!(f, "The table has the first {KEYS_MAX}.")?;
+            let more =
+                if unusual.is_empty() { "" } else { ", and those that differ in the rarest way" };
+            writeln!(f, "The table has the first {KEYS_MAX}{more}.")?;
         }
         let reads: Vec<String> = names.iter().map(|name| markdown(name)).collect();
         writeln!(
@@ -156,9 +170,11 @@ impl Issue<'_> {
             reads.join(" | "),
             "|---".repeat(5 + names.len())
         )?;
-        for Fate { key, write, last_reads, .. } in self.fates.iter().take(KEYS_MAX) {
+        for (_, Fate { key, write, last_reads, .. }) in
+            self.fates.iter().enumerate().filter(is_shown)
+        {
             let Some(write) = write else { continue };
-            let key = format!("{}{key}", self.real.system.internals.key_prefix);
+            let key = name(*key);
             let own = [
                 key.clone(),
                 write.content(),
@@ -212,7 +228,7 @@ impl Issue<'_> {
         let shown = &rows[from..rows.len().min(from + EVENTS_MAX)];
         writeln!(
             f,
-            "## Faults\n\nThese are {} of {}. A new leader may be noticed late, and a paused or isolated one still counts.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
+            "## Faults\n\nThese are {} of {}. A fault is listed once it is complete, and maintenance once its end is noticed, so the servers' own logs have more exact times. A new leader may be noticed late, and a paused or isolated one still counts.\n\n| time | UTC | event |\n|---|---|---|\n{}\n",
             shown.len(),
             counted(rows.len() as u64, "event"),
             shown.join("\n")
@@ -344,11 +360,15 @@ pub(super) fn with_reproduction(
     issue: &str,
     workload: &RunSpec,
     repeats: Option<Repeats>,
+    has_suspects: bool,
 ) -> String {
     let mut text = issue.rsplit_once(LAST_SECTION).map_or(issue, |(before, _)| before).to_owned()
         + LAST_SECTION
         + "\n";
-    text += "This was found with Quorate, a test harness that starts the servers, injects faults, and checks what clients saw.\n\n";
+    text += &format!(
+        "This was found with Quorate {}, a test harness that starts the servers, injects faults, and checks what clients saw.\n\n",
+        version::full()
+    );
     let release = workload.real().and_then(|real| real.spec.programs.release.as_ref());
     let install =
         release.map(|release| format!("quorate systems install {release}\n")).unwrap_or_default();
@@ -359,10 +379,16 @@ pub(super) fn with_reproduction(
     text += &match repeats {
         Some(repeats) => capitalised(&format!("{repeats}.\n")),
         None => {
-            "It has not been repeated yet, so it is not known how often the finding comes back.\n"
+            "The campaign that found it has not repeated it, so it is not known how often it comes back.\n"
                 .to_owned()
         }
     };
+    text += "Timing varies, so a run may pass. Repeat it several times.\n";
+    if has_suspects {
+        text += &format!(
+            "`{SUSPECTS}` is another workload to try: it has only the faults around the marked event.\n"
+        );
+    }
     let steps: Vec<String> = sequences(&workload.nemesis)
         .map(|steps| steps.iter().map(in_words).collect::<Vec<_>>().join("; "))
         .collect();
@@ -371,7 +397,7 @@ pub(super) fn with_reproduction(
     }
     if (1..=STEPS_MAX).contains(&steps.len()) {
         text += &format!(
-            "For {}, it repeats these faults under load:\n\n- {}\n",
+            "For {}, `{REPRODUCTION}` repeats these faults under load:\n\n- {}\n",
             show_duration(workload.clients.time_limit),
             steps.join("\n- ")
         );

@@ -11,6 +11,8 @@ use crate::worlds::live::{LEADER, LogLine, NEMESIS};
 const LEVELS: [&[&str]; 2] =
     [&["err", "error", "fatal", "ftl", "panic"], &["warn", "warning", "wrn"]];
 const WARNINGS_MAX: usize = 12;
+/// A warning that is more frequent usually only tells of the faults.
+const RARE_MAX: u64 = 2;
 const LINE_MAX: usize = 300;
 
 #[derive(Debug, Default)]
@@ -18,14 +20,16 @@ pub(super) struct Timeline {
     /// Faults and new leaders, each with its time in the run and on the clock.
     pub(super) events: Vec<(Nanos, String, String)>,
     leaders: Vec<(Nanos, String)>,
-    /// By template: its level, the number of its lines, and the first of them with its time.
+    /// By template: its level, the number of its lines, and the nearest of them with its time.
     warnings: BTreeMap<String, (usize, u64, Nanos, String)>,
+    /// The time from which lines are near or far.
+    moment: Nanos,
     pub(super) end: Nanos,
 }
 
 impl Timeline {
-    pub(super) fn read(lines: impl Iterator<Item = String>) -> Self {
-        let mut all = Self::default();
+    pub(super) fn read(lines: impl Iterator<Item = String>, moment: Option<Nanos>) -> Self {
+        let mut all = Self { moment: moment.unwrap_or(Nanos::MAX), ..Self::default() };
         for line in lines {
             let Some(LogLine { at: Some(at), source, text }) = LogLine::parse(&line) else {
                 continue;
@@ -54,19 +58,21 @@ impl Timeline {
             LEVELS.iter().position(|marks| marks.contains(&&*word.to_ascii_lowercase()))
         };
         if let Some(level) = words.iter().take(8).find_map(level_of) {
-            self.warnings
-                .entry(words.join(" "))
-                .or_insert_with(|| {
-                    (level, 0, at, format!("{source} {}", without_middle(text, LINE_MAX)))
-                })
-                .1 += 1;
+            let (_, count, nearest, line) =
+                self.warnings.entry(words.join(" ")).or_insert((level, 0, at, String::new()));
+            *count += 1;
+            if at.abs_diff(self.moment) <= nearest.abs_diff(self.moment) {
+                (*nearest, *line) = (at, format!("{source} {}", without_middle(text, LINE_MAX)));
+            }
         }
     }
 
-    /// The first line of each kind of error, and of the rarest warnings. The frequent ones only tell of the faults.
+    /// One line of each kind of error, then of rare warnings, and then of the nearest others.
     pub(super) fn warnings(&self) -> Vec<(Nanos, &str)> {
         let mut all: Vec<_> = self.warnings.values().collect();
-        all.sort_unstable();
+        all.sort_unstable_by_key(|(level, count, at, _)| {
+            (*level, *count > RARE_MAX, at.abs_diff(self.moment))
+        });
         let mut chosen: Vec<_> =
             all.into_iter().take(WARNINGS_MAX).map(|(.., at, line)| (*at, line.as_str())).collect();
         chosen.sort_unstable();

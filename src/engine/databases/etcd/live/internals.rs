@@ -235,7 +235,7 @@ async fn replica(cluster: &Cluster, node: NodeId) -> Result<Replica, String> {
         let key = BASE64.decode(text(&entry["key"])).map_err(|error| error.to_string())?;
         let [revision, version] = ["mod_revision", "version"].map(|field| text(&entry[field]));
         let key = format!("the key {}", String::from_utf8_lossy(&key));
-        contents.insert(key, format!("version {version} at revision {revision}"));
+        contents.insert(key, format!("put number {version} at revision {revision}"));
     }
     Ok(Replica { position: format!("the applied index {before}"), contents })
 }
