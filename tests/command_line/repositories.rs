@@ -170,6 +170,17 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
         ("install.sh", "helm upgrade --install q vendor/kafka --set password=hunter2\n"),
         ("hosts", "[zookeeper]\nz1 password=hunter2\nz2\n"),
         ("application.yml", "kafka:\n  acks: 1\n broken: [\n"),
+        (
+            "shell.yaml",
+            &etcd(3).replace(
+                "command: etcd --name e1 --initial-cluster",
+                "command: [sh, -c, etcd, --name=e1] #",
+            ),
+        ),
+        (
+            "sed.yaml",
+            "services:\n  k:\n    image: apache/kafka\n    scale: 3\n    command: sed -i /min.insync.replicas/d p; kafka-server-start.sh p\n",
+        ),
         ("bomb.yaml", &bomb),
         ("deep.yaml", &deep),
     ] {

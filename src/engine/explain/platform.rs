@@ -37,7 +37,7 @@ impl Exposure {
 
     /// The name of its rule in a report, and the change that ends it.
     pub(super) fn rule_and_fix(&self) -> (&'static str, String) {
-        const APART: &str = "podAntiAffinity with requiredDuringSchedulingIgnoredDuringExecution and topologyKey kubernetes.io/hostname";
+        const APART: &str = "podAntiAffinity with requiredDuringSchedulingIgnoredDuringExecution, topologyKey kubernetes.io/hostname and a labelSelector that matches the pods";
         let most = self.spare.max(1);
         match self.risk.kind {
             RiskKind::OneMachine => ("one-machine", format!("add a {APART}, and let the pods use enough machines")),

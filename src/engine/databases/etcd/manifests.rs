@@ -64,7 +64,7 @@ fn members(process: &Process) -> Vec<String> {
     let mut names: Vec<String> = names.collect();
     names.sort();
     names.dedup();
-    names.retain(|_| !list.text().starts_with('$'));
+    names.retain(|_| !list.text().starts_with('$') || list.text().matches("=http").count() > 1);
     names
 }
 
@@ -93,9 +93,19 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
     let is_made = list.exists()
         || setting(first, "discovery").exists()
         || setting(first, "discovery-srv").exists();
-    if nodes.len() > 1 && !is_made && first.has_usual_command() {
+    let may_make = |text: &Tree| {
+        text.is_unknown()
+            || text.text().to_ascii_lowercase().replace('_', "-").contains("initial-cluster")
+    };
+    let is_scripted = first
+        .scripts
+        .iter()
+        .flat_map(Tree::each)
+        .chain(first.files.iter().map(|it| &it.1))
+        .any(may_make);
+    if nodes.len() > 1 && !is_made && !is_scripted {
         return Err(first.place.wrong(
-            "these servers list no members, so each runs alone; expected --initial-cluster",
+            "these servers list no members, so each may run alone; expected --initial-cluster",
         ));
     }
     // Bitnami's image adds a member that the list lacks. With others, it cannot join.

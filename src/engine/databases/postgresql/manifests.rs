@@ -127,6 +127,7 @@ fn cloud_native(repository: &Repository, resource: &Tree) -> Result<Deployment, 
     let apart = "set spec.affinity.enablePodAntiAffinity to true and podAntiAffinityType to required, and let the pods use enough machines";
     deployment.knowledge.fixes.extend([
         ("durability", "set spec.postgresql.synchronous to method any, number 1 and dataDurability required, with 3 instances or more"),
+        ("failures", "run more instances: the primary, its synchronous standbys, and one more for each failure"),
         ("one-machine", apart),
         ("preferred-affinity", apart),
         ("no-budget", "set spec.enablePDB to true"),

@@ -54,7 +54,12 @@ impl Judged {
 
     fn add_unread(&mut self, why: &str) {
         let (origin, why) = split_place(why).unwrap_or((Origin::Assumed, why));
-        self.add((Level::Unknown, "unread"), &origin, why.to_owned(), String::new());
+        let fix = if why.contains("; ") {
+            ""
+        } else {
+            "add what is missing to the directory, or accept this finding"
+        };
+        self.add((Level::Unknown, "unread"), &origin, why.to_owned(), fix.to_owned());
     }
 }
 

@@ -59,8 +59,9 @@ pub(super) fn processes(
             scope: format!("{} {}", document.path, document.scope()),
             ..Process::default()
         };
-        process.problem =
-            Reader { repository, document, variables }.fill(&mut process, service).err();
+        if let Err(why) = (Reader { repository, document, variables }).fill(&mut process, service) {
+            process.problem = Some(why);
+        }
         process
     };
     services(document)
@@ -125,7 +126,7 @@ impl Reader<'_> {
                 None if entry.get("required").is("false") => {}
                 None => {
                     missing = Some(entry.wrong(format!(
-                        "{} gets variables from a file that is not here",
+                        "{} gets variables from a file that is not here; add this env_file",
                         process.name
                     )));
                 }

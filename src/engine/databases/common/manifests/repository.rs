@@ -252,7 +252,12 @@ impl Repository {
         found.retain(|(name, value)| {
             !name.starts_with("%test") && super::all().any(|it| (it.is_of_client)(name, value))
         });
-        all.used.get_mut().extend(consumed);
+        let deployers = all
+            .objects
+            .values()
+            .flatten()
+            .filter_map(|it| Some(it.deployer.as_ref()?.path.clone()));
+        all.used.get_mut().extend(consumed.into_iter().chain(deployers));
         all.add_modules();
         Self { documents, processes, settings: found, unread, ..all }
     }

@@ -293,7 +293,7 @@ pub(crate) fn add_risks(deployment: &mut Deployment, all: &[Pods]) {
         match &pods.storage {
             Storage::Persistent => {}
             Storage::Ephemeral(place) => {
-                knowledge.risks.push(risk(RiskKind::Ephemeral, &pods.names, place))
+                knowledge.risks.push(risk(RiskKind::Ephemeral, &pods.names, place));
             }
             Storage::Unknown(place, remedy) => knowledge.unknowns.push(
                 place.doubt("the data outlives its pod", remedy).risking(vec![risk(

@@ -52,8 +52,63 @@ fn last_command(script: &Tree) -> Vec<Tree> {
 }
 
 impl Process {
+    /// The first option that follows `sh -c SCRIPT`, unless the script passes its arguments on.
+    fn lost_option(&self) -> Option<&Tree> {
+        let parts: Vec<&Tree> = self.scripts.iter().take(2).flat_map(Tree::items).collect();
+        let is_flag = |it: &&&Tree| it.text().starts_with('-');
+        let (shell, rest) = parts.split_first()?;
+        let (flags, rest) = rest.split_at(rest.iter().take_while(is_flag).count());
+        let passes_on = ["$@", "${@", "$*", "$0", "$1"]
+            .iter()
+            .any(|it| rest.first().is_some_and(|script| script.text().contains(it)));
+        let is_lost = ["sh", "bash"].contains(&file_name(shell.text()))
+            && flags.iter().any(|it| it.text().contains('c'))
+            && !passes_on;
+        rest.iter().filter(|_| is_lost).find(|it| it.text().starts_with("--")).copied()
+    }
+
+    /// A line of its scripts that may change a setting in a way that is not followed.
+    pub(crate) fn scripted(&self, setting: &str) -> Option<Tree> {
+        let has = |it: &Tree| {
+            it.text().to_ascii_lowercase().replace('\\', "").replace('_', ".").contains(setting)
+        };
+        let is_run = |(path, _): &&(String, Tree)| {
+            extension(path) == "sh"
+                && self
+                    .scripts
+                    .iter()
+                    .flat_map(words)
+                    .any(|it| it.text().ends_with(file_name(path)))
+        };
+        let is_read = |line: &Tree| {
+            self.files
+                .iter()
+                .any(|it| extension(&it.0) != "sh" && it.1.text().contains(line.text()))
+                || self.words.iter().any(has)
+        };
+        let of_files = self
+            .files
+            .iter()
+            .filter(is_run)
+            .flat_map(|it| it.1.lines())
+            .filter(has)
+            .filter(|it| !is_read(it));
+        let edits = self
+            .scripts
+            .iter()
+            .flat_map(Tree::each)
+            .flat_map(Tree::lines)
+            .filter(|it| has(it) && it.text().contains("sed "));
+        of_files.chain(edits).find(|it| !it.text().contains("--config"))
+    }
+
     /// Adds what the scripts in its command do.
     pub(super) fn follow_scripts(&mut self) {
+        if let Some(option) = self.lost_option() {
+            self.problem = Some(option.wrong(
+                "the shell does not pass this option on to the server; move it into the script",
+            ));
+        }
         let is_run =
             |(path, _): &&(String, Tree)| extension(path) == "sh" && self.runs(&[file_name(path)]);
         let scripts: Vec<Tree> = self

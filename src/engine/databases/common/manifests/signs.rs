@@ -20,6 +20,22 @@ const AUXILIARY: &str = "Backup Backups Restore Schedule User Role Rolebinding B
     Configuration Config Class Permission Vhost Exchange Reaper Stargate Schema SchemaRegistry ControlCenter KsqlDB Proxy Profile Driver \
     Extension Defaults Intentions Consumer Account ACL Upgrade PGAdmin Console ObjectStore";
 
+/// What servers have in their variables and commands, whatever their image.
+pub(super) const OF_SERVERS: [&str; 12] = [
+    "_PROCESS_ROLES",
+    "_ADVERTISED_LISTENERS",
+    "kafka-server-start",
+    "ZOO_SERVERS",
+    "ZOOKEEPER_SERVERS",
+    "_INITIAL_CLUSTER",
+    "initial-cluster",
+    "--replSet",
+    "redis-server",
+    "valkey-server",
+    "PATRONI_",
+    "CASSANDRA_SEEDS",
+];
+
 fn has(list: &str, word: &str) -> bool {
     list.split_ascii_whitespace().any(|it| it.eq_ignore_ascii_case(word))
 }

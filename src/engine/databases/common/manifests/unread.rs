@@ -109,13 +109,7 @@ fn file(
             .map(|it| it.replace("values", "").replace(".yaml", "").replace(".yml", ""));
         let is_values = path.contains("values") || values.get("replicaCount").exists();
         let is_own = signs::is_database_chart(name) || names.any(|it| signs::server(&it).is_some());
-        let has_size = || {
-            values.descendants().iter().any(|it| {
-                ["replicaCount", "replicas", "architecture", "clusterSize", "instances"]
-                    .contains(&&*it.0)
-            })
-        };
-        if is_values && is_own && has_size()
+        if is_values && is_own
             || signs::cluster_in_values(values).is_some()
                 && !values.get("spec").exists()
                 && (is_values || !text.contains("apiVersion"))

@@ -85,7 +85,23 @@ pub(super) fn written(tree: &Tree) -> String {
 
 /// The documents in a text that stands within another file.
 pub(crate) fn embedded(text: &Tree) -> Result<Vec<Tree>, String> {
-    documents(&text.path, &("\n".repeat(text.line.saturating_sub(1)) + text.text()))
+    fn moved(tree: &Tree, place: &Tree) -> Tree {
+        place.with(match &tree.kind {
+            Kind::List(items) => Kind::List(items.iter().map(|it| moved(it, place)).collect()),
+            Kind::Map(entries) => Kind::Map(
+                entries.iter().map(|(name, it)| (name.clone(), moved(it, place))).collect(),
+            ),
+            Kind::Block(text) => Kind::Text(Arc::clone(text)),
+            other => other.clone(),
+        })
+    }
+    let all = documents(&text.path, &("\n".repeat(text.line.saturating_sub(1)) + text.text()))?;
+    // Only the lines of a block are those of its file.
+    Ok(if matches!(text.kind, Kind::Block(_)) {
+        all
+    } else {
+        all.iter().map(|it| moved(it, text)).collect()
+    })
 }
 
 /// The documents of a file. It may have what the standard forbids, but the programs that read such files accept.

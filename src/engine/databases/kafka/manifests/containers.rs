@@ -1,7 +1,9 @@
 //! Brokers and controllers in the images of Apache, Bitnami, Confluent and others, which take settings from variables.
 
 use super::super::internal;
-use super::super::properties::{OFFSETS_FACTOR, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM};
+use super::super::properties::{
+    OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM,
+};
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::manifests::process::{Process, grouped, host, words};
@@ -63,7 +65,7 @@ fn settings(process: &Process) -> Result<Vec<(String, Tree)>, String> {
         let dotted = |name: &str| name.to_ascii_lowercase().replace('_', ".");
         let name = match (name.strip_prefix("KAFKA_CFG_"), name.strip_prefix("KAFKA_")) {
             (Some(name), _) => Some(dotted(name))
-                .filter(|_| process.is_of_bitnami() || !process.has_image(&IMAGES)),
+                .filter(|_| process.is_of_bitnami() || !is_of_known_vendor(process)),
             (_, Some(name)) => Some(dotted(name))
                 .filter(|name| !process.is_of_bitnami() || BITNAMI_ALIASES.contains(&&**name)),
             _ => None,
@@ -72,6 +74,12 @@ fn settings(process: &Process) -> Result<Vec<(String, Tree)>, String> {
     }
     all.extend(exported.into_iter().filter(|(name, _)| name.contains('.')));
     Ok(all)
+}
+
+fn is_of_known_vendor(process: &Process) -> bool {
+    ["apache/", "bitnami", "confluentinc/", "wurstmeister/"]
+        .iter()
+        .any(|it| process.image.contains(it))
 }
 
 fn setting(process: &Process, name: &str) -> Tree {
@@ -157,14 +165,11 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
 
 /// An image of the user's own may have the settings of a file that nothing mounts, instead of Kafka's defaults.
 fn check_image(repository: &Repository, process: &Process) -> Result<(), String> {
-    let is_usual = ["apache/", "bitnami", "confluentinc/", "wurstmeister/"]
-        .iter()
-        .any(|it| process.image.contains(it));
     let is_own = |path: &str| path.ends_with("server.properties");
     let is_mounted = |path: &str| {
         repository.processes.iter().flat_map(|it| &it.files).any(|(_, file)| *file.path == *path)
     };
-    if is_usual
+    if is_of_known_vendor(process)
         || process.is_built
         || process.files.iter().any(|(path, _)| extension(path) == "properties")
     {
@@ -204,6 +209,13 @@ fn deployment(
     for process in servers {
         let (settings, roles, rack) =
             (settings(process)?, roles(process), setting(process, "broker.rack"));
+        if let Some((name, line)) =
+            SETTINGS.iter().find_map(|it| Some((it.of_broker, process.scripted(it.of_broker)?)))
+        {
+            return Err(line.wrong(format!(
+                "a script may change {name}; set it only in a variable or in server.properties"
+            )));
+        }
         let mut own = process.nodes()?;
         for node in &mut own {
             node.roles.clone_from(&roles);

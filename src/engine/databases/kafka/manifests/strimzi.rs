@@ -58,7 +58,9 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     });
     whole
         .chain(
-            orphans.iter().map(|((name, _), parts)| cluster(name, parts, without_cluster(parts))),
+            orphans
+                .iter()
+                .map(|((name, _), parts)| cluster(name, parts, without_cluster(parts, &all))),
         )
         .collect()
 }
@@ -72,7 +74,12 @@ fn topics(parts: &[&Tree]) -> Vec<Topic> {
     parts.iter().filter(|it| it.get("kind").is("KafkaTopic")).map(topic).collect()
 }
 
-fn without_cluster(parts: &[&Tree]) -> Result<Deployment, String> {
+fn without_cluster(parts: &[&Tree], all: &[&Tree]) -> Result<Deployment, String> {
+    if all.iter().any(|it| {
+        it.scope() == parts[0].scope() && !cluster_of(parts[0]).is(it.at("metadata.name").text())
+    }) {
+        return Err(cluster_of(parts[0]).wrong("the label strimzi.io/cluster is not the name of the Kafka beside it; make the two equal"));
+    }
     let topics = topics(parts);
     if topics.len() < parts.len() {
         return Err(parts[0].wrong("the resource Kafka of this pool is not here"));

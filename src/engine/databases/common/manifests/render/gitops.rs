@@ -94,7 +94,7 @@ impl Release {
             None => {
                 self.problem = Some(
                     entry.wrong(format!("these values are not in the repository; {RENDER_IT}")),
-                )
+                );
             }
         }
     }
@@ -266,7 +266,7 @@ impl Renderer<'_> {
                 Some(text) if path.exists() => release.parameters.push((owned(&path), text)),
                 Some(text) => release.add_values(yaml::embedded(&text)),
                 None if is_credential => {
-                    release.parameters.push((owned(&path), entry.with_text("$SECRET")))
+                    release.parameters.push((owned(&path), entry.with_text("$SECRET")));
                 }
                 None => release.add_file(&self.files, entry, None, false),
             }

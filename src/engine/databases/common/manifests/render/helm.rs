@@ -299,7 +299,7 @@ impl Renderer<'_> {
                 let object = origins.locate(object, &template.or(release.place.clone()));
                 let own = object.at("metadata.namespace").or(object.with_text(&release.namespace));
                 let own = Some(own).filter(|it| {
-                    !it.is_empty() && !(release.namespace.is_empty() && it.is("default"))
+                    !(it.is_empty() || release.namespace.is_empty() && it.is("default"))
                 });
                 objects.push(object.with_entry(
                     "metadata",

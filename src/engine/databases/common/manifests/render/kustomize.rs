@@ -57,7 +57,7 @@ pub(super) struct Layers {
     open: Vec<String>,
 }
 
-fn kustomization_in(files: &Files<'_>, folder: &str) -> Option<String> {
+pub(super) fn kustomization_in(files: &Files<'_>, folder: &str) -> Option<String> {
     NAMES.iter().map(|name| within(folder, name)).find(|path| files.is_file(path))
 }
 

@@ -165,6 +165,7 @@ impl Renderer<'_> {
             };
             match self.files.documents(path).map(objects_in).ok().filter(|it| !it.is_empty()) {
                 Some(objects) if objects.iter().any(is_server) => true,
+                _ if signs::OF_SERVERS.iter().any(|it| file.text().contains(it)) => true,
                 _ if file.text().contains("kind: StatefulSet")
                     && signs::product(file.text()).is_some() =>
                 {
@@ -256,16 +257,28 @@ impl Renderer<'_> {
             if fitting.iter().any(is_named) {
                 fitting.retain(is_named);
             }
-            let [chart] = fitting[..] else { continue };
-            let (release, failures) =
-                (self.release_of(folder(&chart.path), Some(document)), self.out.unread.len());
-            self.out.consumed.insert(document.path.to_string());
-            self.deploy(&release.place.clone(), &Source::Chart(release));
-            if self.out.unread.len() == failures {
-                // A chart may require values.
-                let fails =
-                    |it: &Cluster| it.deployment.as_ref().is_err_and(|why| why.contains("` fails"));
-                self.out.unread.retain(|it| it.path != *chart.path || !fails(it));
+            // Common keys may fit the charts of many applications.
+            if fitting.len() > 1 {
+                fitting.retain(|it| {
+                    self.reach(&Source::Chart(self.release_of(folder(&it.path), None))).is_suspect
+                });
+                if !fitting.is_empty() {
+                    let why = "it is unknown which chart gets these values; move the file into the folder of its chart";
+                    self.out.consumed.insert(document.path.to_string());
+                    self.unread(document, "values", why, &[]);
+                }
+            } else if let [chart] = fitting[..] {
+                let (release, failures) =
+                    (self.release_of(folder(&chart.path), Some(document)), self.out.unread.len());
+                self.out.consumed.insert(document.path.to_string());
+                self.deploy(&release.place.clone(), &Source::Chart(release));
+                if self.out.unread.len() == failures {
+                    // A chart may require values.
+                    let fails = |it: &Cluster| {
+                        it.deployment.as_ref().is_err_and(|why| why.contains("` fails"))
+                    };
+                    self.out.unread.retain(|it| it.path != *chart.path || !fails(it));
+                }
             }
         }
     }
@@ -290,6 +303,18 @@ impl Renderer<'_> {
         };
         let is_wanted =
             reach.is_suspect || self.makes_references(&reach) || reach.paths.iter().any(is_named);
+        // An ApplicationSet stands for many overlays, and several applications may name one.
+        let own = match source {
+            Source::Overlay(it)
+                if place.get("kind").text().starts_with("Application")
+                    && it.additions.entries().iter().all(|it| it.1.is_empty()) =>
+            {
+                kustomize::kustomization_in(&self.files, &it.folder)
+                    .map(|path| Tree::of_file(&path, ""))
+            }
+            _ => None,
+        };
+        let place = own.as_ref().unwrap_or(place);
         let objects = match source {
             _ if !is_wanted => Ok(Vec::new()),
             _ if self.deployers > DEPLOYERS_MAX || self.open.len() > DEPTH_MAX => {

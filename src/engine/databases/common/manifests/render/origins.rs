@@ -52,6 +52,18 @@ pub(super) fn keys(path: &[&str]) -> Vec<String> {
     path.iter().map(ToString::to_string).collect()
 }
 
+/// The lines of a template from an index on, as far as they are indented like the first.
+fn block(template: &Tree, first: usize) -> Tree {
+    let lines = || template.text().lines().skip(first);
+    let indent = |line: &str| line.len() - line.trim_start_matches(' ').len();
+    let depth = lines().next().map_or(0, indent);
+    let own: Vec<&str> = lines()
+        .take_while(|it| indent(it) >= depth || it.trim().is_empty())
+        .map(|it| it.get(depth..).unwrap_or_default())
+        .collect();
+    Tree { line: first + 1, ..template.with(Kind::Block(own.join("\n").into())) }
+}
+
 impl Origins {
     /// Adds a value with all that is in it.
     pub(super) fn add(&mut self, target: &Target, keys: Vec<String>, value: &Tree) {
@@ -84,6 +96,7 @@ impl Origins {
             let (key, text) = entry.unwrap_or(("", whole.trim_start().trim_start_matches("- ")));
             let text = text.trim().trim_matches(['"', '\'']);
             let own = Tree { line: index + 1, ..template.with(Kind::Text(text.into())) };
+            let own = if text.starts_with('|') { block(template, index + 1) } else { own };
             let of_item = whole.find('-').unwrap_or(0) + 1;
             open.retain(|(outer, _)| *outer < if is_item { of_item } else { indent });
             let path = |open: &[(usize, String)]| open.iter().map(|(_, key)| key.clone()).collect();
@@ -99,6 +112,26 @@ impl Origins {
             }
             open.push((indent, key.trim_matches('"').to_owned()));
             self.add(&target, path(&open), &own);
+            // Within `range`, a field belongs to the item after which the object is named.
+            for field in text
+                .split_whitespace()
+                .filter(|it| it.starts_with(['.', '$']) && !it.contains(".Values."))
+            {
+                let inputs = self
+                    .0
+                    .get(field.rsplit('.').next().unwrap_or_default())
+                    .cloned()
+                    .unwrap_or_default();
+                for Input { keys, value, .. } in
+                    inputs.iter().filter(|it| it.target.is_loose && it.keys.len() > 1)
+                {
+                    self.add(
+                        &Target { name: keys[keys.len() - 2].clone(), ..target.clone() },
+                        path(&open),
+                        value,
+                    );
+                }
+            }
             for reference in text.split(".Values.").skip(1) {
                 let name = reference
                     .split(|it: char| !it.is_ascii_alphanumeric() && !"._".contains(it))
@@ -116,7 +149,7 @@ impl Origins {
             let pairs = || own.iter().rev().zip(keys.iter().rev());
             let common = pairs().take_while(|(own, key)| own == key || *own == ANY).count();
             let same = pairs().take(common).filter(|(own, _)| *own != ANY).count();
-            let is_equal = written.text() == value.text();
+            let is_equal = written.text().trim() == value.text().trim();
             let fits = if target.is_loose {
                 is_equal
                     && (same > 1
@@ -126,7 +159,7 @@ impl Origins {
             } else {
                 common == keys.len()
                     && common == own.len()
-                    && (is_equal || !is_scalar || written.text().contains(['$', '{', '|']))
+                    && (is_equal || !is_scalar || written.text().contains(['$', '{']))
             };
             (fits
                 && ["", &object.kind].contains(&&*target.kind)
@@ -164,12 +197,14 @@ impl Origins {
             Kind::List(items) => {
                 Kind::List(items.iter().map(|it| inner(&name_of(it), it)).collect())
             }
-            Kind::Block(text) | Kind::Text(text)
-                if matches!(place.kind, Kind::Block(_)) && place.text() == &**text =>
-            {
-                place.kind.clone()
+            Kind::Block(text) | Kind::Text(text) if text.trim().contains('\n') => {
+                if !matches!(place.kind, Kind::Block(_))
+                    || place.text().trim().lines().count() != text.trim().lines().count()
+                {
+                    return Tree { line: 0, ..place.with(Kind::Text(text.clone())) };
+                }
+                Kind::Block(text.clone())
             }
-            Kind::Block(text) => Kind::Text(text.clone()),
             other => other.clone(),
         })
     }

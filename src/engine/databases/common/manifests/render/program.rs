@@ -156,7 +156,14 @@ impl Stage {
                 || line.contains("--debug")
                 || line.trim().is_empty()
         };
-        let mut text = messages.lines().filter(|it| !is_noise(it)).take(1).collect::<String>();
+        let mut text = messages
+            .lines()
+            .filter(|it| !is_noise(it))
+            .enumerate()
+            .take_while(|(index, it)| *index == 0 || it.starts_with("  "))
+            .map(|it| it.1.trim())
+            .collect::<Vec<_>>()
+            .join(" ");
         for (staged, real) in self
             .path("")
             .ancestors()
