@@ -8,7 +8,7 @@ Two programs take turns on the whole machine. The campaigns with feedback and wi
 each. Both begin with the schedules in STORE, as a second night does, and count only what that campaign has not reached.
 
 Releases up to a3ca010 do not count their faults. For them, every fault in the log of a finished run counts as
-confirmed, which favours them.
+confirmed, which favours them. The only exception is a timed kill that never struck.
 """
 
 import argparse
@@ -31,6 +31,16 @@ MILD = {
     *("compact", "defragment", "snapshot", "transfer-leadership"),
     *("slow-links", "slow-disks", "clock-skew", "skew-clocks"),
 }
+
+
+def logged_faults(log: str) -> Counter[str]:
+    """The faults in a merged log. A timed kill is logged when it begins to wait, and struck if its node restarts."""
+    faults, events = Counter(FAULT.findall(log)), re.findall(r" \(nemesis\) (crash|restart): (.*)", log)
+    for index, (_, nodes) in enumerate(events):
+        if "when_" in nodes:
+            later = (kind for kind, others in events[index + 1 :] if nodes.split(",")[0] in others.split(", "))
+            faults["crash"] -= next(later, "") != "restart"
+    return faults
 
 
 def reached(store: Path | None) -> Counter[str]:
@@ -64,7 +74,7 @@ def campaign(command: list[str], store: Path, after: Path | None) -> dict[str, i
         if (store / "schedules.json").exists():
             faults.update(row.get("circumstances", {}).get("injected", {}))
         else:
-            faults.update(FAULT.findall((logs / str(row["seed"])).read_text(errors="replace")))
+            faults.update(logged_faults((logs / str(row["seed"])).read_text(errors="replace")))
     figures = {
         "runs": len(rows),
         "inconclusive runs": sum("inconclusive" in row for row in rows),
