@@ -239,6 +239,7 @@ step_suite() {
     case $1 in
         command_line | live) retry "$quorate" systems install etcd postgresql redis ;;
     esac
+    [ "$1" != command_line ] || step_renderers
     run_tests night "binary(=$1)${2:+ & test($2)}"
 }
 

@@ -60,6 +60,7 @@ fn ways() -> Vec<(&'static str, Vec<(&'static str, String)>)> {
             ("base/db.yaml", postgres("${N:=3}")),
         ]),
         ("helm", vec![("chart/values.yaml", values().1)]),
+        ("helm", vec![("envs/prod.yaml", values().1 + "other: 1\n")]),
         ("helm", vec![("chart/values-prod.yaml", values().1)]),
         ("helm", vec![("prod/Chart.yaml", umbrella), ("prod/values.yaml", "store: { db: { size: SIZE } }\n".to_owned())]),
         ("helm", one(format!("{RELEASE}  values: {{ db: {{ size: SIZE }} }}\n"))),

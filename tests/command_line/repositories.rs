@@ -181,6 +181,9 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
             "sed.yaml",
             "services:\n  k:\n    image: apache/kafka\n    scale: 3\n    command: sed -i /min.insync.replicas/d p; kafka-server-start.sh p\n",
         ),
+        ("queue.yaml", "services:\n  a: { image: rabbitmq }\n  b: { image: rabbitmq }\n"),
+        ("Makefile", "up:\n\t@helm upgrade --install q \\\n\t  vendor/kafka\n"),
+        ("typo/kustomization.yaml", "resources: [../bsae]\nreplicas: [{ name: etcd, count: 1 }]\n"),
         ("bomb.yaml", &bomb),
         ("deep.yaml", &deep),
     ] {
@@ -433,6 +436,10 @@ fn a_weak_client_counts_in_any_spelling_but_not_in_tests() {
     let cluster =
         fs::read_to_string(project("examples/repository/main/kafka/cluster.yaml")).unwrap();
     for (name, text) in [
+        (
+            "job.yaml",
+            "apiVersion: batch/v1\nkind: CronJob\nspec: { env: [{ name: KAFKA_PRODUCER_ACKS, value: '1' }] }\n",
+        ),
         ("application.yml", "spring.cloud.stream.kafka.binder: { requiredAcks: 1 }\n"),
         (
             "application.yml",
@@ -448,9 +455,13 @@ fn a_weak_client_counts_in_any_spelling_but_not_in_tests() {
         ),
     ] {
         for (folder, code) in [("src/main", 1), ("src/test", 0)] {
-            with_files(&[("kafka.yaml", &cluster), (&format!("{folder}/{name}"), text)])
-                .quorate("explain --from .")
-                .ends(code);
+            with_files(&[
+                ("kafka.yaml", &cluster),
+                (&format!("{folder}/{name}"), text),
+                ("src/dev.yaml", "services: { k: { image: apache/kafka } }"),
+            ])
+            .quorate("explain --from .")
+            .ends(code);
         }
     }
 }

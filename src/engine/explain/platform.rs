@@ -30,11 +30,6 @@ impl Exposure {
         is_required.then_some(requirement)
     }
 
-    /// The percentage of the nodes that it hits. More replicas with the same risk are no worse.
-    pub(super) fn gravity(&self, nodes: usize) -> usize {
-        100 * self.risk.nodes.len() / nodes.max(1)
-    }
-
     /// The name of its rule in a report, and the change that ends it.
     pub(super) fn rule_and_fix(&self) -> (&'static str, String) {
         const APART: &str = "podAntiAffinity with requiredDuringSchedulingIgnoredDuringExecution, topologyKey kubernetes.io/hostname and a labelSelector that matches the pods";

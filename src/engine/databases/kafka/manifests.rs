@@ -202,10 +202,13 @@ impl Kafka<'_> {
         deployment.datasets.clear();
         let mut counts = std::collections::BTreeMap::<&String, usize>::new();
         self.topics.iter().for_each(|topic| *counts.entry(&topic.name).or_default() += 1);
+        let mut seen = std::collections::BTreeMap::<_, usize>::new();
         for topic in self.topics {
             // Files for different environments may each declare it, and findings are told apart by name.
-            let is_twice = counts[&topic.name] > 1;
-            let place = topic.replicas.origin();
+            let (is_twice, path) = (counts[&topic.name] > 1, &topic.replicas.path);
+            let number = seen.entry((&topic.name, path)).and_modify(|it| *it += 1).or_insert(1);
+            let place =
+                if *number == 1 { path.to_string() } else { format!("{path}, variant {number}") };
             let topic = &Topic {
                 name: if is_twice {
                     format!("{} ({place})", topic.name)

@@ -104,7 +104,11 @@ impl Accepted {
                 && entry.cluster.as_ref().is_none_or(|cluster| *cluster == finding.cluster)
                 && entry.dataset.as_ref().is_none_or(|dataset| finding.datasets.contains(dataset))
                 && entry.deployed_by.as_ref().is_none_or(|path| finding.deployed_by.contains(path))
-                && entry.text.as_ref().is_none_or(|text| *text == finding.text)
+                && entry.text.as_ref().is_none_or(|text| {
+                    *text == finding.text
+                        && entry.dataset.is_none() == finding.datasets.is_empty()
+                        && entry.deployed_by.is_none() == finding.deployed_by.is_empty()
+                })
         };
         self.accept.iter().enumerate().find(covers).map(|(place, entry)| (place, &*entry.reason))
     }

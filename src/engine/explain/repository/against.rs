@@ -57,7 +57,9 @@ impl Lint<'_> {
             old.deployment.as_ref().zip(new.deployment.as_ref()).is_some_and(|(old, new)| {
                 let size = |it: &Dataset| it.replicas.as_ref().map(Replication::total);
                 let has_peer = |own: &Dataset| {
-                    old.datasets
+                    let named = old.datasets.iter().find(|it| it.name == own.name);
+                    named
+                        .map_or(&old.datasets[..], std::slice::from_ref)
                         .iter()
                         .any(|it| it.settings == own.settings && size(it) <= size(own))
                 };
@@ -74,7 +76,9 @@ impl Lint<'_> {
                             (&known.text, known.digest) == (&finding.text, finding.digest)
                                 && (known.digest.is_some() || is_no_weaker)
                         }
-                        Level::Error | Level::Advice => known.gravity >= finding.gravity,
+                        Level::Error | Level::Advice => {
+                            known.gravity >= finding.gravity && known.digest == finding.digest
+                        }
                     }
             };
             // Where one failure stopped a cluster anyway, pods that may fail together make nothing worse.

@@ -1,6 +1,9 @@
 //! The findings about one cluster.
 
 use std::collections::BTreeSet;
+use std::hash::BuildHasher as _;
+
+use rustc_hash::FxBuildHasher;
 
 use super::{Examined, Finding, Level, Lint, State};
 use crate::cluster::{Blocks, Dataset, Deployment, Otherwise, Replication, Risk, Source, Unknown};
@@ -120,6 +123,7 @@ impl Lint<'_> {
                 (judged.examined.system, judged.examined.nodes) =
                     (deployment.system.clone(), deployment.topology.nodes.len());
                 match deployment.survey(self.question) {
+                    _ if Self::add_missing_nodes(&mut judged, &deployment) => {}
                     Ok(review) => self.add_review(&mut judged, &deployment, &review),
                     Err(why) => drop(judged.add(
                         (Level::Error, "invalid"),
@@ -155,7 +159,7 @@ impl Lint<'_> {
             judged.add((Level::Error, "invalid"), &origin, text, String::new()).datasets =
                 dataset.map(named).unwrap_or_default();
         }
-        if self.add_missing_nodes(judged, deployment) {
+        if self.add_unknown_size(judged, deployment) {
             return;
         }
         for group in &review.groups {
@@ -187,9 +191,19 @@ impl Lint<'_> {
                             }
                 };
                 if !judged.findings.iter().any(is_known) {
-                    judged
-                        .add((level, rule), origin, exposure.weakness.text.clone(), fix)
-                        .gravity = exposure.gravity(deployment.topology.nodes.len());
+                    let finding =
+                        judged.add((level, rule), origin, exposure.weakness.text.clone(), fix);
+                    if rule == "ephemeral" {
+                        // Each pool that keeps no data is a finding of its own, whatever its size.
+                        finding.digest = Some(FxBuildHasher.hash_one(exposure.risk.nodes.first()));
+                    } else {
+                        finding.gravity = usize::MAX
+                            - deployment
+                                .topology
+                                .nodes
+                                .len()
+                                .saturating_sub(exposure.risk.nodes.len());
+                    }
                 }
             }
             for weakness in group.weaknesses.iter().filter(|it| it.severity == Severity::Setting) {
@@ -216,8 +230,8 @@ impl Lint<'_> {
         self.add_unknowns(judged, deployment, review);
     }
 
-    /// Adds it if the files lack too many nodes for a verdict, and returns whether they do.
-    fn add_missing_nodes(self, judged: &mut Judged, deployment: &Deployment) -> bool {
+    /// Adds it if the files do not tell the number of nodes, and returns whether that is so.
+    fn add_unknown_size(self, judged: &mut Judged, deployment: &Deployment) -> bool {
         // One node is only the least that such files allow, so nothing is held against it.
         let size = System::named(&deployment.system)
             .and_then(|system| deployment.unknown_replicas(system));
@@ -240,6 +254,11 @@ impl Lint<'_> {
             );
             return true;
         }
+        false
+    }
+
+    /// Adds it if the files lack too many of the listed members for a verdict, and returns whether they do.
+    fn add_missing_nodes(judged: &mut Judged, deployment: &Deployment) -> bool {
         // Each host may have a file of its own, in another place.
         let nodes = &deployment.topology.nodes;
         if deployment.knowledge.source == Source::Configuration

@@ -56,7 +56,7 @@ pub struct Finding {
     pub deployed_by: Vec<String>,
     /// False if a renderer computes the value to blame. `line` is then 1.
     pub has_line: bool,
-    /// A hash of what an unknown is about, if the rest of its cluster does not matter.
+    /// A hash of what it is about, if the rest of its cluster does not matter.
     #[serde(skip)]
     digest: Option<u64>,
     /// Of two findings of one rule, the worse one has more.

@@ -3,7 +3,7 @@
 use super::labels::{has_labels, share_namespace};
 use super::pods::{HOST, Pods};
 use super::process::{Process, is_for_data, words};
-use super::repository::{Repository, closest};
+use super::repository::{Repository, closest, unambiguous};
 use super::storage::{Lifetime, Mount};
 use super::tree::{Kind, Tree, last};
 use crate::cluster::Unknown;
@@ -108,7 +108,7 @@ impl Container<'_> {
                 it.at("metadata.name").text() == name.text() && share_namespace(it, self.object)
             })
             .filter(|it| !self.repository.is_of_variant(it, self.object));
-        let found = closest(self.object, named, |it| it).pop();
+        let found = unambiguous(&closest(self.object, named, |it| it));
         found.map_or_else(|| name.with(Kind::Unknown), |it| it.get("data"))
     }
 
@@ -131,7 +131,7 @@ impl Container<'_> {
             let data = self.config_map(&source.at("configMapRef.name"));
             missing = missing.or(data
                 .is_unknown()
-                .then(|| source.wrong("the ConfigMap with these variables is not here")));
+                .then(|| source.wrong("the ConfigMap with these variables is not here, or has several variants; keep one beside this file")));
             all.extend(data.entries().iter().map(|(name, value)| {
                 (format!("{}{name}", source.get("prefix").text()), value.clone())
             }));
@@ -251,7 +251,7 @@ impl Container<'_> {
         let root = Mount {
             path: "/".to_owned(),
             lifetime: Some(Lifetime::Container),
-            volume: self.own.clone(),
+            volume: self.own.get("volumeMounts").or(self.own.with_text("")),
         };
         [root]
             .into_iter()

@@ -85,6 +85,12 @@ fn names_database(lower: &str) -> bool {
     all().flat_map(|it| it.words).any(|word| lower.contains(word))
 }
 
+/// The same in any case, and also for the databases that no reader understands.
+fn mentions_database(text: &str) -> bool {
+    let lower = text.to_ascii_lowercase();
+    names_database(&lower) || signs::may_name_product(&lower)
+}
+
 /// Whether a file with this name is worth reading.
 pub(crate) fn may_describe(path: &str) -> bool {
     const EXTENSIONS: [&str; 21] = [
@@ -247,10 +253,18 @@ fn doubts(all: &[&Process]) -> Vec<Unknown> {
         );
         Unknown::opaque(assumed, "give each server a volume of its own")
     });
-    let built = all.iter().any(|it| it.is_built).then(|| {
+    let edits = |it: &Process| {
+        it.scripts
+            .iter()
+            .flat_map(Tree::each)
+            .chain(it.files.iter().map(|it| &it.1))
+            .flat_map(process::words)
+            .any(|it| it.is("sed"))
+    };
+    let built = all.iter().any(|it| it.is_built || edits(it)).then(|| {
         Unknown::opaque(
             "neither the build of its image nor a script changes its settings",
-            "ask the running cluster with --compose",
+            "ask the running cluster with --compose or --kubernetes",
         )
         .stated()
     });
@@ -402,6 +416,26 @@ fn add_clients(repository: &Repository, clusters: &mut [Cluster], clients: &[&(S
                 |(_, it)| it,
             ) {
                 repository.mark(&setting.1);
+                by_cluster.entry(place).or_default().push(setting);
+            }
+        }
+        // A client beside a server for development is meant for a real cluster, unless that has clients of its own.
+        let of_singles = by_cluster.iter().filter(|(place, _)| clusters[**place].is_single);
+        let strays: Vec<&Setting> = of_singles
+            .flat_map(|(place, all)| {
+                all.iter().copied().filter(|it| *it.1.path != clusters[*place].path)
+            })
+            .collect();
+        let free: Vec<usize> = own
+            .into_iter()
+            .filter(|it| !clusters[*it].is_single && !by_cluster.contains_key(it))
+            .collect();
+        for setting in strays {
+            for (place, _) in closest(
+                &setting.1,
+                free.iter().map(|place| (*place, &clusters[*place].place)),
+                |(_, it)| it,
+            ) {
                 by_cluster.entry(place).or_default().push(setting);
             }
         }

@@ -131,6 +131,12 @@ pub(crate) fn closest<T>(
     all
 }
 
+/// The last of some ConfigMaps, unless they have different data.
+pub(super) fn unambiguous<'a>(all: &[&'a Tree]) -> Option<&'a Tree> {
+    let (last, others) = all.split_last()?;
+    others.iter().all(|it| it.get("data").digest() == last.get("data").digest()).then_some(*last)
+}
+
 fn type_of(object: &Tree) -> [String; 2] {
     ["apiVersion", "kind"].map(|name| object.get(name).text().to_owned())
 }
@@ -214,7 +220,18 @@ impl Repository {
             render(files, &documents, input.may_fetch);
         all.broken.retain(|path, _| !consumed.contains(path));
         documents.retain(|it| !consumed.contains(&*it.path));
-        objects.extend(objects_in(documents.clone()));
+        // A patch that its kustomization no longer lists is no object.
+        let is_leftover = |own: &Tree| {
+            all.texts.contains_key(&beside(&own.path, "kustomization.yaml"))
+                && objects.iter().any(|it| {
+                    is_namesake(it, own)
+                        && type_of(it) == type_of(own)
+                        && folder(it.home()) == folder(&own.path)
+                })
+        };
+        let plain: Vec<Tree> =
+            objects_in(documents.clone()).into_iter().filter(|it| !is_leftover(it)).collect();
+        objects.extend(plain);
         for object in objects {
             all.objects.entry(object.get("kind").text().to_owned()).or_default().push(object);
         }
@@ -245,6 +262,15 @@ impl Repository {
         for process in &processes {
             add(&process.place, process.variables.iter().flat_map(settings::of_entry).collect());
             add(&process.place, process.words.iter().flat_map(settings::of_options).collect());
+        }
+        // Any other kind may have the variables of a client, as a CronJob and the values of a release do.
+        let others = all
+            .objects
+            .iter()
+            .filter(|(kind, _)| !kubernetes::WORKLOADS.contains(&kind.as_str()))
+            .flat_map(|it| it.1);
+        for object in others.filter(|it| is_relevant(it)) {
+            add(object, settings::of_object(object));
         }
         for map in all.objects("ConfigMap").filter(|it| is_relevant(it)) {
             add(map, map.get("data").entries().iter().flat_map(settings::of_entry).collect());

@@ -134,18 +134,25 @@ impl<'a> Scheduler<'a> {
                     limits.totals.push((selected, most.unwrap_or(0)));
                 }
             }
-            let is_elsewhere = |other: &usize| {
-                pods.pins.iter().any(|(key, (own, _))| {
-                    (domain == HOST || [ZONE, REGION].contains(&&**key))
-                        && self.groups[*other]
-                            .pins
-                            .get(key)
-                            .is_some_and(|(others, _)| own.is_disjoint(others))
-                })
-            };
-            limits.conflicts.extend((0..group).filter(is_elsewhere).map(|other| [group, other]));
         }
         limits
+            .conflicts
+            .extend(self.pinned_apart(|key| domain == HOST || [ZONE, REGION].contains(&key)));
+        limits
+    }
+
+    /// The pairs of groups whose machines differ in a label that counts.
+    fn pinned_apart(self, counts: impl Fn(&str) -> bool) -> Vec<[usize; 2]> {
+        let differ = |pair: &[usize; 2]| {
+            let [one, other] = pair.map(|it| &self.groups[it].pins);
+            one.iter().any(|(key, (own, _))| {
+                counts(key) && other.get(key).is_some_and(|it| own.is_disjoint(&it.0))
+            })
+        };
+        (0..self.groups.len())
+            .flat_map(|one| (0..one).map(move |other| [one, other]))
+            .filter(differ)
+            .collect()
     }
 
     /// The risks that the largest sets within some limits are lost. `blame` gives the line of a group.
@@ -359,10 +366,11 @@ fn add_placement(deployment: &mut Deployment, mut groups: Vec<Pods>) -> Option<(
                 > pods.names.iter().map(in_zone).max()
         };
         of_zones.retain(|risk| groups.iter().any(|pods| is_crowded(risk, pods)));
-    } else if has_own_racks && groups.iter().all(|it| it.is_pinned() && !it.pins.contains_key(ZONE))
-    {
-        // The racks of the database are tied to other labels, so they are what the user means.
-        of_zones.clear();
+    } else if has_own_racks && groups.iter().all(|it| !it.pins.contains_key(ZONE)) {
+        // Racks of the database that are tied to different machines by other labels are what the user means.
+        let mut limits = firm.limits(ZONE);
+        limits.conflicts.extend(firm.pinned_apart(|_| true));
+        of_zones = firm.risks(RiskKind::OneZone, &limits, |pods| &pods.place)?;
     }
     let hopeful = Scheduler { heeds_preferences: true, ..firm };
     let (at_best, at_worst) =

@@ -98,7 +98,7 @@ impl Process {
             .iter()
             .flat_map(Tree::each)
             .flat_map(Tree::lines)
-            .filter(|it| has(it) && it.text().contains("sed "));
+            .filter(|it| has(it) && (it.text().contains("sed ") || !is_read(it)));
         of_files.chain(edits).find(|it| !it.text().contains("--config"))
     }
 

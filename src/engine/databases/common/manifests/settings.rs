@@ -50,6 +50,19 @@ pub(super) fn of_entry((name, value): &(String, Tree)) -> Vec<(String, Tree)> {
     [of_file(name, value), of_options(value), vec![(dotted(name), value.clone())]].concat()
 }
 
+/// Those in the lists of variables anywhere in an object, and in the values of a release.
+pub(super) fn of_object(object: &Tree) -> Vec<(String, Tree)> {
+    let lists = object
+        .descendants()
+        .into_iter()
+        .filter(|(name, _)| name == "env" || name.starts_with("extraEnv"));
+    let variables = lists
+        .flat_map(|(_, it)| it.items())
+        .map(|it| (it.get("name").text().to_owned(), it.get("value")));
+    let values = object.at("spec.values").or(object.at("spec.source.helm.valuesObject"));
+    variables.flat_map(|it| of_entry(&it)).chain(of_document(&values)).collect()
+}
+
 /// Those in options such as `-DNAME=VALUE` and `--NAME=VALUE`.
 pub(super) fn of_options(text: &Tree) -> Vec<(String, Tree)> {
     let setting = |word: &str| {

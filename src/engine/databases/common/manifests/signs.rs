@@ -195,14 +195,12 @@ pub(super) fn in_text(text: &str) -> Vec<(usize, Sign)> {
             }
             "image" | "repository" => server_of_image(value).map(Sign::Image),
             "chart" | "remoteChart" => is_database_chart(value).then_some(Sign::Chart),
-            "helm" if value.starts_with("install") || value.starts_with("upgrade") => {
-                let is_chart = |word: &str| {
-                    word.contains('/')
-                        && !word.starts_with(['.', '$', '-'])
-                        && !word.ends_with("ml")
-                        && is_database_chart(word)
-                };
-                value.split_whitespace().any(is_chart).then_some(Sign::Chart)
+            _ if line.contains("helm install") || line.contains("helm upgrade") => {
+                let length =
+                    text.lines().skip(index).take_while(|it| it.trim_end().ends_with('\\')).count()
+                        + 1;
+                installs_database(&text.lines().skip(index).take(length).collect::<String>())
+                    .then_some(Sign::Chart)
             }
             "resource" | "Type" => is_hosted_cluster(value.split('"').next().unwrap_or_default())
                 .then_some(Sign::Resource),
@@ -213,6 +211,18 @@ pub(super) fn in_text(text: &str) -> Vec<(usize, Sign)> {
         all.extend(sign.map(|sign| (index + 1, sign)));
     }
     all
+}
+
+/// Whether a command of Helm installs the chart of a database from elsewhere, or with values that are in no file.
+fn installs_database(command: &str) -> bool {
+    command.split([' ', '\t', '"', '\'']).any(|word| {
+        let is_local = ["./", "../", "charts/", "helm/", "$"].iter().any(|it| word.starts_with(it));
+        word.contains('/')
+            && !word.contains('=')
+            && !word.ends_with("ml")
+            && is_database_chart(word)
+            && (!is_local || command.contains("--set"))
+    })
 }
 
 fn is_setting(name: &str, value: &str) -> bool {

@@ -67,7 +67,18 @@ fn file(
     let (name, mut found) = (file_name(path), signs::in_text(text));
     found.retain(|(_, sign)| has_cluster || *sign != Sign::Setting);
     let at = |is_meant: &dyn Fn(Sign) -> bool| {
-        found.iter().find(|it| is_meant(it.1)).map(|it| Tree { line: it.0, ..file.clone() })
+        let (line, _) = *found.iter().find(|it| is_meant(it.1))?;
+        // Only a change of this command, or of this block of Terraform, touches it.
+        let is_script = extension(path) == "sh" || name == "Makefile";
+        let own: String = text
+            .lines()
+            .skip(line - 1)
+            .take_while(|it| *it != "}" && !(is_script && it.is_empty()))
+            .collect();
+        Some(Tree {
+            line,
+            ..file.with_text(if is_script || extension(path) == "tf" { &own } else { text })
+        })
     };
     if is_template(text)
         && text.contains("kind:")
@@ -91,8 +102,7 @@ fn file(
         });
     }
     let is_of_objects = document.is_none() && ["yml", "yaml", "json"].contains(&extension(path));
-    if is_of_objects || ["txt", "out", "js"].contains(&extension(path)) || path.starts_with(".git")
-    {
+    if is_of_objects || ["txt", "out", "js"].contains(&extension(path)) {
         return None;
     }
     if let Some(place) = at(&|sign| sign == Sign::Chart) {
@@ -101,6 +111,10 @@ fn file(
             "release",
             &format!("Quorate does not follow this way to install a chart; {RENDER_IT}"),
         ));
+    }
+    // The services of a CI job are those of its tests.
+    if path.starts_with(".git") {
+        return None;
     }
     if let Some(values) = document {
         let mut names = path
@@ -267,7 +281,13 @@ fn resources(repository: &Repository) -> Vec<Cluster> {
                 &name,
                 &format!("the resource {kind} of {group} is not read; {DESCRIBE_IT}"),
             );
-            parts.push((!kind.ends_with("Cluster"), (folder(&object.path), product), cluster));
+            let is_part = product == Some("ceph")
+                || ["Topic", "Queue", "Stream", "Policy"].iter().any(|it| kind.ends_with(it));
+            parts.push((
+                !kind.ends_with("Cluster"),
+                (folder(&object.path), product, if is_part { String::new() } else { name }),
+                cluster,
+            ));
         }
     }
     parts.stable_sort_by_key(|(is_part, ..)| *is_part);
@@ -339,12 +359,19 @@ fn resemblance(process: &Process) -> Option<&'static str> {
         return None;
     }
     let has_reader = |word: &&str| super::names_database(word) && *word != "postgres";
+    let is_sql =
+        |word: &&str| ["postgres", "timescale", "mysql", "mariadb", "percona"].contains(word);
     if process.place.get("kind").is("StatefulSet") {
         let name = process.name.replace("zk", "zookeeper");
         let has_claim = process.place.at("spec.volumeClaimTemplates").exists();
         let by_name = signs::server(&name).or(signs::product(&name).filter(|_| has_claim));
         if let Some(word) = signs::product(image).or(by_name) {
-            return Some(word);
+            return Some(word).filter(|it| {
+                process.instances.len() > 1
+                    || !is_sql(it)
+                    || name.contains("replica")
+                    || name.contains("primary")
+            });
         }
     }
     let of_file = |(path, _): &(String, Tree)| {
@@ -366,10 +393,7 @@ fn resemblance(process: &Process) -> Option<&'static str> {
         }) && process.pods.is_none()
     };
     named
-        .filter(|it| {
-            !["postgres", "timescale", "mysql", "mariadb", "percona"].contains(it)
-                || is_replicated()
-        })
+        .filter(|it| !is_sql(it) || is_replicated())
         .or(process.files.iter().find_map(of_file).filter(has_reader))
         .or(process.variables.iter().filter_map(|it| signs::product(&it.0)).find(has_variables))
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::super::compose::{Project, is_whole, services};
 use super::super::repository::{beside, file_name, folder, nearest};
 use super::super::tree::{Tree, last};
-use super::super::{fields, names_database, variables, yaml};
+use super::super::{fields, mentions_database, variables, yaml};
 use super::files::is_remote;
 use super::origins::{Origins, Target, keys};
 use super::program::{Alternatives, Stage};
@@ -49,7 +49,7 @@ fn references(document: &Tree) -> Vec<Tree> {
 }
 
 fn is_about_database((name, service): &(String, Tree)) -> bool {
-    names_database(&format!("{name} {}", yaml::written(service)).to_ascii_lowercase())
+    mentions_database(&format!("{name} {}", yaml::written(service)))
 }
 
 /// Whether a file changes the services of another, and does not repeat them.
@@ -61,7 +61,7 @@ fn changes(overlay: &Tree, base: &[(String, Tree)]) -> bool {
     services(overlay).entries().iter().any(|(name, own)| {
         let other = last(base, name, own);
         let is_variant = || {
-            file_name(&overlay.path).matches('.').count() > 1
+            !DEFAULTS.contains(&file_name(&overlay.path))
                 && folder(&own.path) == folder(&other.path)
         };
         is_whole(&other)
@@ -165,12 +165,32 @@ impl Renderer<'_> {
                 .iter()
                 .any(|it| it.len() > own.len() && own.iter().all(|path| it.contains(path)))
         };
+        // A project does not end because another one extends a service of it.
+        let is_only_borrowed = |path: &String| {
+            let links = all
+                .iter()
+                .flat_map(|it| services(it).entries().to_vec())
+                .map(|(_, it)| it.get("extends"));
+            let names: Vec<Tree> = links
+                .filter(|it| beside(&it.path, it.get("file").text()) == *path)
+                .map(|it| it.get("service"))
+                .collect();
+            let is_lent = |(name, service): &(String, Tree)| {
+                names.iter().any(|it| it.is(name)) && mentions_database(service.get("image").text())
+            };
+            !names.is_empty()
+                && (DEFAULTS.contains(&file_name(path))
+                    || !self.services_in(std::slice::from_ref(path)).iter().any(is_lent))
+        };
         let whole = |path: &String| {
             let mut all = self.services_in(std::slice::from_ref(path));
             all.retain(|(_, it)| is_whole(it));
             all
         };
-        let tops = projects.iter().zip(&reached).filter(|(_, own)| !is_part(own));
+        let tops = projects
+            .iter()
+            .zip(&reached)
+            .filter(|(_, own)| !is_part(own) || is_only_borrowed(&own[0]));
         let tops: Vec<_> = tops.map(|(files, _)| (files, whole(&files[0]))).collect();
         for (files, own) in &tops {
             let document = self.files.document(&files[0]).unwrap_or_default();
@@ -209,9 +229,8 @@ impl Renderer<'_> {
             .extend(inputs.iter().filter(|it| self.files.documents(it).is_ok()).cloned());
         let mut relevant = self.services_in(paths);
         relevant.retain(is_about_database);
-        let is_named = |it: &String| {
-            names_database(&format!("{it} {}", self.files.file(it).text()).to_ascii_lowercase())
-        };
+        let is_named =
+            |it: &String| mentions_database(&format!("{it} {}", self.files.file(it).text()));
         let matters = |(name, service): &(String, Tree)| {
             relevant.iter().any(|it| it.0 == *name)
                 && (service.is_empty()

@@ -8,6 +8,8 @@ use super::super::repository::BYTES_MAX;
 use super::super::tree::Tree;
 use super::super::yaml;
 
+pub(super) const PATHS_MAX: usize = 20_000;
+
 pub(in super::super) type Documents = Result<Vec<Tree>, String>;
 
 pub(in super::super) struct Files<'a> {
@@ -69,7 +71,6 @@ impl Files<'_> {
 
     /// The paths in a folder, down to a depth, without hidden ones.
     pub(super) fn below(&self, folder: &str, depth: usize) -> Vec<String> {
-        const PATHS_MAX: usize = 20_000;
         let top = self.root.join(folder).join(".");
         let walk = walkdir::WalkDir::new(&top)
             .min_depth(1)
@@ -78,7 +79,10 @@ impl Files<'_> {
             .sort_by_file_name()
             .into_iter();
         let entries = walk
-            .filter_entry(|it| !it.file_name().to_string_lossy().starts_with('.'))
+            .filter_entry(|it| {
+                !it.file_name().to_string_lossy().starts_with('.')
+                    && it.file_name() != "node_modules"
+            })
             .flatten()
             .take(PATHS_MAX);
         entries

@@ -1,6 +1,6 @@
 //! What the resources of Flux and Argo CD deploy.
 
-use super::super::repository::{beside, closest, file_name, folder};
+use super::super::repository::{beside, closest, file_name, folder, unambiguous};
 use super::super::tree::{Kind, Tree};
 use super::super::variables::Substitution;
 use super::super::{signs, yaml};
@@ -163,10 +163,13 @@ impl Renderer<'_> {
         };
         let own =
             self.out.objects.iter().rev().filter(|it| it.deployer == object.deployer).find(is_it);
+        // Each environment is deployed as a whole, so the latest is that of this one.
         own.or_else(|| {
-            closest(object, self.written.iter().chain(&self.out.objects).filter(is_it), |it| it)
+            closest(object, self.out.objects.iter().filter(is_it), |it| it)
                 .pop()
+                .filter(|_| object.deployer.is_some())
         })
+        .or_else(|| unambiguous(&closest(object, self.written.iter().filter(is_it), |it| it)))
         .cloned()
         .unwrap_or_default()
     }
@@ -313,6 +316,15 @@ impl Renderer<'_> {
                         .iter()
                         .any(|it| self.matters(it)),
                 });
+            }
+            // The top of any repository exists here, too.
+            Some(folder)
+                if folder.is_empty()
+                    && !is_chart(folder)
+                    && super::kustomize::kustomization_in(&self.files, folder).is_none()
+                    && !self.files.below(folder, 2).iter().any(|it| self.matters(it)) =>
+            {
+                return Some(elsewhere(&path, &url, &inline));
             }
             Some(folder) if is_chart(folder) => {}
             // Its files are then read like any others.

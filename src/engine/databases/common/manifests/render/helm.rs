@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use super::super::repository::{extension, file_name, folder};
 use super::super::tree::Tree;
 use super::super::{signs, yaml};
-use super::files::{Files, is_remote, within};
+use super::files::{Files, PATHS_MAX, is_remote, within};
 use super::origins::{Origins, Target};
 use super::program::Stage;
 use super::{FETCH, Renderer, objects_in};
@@ -126,6 +126,12 @@ impl Renderer<'_> {
         depth: usize,
     ) -> Result<Vec<Tree>, String> {
         let (paths, mut missing) = (self.files.below(from, usize::MAX), Vec::new());
+        if paths.len() == PATHS_MAX {
+            return Err(format!(
+                "the folder of this chart has more than {PATHS_MAX} files; {}",
+                super::RENDER_IT
+            ));
+        }
         for path in paths
             .iter()
             .filter(|it| extension(it) != "lock" && file_name(it) != "values.schema.json")
@@ -217,6 +223,20 @@ impl Renderer<'_> {
                 .map(|(path, it)| format!("--set={path}={}", it.text().replace(',', "\\,"))),
         );
         all.extend((!version.is_empty()).then(|| format!("--version={version}")));
+        // A template may only make its cluster where the operator is installed.
+        for path in release.paths(&self.files).iter().filter(|it| it.contains("templates/")) {
+            let file = self.files.file(path);
+            let asked = file
+                .text()
+                .split("APIVersions.Has \"")
+                .skip(1)
+                .filter_map(|it| it.split('"').next());
+            all.extend(
+                asked
+                    .filter(|it| signs::product(it).is_some())
+                    .map(|it| format!("--api-versions={it}")),
+            );
+        }
         all.extend(self.may_fetch.then(|| "--dependency-update".to_owned()));
         let source = match &release.folder {
             Some(_) => stage.path("chart").display().to_string(),
@@ -363,10 +383,22 @@ impl Renderer<'_> {
         // The values of a chart from elsewhere are often named after it, and have the same common keys.
         let of_path = document.path.rsplit('/').take(2).find_map(signs::product);
         let is_of_other = of_path.is_some_and(|it| {
-            !format!("{chart}{}", yaml::written(&defaults)).to_ascii_lowercase().contains(it)
+            !format!(
+                "{chart}{}{}",
+                yaml::written(&defaults),
+                self.files.file(&within(chart, CHART)).text()
+            )
+            .to_ascii_lowercase()
+            .contains(it)
         });
+        let is_of_environment =
+            is_named || ["env", "prod", "stag"].iter().any(|it| document.path.contains(it));
+        let is_of_spring = file_name(&document.path).starts_with("application");
         all > 0
-            && (is_named && is_inside
-                || !is_of_other && (known == all || is_named && 4 * known >= 3 * all))
+            && !is_of_other
+            && !is_of_spring
+            && (is_named && is_inside && (known > 0 || defaults.is_empty())
+                || known == all
+                || is_of_environment && 2 * known >= all)
     }
 }

@@ -52,6 +52,8 @@ pub(super) struct Layers {
     pub(super) charts: Vec<(String, Release)>,
     /// The bases that may hold a database, and are not in the repository.
     pub(super) remote: Vec<Tree>,
+    /// The remote bases whose URLs name neither a database nor an operator.
+    unnamed: Vec<Tree>,
     problems: Vec<String>,
     may_fetch: bool,
     open: Vec<String>,
@@ -94,7 +96,36 @@ impl Layers {
     pub(super) fn of(files: &Files<'_>, overlay: &Overlay, may_fetch: bool) -> Self {
         let mut layers = Self { may_fetch, ..Self::default() };
         layers.add(files, overlay, &Tree::default());
+        // The database that the patches name must then be in a remote base.
+        let is_local =
+            || layers.resources.iter().any(|it| signs::product(files.file(&it.0).text()).is_some());
+        if layers.remote.is_empty()
+            && !layers.unnamed.is_empty()
+            && layers.change_database(files)
+            && !is_local()
+        {
+            layers.remote = std::mem::take(&mut layers.unnamed);
+        }
         layers
+    }
+
+    pub(super) fn is_broken(&self) -> bool {
+        !self.problems.is_empty()
+    }
+
+    /// Whether the kustomizations or their patches name a database.
+    pub(super) fn change_database(&self, files: &Files<'_>) -> bool {
+        let names_one = |line: Tree| {
+            signs::product(line.text()).is_some()
+                && !signs::is_tool(line.text())
+                && !line.text().contains("://")
+        };
+        let mut paths = self
+            .kustomizations
+            .iter()
+            .map(|it| &*it.path)
+            .chain(self.inputs.iter().map(String::as_str));
+        paths.any(|path| files.file(path).lines().any(names_one))
     }
 
     pub(super) fn paths(&self) -> Vec<String> {
@@ -153,12 +184,15 @@ impl Layers {
         let (text, is_resource) = (entry.text(), ["bases", "resources"].contains(&list));
         let path = beside(&own.path, text);
         if is_remote(text) && !text.contains('\n') {
-            let is_operator = signs::is_tool(text)
+            let is_sample = text.contains("/examples/") || text.contains("/samples/");
+            let is_operator = signs::is_tool(if is_sample { file_name(text) } else { text })
                 || ["/releases/", "/install", "deploy/examples/common"]
                     .iter()
                     .any(|it| text.contains(it));
             if is_resource && signs::product(text).is_some() && !is_operator {
                 self.remote.push(entry.clone());
+            } else if is_resource && !is_operator {
+                self.unnamed.push(entry.clone());
             } else if !is_resource && !self.may_fetch {
                 self.problems.push(
                     entry.wrong(format!(

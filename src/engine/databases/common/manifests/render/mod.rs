@@ -66,6 +66,8 @@ struct Renderer<'a> {
     /// The references that are being followed. Flux deploys its own.
     open: Vec<String>,
     deployers: usize,
+    /// The folders that Argo CD has deployed, each with a hash of its changes.
+    applied: BTreeSet<(String, u64)>,
     out: Rendered,
 }
 
@@ -101,6 +103,7 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
         matters: RefCell::default(),
         open: Vec::new(),
         deployers: 0,
+        applied: BTreeSet::new(),
         out: Rendered::default(),
     };
     let named = |names: &'static [&str]| {
@@ -203,7 +206,8 @@ impl Renderer<'_> {
                                 .flat_map(|it| self.sources(it)),
                         );
                     }
-                    reach.is_suspect |= !layers.remote.is_empty();
+                    reach.is_suspect |= !layers.remote.is_empty()
+                        || layers.is_broken() && layers.change_database(&self.files);
                     open.extend(
                         layers.charts.into_iter().map(|(_, release)| Source::Chart(release)),
                     );
@@ -292,17 +296,20 @@ impl Renderer<'_> {
     fn deploy(&mut self, place: &Tree, source: &Source) {
         let identity = format!("{} {}", place.origin(), place.at("metadata.name").text());
         let reach = self.reach(source);
-        if self.open.contains(&identity) {
+        // Applications in one folder may all deploy that folder, and so each other.
+        let is_repeated = matches!(source, Source::Overlay(it) if place.get("kind").is("Application") && !self.applied.insert((it.folder.clone(), it.additions.digest())));
+        if is_repeated || self.open.contains(&identity) {
             return;
         }
         // Another overlay may have the budget or the ConfigMap of a cluster, and a chart its clients.
-        let is_named = |it: &String| {
-            let file = self.files.file(it);
-            super::names_database(&file.text().to_ascii_lowercase())
+        let is_named = |files: &Files<'_>, it: &String| {
+            let file = files.file(it);
+            super::mentions_database(file.text())
                 || file.text().contains("kind: PodDisruptionBudget")
         };
-        let is_wanted =
-            reach.is_suspect || self.makes_references(&reach) || reach.paths.iter().any(is_named);
+        let is_wanted = reach.is_suspect
+            || self.makes_references(&reach)
+            || reach.paths.iter().any(|it| is_named(&self.files, it));
         // An ApplicationSet stands for many overlays, and several applications may name one.
         let own = match source {
             Source::Overlay(it)
@@ -336,7 +343,7 @@ impl Renderer<'_> {
                     Vec::new()
                 };
                 let inputs = reach.paths.into_iter().filter(|it| {
-                    self.matters(it)
+                    is_named(&self.files, it)
                         || it.contains("ustomization")
                         || own.contains(it)
                         || signs::product(it).is_some()

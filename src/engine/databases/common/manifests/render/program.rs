@@ -23,8 +23,17 @@ const NO_NETWORK: [(&str, &str); 5] = [
 ];
 /// What programs need to find their own parts, and what they need to download.
 const OF_INSTALLATION: [&str; 2] = ["HOME", "DOCKER_CONFIG"];
-const OF_NETWORK: [&str; 7] =
-    ["_PROXY", "SSL_CERT", "SSH_", "GIT_", "XDG_", "HELM_REGISTRY", "HELM_REPOSITORY"];
+const OF_NETWORK: [&str; 9] = [
+    "_PROXY",
+    "SSL_CERT",
+    "SSH_",
+    "GIT_SSH",
+    "GIT_SSL",
+    "GIT_ASKPASS",
+    "XDG_",
+    "HELM_REGISTRY",
+    "HELM_REPOSITORY",
+];
 
 /// The commands that do the same, of which the first installed one is used.
 pub(super) type Alternatives = &'static [(&'static str, &'static [&'static str])];
@@ -78,10 +87,16 @@ impl Stage {
     /// The folders of `PATH` to which the repository cannot add a program.
     fn trusted_folders(&self) -> Vec<PathBuf> {
         let holds_home =
-            env::var_os("HOME").is_some_and(|home| Path::new(&home).starts_with(&self.root));
+            |it: &Path| env::var_os("HOME").is_some_and(|home| Path::new(&home).starts_with(it));
+        // The directory may be a part of a work tree, or a second checkout within one.
+        let trees: Vec<&Path> = self
+            .root
+            .ancestors()
+            .filter(|it| (*it == self.root || it.join(".git").exists()) && !holds_home(it))
+            .collect();
         let is_trusted = |it: &PathBuf| {
             it.is_absolute()
-                && it.canonicalize().is_ok_and(|it| holds_home || !it.starts_with(&self.root))
+                && it.canonicalize().is_ok_and(|it| trees.iter().all(|tree| !it.starts_with(tree)))
         };
         env::split_paths(&env::var_os("PATH").unwrap_or_default()).filter(is_trusted).collect()
     }
@@ -174,12 +189,15 @@ impl Stage {
                 .iter()
                 .fold(text, |text, path| text.replace(&format!("{}/", path.display()), ""));
         }
-        let text = ["map[", "{", "patch:"]
+        let text = ["map[", " [", "{", "patch:"]
             .iter()
-            .fold(&*text, |text, start| text.split(start).next().unwrap_or(text));
-        let outside: Vec<&str> =
-            text.trim_start_matches("Error: ").split(['"', '`']).step_by(2).collect();
-        without_middle(outside.join("…").trim(), 300)
+            .fold(&*text, |text, start| text.split(start).next().unwrap_or(text))
+            .replace("n't", "n’t");
+        let parts = text.trim_start_matches("Error: ").split(['"', '`', '\'']).enumerate();
+        let is_file = |it: &str| ["yaml", "yml"].contains(&super::extension(it));
+        let outside: String =
+            parts.map(|(index, it)| if index % 2 == 0 || is_file(it) { it } else { "…" }).collect();
+        without_middle(outside.trim(), 300)
     }
 }
 
