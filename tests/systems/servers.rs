@@ -71,6 +71,14 @@ fn a_member_of_etcd_whose_last_entry_came_in_a_snapshot_can_be_compared() {
 }
 
 #[test]
+fn a_server_of_nats_may_refuse_a_damaged_snapshot() {
+    if is_there("nats") {
+        let fault = "fault = \"truncate\"\nfiles = \"S-*/snapshots/snap.*\"\ninterval = \"2s\"\nduration = \"400ms\"";
+        passes("nats", "read = \"confirmed\"\nwrite = \"synced\"", 20, &[fault]);
+    }
+}
+
+#[test]
 fn a_rolling_upgrade_of_etcd_passes_under_load() {
     if is_there("etcd") {
         install("etcd@3.5 etcd@3.6");

@@ -17,7 +17,7 @@ pub trait Servers {
     /// The nodes that a timed kill has struck, and that have not been started since.
     fn struck(&self) -> NodeSet;
 
-    /// The nodes that are down because they refuse to run with a file that was damaged. That is correct of them.
+    /// The nodes that are down, or have given up their replica, because of a file that was damaged. That is correct of them.
     fn refusing(&self) -> NodeSet;
 
     /// Makes the world [apply changes](super::World::is_applying) until all nodes that run serve clients, and reach each other.

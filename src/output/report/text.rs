@@ -251,7 +251,9 @@ fn servers(out: &mut String, workload: &RunSpec, store: &StoreEvidence) {
         entry(
             out,
             "refused",
-            &format!("{name} exited after its file was damaged, which is correct"),
+            &format!(
+                "{name} stopped serving its data after its file was damaged, which is correct"
+            ),
         );
     }
 }

@@ -26,7 +26,9 @@ pub struct Internals {
     pub(crate) snapshot_transfer: Option<SnapshotTransfer>,
     /// Parts of the log lines in which it reports corruption or a failed assertion.
     pub(crate) corruption_reports: &'static [&'static str],
-    /// When such a report does not mean that data is damaged.
+    /// A part of the line with which a server gives up its damaged copy of the test data, but goes on running.
+    pub(crate) refusal: Option<&'static str>,
+    /// When a report of corruption does not mean that data is damaged.
     pub(crate) false_alarms: Option<FalseAlarms>,
 
     /// The settings of its servers that leave its guarantee as it is; `None` if no setting can be passed to them.
@@ -104,6 +106,7 @@ impl Internals {
         moments: &[],
         snapshot_transfer: None,
         corruption_reports: &[],
+        refusal: None,
         false_alarms: None,
 
         settings: None,

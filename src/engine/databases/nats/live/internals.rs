@@ -47,6 +47,7 @@ pub(crate) const INTERNALS: Internals = Internals {
         )
     },
     campaign: Some(CampaignScale { slowness: 2, failover: 5500, cores: 1 }),
+    refusal: Some("Stream create failed for '$G > KV_quorate': raft: snapshot corrupt"),
     ..Internals::UNKNOWN
 };
 

@@ -99,9 +99,12 @@ impl Servers for Installed {
     }
 
     fn refusing(&self) -> NodeSet {
-        let nodes = (0..).zip(&self.nodes);
+        let (nodes, refusal) = ((0..).zip(&self.nodes), self.real.system.internals.refusal);
         nodes
-            .filter(|(_, node)| node.lifecycle.disk.is_damaged && node.running.is_empty())
+            .filter(|(_, node)| node.lifecycle.disk.is_damaged)
+            .filter(|(_, node)| {
+                node.running.iter().all(|it| refusal.is_some_and(|line| it.has_logged(line)))
+            })
             .map(|(id, _)| id)
             .collect()
     }
