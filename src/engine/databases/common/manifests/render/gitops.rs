@@ -366,6 +366,11 @@ impl Renderer<'_> {
             folder,
             ..Release::default()
         };
+        self.add_values_of_argo(&mut release, object, &helm);
+        Some(Source::Chart(release))
+    }
+
+    fn add_values_of_argo(&self, release: &mut Release, object: &Tree, helm: &Tree) {
         for file in helm.get("valueFiles").items().iter().chain(helm.get("fileParameters").items())
         {
             let path =
@@ -386,7 +391,6 @@ impl Renderer<'_> {
         } else {
             yaml::embedded(&helm.get("values"))
         });
-        Some(Source::Chart(release))
     }
 
     /// Replaces the variables that a Kustomization of Flux defines.
