@@ -109,7 +109,7 @@ impl RepositoryArgs {
                 lint.accept_all(&head, base.as_ref(), &text, reason).map_err(Error::msg)?;
             accepted = parse(&longer)?;
             if longer != text {
-                replace(&path, |out| Ok(out.write_all(longer.as_bytes())?))?;
+                replace(&path, |out| out.write_all(longer.as_bytes()))?;
                 eprintln!("wrote {}; review it, and commit it", path.display());
             }
         }
