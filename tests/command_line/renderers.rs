@@ -20,8 +20,9 @@ fn are_installed() -> bool {
 }
 
 fn without_renderers(shell: &Shell) -> Value {
-    let output = shell.command("explain --from . --json").env("PATH", "").output().unwrap();
-    serde_json::from_slice(&output.stdout).unwrap()
+    let output =
+        shell.command("explain --from . --json").env("PATH", "").output().expect("it starts");
+    serde_json::from_slice(&output.stdout).expect("it prints JSON")
 }
 
 /// It survives a failure with three instances, but not with two.
@@ -119,6 +120,20 @@ fn every_way_to_resize_a_cluster_is_blamed_at_its_line_or_names_its_renderer() {
 }
 
 #[test]
+fn a_cluster_that_no_values_switch_on_is_unread() {
+    if are_installed() {
+        let template = ["{{ if .Values.db.isOn }}\n", &postgres("3"), "{{ end }}\n"].concat();
+        let shell = repository("helm", &[("chart/templates/db.yaml", template)], "");
+        assert_eq!(
+            open(&shell.quorate("explain --from . --json").json()),
+            ["unread chart/templates/db.yaml:1"]
+        );
+        shell.write("chart/values-prod.yaml", "db: { isOn: true }");
+        shell.quorate("explain --from .").ends(0);
+    }
+}
+
+#[test]
 fn rendering_runs_no_program_of_the_repository_and_downloads_nothing() {
     if !are_installed() {
         return;
@@ -186,7 +201,7 @@ fn number(rng: &mut ChaCha8Rng) -> String {
     ];
     forms
         .choose(rng)
-        .unwrap()
+        .expect("there are forms")
         .replace("NONE", "X")
         .replace('N', &rng.random_range(1..=3).to_string())
 }

@@ -172,10 +172,7 @@ fn what_is_not_read_never_passes_and_shows_no_secret() {
         ("application.yml", "kafka:\n  acks: 1\n broken: [\n"),
         (
             "shell.yaml",
-            &etcd(3).replace(
-                "command: etcd --name e1 --initial-cluster",
-                "command: [sh, -c, etcd, --name=e1] #",
-            ),
+            "services:\n  e: { image: etcd, scale: 3, command: [sh, -c, etcd, '--initial-cluster=a=1,b=2,c=3'] }\n",
         ),
         (
             "sed.yaml",

@@ -24,6 +24,10 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             || name.starts_with("datastax.java.driver.")
             || name.starts_with("spring.") && name.contains("cassandra.contact")
     },
+    may_weaken: |name, value| {
+        LEVELS[..3].iter().any(|it| it.eq_ignore_ascii_case(value))
+            && name.to_ascii_lowercase().contains("consistency")
+    },
     add_clients,
     ..Manifests::BASE
 };

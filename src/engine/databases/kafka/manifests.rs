@@ -32,6 +32,20 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             || uses_transactions(name, value)
             || ["bootstrap.servers", "spring.kafka.bootstrap.servers"].contains(&name)
     },
+    may_weaken: |name, value| {
+        let ends = [
+            ".acks",
+            "-acks",
+            "_ACKS",
+            "Acks",
+            "insync.replicas",
+            "INSYNC_REPLICAS",
+            "ELECTION_ENABLE",
+            "election.enable",
+        ];
+        (name == "acks" || ends.iter().any(|end| name.ends_with(end)))
+            && !["all", "-1"].contains(&value)
+    },
     add_clients,
     ..Manifests::BASE
 };

@@ -15,6 +15,11 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     is_of_client: |_, value| {
         value.text().starts_with("mongodb://") || value.text().starts_with("mongodb+srv://")
     },
+    may_weaken: |_, value| {
+        value.starts_with("mongodb")
+            && ["?w=", "&w="].iter().any(|it| value.contains(it))
+            && !value.contains("w=majority")
+    },
     add_clients,
     ..Manifests::BASE
 };

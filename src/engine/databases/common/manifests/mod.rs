@@ -61,7 +61,9 @@ pub(crate) struct Manifests {
     pub(crate) clusters: fn(&Repository) -> Vec<Cluster>,
     /// Whether a setting is one of its clients that matters.
     pub(crate) is_of_client: fn(&str, &Tree) -> bool,
-    /// Gives a cluster such settings.
+    /// Whether a name and a value may weaken a cluster, as they stand in a file that cannot be parsed.
+    pub(crate) may_weaken: fn(&str, &str) -> bool,
+    /// Gives a cluster the settings of its clients.
     pub(crate) add_clients: fn(&mut Deployment, &[&Setting]) -> Result<(), String>,
 }
 
@@ -73,6 +75,7 @@ impl Manifests {
         outputs: None,
         clusters: |_| Vec::new(),
         is_of_client: |_, _| false,
+        may_weaken: |_, _| false,
         add_clients: |_, _| Ok(()),
     };
 }

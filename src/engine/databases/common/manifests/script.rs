@@ -74,11 +74,12 @@ impl Process {
         };
         let is_run = |(path, _): &&(String, Tree)| {
             extension(path) == "sh"
-                && self
-                    .scripts
-                    .iter()
-                    .flat_map(words)
-                    .any(|it| it.text().ends_with(file_name(path)))
+                && (path.contains("entrypoint")
+                    || self
+                        .scripts
+                        .iter()
+                        .flat_map(words)
+                        .any(|it| it.text().ends_with(file_name(path))))
         };
         let is_read = |line: &Tree| {
             self.files

@@ -189,11 +189,14 @@ pub(super) fn in_text(text: &str) -> Vec<(usize, Sign)> {
                 api_version = value;
                 None
             }
-            "kind" => operator(std::mem::take(&mut api_version), value).map(|_| Sign::Resource),
+            "kind" if !value.contains(' ') => {
+                operator(std::mem::take(&mut api_version), value).map(|_| Sign::Resource)
+            }
             "image" | "repository" if value.contains("{{") => {
                 product(value).filter(|_| !is_tool(value)).map(Sign::Image)
             }
             "image" | "repository" => server_of_image(value).map(Sign::Image),
+            "chart" if value == "cluster" => text.contains("cloudnative-pg").then_some(Sign::Chart),
             "chart" | "remoteChart" => is_database_chart(value).then_some(Sign::Chart),
             _ if line.contains("helm install") || line.contains("helm upgrade") => {
                 let length =
@@ -226,19 +229,5 @@ fn installs_database(command: &str) -> bool {
 }
 
 fn is_setting(name: &str, value: &str) -> bool {
-    let ends = [
-        ".acks",
-        "-acks",
-        "_ACKS",
-        "Acks",
-        "insync.replicas",
-        "INSYNC_REPLICAS",
-        "ELECTION_ENABLE",
-        "election.enable",
-    ];
-    (name == "acks" || ends.iter().any(|end| name.ends_with(end))) && !has("all -1", value)
-        || value.starts_with("mongodb")
-            && ["?w=", "&w="].iter().any(|it| value.contains(it))
-            && !value.contains("w=majority")
-        || has("ONE LOCAL_ONE ANY", value) && name.to_ascii_lowercase().contains("consistency")
+    super::all().any(|it| (it.may_weaken)(name, value))
 }

@@ -161,8 +161,10 @@ impl Process {
         }
     }
 
-    /// Whether a script or a file may set what no reader has found.
+    /// Whether a script, a file or a variable may set what no reader has found.
     fn may_have_other_settings(&self) -> bool {
-        !self.files.is_empty() || self.words.first().is_some_and(|it| it.text().ends_with("sh"))
+        !self.files.is_empty()
+            || self.variables.iter().any(|it| it.0.ends_with("DATA_DIR"))
+            || self.words.first().is_some_and(|it| it.text().ends_with("sh"))
     }
 }

@@ -66,6 +66,8 @@ struct Renderer<'a> {
     /// The references that are being followed. Flux deploys its own.
     open: Vec<String>,
     deployers: usize,
+    /// The charts that were rendered with their defaults, since nothing refers to them.
+    with_defaults: BTreeSet<String>,
     /// The folders that Argo CD has deployed, each with a hash of its changes.
     applied: BTreeSet<(String, u64)>,
     out: Rendered,
@@ -103,6 +105,7 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
         matters: RefCell::default(),
         open: Vec::new(),
         deployers: 0,
+        with_defaults: BTreeSet::new(),
         applied: BTreeSet::new(),
         out: Rendered::default(),
     };
@@ -142,6 +145,9 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
     }
     renderer.compose(documents);
     renderer.deploy_other_values(documents, &charts);
+    for chart in charts {
+        renderer.report_dormant(chart);
+    }
     renderer.out
 }
 
@@ -266,8 +272,8 @@ impl Renderer<'_> {
                 fitting.retain(|it| {
                     self.reach(&Source::Chart(self.release_of(folder(&it.path), None))).is_suspect
                 });
-                if !fitting.is_empty() {
-                    let why = "it is unknown which chart gets these values; move the file into the folder of its chart";
+                if let Some(first) = fitting.first() {
+                    let why = &first.wrong(format!("the values in ./{} fit both this chart and another; move each file into the folder of its chart", folder(&document.path)));
                     self.out.consumed.insert(document.path.to_string());
                     self.unread(document, "values", why, &[]);
                 }
@@ -284,6 +290,25 @@ impl Renderer<'_> {
                     self.out.unread.retain(|it| it.path != *chart.path || !fails(it));
                 }
             }
+        }
+    }
+
+    /// Reports a chart without a declared release, if no values in the repository switch on its cluster.
+    fn report_dormant(&mut self, chart: &Tree) {
+        let mut paths = self.release_of(folder(&chart.path), None).paths(&self.files);
+        paths.retain(|it| {
+            it.contains("templates/")
+                && signs::in_text(self.files.file(it).text())
+                    .iter()
+                    .any(|it| it.1 == signs::Sign::Resource)
+        });
+        let is_rendered =
+            self.out.objects.iter().any(|object| paths.iter().any(|it| **it == *object.path));
+        if let Some(first) =
+            paths.first().filter(|_| self.with_defaults.contains(&*chart.path) && !is_rendered)
+        {
+            let why = "no values in the repository switch on this template; add a file with the values that you install it with";
+            self.unread(&Tree::of_file(first, ""), "chart", why, &paths);
         }
     }
 
@@ -352,6 +377,8 @@ impl Renderer<'_> {
             }
             (Err(_), _) => return,
         };
+        self.with_defaults
+            .extend((file_name(&place.path) == CHART).then(|| place.path.to_string()));
         self.substitute(place, &mut objects);
         // A release in a base is deployed by each of its overlays.
         let is_shared = place.deployer.is_some()
