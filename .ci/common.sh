@@ -243,7 +243,7 @@ conda_install() {
 # The programs with which `explain --from` renders charts, overlays and Compose projects.
 step_renderers() {
     if command -v micromamba > /dev/null; then
-        conda_install renderers kubernetes-helm kustomize docker-compose
+        conda_install renderers kubernetes-helm=4.2.0 kustomize=5.8.1 docker-compose=5.5.1
         ln -sf "$PWD"/target/ci/renderers/bin/{helm,kustomize,docker-compose} "$bin"
     else
         export GOBIN=$PWD/$bin
