@@ -283,7 +283,11 @@ impl Repository {
             .values()
             .flatten()
             .filter_map(|it| Some(it.deployer.as_ref()?.path.clone()));
-        all.used.get_mut().extend(consumed.into_iter().chain(deployers));
+        // A plain Compose file is only used if a reader takes one of its services.
+        let is_part = |path: &String| {
+            projects.iter().all(|it| it.document.deployer.is_some() || *it.document.path != **path)
+        };
+        all.used.get_mut().extend(consumed.into_iter().filter(is_part).chain(deployers));
         all.add_modules();
         Self { documents, processes, settings: found, unread, ..all }
     }
