@@ -2,10 +2,11 @@
 """Compares two ways to run the default campaign on a real system.
 
     benches/campaigns.py QUORATE etcd@3.7 --against EARLIER    faults and inconclusive runs, against another program
-    benches/campaigns.py QUORATE etcd@3.7 --after STORE        what the servers log, with feedback and without
+    benches/campaigns.py QUORATE etcd@3.7 --after DIR          what the servers log, with feedback and without
 
-Two programs take turns on the whole machine. The campaigns with feedback and without run side by side, with one cluster
-each. Both begin with the schedules in STORE, as a second night does, and count only what that campaign has not reached.
+Two programs take turns on the whole machine. The campaigns with feedback and without take turns too, but all systems
+run side by side, with one cluster each. They begin with the schedules that an earlier comparison has kept in DIR, as a
+second night does, and count only what its campaign has not reached.
 
 Releases up to a3ca010 do not count their faults. For them, every fault in the log of a finished run counts as
 confirmed, which favours them. The only exception is a timed kill that never struck.
@@ -90,7 +91,7 @@ def main() -> None:
     parser.add_argument("quorate", help="the program")
     parser.add_argument("systems", nargs="+", metavar="NAME@VERSION")
     parser.add_argument("--against", metavar="EARLIER", help="another program (default: the same without feedback)")
-    parser.add_argument("--after", type=Path, metavar="STORE", help="an earlier campaign on the same system")
+    parser.add_argument("--after", type=Path, metavar="DIR", help="the --keep of an earlier comparison")
     parser.add_argument("--time-limit", default="10m", help="of each campaign (default: 10m)")
     parser.add_argument("--seed", default="1")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="an empty folder for the stores of the campaigns")
@@ -98,11 +99,17 @@ def main() -> None:
     peer = [args.against] if args.against else ["env", "QUORATE_NO_FEEDBACK=1", args.quorate]
     options = ["--time-limit", args.time_limit, "--seed", args.seed, "--shrink-runs", "0"]
     options += [] if args.against else ["--jobs", "1"]
-    with tempfile.TemporaryDirectory() as temporary, ThreadPoolExecutor(1 if args.against else 2) as pool:
-        for system in args.systems:
-            commands = [[*program, "torture", "--system", system, *options] for program in (peer, [args.quorate])]
-            stores = [Path(args.keep or temporary, system, name) for name in ("peer", "own")]
-            theirs, ours = pool.map(campaign, commands, stores, [args.after] * 2)
+    at_once = 1 if args.against else len(args.systems)
+    with tempfile.TemporaryDirectory() as temporary, ThreadPoolExecutor(at_once) as pool:
+
+        def in_turns(system: str) -> list[dict[str, int]]:
+            folder, after = Path(args.keep or temporary, system), args.after and args.after / system / "own"
+            return [
+                campaign([*program, "torture", "--system", system, *options], folder / name, after)
+                for name, program in (("peer", peer), ("own", [args.quorate]))
+            ]
+
+        for system, (theirs, ours) in zip(args.systems, pool.map(in_turns, args.systems), strict=True):
             for name, other in theirs.items():
                 ratio = f", {ours[name] / other:.2f} times as many" if other else ""
                 print(f"{system}, {name}: {ours[name]} against {other}{ratio}", flush=True)
