@@ -65,7 +65,7 @@ pub(super) fn prepare(
                 if workload.target.is_existing() { "one cluster" } else { "addresses or files" };
             bail!("--jobs {jobs}: the runs of {name} would share {shared}; expected --jobs 1");
         }
-        enter_namespace_of_user(workload)?;
+        enter_namespace_of_user(workload, None)?;
         reject_unsupported(workload, world_of(None, workload)?)?;
         if let Target::Installed(choice) = &workload.target {
             let may_need_disks = workload.varied.contains(&Aspect::Faults);

@@ -244,7 +244,7 @@ fn random_seed() -> Result<Seed> {
 
 /// Makes sure that this machine can run the workload, before any file is written.
 fn prepare_machine(args: &RunArgs, workload: &RunSpec, seed: Seed, world: WorldKind) -> Result<()> {
-    enter_namespace_of_user(workload)?;
+    enter_namespace_of_user(workload, Some(world))?;
     if let Target::Installed(choice) = &workload.target {
         choice.find()?;
     }

@@ -12,6 +12,7 @@ use quorate_engine::databases::live::{
 use quorate_engine::databases::{Access, MODELLED_SYSTEMS, ModeNames, SERVER_SYSTEMS};
 use quorate_engine::model::nemesis::{FaultKind, NodeKind};
 use quorate_engine::model::protocol::NODE_COUNT_MAX;
+use quorate_engine::support::os;
 use quorate_engine::support::wording::list;
 use quorate_output::report::{entry, wrap};
 use serde_json::{Value, json};
@@ -109,6 +110,7 @@ fn unknown(name: &str) -> anyhow::Error {
 
 /// Installs databases one after the other. One that fails does not keep the others from being installed.
 fn install(names: &[String], output: OutputArgs) -> Result<Exit> {
+    os::need_linux("installing a database", os::USE_A_CLUSTER)?;
     let found = |name: &String| match (named(name), Release::parse(name)) {
         (Some(system), _) => Ok(Package::Usual(system.facts())),
         (None, Ok(release)) => Ok(Package::Release(release)),

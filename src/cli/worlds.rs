@@ -3,6 +3,7 @@
 use anyhow::{Context, Result, bail};
 use quorate_engine::model::nemesis::Part;
 use quorate_engine::support::feature::missing_feature;
+use quorate_engine::support::os::{USE_A_CLUSTER, need_linux};
 use quorate_engine::workloads::RunSpec;
 use quorate_engine::worlds::live::{LiveSettings, enter_user_namespace, is_rootless};
 use quorate_engine::worlds::machine::missing_for_namespaces;
@@ -29,20 +30,21 @@ pub(super) fn world_of(asked: Option<WorldKind>, workload: &RunSpec) -> Result<W
     }
 }
 
-/// Lets a server of the user run without root, by executing this program again in a user namespace. Built-in systems change
-/// their user, which is not possible there.
-pub(super) fn enter_namespace_of_user(workload: &RunSpec) -> Result<()> {
-    if workload.own_server().is_none() {
+/// Lets nodes in namespaces run without root, by executing this program again in a user namespace.
+pub(super) fn enter_namespace_of_user(workload: &RunSpec, world: Option<WorldKind>) -> Result<()> {
+    if world_of(world, workload)? != WorldKind::Netns {
         return Ok(());
     }
+    if workload.is_real() {
+        need_linux("starting real servers", USE_A_CLUSTER)?;
+    }
+    need_linux("--world netns", "use --world processes")?;
     if is_rootless() && workload.hazards_to_prepare().lost_unsynced {
         bail!(
             "power failures and full disks need root, since they mount file systems; all other faults work without it"
         );
     }
-    enter_user_namespace().context(
-        "each node needs a network namespace; expected root, or user namespaces (`quorate doctor` checks them)",
-    )
+    enter_user_namespace().context("each node needs a network namespace")
 }
 
 /// Fails if a workload needs something that only the simulator, or another world, supports.
@@ -97,6 +99,9 @@ pub(super) fn reject_unsupported(workload: &RunSpec, world: WorldKind) -> Result
         if !missing.is_empty() && workload.own_server().is_some() {
             bail!("the table `server` requires {}", missing.join(", "));
         }
+        if !missing.is_empty() && workload.is_real() {
+            bail!("starting a database requires {}", missing.join(", "));
+        }
         if !missing.is_empty() {
             bail!(
                 "--world netns requires {}; --world processes requires nothing",
@@ -115,7 +120,10 @@ pub(super) fn check_hosts(hosts: &[String], world: WorldKind, workload: &RunSpec
             let names = workload.node_names.join(", ");
             bail!("--hosts: found {hosts} for {nodes} nodes; expected one for each of {names}")
         }
-        WorldKind::Remote => Ok(()),
+        WorldKind::Remote => need_linux(
+            "--world remote, which copies this program to the hosts,",
+            "use --world processes",
+        ),
         _ if hosts > 0 => {
             bail!("--hosts has no effect with --world {}; expected --world remote", world.name())
         }

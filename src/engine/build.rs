@@ -1,16 +1,30 @@
-//! The build script: finds the commit for `--version` and for stored runs.
+//! The build script: finds the commit for `--version` and for stored runs, and chooses the side of `support::os`.
 
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
 fn main() {
+    choose_system();
     println!("cargo::rerun-if-env-changed=QUORATE_COMMIT");
     // A container is built from a copy of the source, without its repository.
     let given = env::var("QUORATE_COMMIT").ok().filter(|commit| !commit.is_empty());
     let commit = given.or_else(packaged_commit).or_else(checked_out_commit);
     let commit: String = commit.as_deref().unwrap_or("unknown").chars().take(7).collect();
     println!("cargo::rustc-env=QUORATE_COMMIT={commit}");
+}
+
+fn choose_system() {
+    println!("cargo::rerun-if-env-changed=QUORATE_PORTABLE");
+    println!("cargo::rustc-check-cfg=cfg(linux)");
+    let is_portable = env::var("QUORATE_PORTABLE").is_ok_and(|value| value == "1");
+    match env::var("CARGO_CFG_TARGET_OS").as_deref() {
+        Ok("linux") if !is_portable => println!("cargo::rustc-cfg=linux"),
+        Ok("windows") => println!(
+            "cargo::error=Quorate needs Linux or macOS, so on Windows, run `wsl --install` and build it inside WSL."
+        ),
+        _ => {}
+    }
 }
 
 /// The commit that `cargo package` has recorded.

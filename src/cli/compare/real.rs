@@ -267,7 +267,7 @@ impl CompareArgs {
 
     /// Fails if the cluster cannot run here, or cannot be brought into the conditions.
     fn check(&self, file: &File, plain: &RunSpec) -> Result<()> {
-        crate::cli::worlds::enter_namespace_of_user(plain)?;
+        crate::cli::worlds::enter_namespace_of_user(plain, None)?;
         reject_unsupported(plain, world_of(None, plain)?)?;
         if plain.existing().is_none() {
             return plain.real().map_or(Ok(()), |real| real.find().map(drop).map_err(Error::from));

@@ -1,10 +1,10 @@
 //! The machine that a benchmark runs on, as far as Linux describes it.
 
-use std::fs;
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
+use super::os::kernel_file;
 use super::statistics::select_quantile;
 
 /// Together these are long enough for the kernel, which counts a core's time in hundredths of a second.
@@ -23,7 +23,7 @@ pub(crate) struct State {
 
 /// Its processor, cores and operating system.
 pub fn description() -> String {
-    let info = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let info = kernel_file("/proc/cpuinfo").unwrap_or_default();
     let model = info
         .lines()
         .find_map(|line| Some(line.strip_prefix("model name")?.split_once(':')?.1.trim()));
@@ -49,7 +49,7 @@ fn echo() -> io::Result<Option<Duration>> {
 /// Takes a quarter of a second.
 pub(crate) fn state() -> Option<State> {
     let read = || {
-        let text = fs::read_to_string("/proc/stat").ok()?;
+        let text = kernel_file("/proc/stat")?;
         let ticks: Vec<f64> =
             text.split_whitespace().skip(1).take(8).flat_map(str::parse).collect();
         Some((ticks.iter().sum::<f64>(), ticks.get(3..5)?.iter().sum::<f64>()))

@@ -5,7 +5,6 @@
 
 use std::env;
 use std::fmt;
-use std::fs;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
@@ -86,7 +85,7 @@ impl Memory {
     /// Asks the operating system. What it does not tell is taken as unlimited.
     pub fn now() -> Self {
         let rlimits = [Resource::As, Resource::Data].map(|resource| getrlimit(resource).current);
-        let read = |path: &Path| fs::read_to_string(path).ok();
+        let read = |path: &Path| super::os::kernel_file(path);
         Self::of_linux(&read, rlimits).or_else(Self::of_macos).unwrap_or_default()
     }
 

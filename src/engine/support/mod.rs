@@ -7,6 +7,7 @@ pub(crate) mod format;
 pub mod leftovers;
 pub mod machine;
 pub mod memory;
+pub mod os;
 pub mod process;
 pub mod rng;
 pub mod sort;

@@ -8,6 +8,10 @@ use std::time::{Duration, Instant};
 use rustix::process::{Resource, geteuid, getrlimit};
 use serde::Serialize;
 
+use super::live::try_user_namespace;
+use crate::databases::live::find::only_for_root;
+use crate::support::os::{IS_LINUX, USE_A_CLUSTER};
+
 /// A capability that worlds or systems need.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Feature {
@@ -35,6 +39,10 @@ const PROGRAMS: [Program; 6] = [
 
 /// All capabilities that worlds and systems use.
 pub fn features() -> Vec<Feature> {
+    if !IS_LINUX {
+        let (serves, about) = ("databases that Quorate starts", format!("so {USE_A_CLUSTER}"));
+        return vec![Feature { name: "Linux", serves, is_there: false, about }, files()];
+    }
     let mut features = vec![root(), files(), namespaces("user namespaces", "-Ur")];
     let flags = if geteuid().is_root() { "-n" } else { "-Urn" };
     features.push(namespaces("network namespaces", flags));
@@ -44,7 +52,7 @@ pub fn features() -> Vec<Feature> {
 
 /// What `netns` worlds need and this machine lacks, each with how to get it.
 pub fn missing_for_namespaces() -> Vec<String> {
-    let needed = ["root", "network namespaces", "ip", "nft"];
+    let needed = ["Linux", "root", "network namespaces", "ip", "nft"];
     let missing = features().into_iter().filter(|f| needed.contains(&f.name) && !f.is_there);
     missing.map(|feature| format!("{} ({})", feature.name, feature.about)).collect()
 }
@@ -52,7 +60,12 @@ pub fn missing_for_namespaces() -> Vec<String> {
 fn root() -> Feature {
     let is_there = geteuid().is_root();
     let about = if is_there { "uid 0" } else { "run as root, or as root in a container" };
-    Feature { name: "root", serves: "namespaces and mounts", is_there, about: about.to_owned() }
+    Feature {
+        name: "root",
+        serves: "power failures and full disks",
+        is_there,
+        about: about.to_owned(),
+    }
 }
 
 fn files() -> Feature {
@@ -68,7 +81,7 @@ fn namespaces(name: &'static str, flags: &str) -> Feature {
     let tried = run("unshare", &[flags, "true"]);
     let about = match &tried {
         Ok(_) => format!("unshare {flags}"),
-        Err(error) => error.to_string(),
+        Err(error) => try_user_namespace().err().as_ref().unwrap_or(error).to_string(),
     };
     Feature { name, serves: "a network namespace for each node", is_there: tried.is_ok(), about }
 }
@@ -84,7 +97,7 @@ fn program((name, version, package, serves): Program) -> Feature {
 
 /// Runs a program to its end. Returns its output, or an error with its output if it fails.
 fn run(program: &str, arguments: &[&str]) -> io::Result<String> {
-    let mut command = Command::new(program);
+    let mut command = Command::new(only_for_root(program).unwrap_or_else(|| program.into()));
     let output = command.args(arguments).stdin(Stdio::null()).output()?;
     let said = [output.stdout, output.stderr].concat();
     let said = String::from_utf8_lossy(&said).trim().to_owned();

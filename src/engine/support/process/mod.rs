@@ -19,9 +19,7 @@ use std::time::{Duration, Instant};
 
 pub(crate) use crash::Crash;
 pub use rustix::process::Signal;
-use rustix::process::{
-    Pid, getppid, kill_process, kill_process_group, set_parent_process_death_signal,
-};
+use rustix::process::{Pid, getppid, kill_process, kill_process_group};
 pub use supervisor::{OnParentDeath, STOP, Supervisor, supervise};
 use table::stop_descendants;
 pub use table::{Identity, end_orphans, exists};
@@ -263,7 +261,7 @@ pub fn die_with(parent: u32) -> io::Result<()> {
 
 /// Requests a signal for the death of the parent. Fails if the parent is not `parent`, as it has already died.
 fn hear_of_death(parent: u32, signal: Signal) -> io::Result<()> {
-    set_parent_process_death_signal(Some(signal))?;
+    super::os::signal_at_parent_death(signal)?;
     if getppid().is_some_and(|pid| pid.as_raw_nonzero().get() as u32 == parent) {
         Ok(())
     } else {

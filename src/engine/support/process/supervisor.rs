@@ -3,6 +3,7 @@
 //! It is a subreaper, so descendants stay below it in spite of sessions, process groups and double forks. It kills
 //! them when the program exits, when it receives a signal, and when the harness dies, even by SIGKILL. If the
 //! supervisor itself is killed, [`end_orphans`](super::end_orphans) finds them by a mark.
+//! Without Linux, it only reaches the processes that are still below the program, or in its process group.
 
 use std::io;
 use std::os::unix::process::CommandExt as _;
@@ -11,7 +12,7 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use rustix::process::{WaitOptions, WaitStatus, getpid, set_child_subreaper, wait};
+use rustix::process::{Pid, WaitOptions, WaitStatus, kill_process_group, wait};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal as Signals, SignalKind, signal};
 use tokio::time::timeout;
@@ -83,16 +84,18 @@ pub fn supervise(
     on_parent_death: &OnParentDeath,
 ) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
+    let mut group = None;
     let code = runtime.block_on(async {
         let mut children = signal(SignalKind::child())?;
         let mut orders = Orders::listen()?;
-        set_child_subreaper(Some(getpid()))?;
+        let adopts = crate::support::os::adopt_orphans()?;
         if let Err(error) = mark_own() {
             tracing::info!(%error, "cannot mark processes; they outlive a killed supervisor");
         }
         hear_of_death(parent, Signal::HUP)?;
         // In its own process group, the program's signals to its group do not reach the supervisor.
         let id = program.process_group(0).spawn()?.id();
+        group = Pid::from_raw(id as i32).filter(|_| !adopts);
         let has_lost_parent = tokio::select! {
             code = end_of(id, &mut children) => return Ok(code),
             has_lost_parent = orders.end() => has_lost_parent,
@@ -107,6 +110,9 @@ pub fn supervise(
         Ok((BY_SIGNAL + Signal::KILL.as_raw()) as u8)
     });
     end_all();
+    if let Some(group) = group {
+        let _ = kill_process_group(group, Signal::KILL);
+    }
     code
 }
 

@@ -1,4 +1,4 @@
-//! Reads the process table in `/proc`: descendants, and processes that have lost their supervisor.
+//! Reads the process table: descendants, and processes that have lost their supervisor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -7,47 +7,36 @@ use std::io;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use rustix::io::Errno;
-use rustix::process::{
-    Pid, PidfdFlags, Resource, Rlimit, getrlimit, kill_process, pidfd_open, pidfd_send_signal,
-    setrlimit,
-};
+use rustix::process::Pid;
 
 use super::{LOOK_EVERY, Signal};
+use crate::support::os::{self, Running, kernel_file};
 
 /// A process, distinct from later ones with the same id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Identity {
     /// The process id.
     pub id: u32,
-    /// Start time, in clock ticks since boot.
+    /// Start time, in clock ticks since boot. Without Linux, a hash of the start time.
     pub started: u64,
 }
 
 impl Identity {
     /// This process.
     pub fn own() -> io::Result<Self> {
-        let stat = fs::read_to_string("/proc/self/stat")?;
-        let own =
-            parse(&stat).ok_or_else(|| io::Error::other("/proc/self/stat is not readable"))?;
-        Ok(Self { id: std::process::id(), ..own.process })
+        let own = os::own_process()
+            .ok_or_else(|| io::Error::other("the process table is not readable"))?;
+        Ok(Self { id: std::process::id(), started: own.started })
     }
 
     /// Whether it is still running. Zombies do not count.
     pub fn exists(self) -> bool {
-        entry(self.id).is_some_and(|entry| entry.process == self && entry.runs())
+        os::process(self.id).is_some_and(|own| own.started == self.started)
     }
 
     /// Sends a signal. False if the process has exited or belongs to another user.
     pub(super) fn signal(self, signal: Signal) -> bool {
-        let Some(pid) = Pid::from_raw(self.id as i32) else { return false };
-        // A pidfd refers to one process even if its id is reused.
-        match pidfd_open(pid, PidfdFlags::empty()) {
-            Ok(process) => self.exists() && pidfd_send_signal(process, signal).is_ok(),
-            // Before Linux 5.3.
-            Err(Errno::NOSYS) => self.exists() && kill_process(pid, signal).is_ok(),
-            Err(_) => false,
-        }
+        Pid::from_raw(self.id as i32).is_some_and(|id| os::signal_if(id, signal, || self.exists()))
     }
 }
 
@@ -63,41 +52,18 @@ impl fmt::Display for Identity {
 struct Entry {
     process: Identity,
     parent: u32,
-    /// The state letter of the kernel, such as `T` for stopped.
-    state: char,
-}
-
-impl Entry {
-    fn runs(&self) -> bool {
-        !matches!(self.state, 'Z' | 'X')
-    }
-}
-
-/// Reads the entry of one process.
-fn entry(id: u32) -> Option<Entry> {
-    parse(&fs::read_to_string(format!("/proc/{id}/stat")).ok()?)
-}
-
-/// Parses `/proc/PID/stat`.
-fn parse(stat: &str) -> Option<Entry> {
-    let id = stat.split(' ').next()?.parse().ok()?;
-    // The command name is in parentheses and may contain some itself.
-    let fields: Vec<&str> = stat.rsplit(") ").next()?.split(' ').collect();
-    let process = Identity { id, started: fields.get(19)?.parse().ok()? };
-    Some(Entry { process, parent: fields.get(1)?.parse().ok()?, state: fields[0].chars().next()? })
 }
 
 /// All running processes, without zombies.
 fn all() -> Vec<Entry> {
-    let names =
-        fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.file_name());
-    let ids = names.filter_map(|name| name.to_str()?.parse().ok());
-    ids.filter_map(entry).filter(Entry::runs).collect()
+    let entry =
+        |Running { id, parent, started }| Entry { process: Identity { id, started }, parent };
+    os::processes().into_iter().map(entry).collect()
 }
 
 /// Whether a process with this id is running. Zombies do not count.
 pub fn exists(id: u32) -> bool {
-    entry(id).is_some_and(|entry| entry.runs())
+    os::process(id).is_some()
 }
 
 /// The descendants of `ancestors`, without these.
@@ -186,9 +152,6 @@ const ID_BITS: u32 = 22;
 const STARTED_BITS: u32 = 56 - ID_BITS;
 
 /// The mark of a supervisor's descendants: the supervisor's id and start time.
-///
-/// It is stored in the soft limit of file locks. Linux has ignored this limit since 2.4.25 but still passes it on to
-/// every descendant, whatever that does to its environment, session and files.
 fn mark(supervisor: Identity) -> u64 {
     let started = supervisor.started & ((1 << STARTED_BITS) - 1);
     MARK | started << ID_BITS | u64::from(supervisor.id)
@@ -196,13 +159,11 @@ fn mark(supervisor: Identity) -> u64 {
 
 /// Marks this process and all its future descendants.
 pub(super) fn mark_own() -> io::Result<()> {
-    let Rlimit { maximum, .. } = getrlimit(Resource::Locks);
-    let current = Some(mark(Identity::own()?));
-    Ok(setrlimit(Resource::Locks, Rlimit { current, maximum })?)
+    os::set_mark(mark(Identity::own()?))
 }
 
 fn mark_of(id: u32) -> Option<u64> {
-    let limits = fs::read_to_string(format!("/proc/{id}/limits")).ok()?;
+    let limits = kernel_file(format!("/proc/{id}/limits"))?;
     let locks = limits.lines().find_map(|line| line.strip_prefix("Max file locks"))?;
     let limit: u64 = locks.split_whitespace().next()?.parse().ok()?;
     (limit >> 56 == MARK >> 56).then_some(limit)
@@ -210,7 +171,7 @@ fn mark_of(id: u32) -> Option<u64> {
 
 /// The process id within the process's own PID namespace, as in a container.
 fn own_number(id: u32) -> Option<u32> {
-    let status = fs::read_to_string(format!("/proc/{id}/status")).ok()?;
+    let status = kernel_file(format!("/proc/{id}/status"))?;
     let numbers = status.lines().find_map(|line| line.strip_prefix("NSpid:"));
     numbers.map_or(Some(id), |numbers| numbers.split_whitespace().last()?.parse().ok())
 }
@@ -282,16 +243,8 @@ mod tests {
     }
 
     #[test]
-    fn names_of_processes_may_have_brackets() {
-        let stat = "7 (a) S (b)) R 5 7 7 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 4242 0 0";
-        let process = Identity { id: 7, started: 4242 };
-        assert_eq!(parse(stat), Some(Entry { process, parent: 5, state: 'R' }));
-        assert_eq!(parse(""), None);
-    }
-
-    #[test]
     fn descendants_are_found_over_generations_in_any_order() {
-        let entry = |id, parent| Entry { process: Identity { id, started: 0 }, parent, state: 'S' };
+        let entry = |id, parent| Entry { process: Identity { id, started: 0 }, parent };
         let all = [entry(9, 8), entry(8, 3), entry(3, 1), entry(4, 1), entry(2, 9)];
         let below: Vec<u32> =
             descendants_in(&all, &BTreeSet::from([3])).iter().map(|e| e.process.id).collect();

@@ -2,13 +2,11 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::AsFd;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -19,7 +17,7 @@ use super::netns::NAMESPACES;
 pub(super) fn enter(namespace: Option<&str>) -> io::Result<()> {
     let Some(name) = namespace else { return Ok(()) };
     let namespace = File::open(Path::new(NAMESPACES).join(name))?;
-    Ok(move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?)
+    crate::support::os::enter_network(&namespace)
 }
 
 /// A thread with a runtime. Dropping it stops its tasks.

@@ -21,6 +21,8 @@ pub(super) struct FakeTime {
 impl FakeTime {
     /// Finds the library on this machine.
     pub(super) fn find() -> io::Result<Self> {
+        crate::support::os::need_linux("clock skew of a program", "use other faults")
+            .map_err(io::Error::other)?;
         let below = |dir: &str| {
             let dirs = std::fs::read_dir(dir).into_iter().flatten().flatten();
             dirs.map(|entry| entry.path().join(LIBRARY)).collect::<Vec<_>>()

@@ -1,7 +1,7 @@
 //! External programs that implement the HTTP interface, with a proxy for each link.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -166,13 +166,12 @@ fn stop(program: &Program) -> Option<String> {
     program.stop.clone().or_else(|| program.kill.clone())
 }
 
-/// Free addresses for the nodes. They are in a loopback network derived from the process id, so that no other
-/// process takes them before the nodes start.
+/// Free addresses for the nodes.
 fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
-    let own = std::process::id();
-    let [high, low] = [own / 250 % 250, 1 + own % 250].map(|part| part as u8);
-    let listen = |node| TcpListener::bind((Ipv4Addr::new(127, low, high, node), 0))?.local_addr();
-    (1..).take(count).map(listen).collect()
+    let listen = |node| TcpListener::bind((crate::support::os::loopback(node), 0));
+    // They may share an IP address, so no port is released before all are chosen.
+    let all: Vec<TcpListener> = (1..).take(count).map(listen).collect::<io::Result<_>>()?;
+    all.iter().map(TcpListener::local_addr).collect()
 }
 
 impl Hosts for HttpNodes {

@@ -60,6 +60,7 @@ pub use power::enter_own_mounts;
 pub(crate) use power::has_own_mounts;
 pub use power::missing_for_own_disks;
 pub use remote::RemoteSettings;
+pub(crate) use rootless::try_user_namespace;
 pub use rootless::{enter_user_namespace, is_rootless};
 pub(crate) use testbed::Testbed;
 

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use rustix::net::sockopt::set_tcp_user_timeout;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
@@ -116,7 +115,7 @@ impl PeerConnection {
     async fn connect(&self) -> io::Result<(Reader, Writer)> {
         let stream = timeout(CONNECT, TcpStream::connect(self.address)).await??;
         stream.set_nodelay(true)?;
-        set_tcp_user_timeout(&stream, UNHEARD.as_millis() as u32)?;
+        crate::support::os::limit_silence(&stream, UNHEARD)?;
         self.outbound.begin(stream, self.to).await
     }
 

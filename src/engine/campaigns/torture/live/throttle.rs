@@ -1,9 +1,9 @@
 //! When a campaign begins another run: while the machine has room for it, and the time limit will not discard it.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::time::{Duration, Instant};
 
+use crate::support::os::kernel_file;
 use crate::support::text::warn_once;
 use crate::support::time::{MILLISECOND, Nanos};
 
@@ -23,9 +23,8 @@ pub(super) struct Throttle {
 
 /// The load average of the last minute, per core. Both are those of the host, also in a container.
 pub(super) fn load_per_core() -> Option<f64> {
-    let load: f64 = fs::read_to_string("/proc/loadavg").ok()?.split(' ').next()?.parse().ok()?;
-    let cores = fs::read_to_string("/proc/stat")
-        .ok()?
+    let load: f64 = kernel_file("/proc/loadavg")?.split(' ').next()?.parse().ok()?;
+    let cores = kernel_file("/proc/stat")?
         .lines()
         .skip(1)
         .take_while(|line| line.starts_with("cpu"))

@@ -116,7 +116,14 @@ impl Program {
 /// The path of a program, if it exists.
 pub(crate) fn path(program: &str) -> Option<PathBuf> {
     let dirs = env::var_os("PATH").unwrap_or_default();
-    find(OsStr::new(program), &dirs)
+    find(OsStr::new(program), &dirs).or_else(|| only_for_root(program))
+}
+
+/// The path of a program that is in a folder such as `/usr/sbin`, and not on the `PATH`.
+pub(crate) fn only_for_root(program: &str) -> Option<PathBuf> {
+    let (name, dirs) = (OsStr::new(program), env::var_os("PATH").unwrap_or_default());
+    find(name, OsStr::new(crate::support::os::SYSTEM_FOLDERS))
+        .filter(|_| find(name, &dirs).is_none())
 }
 
 /// Finds a program on a search path; an absolute name is used as it is.
@@ -129,7 +136,10 @@ fn find(name: &OsStr, dirs: &OsStr) -> Option<PathBuf> {
 
 /// Runs a program to get its version.
 fn version(program: &Program) -> Result<String, NotFound> {
-    version_of(program.name.as_ref(), program.version)
+    version_of(
+        only_for_root(program.name).unwrap_or_else(|| program.name.into()).as_ref(),
+        program.version,
+    )
 }
 
 pub(crate) fn version_of(program: &OsStr, arguments: &[&str]) -> Result<String, NotFound> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::support::os::{IS_LINUX, kernel_file};
 use crate::support::process::descendants;
 use crate::support::time::{MILLISECOND, Nanos};
 
@@ -18,7 +19,10 @@ pub(super) struct Usage {
 
 impl Usage {
     pub(super) fn per_request(&self) -> Option<Nanos> {
-        self.time.load(Ordering::Relaxed).checked_div(self.requests.load(Ordering::Relaxed))
+        self.time
+            .load(Ordering::Relaxed)
+            .checked_div(self.requests.load(Ordering::Relaxed))
+            .filter(|_| IS_LINUX)
     }
 }
 
@@ -52,7 +56,7 @@ impl Drop for Meter {
 
 fn cpu_time(process: u32) -> Nanos {
     let ticks = |process: u32| -> Option<u64> {
-        let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+        let stat = kernel_file(format!("/proc/{process}/stat"))?;
         // utime, stime, cutime and cstime, which follow the name in proc(5).
         stat.rsplit_once(')')?
             .1

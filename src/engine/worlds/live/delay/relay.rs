@@ -2,7 +2,8 @@
 //! after their delay writes them to the device of the receiver, whose packet filter sees them like any others.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::fs::File;
+use std::io::{self, Write as _};
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd as _;
 use std::sync::Arc;
@@ -12,7 +13,6 @@ use std::time::{Duration, Instant};
 
 use tokio::net::unix::pipe::Receiver;
 use tokio::sync::mpsc;
-use tun_rs::{DeviceBuilder, SyncDevice};
 
 use super::peers;
 use crate::model::protocol::NodeId;
@@ -28,7 +28,7 @@ const MTU: usize = 65_000;
 /// The packets that a link holds. It drops further ones, as a router would.
 const IN_FLIGHT_MOST: usize = 100_000;
 
-type Device = Arc<SyncDevice>;
+type Device = Arc<File>;
 /// Packets, each with the time of its arrival.
 type Link = mpsc::Sender<(Instant, Vec<u8>)>;
 
@@ -74,11 +74,10 @@ impl Relay {
 }
 
 /// Creates a device in a namespace.
-fn open(namespace: &str) -> io::Result<SyncDevice> {
+fn open(namespace: &str) -> io::Result<File> {
     let create = || {
         enter(Some(namespace))?;
-        let device = DeviceBuilder::new().name(DEVICE).inherit_enable_state().build_sync()?;
-        device.set_nonblocking(true).map(|()| device)
+        crate::support::os::tun_device(DEVICE)
     };
     thread::scope(|scope| joined(scope.spawn(create))).map_err(|error: io::Error| {
         io::Error::new(error.kind(), format!("neither netem nor /dev/net/tun can be used: {error}"))
@@ -116,6 +115,6 @@ async fn deliver(mut packets: mpsc::Receiver<(Instant, Vec<u8>)>, mut alarm: Ala
         && alarm.until(at).await.is_ok()
     {
         // A device that is not up yet drops it.
-        let _ = to.send(&packet);
+        let _ = (&*to).write(&packet);
     }
 }

@@ -2,14 +2,11 @@
 
 use std::ffi::OsStr;
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io::{self, Seek as _, Write as _};
 use std::net::IpAddr;
-use std::os::fd::AsRawFd as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-
-use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::reach::resolve;
 use super::{MAX_WAIT, Target};
@@ -63,29 +60,25 @@ pub(super) fn start(mut command: Command, log: &Path) -> io::Result<Process> {
     Process::start(command, log)
 }
 
-/// A file in memory, and the path at which this process can open it. The description of a container has the passwords
-/// in its environment, so it must reach no disk. A pipe would stay open in whatever a command leaves running.
-fn memory_file() -> Result<(File, PathBuf), String> {
-    let file = memfd_create("output", MemfdFlags::CLOEXEC).map_err(|error| error.to_string())?;
-    let path = format!("/proc/self/fd/{}", file.as_raw_fd());
-    Ok((file.into(), path.into()))
-}
-
 /// What a command prints. The error is its last line on standard error, or else says how it has ended.
 pub(super) fn output(mut command: Command, max_wait: Duration) -> Result<String, String> {
-    let ((out, out_path), (_errors, errors_path)) = (memory_file()?, memory_file()?);
+    // The description of a container has the passwords in its environment, so no other process may find it. A pipe would stay open in
+    // whatever a command leaves running.
+    let file = || crate::support::os::unnamed_file().map_err(|error| error.to_string());
+    let ((out, _), (_errors, errors_path)) = (file()?, file()?);
+    let printed = || (&out).rewind().and_then(|()| io::read_to_string(&out));
     let program = command.get_program().to_string_lossy().into_owned();
     command.stdin(Stdio::null()).stdout(out.try_clone().map_err(|error| error.to_string())?);
     let mut process =
         Process::start(command, &errors_path).map_err(|error| format!("{program}: {error}"))?;
     let how = match process.wait(max_wait) {
         Some(status) if status.success() => {
-            return std::fs::read_to_string(&out_path).map_err(|error| error.to_string());
+            return printed().map_err(|error| error.to_string());
         }
         Some(status) => status.to_string(),
         None => return Err(format!("it took longer than {max_wait:?}")),
     };
-    let said = process.last_lines() + &std::fs::read_to_string(&out_path).unwrap_or_default();
+    let said = process.last_lines() + &printed().unwrap_or_default();
     // `kubectl exec` ends with this line, after what the command has said.
     let is_telling = |line: &&str| !line.is_empty() && !line.starts_with("command terminated with");
     Err(said.lines().map(str::trim).rfind(is_telling).map_or(how, str::to_owned))

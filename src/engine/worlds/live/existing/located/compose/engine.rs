@@ -208,8 +208,8 @@ impl Inspected {
 
     /// If the engine is in a virtual machine or on another host, the same process id belongs to something else here.
     fn is_local(&self) -> bool {
-        let groups = std::fs::read_to_string(format!("/proc/{}/cgroup", self.pid));
-        groups.is_ok_and(|groups| groups.contains(&self.container.id))
+        let groups = crate::support::os::kernel_file(format!("/proc/{}/cgroup", self.pid));
+        groups.is_some_and(|groups| groups.contains(&self.container.id))
     }
 
     /// Whether this process can change the packet filter of the container.

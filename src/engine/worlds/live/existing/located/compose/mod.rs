@@ -17,6 +17,7 @@ use super::recognise::{Container, Recognised, recognise};
 use super::{Found, Route, Search, ask};
 use crate::databases::Database;
 use crate::databases::live::Existing;
+use crate::support::os::{IS_LINUX, need_linux};
 use crate::support::text::warn_once;
 use crate::worlds::live::existing::Members;
 
@@ -43,6 +44,7 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
     announce(&containers, search);
     let all = plain(&containers.own);
     let mut found = recognise(&all, search.url, search.is_inspection)?;
+    warn_of_unpublished(&found);
     let mut nodes = containers.own.clone();
     nodes.retain(|inspected| found.ports.contains_key(&inspected.container.name));
     nodes.iter().try_for_each(|node| check_faults(engine, node, &found, search))?;
@@ -58,6 +60,17 @@ pub(super) fn find(file: &Path, search: Search<'_>) -> Result<Found, String> {
 
 fn plain(all: &[Inspected]) -> Vec<Container> {
     all.iter().map(|inspected| inspected.container.clone()).collect()
+}
+
+/// Without Linux, the engine is in a virtual machine, whose addresses are usually out of reach.
+fn warn_of_unpublished(cluster: &Recognised) {
+    if !IS_LINUX
+        && cluster.existing.nodes.iter().any(|node| cluster.ips.get(&node.name) == Some(&node.host))
+    {
+        warn_once(
+            "Docker Desktop only lets clients reach published ports; if the nodes do not answer, add `ports` to their services",
+        );
+    }
 }
 
 /// Says which further files are used, and which containers are not.
@@ -89,6 +102,11 @@ fn check_faults(
 ) -> Result<(), String> {
     let name = &node.container.name;
     if search.faults.contains(&"cut") && search.helper_image.is_none() && !node.is_within_reach() {
+        need_linux(
+            "a partition without a helper",
+            "add --helper-image with an image that has `nft`",
+        )
+        .map_err(|why| why.to_string())?;
         return Err("partitions need root, `nsenter` and `nft` on the host of the containers; expected that, or \
                     --helper-image with an image that has `nft`"
             .to_owned());
@@ -131,6 +149,7 @@ fn await_cluster(project: &Project, search: Search<'_>) -> Result<(), String> {
         let found = recognise(&plain(&project.containers()?.own), search.url, false);
         let why = match &found {
             Ok(cluster) if last.as_ref() == Some(cluster) => {
+                warn_of_unpublished(cluster);
                 match all_answer(&search.secure(cluster.existing.clone())?) {
                     Ok(()) => return Ok(()),
                     Err(why) => why,
