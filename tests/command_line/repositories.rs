@@ -518,3 +518,65 @@ fn an_option_about_one_cluster_needs_its_name_if_there_are_several() {
     shell.quorate("explain --from . --cluster kafka.tf --min-insync 3").ends(1);
     shell.quorate("explain --from . --restart --sarif q.sarif").ends(254);
 }
+
+#[test]
+fn brokers_only_pass_if_their_list_leads_to_several_zookeepers() {
+    for ports in (0..8).map(|bits| [0, 1, 2].map(|bit| 2181 + (bits >> bit & 1))) {
+        let list = format!("z0:{},z1:{},z2:{}", ports[0], ports[1], ports[2]);
+        let mut text = "services:\n".to_owned();
+        for node in 0..3 {
+            let servers = "server.1=z0:2888:3888 server.2=z1:2888:3888 server.3=z2:2888:3888";
+            let settings = "KAFKA_DEFAULT_REPLICATION_FACTOR: 3, KAFKA_MIN_INSYNC_REPLICAS: 2";
+            text += &format!(
+                "  z{node}: {{ image: zookeeper, environment: {{ ZOO_SERVERS: '{servers}' }} }}\n"
+            );
+            text += &format!(
+                "  k{node}: {{ image: confluentinc/cp-kafka, environment: {{ KAFKA_ZOOKEEPER_CONNECT: '{list}', {settings} }} }}\n"
+            );
+        }
+        let reached = ports.iter().filter(|port| **port == 2181).count();
+        with_files(&[("compose.yaml", &text)]).quorate("explain --from .").ends(if reached > 1 {
+            0
+        } else {
+            2
+        });
+    }
+}
+
+#[test]
+fn a_stateful_set_is_not_lost_in_whatever_wraps_it() {
+    let set = "apiVersion: apps/v1\nkind: StatefulSet\nspec: { replicas: 3 }\n";
+    for database in ["zookeeper", "kafka", "cassandra", "mongodb"] {
+        let template = format!(
+            "apiVersion: v1\nkind: Template\nlabels: {{ app: {database} }}\nobjects:\n- {}",
+            set.replace('\n', "\n  ")
+        );
+        let (chart, broken) = (
+            format!("apiVersion: v2\nname: {database}\nversion: 1.0.0\n"),
+            format!("{set}{{{{ .Values.a.b }}}}"),
+        );
+        let values = format!("fullnameOverride: {database}\nreplicaCount: 3\n");
+        for files in [
+            vec![("a.yaml", &*template)],
+            vec![("a/Chart.yaml", &*chart), ("a/templates/a.yaml", &*broken)],
+            vec![("values.yaml", &*values)],
+        ] {
+            let shell = with_files(&files);
+            shell.write("compose.yaml", etcd(3));
+            shell.quorate("explain --from .").ends(2);
+        }
+    }
+}
+
+#[test]
+fn only_the_directories_of_a_vendors_image_are_known() {
+    for database in ["zookeeper", "cassandra"] {
+        for (owner, is_known) in [("", true), ("docker.io/library/", true), ("alice/", false)] {
+            let container = json!({ "name": "db", "image": format!("{owner}{database}"), "volumeMounts": [{ "name": "disk", "mountPath": "/opt/db" }] });
+            let spec = json!({ "template": { "spec": { "containers": [container] } }, "volumeClaimTemplates": [{ "metadata": { "name": "disk" } }] });
+            let set = json!({ "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": { "name": "db" }, "spec": spec });
+            let text = with_files(&[("db.yaml", &set.to_string())]).quorate("explain --from .").out;
+            assert_eq!(text.contains("[ephemeral]"), is_known, "{owner}{database}: {text}");
+        }
+    }
+}

@@ -91,7 +91,11 @@ impl Linted<'_> {
             }
             Gate::NoCluster => {
                 return Headline::inconclusive(
-                    "no cluster was found that Quorate reads; docs/repositories.md lists those",
+                    if report.skipped.iter().any(|(_, why)| why.contains("is a single server")) {
+                        "no cluster was found, only single servers; to check one anyway, give its file to --from"
+                    } else {
+                        "no cluster was found that Quorate reads; docs/repositories.md lists those, and any other can be described as TOML (docs/deployments.md)"
+                    },
                 );
             }
             Gate::Passed { clusters: 0 } => {

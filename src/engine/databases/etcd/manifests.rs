@@ -90,6 +90,11 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
         servers.iter().map(|it| members(it)).max_by_key(Vec::len).unwrap_or_default(),
         setting(first, "initial-cluster"),
     );
+    if names.len() == 1 && list.text().matches("=http").count() > 1 && !list.text().contains(',') {
+        return Err(
+            list.unexpected("the list of members", "NAME=URL for each, separated by commas")
+        );
+    }
     let is_made = list.exists()
         || setting(first, "discovery").exists()
         || setting(first, "discovery-srv").exists();

@@ -248,7 +248,7 @@ impl Kafka<'_> {
                 .unknowns
                 .push(Unknown::opaque(assumed, "add the files that declare topics").stated());
             deployment.notes.push(
-                "No file declares a topic, so this is about one with the brokers' defaults."
+                "No file declares a topic, so this is about one with the brokers' defaults, such as default.replication.factor."
                     .to_owned(),
             );
         } else if matches!(self.values(FACTOR)?[0].1, Origin::File { .. }) {

@@ -204,7 +204,10 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
         let leads = |it: &Redis<'_>| {
             !it.is_sentinel()
                 && (!it.primary().exists()
-                    || it.process.instances.len() > 1
+                    || (it.process.instances.len() > 1
+                        || all.len() == 1
+                            && it.process.pods.is_some()
+                            && it.primary().text().contains('$'))
                         && all.iter().all(|other| other.is_sentinel() || other.primary().exists()))
         };
         let primaries: Vec<&Redis<'_>> = all.iter().copied().filter(|it| leads(it)).collect();
@@ -225,7 +228,9 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
                     && !["exporter", "app", "client", "proxy", "watcher"]
                         .iter()
                         .any(|tool| it.name.contains(tool) || it.image.contains(tool))
-                    && !is_redis(it)
+                    && all.iter().all(|own| own.process.name != it.name)
+// This has a finding of its own.
+&& !it.image.contains('$')
             };
             let why = "it is unknown what this Sentinel monitors, since its image is unknown; expected redis-sentinel in its command, and its file in a mount";
             let deployment = repository

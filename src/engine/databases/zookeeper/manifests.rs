@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use crate::cluster::Unknown;
 use crate::databases::manifests::process::{Process, grouped, host};
-use crate::databases::manifests::repository::{Repository, closest};
+use crate::databases::manifests::repository::{Repository, closest, folder};
 use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
@@ -57,11 +57,14 @@ fn directories(process: &Process) -> Option<Vec<Directory>> {
     })
 }
 
-/// The entries of its list of servers, such as `zoo1:2888:3888:observer`.
-fn listed(process: &Process) -> Result<Vec<Tree>, String> {
-    let files = process.files_named(|name| {
+fn own_files(process: &Process) -> Result<Vec<&Tree>, String> {
+    process.files_named(|name| {
         name.starts_with("zoo") && (name.contains(".cfg") || name.ends_with(".properties"))
-    })?;
+    })
+}
+
+fn refuse_weights(process: &Process) -> Result<(), String> {
+    let files = own_files(process)?;
     let is_weighted =
         |(name, _): &(String, Tree)| name.starts_with("group.") || name.starts_with("weight.");
     let weights =
@@ -71,10 +74,14 @@ fn listed(process: &Process) -> Result<Vec<Tree>, String> {
             .filter(Tree::exists))
     {
         return Err(
-            place.wrong("groups and weights are not read in containers; expected zoo.cfg alone")
-        );
+            place.wrong("groups and weights are not read in containers; check them with `quorate explain --from zoo.cfg`, and accept this finding"));
     }
-    let in_files = files
+    Ok(())
+}
+
+/// The entries of its list of servers, such as `zoo1:2888:3888:observer`.
+fn listed(process: &Process) -> Result<Vec<Tree>, String> {
+    let in_files = own_files(process)?
         .into_iter()
         .flat_map(Tree::properties)
         .filter(|(name, _)| name.starts_with("server."));
@@ -146,6 +153,7 @@ fn nodes(servers: &[&Process]) -> Result<Vec<Node>, String> {
         (lists.iter().max_by_key(|list| list.len()).cloned().unwrap_or_default(), servers[0]);
     let mut nodes = Vec::new();
     for process in servers {
+        refuse_weights(process)?;
         let mut own = process.nodes()?;
         let is_observer = |entry: &Tree| entry.text().contains(":observer");
         for node in &mut own {
@@ -190,8 +198,18 @@ pub(crate) fn ensemble_at<'a>(
     addresses: &str,
 ) -> Option<Store<'a>> {
     let mut all = ensembles(repository);
+    // Compose files in one folder share a network, unless they name others.
+    let has_own = all.iter().any(|it| it[0].scope == client.scope);
+    let is_beside = |it: &Process| {
+        !has_own && it.pods.is_none() && folder(&it.place.path) == folder(&client.place.path)
+    };
+    let is_only_beside = all.iter().filter(|it| is_beside(it[0])).count() == 1;
     all.retain(|it| {
-        if client.pods.is_some() { it[0].pods.is_some() } else { it[0].scope == client.scope }
+        if client.pods.is_some() {
+            it[0].pods.is_some()
+        } else {
+            it[0].scope == client.scope || is_only_beside && is_beside(it[0])
+        }
     });
     let is_named = |ensemble: &Vec<&Process>| {
         let has_port = |it: &Process, address: &str| {
@@ -215,6 +233,39 @@ pub(crate) fn ensemble_at<'a>(
     }
     let nodes = nodes(&servers);
     Some((servers, nodes))
+}
+
+/// A client only connects to the servers in its list, so that must lead to more than one.
+pub(crate) fn sole_contact(servers: &[&Process], addresses: &Tree) -> Option<Unknown> {
+    let listens_at = |server: &Process, port: &str| {
+        let own = server
+            .any_variable(&["ZOOKEEPER_CLIENT_PORT", "ZOO_PORT_NUMBER", "ZOO_PORT"])
+            .or(server.configured("clientPort"));
+        own.is(port)
+            || own.text().contains('$')
+            || !own.exists() && port == "2181"
+            || server.variables.iter().chain(&server.files).any(|(_, it)| {
+                [';', ':', '='].iter().any(|sign| it.text().contains(&format!("{sign}{port}")))
+            })
+    };
+    let reached = |address: &str| {
+        let port = address.split_once(':').map_or("2181", |(_, port)| port.trim());
+        let named: Vec<_> =
+            servers.iter().filter(|it| it.pods.is_none() && it.is_at(host(address))).collect();
+        // Any other name may lead to several.
+        if named.is_empty() {
+            servers.len()
+        } else {
+            named.iter().filter(|it| listens_at(it, port)).count()
+        }
+    };
+    let count: usize = addresses.text().split('/').next()?.split(',').map(reached).sum();
+    (servers.len() > 1 && count < 2).then(|| {
+        addresses.doubt(
+        "it survives the loss of a ZooKeeper server, since this list leads to one server at most",
+        "list all servers, each with the port inside its container",
+    )
+    })
 }
 
 /// Containers count as machines of their own, but not if their list gives them all the address of one real machine.

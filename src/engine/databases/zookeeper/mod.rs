@@ -6,7 +6,7 @@ mod manifests;
 mod server;
 mod settings;
 
-pub(super) use self::manifests::ensemble_at;
+pub(super) use self::manifests::{ensemble_at, sole_contact};
 use super::live::UnderLoad;
 use super::live::release::{LOGGER, Registry, ServerFile, product};
 use super::{Database, System};

@@ -60,7 +60,7 @@ impl Judged {
         let fix = if why.contains("; ") {
             ""
         } else {
-            "add what is missing to the directory, or accept this finding"
+            "correct that in the files, or accept this finding"
         };
         self.add((Level::Unknown, "unread"), &origin, why.to_owned(), fix.to_owned());
     }
@@ -125,12 +125,19 @@ impl Lint<'_> {
                 match deployment.survey(self.question) {
                     _ if Self::add_missing_nodes(&mut judged, &deployment) => {}
                     Ok(review) => self.add_review(&mut judged, &deployment, &review),
-                    Err(why) => drop(judged.add(
-                        (Level::Error, "invalid"),
-                        &Origin::Assumed,
-                        why,
-                        String::new(),
-                    )),
+                    Err(why) => drop(
+                        judged.add(
+                            (Level::Error, "invalid"),
+                            &deployment
+                                .topology
+                                .nodes
+                                .first()
+                                .map(|it| it.origins.member.clone())
+                                .unwrap_or_default(),
+                            why.replace(" with --nodes", " nodes"),
+                            String::new(),
+                        ),
+                    ),
                 }
                 judged.deployment = Some(deployment);
             }
@@ -156,8 +163,14 @@ impl Lint<'_> {
                 "it cannot be served: {}",
                 problem.split("; expected more with").next().unwrap_or(problem)
             );
-            judged.add((Level::Error, "invalid"), &origin, text, String::new()).datasets =
-                dataset.map(named).unwrap_or_default();
+            judged
+                .add(
+                    (Level::Error, "invalid"),
+                    &origin,
+                    text,
+                    "run more nodes, or ask for fewer replicas".to_owned(),
+                )
+                .datasets = dataset.map(named).unwrap_or_default();
         }
         if self.add_unknown_size(judged, deployment) {
             return;
@@ -215,6 +228,7 @@ impl Lint<'_> {
                 );
             }
         }
+        self.add_unknowns(judged, deployment, review);
         let controllers = deployment.topology.such(|node| node.is(Role::Controller));
         if let ([first] | [first, _], true) =
             (&controllers[..], judged.findings.iter().all(|it| it.rule != "failures"))
@@ -226,8 +240,11 @@ impl Lint<'_> {
                 text,
                 "run 3 controllers".to_owned(),
             );
+            judged
+                .examined
+                .assumed
+                .push("a controller that fails comes back with its disk".to_owned());
         }
-        self.add_unknowns(judged, deployment, review);
     }
 
     /// Adds it if the files do not tell the number of nodes, and returns whether that is so.

@@ -211,7 +211,8 @@ impl Report {
         });
         self.skipped.sort();
         self.skipped.dedup();
-        self.notes.dedup();
+        let mut seen = std::collections::BTreeSet::new();
+        self.notes.retain(|note| seen.insert(note.clone()));
         let paths =
             self.findings.iter_mut().flat_map(|it| it.deployed_by.iter_mut().chain([&mut it.path]));
         let paths = paths.chain(

@@ -88,6 +88,29 @@ impl Process {
         names.contains(&self.image.rsplit('/').next().unwrap_or_default())
     }
 
+    /// Whether its image is somebody's own build, which need not have the directories and defaults of its namesake.
+    pub(crate) fn has_foreign_image(&self) -> bool {
+        const VENDORS: [&str; 14] = [
+            "library",
+            "localhost",
+            "apache",
+            "bitnami",
+            "confluentinc",
+            "coreos",
+            "etcd",
+            "google",
+            "mongo",
+            "redis",
+            "scylladb",
+            "valkey",
+            "wurstmeister",
+            "zalando",
+        ];
+        self.image.rsplit('/').nth(1).is_some_and(|owner| {
+            !owner.contains(['.', ':']) && !VENDORS.iter().any(|it| owner.starts_with(it))
+        })
+    }
+
     /// Bitnami's images have variables of their own.
     pub(crate) fn is_of_bitnami(&self) -> bool {
         self.image.contains("bitnami")

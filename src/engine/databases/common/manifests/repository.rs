@@ -220,7 +220,7 @@ impl Repository {
             render(files, &documents, input.may_fetch);
         all.broken.retain(|path, _| !consumed.contains(path));
         documents.retain(|it| !consumed.contains(&*it.path));
-        // A patch that its kustomization no longer lists is no object.
+        // A patch that its kustomization does not list is no object.
         let is_leftover = |own: &Tree| {
             all.texts.contains_key(&beside(&own.path, "kustomization.yaml"))
                 && objects.iter().any(|it| {
@@ -235,14 +235,12 @@ impl Repository {
         for object in objects {
             all.objects.entry(object.get("kind").text().to_owned()).or_default().push(object);
         }
-        let is_relevant =
-            |it: &Tree| is_listed || it.deployer.is_some() || all.relevant.contains(&*it.path);
-        documents.retain(|it| !is_object(it) && is_relevant(it));
+        documents.retain(|it| !is_object(it) && all.is_relevant(it));
         let of_objects = all
             .objects
             .values()
             .flatten()
-            .filter(|it| is_relevant(it))
+            .filter(|it| all.is_relevant(it))
             .flat_map(|it| kubernetes::processes(&all, it));
         let processes =
             projects.iter().flat_map(|it| compose::processes(&all, it)).chain(of_objects);
@@ -253,28 +251,7 @@ impl Repository {
             .flat_map(|it| settings::of_file(it, &Tree::of_file(it, &all.texts[it])))
             .collect();
         found.extend(documents.iter().flat_map(settings::of_document));
-        let mut add = |owner: &Tree, own: Vec<(String, Tree)>| {
-            found.extend(
-                own.into_iter()
-                    .map(|(name, it)| (name, Tree { deployer: owner.deployer.clone(), ..it })),
-            );
-        };
-        for process in &processes {
-            add(&process.place, process.variables.iter().flat_map(settings::of_entry).collect());
-            add(&process.place, process.words.iter().flat_map(settings::of_options).collect());
-        }
-        // Any other kind may have the variables of a client, as a CronJob and the values of a release do.
-        let others = all
-            .objects
-            .iter()
-            .filter(|(kind, _)| !kubernetes::WORKLOADS.contains(&kind.as_str()))
-            .flat_map(|it| it.1);
-        for object in others.filter(|it| is_relevant(it)) {
-            add(object, settings::of_object(object));
-        }
-        for map in all.objects("ConfigMap").filter(|it| is_relevant(it)) {
-            add(map, map.get("data").entries().iter().flat_map(settings::of_entry).collect());
-        }
+        found.extend(all.settings_of_objects(&processes));
         found.retain(|(name, value)| {
             !name.starts_with("%test") && super::all().any(|it| (it.is_of_client)(name, value))
         });
@@ -290,6 +267,38 @@ impl Repository {
         all.used.get_mut().extend(consumed.into_iter().filter(is_part).chain(deployers));
         all.add_modules();
         Self { documents, processes, settings: found, unread, ..all }
+    }
+
+    fn is_relevant(&self, document: &Tree) -> bool {
+        self.is_listed || document.deployer.is_some() || self.relevant.contains(&*document.path)
+    }
+
+    /// The settings that these processes, and all other objects, may have for their clients.
+    fn settings_of_objects(&self, processes: &[Process]) -> Vec<(String, Tree)> {
+        let mut found = Vec::new();
+        let mut add = |owner: &Tree, own: Vec<(String, Tree)>| {
+            found.extend(
+                own.into_iter()
+                    .map(|(name, it)| (name, Tree { deployer: owner.deployer.clone(), ..it })),
+            );
+        };
+        for process in processes {
+            add(&process.place, process.variables.iter().flat_map(settings::of_entry).collect());
+            add(&process.place, process.words.iter().flat_map(settings::of_options).collect());
+        }
+        // Any other kind may have the variables of a client, as a CronJob and the values of a release do.
+        let others = self
+            .objects
+            .iter()
+            .filter(|(kind, _)| !kubernetes::WORKLOADS.contains(&kind.as_str()))
+            .flat_map(|it| it.1);
+        for object in others.filter(|it| self.is_relevant(it)) {
+            add(object, settings::of_object(object));
+        }
+        for map in self.objects("ConfigMap").filter(|it| self.is_relevant(it)) {
+            add(map, map.get("data").entries().iter().flat_map(settings::of_entry).collect());
+        }
+        found
     }
 
     /// Notes which files name a database. Returns the documents of these, and of the files that may change them.

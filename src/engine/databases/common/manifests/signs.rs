@@ -1,5 +1,7 @@
 //! The signs that a name or a text has to do with a replicated database, including those that no reader understands.
 
+use std::sync::LazyLock;
+
 use super::repository::file_name;
 use super::tree::Tree;
 
@@ -48,8 +50,7 @@ fn parts(name: &str) -> impl Iterator<Item = &str> {
 
 /// The first database in a name such as `rook-ceph-cluster`, `postgresql.cnpg.io` or `RedisFailover`.
 pub(super) fn product(name: &str) -> Option<&'static str> {
-    static ALL: std::sync::LazyLock<Vec<&str>> =
-        std::sync::LazyLock::new(|| PRODUCTS.split_ascii_whitespace().collect());
+    static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| PRODUCTS.split_ascii_whitespace().collect());
     parts(name).find_map(|part| {
         ALL.iter().copied().find(|product| {
             part.split_at_checked(product.len()).is_some_and(|(start, rest)| {
@@ -63,10 +64,27 @@ pub(super) fn product(name: &str) -> Option<&'static str> {
 
 /// Whether a text in lower case has the name of a database. Only short names must be words by themselves.
 pub(super) fn may_name_product(lower: &str) -> bool {
-    PRODUCTS
-        .split_ascii_whitespace()
-        .chain(["rds_cluster", "::rds::"])
-        .any(|name| lower.contains(name) && (name.len() > 6 || product(lower).is_some()))
+    // Every file of a repository comes here, so it is read once for all names.
+    static BY_START: LazyLock<Vec<Vec<&str>>> = LazyLock::new(|| {
+        let mut all = vec![Vec::new(); 1 << 10];
+        for name in PRODUCTS.split_ascii_whitespace().chain(["rds_cluster", "::rds::"]) {
+            all[slot(name.as_bytes())].push(name);
+        }
+        all
+    });
+    fn slot(start: &[u8]) -> usize {
+        usize::from(start[0] & 31) << 5 | usize::from(start[1] & 31)
+    }
+    let (all, bytes) = (&*BY_START, lower.as_bytes());
+    let is_word = |at: usize| {
+        !lower[..at].ends_with(|it: char| it.is_ascii_alphanumeric())
+            && parts(&lower[at..]).next().and_then(product).is_some()
+    };
+    bytes.windows(3).enumerate().any(|(at, start)| {
+        all[slot(start)].iter().map(|it| it.as_bytes()).any(|name| {
+            name[2] == start[2] && bytes[at..].starts_with(name) && (name.len() > 6 || is_word(at))
+        })
+    })
 }
 
 pub(super) fn is_tool(name: &str) -> bool {

@@ -101,6 +101,19 @@ impl Process {
                         return Storage::Ephemeral(place);
                     }
                     unknown @ Storage::Unknown(..) => worst = unknown,
+                    Storage::Ephemeral(place)
+                        if !given.exists()
+                            && self.has_foreign_image()
+                            && self.mounts.iter().any(may_last) =>
+                    {
+                        worst = Storage::Unknown(
+                            place,
+                            format!(
+                                "the image {} may have other directories than the usual one, so name them in its variables",
+                                self.image
+                            ),
+                        );
+                    }
                     ephemeral @ Storage::Ephemeral(_) => return ephemeral,
                 }
             }

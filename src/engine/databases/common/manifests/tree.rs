@@ -214,7 +214,17 @@ impl Tree {
 
     /// The error for a value that is not what `name` takes.
     pub(crate) fn unexpected(&self, name: &str, expected: &str) -> String {
-        if self.is_unknown() || self.text().contains(['$', '{', '%']) {
+        let variable = self
+            .text()
+            .split_once("${")
+            .or(self.text().split_once('$').filter(|it| it.0.is_empty()));
+        let variable = variable.and_then(|it| {
+            it.1.split(|it: char| !(it.is_ascii_uppercase() || it.is_ascii_digit() || it == '_'))
+                .next()
+        });
+        if let Some(variable) = variable.filter(|it| it.len() > 2) {
+            self.wrong(format!("{name} comes from a variable, {variable}, which no file sets; give it a value, as in .env, or write {expected} here"))
+        } else if self.is_unknown() || self.text().contains(['$', '{', '%']) {
             self.wrong(format!(
                 "{name} comes from a variable or from another place; expected {expected} there"
             ))

@@ -116,24 +116,12 @@ fn file(
     if path.starts_with(".git") {
         return None;
     }
-    if let Some(values) = document {
-        let mut names = path
-            .rsplit('/')
-            .take(2)
-            .map(|it| it.replace("values", "").replace(".yaml", "").replace(".yml", ""));
-        let is_values = path.contains("values") || values.get("replicaCount").exists();
-        let is_own = signs::is_database_chart(name) || names.any(|it| signs::server(&it).is_some());
-        if is_values && is_own
-            || signs::cluster_in_values(values).is_some()
-                && !values.get("spec").exists()
-                && (is_values || !text.contains("apiVersion"))
-        {
-            return Some(unread(
-                values,
-                "values",
-                &format!("it is unknown which chart gets these values; {RENDER_IT}"),
-            ));
-        }
+    if let Some(values) = document.filter(|it| has_values_of_cluster(it, text)) {
+        return Some(unread(
+            values,
+            "values",
+            &format!("it is unknown which chart gets these values; {RENDER_IT}"),
+        ));
     }
     let is_cluster = |sign: Sign| match sign {
         Sign::Image(_) => {
@@ -148,6 +136,27 @@ fn file(
         name,
         "Quorate does not read this kind of file; pipe what it deploys to `quorate explain --from -`",
     ))
+}
+
+/// Whether a document, from a file with this text, seems to have the values of a chart that installs a cluster.
+fn has_values_of_cluster(values: &Tree, text: &str) -> bool {
+    let path = &*values.path;
+    let of_path = path
+        .rsplit('/')
+        .take(2)
+        .map(|it| it.replace("values", "").replace(".yaml", "").replace(".yml", ""));
+    let mut names = of_path
+        .chain(["nameOverride", "fullnameOverride"].map(|it| values.get(it).text().to_owned()));
+    let is_values = path.contains("values") || values.get("replicaCount").exists();
+    let is_own = signs::is_database_chart(file_name(path))
+        || names.any(|it| signs::server(&it).is_some())
+        || text
+            .split_whitespace()
+            .any(|it| it.contains("charts") && signs::server(file_name(it)).is_some());
+    is_values && is_own
+        || signs::cluster_in_values(values).is_some()
+            && !values.get("spec").exists()
+            && (is_values || !text.contains("apiVersion"))
 }
 
 /// Names each thing once, at its first place, however many parts it has.
@@ -260,6 +269,9 @@ fn resources(repository: &Repository) -> Vec<Cluster> {
                     it.get("spec").exists()
                         && signs::operator(it.get("apiVersion").text(), it.get("kind").text())
                             .is_some()
+                        || it.get("kind").is("StatefulSet")
+                            && it.get("spec").exists()
+                            && signs::product(&super::yaml::written(object)).is_some()
                 })
         };
         // Any other kind may run pods in a way of its own, or create further objects.
@@ -412,16 +424,20 @@ fn look_alikes(repository: &Repository) -> Vec<Cluster> {
         } else {
             format!("the image {}", first.image)
         };
-        let why = format!(
-            "this seems to run {word}, but it is unknown how {image} forms a cluster; {DESCRIBE_IT}"
-        );
-        let cluster = Cluster::of_processes(repository, &all, Err(first.place.wrong(why)));
+        let why = if first.image.contains('$') {
+            first.place.get("image").unexpected("the image", "its name")
+        } else {
+            first.place.wrong(format!("this seems to run {word}, but it is unknown how {image} forms a cluster; {DESCRIBE_IT}"))
+        };
+        let cluster = Cluster::of_processes(repository, &all, Err(why));
         Cluster { name: first.name.clone(), ..cluster }
     };
     groups
         .into_iter()
         .filter(|all| {
             all.iter().flat_map(|it| &it.instances).any(|name| *name != all[0].instances[0])
+                || all[0].place.get("kind").is("StatefulSet")
+                    && signs::server_of_image(&all[0].image).is_some_and(super::names_database)
         })
         .map(cluster)
         .collect()

@@ -109,6 +109,10 @@ pub(crate) fn documents(path: &str, text: &str) -> Result<Vec<Tree>, String> {
     const REPAIRS_MAX: usize = 200;
     let first = match strict(path, text) {
         Ok(documents) => return Ok(documents),
+        // YAML 1.1 takes these for line breaks.
+        Err(_) if text.contains(['\u{2028}', '\u{2029}']) => {
+            return documents(path, &text.replace(['\u{2028}', '\u{2029}'], "\n"));
+        }
         Err(why) => why,
     };
     let (mut lines, mut why) = (text.lines().map(str::to_owned).collect::<Vec<_>>(), first.clone());

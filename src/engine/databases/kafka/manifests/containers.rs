@@ -2,7 +2,7 @@
 
 use super::super::internal;
 use super::super::properties::{
-    OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM,
+    FACTOR, MINIMUM, OFFSETS_FACTOR, SETTINGS, TRANSACTIONS_FACTOR, TRANSACTIONS_MINIMUM,
 };
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
@@ -11,7 +11,7 @@ use crate::databases::manifests::repository::{Repository, extension};
 use crate::databases::manifests::storage::Directory;
 use crate::databases::manifests::tree::{Tree, last};
 use crate::databases::manifests::{Cluster, absent};
-use crate::databases::zookeeper::ensemble_at;
+use crate::databases::zookeeper::{ensemble_at, sole_contact};
 use crate::model::topology::{Node, Role};
 use crate::support::sort::StableSort as _;
 
@@ -139,9 +139,14 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
             connect.exists().then(|| ensemble_at(repository, all[0], connect.text())).flatten();
         let (keepers, voters) =
             ensemble.map_or((Vec::new(), Ok(Vec::new())), |(processes, nodes)| (processes, nodes));
-        let deployment = check_image(repository, all[0])
+        let mut deployment = check_image(repository, &all)
             .and(voters)
             .and_then(|voters| deployment(repository, &all, voters));
+        if let Ok(deployment) = &mut deployment {
+            deployment.knowledge.unknowns.extend(
+                all.iter().find_map(|it| sole_contact(&keepers, &setting(it, "zookeeper.connect"))),
+            );
+        }
         let is_whole =
             deployment.as_ref().is_ok_and(|it| it.topology.nodes.iter().any(Node::has_data));
         let cluster = Cluster::of_processes(repository, &[all, keepers].concat(), deployment);
@@ -164,7 +169,8 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
 }
 
 /// An image of the user's own may have the settings of a file that nothing mounts, instead of Kafka's defaults.
-fn check_image(repository: &Repository, process: &Process) -> Result<(), String> {
+fn check_image(repository: &Repository, servers: &[&Process]) -> Result<(), String> {
+    let process = servers[0];
     let is_own = |path: &str| path.ends_with("server.properties");
     let is_mounted = |path: &str| {
         repository.processes.iter().flat_map(|it| &it.files).any(|(_, file)| *file.path == *path)
@@ -178,7 +184,17 @@ fn check_image(repository: &Repository, process: &Process) -> Result<(), String>
     let Some((path, _)) =
         repository.candidates().find(|(path, _)| is_own(path) && !is_mounted(path))
     else {
-        return Ok(());
+        let mut open = [FACTOR, MINIMUM, OFFSETS_FACTOR].map(|it| SETTINGS[it].of_broker).to_vec();
+        open.retain(|name| !setting(process, name).exists());
+        let is_single = servers.len() == 1 && !process.place.get("kind").is("StatefulSet");
+        if open.is_empty() || is_single || !process.has_foreign_image() {
+            return Ok(());
+        }
+        return Err(process.place.wrong(format!(
+            "the defaults of the image {} are unknown; set {}",
+            process.image,
+            open.join(", ")
+        )));
     };
     Err(process.place.wrong(format!(
         "the image {} may have the settings in {path}; expected that file in a mount",
@@ -250,7 +266,7 @@ fn deployment(
     );
     if !nodes.iter().any(|node| node.is(Role::Controller)) {
         unknowns
-            .push(internal::unseen_controllers("add the file that has them, or use --controllers"));
+            .push(internal::unseen_controllers("give only this cluster's files to --from, together with those of its controllers, or use --controllers"));
     }
     let knows_racks = servers.iter().any(|it| setting(it, "broker.rack").exists());
     let mut deployment = Kafka { brokers: &brokers, topics: &topics(repository, servers) }

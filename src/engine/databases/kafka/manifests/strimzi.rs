@@ -1,13 +1,13 @@
 //! Strimzi's resources `Kafka`, `KafkaNodePool` and `KafkaTopic`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::internal;
 use super::{Broker, Kafka, Topic};
 use crate::cluster::{Deployment, Unknown};
 use crate::databases::manifests::labels::{labels_of_operator, share_namespace};
 use crate::databases::manifests::pods::{Budget, HOST, Pods, REGION, standard};
-use crate::databases::manifests::repository::{Repository, closest};
+use crate::databases::manifests::repository::{Repository, closest, file_name};
 use crate::databases::manifests::risks::add_risks;
 use crate::databases::manifests::storage::Storage;
 use crate::databases::manifests::tree::Tree;
@@ -18,10 +18,21 @@ fn cluster_of(part: &Tree) -> Tree {
     part.at("metadata.labels").get("strimzi.io/cluster")
 }
 
+fn stem(object: &Tree) -> &str {
+    object.path.trim_end_matches(".yaml").trim_end_matches(".yml")
+}
+
+/// The last word in the name of an object's file, with the sign before it.
+fn variant(object: &Tree) -> Option<&str> {
+    let name = file_name(stem(object));
+    Some(&name[name.rfind(['-', '_', '.'])?..])
+}
+
 pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
     let [all, pools, topics] = ["Kafka", "KafkaNodePool", "KafkaTopic"]
         .map(|kind| repository.take(kind, &["kafka.strimzi.io"]));
     let (mut parts, mut orphans) = (vec![Vec::new(); all.len()], BTreeMap::<_, Vec<&Tree>>::new());
+    let files: BTreeSet<&str> = pools.iter().chain(&topics).map(|it| stem(it)).collect();
     for part in pools.into_iter().chain(topics) {
         let (name, is_pool) = (cluster_of(part), part.get("kind").is("KafkaNodePool"));
         let fits = |(_, kafka): &(usize, &&Tree)| {
@@ -29,7 +40,17 @@ pub(super) fn clusters(repository: &Repository) -> Vec<Cluster> {
                 && (!is_pool || !repository.is_of_variant(part, kafka))
                 && share_namespace(part, kafka)
         };
-        let owners = closest(part, all.iter().enumerate().filter(fits), |(_, it)| it);
+        let mut owners = closest(part, all.iter().enumerate().filter(fits), |(_, it)| it);
+        // Beside kafka.yaml and topics.yaml, the files kafka-small.yaml and topics-small.yaml only go with each other.
+        let is_twin = |kafka: &Tree| variant(kafka).is_some_and(|it| stem(part).ends_with(it));
+        let has_other = |kafka: &Tree| {
+            variant(kafka).is_some_and(|it| files.contains(&*format!("{}{it}", stem(part))))
+        };
+        if owners.iter().any(|it| is_twin(it.1)) {
+            owners.retain(|it| is_twin(it.1));
+        } else if !owners.iter().all(|it| has_other(it.1)) {
+            owners.retain(|it| !has_other(it.1));
+        }
         for (place, _) in &owners {
             parts[*place].push(part);
         }

@@ -99,7 +99,16 @@ impl Release {
         self.layers(files).iter().any(|it| signs::cluster_in_values(it).is_some())
             || match &self.folder {
                 Some(chart) => {
-                    signs::server(file_name(chart)).is_some()
+                    let text = |name: &str| files.file(&within(chart, name));
+                    let is_named = [CHART, VALUES]
+                        .into_iter()
+                        .any(|name| signs::product(text(name).text()).is_some());
+                    is_named
+                        && self
+                            .paths(files)
+                            .iter()
+                            .any(|it| files.file(it).text().contains("kind: StatefulSet"))
+                        || signs::server(file_name(chart)).is_some()
                         || dependencies(files, chart).iter().any(is_of_database)
                 }
                 None => signs::is_database_chart(&format!("{}/{}", self.repository, self.chart)),

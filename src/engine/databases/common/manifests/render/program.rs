@@ -171,12 +171,15 @@ impl Stage {
                 || line.contains("--debug")
                 || line.trim().is_empty()
         };
+        let mut continues = true;
         let mut text = messages
             .lines()
             .filter(|it| !is_noise(it))
-            .enumerate()
-            .take_while(|(index, it)| *index == 0 || it.starts_with("  "))
-            .map(|it| it.1.trim())
+            .take_while(|it| {
+                std::mem::replace(&mut continues, it.trim_end().ends_with(':'))
+                    || it.starts_with("  ")
+            })
+            .map(str::trim)
             .collect::<Vec<_>>()
             .join(" ");
         for (staged, real) in self
