@@ -1,7 +1,9 @@
 //! The example workloads, which are built into the program so that it needs no checkout.
 
 use std::path::Path;
+use std::process::{Command, Stdio};
 
+use quorate_engine::databases::live::Existing;
 use quorate_engine::workloads::{File, WorkloadError};
 
 /// The files of `workloads/`, by their path in the repository.
@@ -69,6 +71,28 @@ impl BuiltIn {
             |table| file.get_or(&format!("{table}.start"), String::new()).unwrap_or_default();
         let command = start("maelstrom") + &start("http");
         Self::files().map(|(path, _)| path).find(|path| command.contains(path))
+    }
+
+    /// Whether it has fixed addresses, and nothing shows that the example's cluster is there. They could lead to anybody's servers.
+    pub(super) fn lacks_cluster(self) -> bool {
+        let url = self.parse().ok().and_then(|file| file.text_of_system("url").ok()?);
+        let Some(cluster) = url.and_then(|url| Existing::parse(&url).ok()) else { return false };
+        // The script that starts such a cluster sets this variable.
+        if self.text.contains("$FAULTS") {
+            return std::env::var_os("FAULTS").is_none();
+        }
+        let has_all = |engine: &&str| {
+            let mut command = Command::new(engine);
+            command
+                .args(["container", "inspect"])
+                .args(cluster.nodes.iter().map(|node| &node.name));
+            let output =
+                command.stdin(Stdio::null()).output().map(|it| it.stdout).unwrap_or_default();
+            cluster.nodes.iter().all(|node| {
+                String::from_utf8_lossy(&output).contains(&format!("\"{}\"", node.host))
+            })
+        };
+        !["docker", "podman"].iter().any(has_all)
     }
 
     /// Parses it.

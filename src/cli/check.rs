@@ -30,12 +30,14 @@ use super::Exit;
 use super::budget::BudgetArgs;
 use super::condition::{ConditionArg, OneConsistency, on_level};
 use super::interrupt::{Interrupt, while_reading};
+use super::next::{Next, ended, for_budget};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
 use super::reading::ReadingArgs;
 use super::recorded_run::RecordedRun;
 use super::source::{Loaded, load};
 use super::stream;
+use super::vocabulary::Retyped;
 
 const EXAMPLES: &str = "Examples:
   quorate check store/*/history.jsonl
@@ -272,12 +274,32 @@ impl Results {
             .filter(is_clear)
             .unwrap_or_else(|| Headline::inconclusive("a history cannot be read"));
         args.ci.write_result(("check", "histories"), &judged, || text.clone())?;
-        args.output.print_serialized(|| documents_json(&self.documents), || text)?;
+        args.output.print_serialized(
+            || documents_json(&self.documents),
+            || ended(text, &judged, |line| args.next(&line, &judged)),
+        )?;
         Ok(match headline.map(|headline| Exit::of_headline(&headline)) {
             Some(Exit::NotAsExpected) => Exit::NotAsExpected,
             _ if unreadable > 0 => Exit::BadInput,
             exit => exit.unwrap_or(Exit::BadInput),
         })
+    }
+}
+
+impl CheckArgs {
+    fn next(&self, line: &Retyped, headline: &Headline) -> Option<Next> {
+        match (headline.reason(), &self.files[..]) {
+            (Some(why), _) if why.contains("budget") => for_budget(line, self.budget.budget),
+            (None, [file])
+                if file.is_file() && self.condition.is_linearizable() && !self.stream =>
+            {
+                Next::checked(
+                    "This draws the violation",
+                    &line.without(&["junit", "markdown"]).for_command("report")?.with("open", ""),
+                )
+            }
+            _ => None,
+        }
     }
 }
 

@@ -70,7 +70,7 @@ pub(super) struct DatabaseArgs {
     pub(super) zone: Vec<String>,
     /// A node with its region, rack, role, weight, group or state, such as n3:region=eu,role=arbiter; may be repeated.
     #[arg(long, value_name = "NAME:PROPERTIES")]
-    node: Vec<String>,
+    pub(super) node: Vec<String>,
     /// Number of separate controllers, monitors or Sentinels, in total or per region.
     #[arg(long, visible_aliases = ["monitors", "sentinels"], value_name = "N", value_delimiter = ',')]
     controllers: Vec<String>,
@@ -146,7 +146,7 @@ impl DatabaseArgs {
     }
 
     /// The cluster that has reported this, as changed by these options.
-    pub(super) fn discovered(&self, existing: &Existing) -> Result<Deployment> {
+    pub(super) fn discovered(&self, existing: &Existing) -> Result<Options> {
         let view = existing.spec().view().context("the cluster has reported nothing")?;
         let mut discovered = Deployment::of_view(view).map_err(Error::msg)?;
         discovered.knowledge.platform =
@@ -164,10 +164,10 @@ impl DatabaseArgs {
             let in_url: Vec<_> = in_url.filter(is_new).collect();
             options.settings.extend(in_url);
         }
-        options.deployment().map_err(Error::msg)
+        Ok(options)
     }
 
-    fn options(&self, system: Option<&str>, counts: Vec<String>) -> Result<Options> {
+    pub(super) fn options(&self, system: Option<&str>, counts: Vec<String>) -> Result<Options> {
         let is_chosen = self.folder()?.is_some() || self.cluster.is_some() || self.fetch;
         let chosen = || {
             self.checkout()?

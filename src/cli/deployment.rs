@@ -7,7 +7,7 @@ use clap::Args;
 use quorate_engine::campaigns::recommend::{Candidate, rank};
 use quorate_engine::cluster::Deployment;
 use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::explain::{Asked, Lint, Question, Review, Unmet};
+use quorate_engine::explain::{Asked, Lint, Options, Question, Review, Search, Unmet};
 use quorate_engine::workloads::Caveats;
 use quorate_output::report::{
     Document, Drawn, Explained, measured_requirements, required, skipped_junit, unmet_in_simulation,
@@ -16,9 +16,11 @@ use quorate_output::report::{
 use super::Exit;
 use super::database::{DatabaseArgs, assignment};
 use super::interrupt::Interrupt;
+use super::next::{Next, ended, for_gate};
 use super::output::{OutputArgs, append_file, write_file};
 use super::repository::{RepositoryArgs, Shown};
 use super::requirements::{RequirementArgs, share, simulate};
+use super::vocabulary::Retyped;
 
 /// The questions about a database beyond what holds.
 #[derive(Debug, Clone, Args)]
@@ -43,13 +45,14 @@ pub(super) struct QuestionArgs {
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     #[command(flatten)]
-    requirements: RequirementArgs,
+    pub(super) requirements: RequirementArgs,
     #[command(flatten)]
     pub(super) repository: RepositoryArgs,
 }
 
 /// What `explain` knows besides these options.
 pub(super) struct Circumstances<'a> {
+    pub(super) options: &'a Options,
     pub(super) nemesis: &'a [String],
     /// The probabilities of `--fail`.
     pub(super) fail: &'a [String],
@@ -189,6 +192,17 @@ impl QuestionArgs {
         Ok(if words.is_empty() { "reads and writes work".to_owned() } else { words.join(", ") })
     }
 
+    fn next(&self, line: &Retyped, search: Search<'_>) -> Option<Next> {
+        if self.requirements.needs_simulation() {
+            let open = line
+                .without(&["read", "write", "html", "junit", "markdown"])
+                .for_command("recommend")?;
+            return Next::checked("This looks for the settings that come nearest", &open);
+        }
+        // The answer to a change is its steps.
+        self.change.is_empty().then(|| for_gate(line, search))?
+    }
+
     /// Prints what holds for a deployment, and the answers to these questions.
     pub(super) fn answer(
         &self,
@@ -245,7 +259,19 @@ impl QuestionArgs {
             write_file(path, &junit)?;
         }
         self.draw(&explained, &question, circumstances.svg)?;
-        let text = || if is_page { explained.markdown() } else { explained.text() + &figures };
+        let search = Search {
+            options: circumstances.options,
+            deployment,
+            question: &question,
+            asked: *asked,
+        };
+        let text = || match explained.verdict() {
+            _ if is_page => explained.markdown(),
+            Some(headline) => {
+                ended(explained.text() + &figures, &headline, |line| self.next(&line, search))
+            }
+            None => explained.text() + &figures,
+        };
         circumstances.output.print(|| explained.json(model), text)?;
         Ok(explained.verdict().map_or(Exit::AsExpected, |verdict| Exit::of_headline(&verdict)))
     }

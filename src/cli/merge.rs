@@ -78,7 +78,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
     for (done, shards) in campaigns.iter().enumerate() {
         if let Some(mut earlier) = last.take() {
             if !earlier.is_saved() {
-                args.outcome.print(&mut earlier, nights)?;
+                args.outcome.print(&mut earlier, nights, &|_, _| None)?;
                 super::print_aside(&format!(
                     "quorate: {} more campaigns were not merged",
                     campaigns.len() - done
@@ -99,7 +99,7 @@ fn merge_all(args: &MergeArgs, stores: &[PathBuf], nights: &Nights) -> Result<Ex
         last = Some(outcome.conclude(nights, interrupt, args.outcome.hides_progress())?);
     }
     let mut last = last.context("nothing to merge")?;
-    let exit = args.outcome.print(&mut last, nights);
+    let exit = args.outcome.print(&mut last, nights, &|_, _| None);
     last.publish(nights, &[]);
     Ok(worst.or_worse(exit?))
 }

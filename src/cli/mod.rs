@@ -29,6 +29,7 @@ mod matrix;
 mod measure;
 mod merge;
 mod names;
+mod next;
 mod nights;
 mod node;
 mod number;
@@ -213,8 +214,13 @@ pub fn main() -> ExitCode {
     if arguments.len() == 2 && arguments[1] == "--version" {
         return ExitCode::from(u8::from(print(&format!("quorate {}\n", version::full())).is_err()));
     }
-    let matches = quick::matches(&arguments)
-        .map_or_else(|| vocabulary::parse(&help::command(), &arguments), Ok);
+    // A translation may warn before the options of the log are known.
+    let parse = || {
+        tracing::subscriber::with_default(log_on_stderr(0), || {
+            vocabulary::parse(&help::ALL, &arguments)
+        })
+    };
+    let matches = quick::matches(&arguments).map_or_else(parse, Ok);
     let parsed = matches.and_then(|matches| {
         let cli = Cli::from_arg_matches(&matches)?;
         Ok((cli, matches))
@@ -230,7 +236,7 @@ pub fn main() -> ExitCode {
     };
     match &cli.command {
         Command::Node(_) => log_of_a_node(cli.verbose),
-        _ => log_to_stderr(cli.verbose),
+        _ => log_on_stderr(cli.verbose).init(),
     }
     // Nothing uses the captured values after a panic.
     let run = AssertUnwindSafe(|| run_command(cli.command, &matches));
@@ -294,7 +300,7 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
     io_error.is_some_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
 }
 
-fn log_to_stderr(verbose: u8) {
+fn log_on_stderr(verbose: u8) -> impl tracing::Subscriber + Send + Sync {
     let shown = match verbose {
         0 => Targets::new().with_default(Level::WARN),
         1 => Targets::new().with_target("quorate", Level::INFO),
@@ -304,7 +310,7 @@ fn log_to_stderr(verbose: u8) {
         .with_writer(|| terminal::Log)
         .without_time()
         .with_target(verbose > 0);
-    tracing_subscriber::registry().with(log.with_filter(shown)).init();
+    tracing_subscriber::registry().with(log.with_filter(shown))
 }
 
 /// Logs with timestamps and without colours, since the standard error of a node is its log file.

@@ -1,4 +1,4 @@
-//! Lets all options take names in any letter case, and lists with spaces around their commas.
+//! Lets all options take names in any letter case, and lists with spaces around their commas. A repeated option takes its last value.
 //!
 //! Names that clap does not know are looked up by [`quorate_engine::model::protocol::named`] and [`find_named`], which are as lenient.
 
@@ -13,7 +13,7 @@ const IN_LOWER_CASE: [&str; 2] = ["protocol", "nemesis"];
 
 /// Applies this to a command and all its subcommands.
 pub(super) fn lenient(command: Command) -> Command {
-    command.mut_args(lenient_option).mut_subcommands(lenient)
+    command.args_override_self(true).mut_args(lenient_option).mut_subcommands(lenient)
 }
 
 fn lenient_option(option: Arg) -> Arg {

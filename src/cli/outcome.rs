@@ -24,9 +24,11 @@ use quorate_output::report::{
 use serde_json::{Value as Json, json};
 
 use super::interrupt::Interrupt;
+use super::next::{Next, ended};
 use super::nights::{Nights, NightsArgs};
 use super::output::{CiArgs, OutputArgs};
 use super::progress::Progress;
+use super::vocabulary::Retyped;
 use super::{Exit, failure_page};
 
 /// Time limit for shrinking a run in which a client stays unavailable.
@@ -272,7 +274,12 @@ impl OutcomeArgs {
 
     /// Prints the result, and writes the files for continuous integration. A finding is printed whatever cannot be
     /// written; any other result is an error then.
-    pub(super) fn print(&self, reported: &mut Reported, nights: &Nights) -> Result<Exit> {
+    pub(super) fn print(
+        &self,
+        reported: &mut Reported,
+        nights: &Nights,
+        next: &dyn Fn(&Campaign, Retyped) -> Option<Next>,
+    ) -> Result<Exit> {
         let Concluded { night, remembers, .. } = &reported.concluded;
         let exit = Exit::of_headline(&night.headline);
         let saved =
@@ -289,7 +296,12 @@ impl OutcomeArgs {
             return Err(error);
         }
         let page = nights.page().filter(|_| reported.place.is_some());
-        if let Err(error) = self.output.print(|| reported.json(), || reported.text(&report, page)) {
+        let text = || {
+            ended(reported.text(&report, page), &night.headline, |line| {
+                next(&reported.outcome.campaign, line)
+            })
+        };
+        if let Err(error) = self.output.print(|| reported.json(), text) {
             // Nobody has seen the findings. Without its summary, the next night reports them. A reader such as `head`
             // has only seen enough.
             let is_unseen = exit == Exit::NotAsExpected && error.kind() != ErrorKind::BrokenPipe;

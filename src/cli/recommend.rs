@@ -16,6 +16,7 @@ use quorate_output::report::{Background, ComparisonReport, PageAnswer, Recommend
 use super::Exit;
 use super::database::{DatabaseArgs, all_settings};
 use super::interrupt::Interrupt;
+use super::next::{ended, for_requirements};
 use super::output::{CiArgs, OutputArgs, write_file};
 use super::requirements::{RequirementArgs, share, simulate};
 
@@ -187,8 +188,11 @@ pub(super) fn recommend(args: &RecommendArgs) -> Result<Exit> {
             }),
         )?;
     }
-    args.output.print(|| recommendation.json(&background), || recommendation.text(&background))?;
     let (headline, text) = (recommendation.headline(), || recommendation.text(&background));
+    args.output.print(
+        || recommendation.json(&background),
+        || ended(text(), &headline, |line| for_requirements(&line, &theory)),
+    )?;
     args.ci.write_result(("recommend", &deployment.system), &headline, text)?;
     Ok(Exit::of_headline(&headline))
 }

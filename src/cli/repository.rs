@@ -10,7 +10,9 @@ use quorate_engine::workloads::Caveats;
 use quorate_output::report::{Document, Linted, required};
 
 use super::database::DatabaseArgs;
+use super::next::{Next, ended};
 use super::output::{OutputArgs, append_file, write_file};
+use super::vocabulary::Retyped;
 use super::{Exit, print};
 
 #[derive(Debug, Clone, Args)]
@@ -134,9 +136,21 @@ impl RepositoryArgs {
         if let Some(path) = shown.markdown.filter(|_| !is_page) {
             append_file(path, &linted.markdown())?;
         }
-        shown
-            .output
-            .print(|| linted.json(), || if is_page { linted.markdown() } else { linted.text() })?;
+        let accept = |line: Retyped| {
+            let purpose = "Correct the files as described above. Or accept these findings, so that only new ones fail";
+            Next::checked(purpose, &line.with("accept-all", "Known, and not fixed yet."))
+                .filter(|_| folder.is_some() && !report.findings.is_empty())
+        };
+        shown.output.print(
+            || linted.json(),
+            || {
+                if is_page {
+                    linted.markdown()
+                } else {
+                    ended(linted.text(), &linted.verdict(), accept)
+                }
+            },
+        )?;
         if self.annotations {
             print(&linted.annotations())?;
         }

@@ -26,7 +26,7 @@ use super::output::OutputArgs;
 use super::progress::Progress;
 
 /// The weakest guarantees that can be required.
-const CONDITIONS: [(Condition, &str); 6] = [
+pub(super) const CONDITIONS: [(Condition, &str); 6] = [
     (Condition::Linearizable, "linearizable"),
     (Condition::Regular, "regular"),
     (Condition::WeaklyRegular, "weakly-regular"),

@@ -165,7 +165,7 @@ impl RunArgs {
         self.ci.write(&junit(&workload.name, result), &markdown(&workload.name, result))
     }
 
-    fn resolve(&self) -> Result<Resolved> {
+    pub(super) fn resolve(&self) -> Result<Resolved> {
         if self.keep.record_only && !self.keep.until_violation && self.target.expect.is_some() {
             tracing::warn!(
                 "--expect is only stored, since --record-only checks nothing without --until-violation"

@@ -13,20 +13,23 @@ use quorate_engine::campaigns::torture::live::LiveCampaign;
 use quorate_engine::campaigns::torture::{
     self, AssessedRow, CampaignManifest, CampaignStore, Plan, Shard, Stop, StoredRows, Tally,
 };
+use quorate_engine::support::escape::shell_path;
 use quorate_engine::support::rng::Seed;
-use quorate_engine::support::time::{Nanos, parse_duration};
+use quorate_engine::support::time::{Nanos, SECOND, parse_duration};
 use quorate_engine::workloads::{Aspect, Caveats, Expectation, Overrides, RunSpec, slug};
 use quorate_engine::worlds::Target;
 use quorate_output::report::{counted, detection_power};
 
 use super::database::Modelled;
 use super::interrupt::Interrupt;
+use super::next::{Next, Tested};
 use super::nights::{Nights, is_disk_full, lock_store};
 use super::number::number_in;
 use super::outcome::{Outcome, OutcomeArgs, Unsaved};
 use super::progress::Progress;
 use super::regress::Suite;
 use super::target::{self, Resolved, TargetArgs};
+use super::vocabulary::Retyped;
 use super::{Exit, live};
 
 const EXAMPLES: &str = "Examples:
@@ -83,7 +86,7 @@ pub(super) struct TortureArgs {
     /// new one).
     #[arg(long = "seed", alias = "seed-from", value_name = "SEED")]
     seed_from: Option<Seed>,
-    /// Directory for the campaign (default: torture; with --archive, one in the archive).
+    /// Directory for the campaign (default: torture, or torture-2 if that has another campaign; with --archive, one in the archive).
     #[arg(long, value_name = "DIR")]
     store: Option<PathBuf>,
     /// Folder of saved findings, which run first as regression tests, like those of the archive.
@@ -103,13 +106,21 @@ pub(super) struct TortureArgs {
 }
 
 impl TortureArgs {
+    fn with_options(&self, path: Option<&Path>) -> Result<Resolved> {
+        let expect = (self.target.is_model() && path.is_none()).then(|| "promise".to_owned());
+        self.target.resolve(path, Overrides { expect, ..Overrides::default() }, None)
+    }
+
+    /// `None` if there are several workloads, or if the options are wrong.
+    pub(super) fn resolve_only(&self) -> Option<Resolved> {
+        (self.workloads.len() < 2)
+            .then(|| self.with_options(self.workloads.first().map(PathBuf::as_path)).ok())?
+    }
+
     /// A workload with the options applied. Without a file, a database is only expected to keep its guarantee, and
     /// whatever no option has set varies. So does whatever the file of a server of the user leaves open.
     fn resolve(&self, path: Option<&Path>) -> Result<(RunSpec, Caveats)> {
-        let expect = (self.target.is_model() && path.is_none()).then(|| "promise".to_owned());
-        let more = Overrides { expect, ..Overrides::default() };
-        let Resolved { mut workload, mut open, modelled, .. } =
-            self.target.resolve(path, more, None)?;
+        let Resolved { mut workload, mut open, modelled, .. } = self.with_options(path)?;
         open.retain(|aspect| *aspect != Aspect::Time || self.run_time.is_none());
         if path.is_none() && matches!(&workload.target, Target::Installed(_)) {
             workload.vary(open.clone());
@@ -191,11 +202,44 @@ impl TortureArgs {
             plan.first = first;
             return Ok((dir, lock));
         }
-        let dir = self.store.clone().unwrap_or_else(|| PathBuf::from("torture"));
+        let dir = self.store.clone().unwrap_or_else(|| usual_store(plan, nights));
         let lock = lock_store(&dir)?;
         // A store without its parameters could pass off the runs of any campaign as runs of this one.
         ensure_manifest(&dir, "choose another --store")?;
         Ok((dir, lock))
+    }
+
+    fn next(
+        &self,
+        Campaign { workloads, tally, missing, manifest, dir, .. }: &Campaign,
+        line: &Retyped,
+    ) -> Option<Next> {
+        // Other options make another campaign.
+        let tested =
+            |index: usize| Tested { workload: &workloads[index], line: line.without(&["store"]) };
+        if let Some(failure) = tally.groups.iter().find(|group| group.is_failure) {
+            let of_settings = (!failure.is_broken_promise && workloads.len() == 1)
+                .then(|| tested(0).after_violation())
+                .flatten();
+            return of_settings.or(Some(Next::new(
+                "This shows each finding with its proof",
+                format!("quorate report {} --open", shell_path(dir)),
+            )));
+        }
+        if missing.is_some() {
+            let longer = self
+                .time
+                .filter(|_| tally.trials == 0)
+                .map(|time| line.with("time-limit", format!("{}s", (time / SECOND * 5).max(120))));
+            return Some(Next::new("This continues the campaign", longer.as_ref().unwrap_or(line)));
+        }
+        let tested = tested(tally.inconclusive.first().map_or(0, |it| it.workload_index));
+        tested.without_guarantee().or_else(|| {
+            tested.longer(
+                manifest.ops,
+                tested.workload.is_real().then_some(tested.workload.clients.time_limit),
+            )
+        })
     }
 
     fn jobs(&self) -> usize {
@@ -260,9 +304,27 @@ fn night(args: &TortureArgs, nights: &Nights) -> Result<Exit> {
         Campaign { dir, manifest: store.manifest().clone(), workloads, tally, failed, missing };
     let outcome = Outcome { campaign, store, power, time, is_temporary: false, unsaved };
     let mut reported = outcome.conclude(nights, interrupt, quiet)?;
-    let exit = args.outcome.print(&mut reported, nights);
+    let exit =
+        args.outcome.print(&mut reported, nights, &|campaign, line| args.next(campaign, &line));
     reported.publish(nights, &[]);
     exit
+}
+
+/// The first of `torture`, `torture-2` and so on that has no other campaign. So the same command continues its own.
+fn usual_store(plan: &Plan, nights: &Nights) -> PathBuf {
+    let (mut dir, mut number) = (PathBuf::from("torture"), 1);
+    loop {
+        let mut own = plan.clone();
+        quorate_engine::campaigns::earlier::keep_variants(&dir, &mut own.workloads);
+        let has_other_label = About::of(&dir).is_ok() && labelled(&dir, nights).is_err();
+        if !has_other_label
+            && !CampaignStore::has_another(&dir, &CampaignManifest::of_plan(&own), &own.workloads)
+        {
+            return dir;
+        }
+        number += 1;
+        dir = format!("torture-{number}").into();
+    }
 }
 
 /// An archive only chooses the seeds of a night that is stored in it as a whole.

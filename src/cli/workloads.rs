@@ -133,6 +133,16 @@ pub(super) fn load(path: &Path) -> Result<File> {
                 "{name} starts {program}, which is not here; expected `quorate workloads --export .` first"
             );
         }
+        let is_harmless = std::env::args_os().any(|it| {
+            ["--dry-run", "--connect", "--compose", "--kubernetes"]
+                .iter()
+                .any(|own| it.to_string_lossy().starts_with(own))
+        });
+        if !is_harmless && one.lacks_cluster() {
+            bail!(
+                "{name} has the fixed addresses of an example whose cluster does not run here; `quorate workloads --export .` writes the files that start it to workloads/existing"
+            );
+        }
         return Ok(one.parse()?);
     }
     let text = quorate_engine::support::text::read(path).map_err(|error| {

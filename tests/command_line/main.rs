@@ -41,6 +41,7 @@ mod missing_features;
 #[cfg(unix)]
 mod newcomers;
 #[cfg(unix)]
+mod next;
 mod nightly;
 #[cfg(unix)]
 mod nights;

@@ -29,6 +29,7 @@ fn run_job(shell: &Shell, scripts: &[&str]) -> Vec<i32> {
         command.envs([
             ("GITHUB_RUN_ID", "1"),
             ("CI_PIPELINE_ID", "1"),
+            ("GITHUB_PATH", "paths"),
             ("GITHUB_STEP_SUMMARY", "quorate.md"),
         ]);
         command.output().expect("the job can run").status.code().expect("the job can run")
@@ -61,19 +62,23 @@ fn the_workload_of_init_means_the_same_as_its_options_for_every_database() {
 #[test]
 fn the_job_of_init_tests_the_database_of_a_repository() {
     for (branch, gate) in [("main", 0), ("pull-request", 1)] {
-        let shell = Shell::new();
+        let (shell, base) = (Shell::new(), Shell::new());
         for file in ["kafka/cluster.yaml", "kafka/orders.yaml", "shop/application.yml"] {
-            fs::create_dir_all(shell.path(file).parent().unwrap()).unwrap();
-            fs::copy(project(&format!("examples/repository/{branch}/{file}")), shell.path(file))
-                .unwrap();
+            for (branch, copy) in [(branch, shell.path(file)), ("main", base.path(file))] {
+                fs::create_dir_all(copy.parent().unwrap()).unwrap();
+                fs::copy(project(&format!("examples/repository/{branch}/{file}")), copy).unwrap();
+            }
         }
         let text = shell.quorate("init").ends(0).out;
         assert!(text.contains("kafka RF 3") && text.contains("kafka/cluster.yaml:1"), "{text}");
         let job: Value =
             serde_yaml_ng::from_str(&read(&shell, ".github/workflows/quorate.yml")).unwrap();
-        let steps = job["jobs"]["quorate"]["steps"].as_array().unwrap();
+        fs::rename(base.path(""), shell.path(".base")).unwrap();
+        let steps = ["quorate", "explain"]
+            .map(|name| job["jobs"][name]["steps"].as_array().unwrap().clone())
+            .concat();
         let scripts: Vec<&str> = steps.iter().filter_map(|step| step["run"].as_str()).collect();
-        assert_eq!(run_job(&shell, &scripts), [0, 0, gate], "{}", read(&shell, "quorate.md"));
+        assert_eq!(run_job(&shell, &scripts), [0, 0, 0, gate], "{}", read(&shell, "quorate.md"));
         assert!(read(&shell, "quorate.xml").contains("kafka"));
     }
 }
@@ -109,8 +114,11 @@ fn init_writes_a_job_for_gitlab_and_replaces_nothing() {
     );
     let job: Value = serde_yaml_ng::from_str(&read(&shell, ".gitlab/quorate.yml")).unwrap();
     assert_eq!(job["quorate"]["variables"]["QUORATE_SOURCE"], "file:///quorate");
-    let scripts: Vec<&str> =
-        job["quorate"]["script"].as_array().unwrap().iter().filter_map(Value::as_str).collect();
+    let scripts: Vec<&str> = ["before_script", "script"]
+        .iter()
+        .flat_map(|it| job["quorate"][it].as_array().unwrap())
+        .filter_map(Value::as_str)
+        .collect();
     assert_eq!(run_job(&shell, &scripts), [0, 0]);
     shell.write("quorate.toml", "# mine");
     shell.quorate("init kafka").ends(254);

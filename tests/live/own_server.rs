@@ -350,10 +350,11 @@ fn a_user_namespace_replaces_root_except_for_power_failures() {
         let mut command = Command::new("setpriv");
         command.args("--reuid 65534 --regid 65534 --clear-groups bin/quorate".split(' '));
         command.args(arguments.split(' ')).env("XDG_STATE_HOME", shell.path("state"));
-        called(command.current_dir(shell.path("")))
+        called(command.env("PATH", "/usr/bin:/bin").current_dir(shell.path("")))
     };
     let run = format!("run store.toml {SHORT}");
     until_shown(|| as_nobody(&run).shows(0));
+    until_shown(|| as_nobody("run --system etcd --nemesis partition,kill").shows(0));
     assert_nothing_runs_in(&shell.path(""));
     let power = quickly(&["fault = \"kill\"\nlose_unsynced = true"]);
     shell.write("store.toml", read(&shell, "store.toml") + &power);

@@ -87,6 +87,7 @@ const ROUNDS: [u32; 2] = [20, 5];
 #[derive(Debug, Clone, Args)]
 // This command has an `--rf` that takes a list.
 #[command(after_help = EXAMPLES, mut_arg("rf", |single| single.long("replication-factor").hide(true)))]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub(super) struct CompareArgs {
     /// A database as for --like, a URL as for --connect, or a workload. Its clients, network and disks apply, but not its faults.
     /// Several workloads of real stores are measured side by side.
@@ -207,6 +208,9 @@ pub(super) struct CompareArgs {
     /// While that is undecided, add rounds up to this number (default: three times --rounds).
     #[arg(long, value_name = "COUNT", value_parser = number_in(1_u32..=300_000))]
     max_rounds: Option<u32>,
+    /// Also print the confidence intervals, the predictions, the kinds of errors and the t-visibility.
+    #[arg(long)]
+    details: bool,
     /// Directory for a history that violates a guarantee (default: store).
     #[arg(long, value_name = "DIR")]
     store: Option<PathBuf>,

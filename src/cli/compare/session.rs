@@ -16,8 +16,10 @@ use quorate_output::report::{ComparisonReport, HDR_HEADER, command_entry, entry,
 use super::CompareArgs;
 use crate::cli::failure::without_passwords;
 use crate::cli::interrupt::Interrupt;
+use crate::cli::next::{Next, ended, for_requirements};
 use crate::cli::output::{replace_file, write_file};
 use crate::cli::progress::Progress;
+use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, print};
 
 /// By how much a figure may be worse, unless the user says so.
@@ -126,8 +128,8 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
     }
     let saved = args.save.as_ref().map(|path| saved_as(path, args.baseline.as_deref(), compared));
     saved.iter().try_for_each(|path| replace_file(path, &format!("{:#}\n", json())))?;
-    let text = || {
-        let mut text = report.table();
+    let text = |is_detailed: bool| {
+        let mut text = if is_detailed { report.table() } else { report.brief() };
         if let Some(path) = saved.as_ref().filter(|_| saved == args.save) {
             text.push('\n');
             entry(
@@ -150,9 +152,29 @@ pub(super) fn run(args: &CompareArgs, plan: Benchmark) -> Result<Exit> {
         }
         text
     };
-    args.output.print(json, text)?;
-    args.ci.write_result(("compare", "comparison"), &compared.headline(), text)?;
+    args.output.print(json, || {
+        ended(text(args.details), &compared.headline(), |line| next(compared, &line))
+    })?;
+    args.ci.write_result(("compare", "comparison"), &compared.headline(), || text(true))?;
     Ok(Exit::of_headline(&compared.headline()))
+}
+
+fn next(compared: Compared<'_>, line: &Retyped) -> Option<Next> {
+    let (checked, plan) = (compared.checked(), compared.plan);
+    match checked.exit_code() {
+        0 => for_requirements(&line.without(&["nemesis"]), &plan.requirements()),
+        // The text ends with the evidence, or with the figures that have regressed.
+        1 => None,
+        _ if compared.has_tested_too_little() => Next::checked(
+            "Longer rounds may decide it",
+            &line.without(&["ops", "time-limit"]).with("duration", "10s"),
+        ),
+        _ => Next::checked(
+            "More rounds may decide it",
+            &line.without(&["max-rounds", "time-limit"]).with("rounds", plan.rounds * 3),
+        )
+        .filter(|_| compared.regressions.is_some()),
+    }
 }
 
 fn is_same_file(one: &Path, other: &Path) -> bool {

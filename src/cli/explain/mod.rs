@@ -11,6 +11,7 @@ use clap::Args;
 use quorate_engine::cluster::Deployment;
 use quorate_engine::compat::release::before_0_2;
 use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::explain::{Options, Question};
 use quorate_engine::model::promise::weaknesses;
 use quorate_engine::model::protocol::{Configuration, Protocol};
 use quorate_engine::model::quorum::{Explanation, ReadWriteSystem, Subject, Weaknesses};
@@ -115,6 +116,19 @@ pub(super) struct ExplainArgs {
 }
 
 impl ExplainArgs {
+    /// The database and the circumstances that the options describe; `None` if that needs a cluster to answer.
+    pub(super) fn described(&self) -> Option<(Options, Question)> {
+        let is_offline = self.connect.is_none() && self.location.option().is_none();
+        let Configured::Database(options) = is_offline.then(|| self.configured())?.ok()? else {
+            return None;
+        };
+        let question = self
+            .questions
+            .requirements
+            .question(&options.deployment().ok()?, self.nemesis.as_deref().unwrap_or_default());
+        Some((*options, question.ok()?))
+    }
+
     /// The first given option that requires quorums.
     fn about_quorums(&self) -> Option<&'static str> {
         let (figures, strategy) = (&self.figures, &self.strategy);
@@ -153,8 +167,10 @@ pub(super) fn explain(args: &ExplainArgs) -> Result<Exit> {
         );
     }
     let (text, json) = match args.configured()? {
-        Configured::Database(deployment) => {
+        Configured::Database(options) => {
+            let deployment = options.deployment().map_err(|problem| anyhow!(problem))?;
             let circumstances = Circumstances {
+                options: &options,
                 nemesis: args.nemesis.as_deref().unwrap_or_default(),
                 fail: &args.figures.fail,
                 reads: args.strategy.reads()?.mean(),

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use anyhow::{Result, anyhow, bail};
-use quorate_engine::cluster::{Deployment, Replication};
+use anyhow::{Result, bail};
+use quorate_engine::cluster::Replication;
 use quorate_engine::databases::settings::{DatabaseConfig, System};
 use quorate_engine::explain::{Options, is_deployment};
 use quorate_engine::model::quorum::ReadWriteSystem;
@@ -19,7 +19,7 @@ use crate::cli::workloads::load;
 
 /// What is explained.
 pub(super) enum Configured {
-    Database(Box<Deployment>),
+    Database(Box<Options>),
     Workload(Box<RunSpec>),
     /// A quorum system, or a search for one.
     Quorums,
@@ -185,7 +185,7 @@ impl ExplainArgs {
     }
 
     /// The cluster that Quorate starts for a workload with the table `system`.
-    fn started(&self, name: &str, workload: &RunSpec) -> Result<Deployment> {
+    fn started(&self, name: &str, workload: &RunSpec) -> Result<Options> {
         let Target::Installed(real) = &workload.target else {
             bail!("{name} is about a cluster that already runs; expected --connect with its URL");
         };
@@ -213,7 +213,7 @@ impl ExplainArgs {
         }
         let mut options = Options::default();
         options.discovered = Some(deployment);
-        options.deployment().map_err(|problem| anyhow!(problem))
+        Ok(options)
     }
 
     fn deployment(&self, system: Option<&str>, database: &DatabaseArgs) -> Result<Configured> {
@@ -224,7 +224,7 @@ impl ExplainArgs {
         let replicas = self.system.n.map(|n| Replication::new(n as usize)).transpose()?;
         let replicas = replicas.map(|replicas| ("--n", replicas));
         Ok(Configured::Database(
-            database.with_replicas(replicas)?.deployment(system, self.system.nodes.clone())?.into(),
+            database.with_replicas(replicas)?.options(system, self.system.nodes.clone())?.into(),
         ))
     }
 

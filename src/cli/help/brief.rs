@@ -57,7 +57,7 @@ const USUAL: [(&str, &str); 13] = [
     ("regress", "against like rf read write set time-limit junit"),
     ("measure", "connect read write zone clients-in samples save json"),
     ("calibrate", "mutants runs ops seed save json"),
-    ("init", "from connect rf read write set ci source examples"),
+    ("init", "compose kubernetes system connect from rf read write set ci source examples"),
     ("verify", "format junit markdown json"),
 ];
 

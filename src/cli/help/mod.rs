@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::sync::LazyLock;
 
-use clap::builder::{Resettable, Str};
+use clap::builder::{Resettable, Str, Styles};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
 use quorate_output::report::entry_at;
@@ -25,7 +25,7 @@ const TASKS: [(&str, &[&str]); 6] = [
 
 /// Options by subject, separated by spaces. An option has the same meaning in every command.
 const SUBJECTS: [(&str, &str); 21] = [
-    ("What to test", "like system connect compose kubernetes deployment"),
+    ("What to test", "like system real connect compose kubernetes deployment"),
     ("Files to write", "ci source force examples"),
     (
         "Cluster",
@@ -69,16 +69,27 @@ const SUBJECTS: [(&str, &str); 21] = [
     ),
 ];
 
+const TO_BEGIN: &str = "`quorate COMMAND -h` has examples, and `quorate --help` all commands. Try:
+  quorate explain cassandra --rf 3 --read ONE
+";
+
 /// Commands with fewer options are not grouped.
 const MANY: usize = 12;
 /// The column at which descriptions begin.
 const MARGIN: usize = 16;
 
+/// The commands that a newcomer needs, which `quorate -h` lists.
+const FIRST: [(&str, &[&str]); 2] =
+    [TASKS[0], ("First steps", &["init", "run", "report", "systems", "doctor"])];
+
+/// Building it takes milliseconds.
+pub(super) static ALL: LazyLock<Command> = LazyLock::new(command);
+
 /// The command-line definition with grouped help.
 pub(super) fn command() -> Command {
     let command =
         super::names::lenient(Cli::command()).term_width(columns()).mut_subcommands(by_subject);
-    let tasks = by_task(&command);
+    let tasks = by_task(&command, &TASKS);
     command.help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{tasks}{}\n{{options}}{{after-help}}",
         heading(&Command::new(""), "Options")
@@ -94,7 +105,12 @@ pub(super) fn short(error: &clap::Error, arguments: &[OsString]) -> Option<Strin
         .skip(1)
         .take_while(|it| *it != "-h")
         .filter(|it| !it.to_string_lossy().starts_with('-'));
-    let command = all.find_subcommand(words.next()?).filter(|it| !it.is_hide_set())?;
+    let Some(name) = words.next() else {
+        let plain = all.styles(Styles::plain());
+        let (about, tasks) = (plain.get_about()?, by_task(&plain, &FIRST));
+        return Some(format!("{about}\n\nUsage: quorate <COMMAND>\n\n{tasks}{TO_BEGIN}"));
+    };
+    let command = all.find_subcommand(name).filter(|it| !it.is_hide_set())?;
     words
         .next()
         .is_none_or(|word| command.find_subcommand(word).is_none())
@@ -107,12 +123,12 @@ fn heading(command: &Command, text: &str) -> String {
 }
 
 /// The visible commands by task.
-fn by_task(command: &Command) -> String {
+fn by_task(command: &Command, tasks: &[(&str, &[&str])]) -> String {
     let mut text = String::new();
-    for (task, names) in TASKS {
+    for (task, names) in tasks {
         text += &heading(command, task);
         text.push('\n');
-        for name in names {
+        for name in *names {
             let about = command.find_subcommand(name).and_then(Command::get_about);
             let about = about.map(ToString::to_string).unwrap_or_default();
             entry_at(&mut text, MARGIN, &format!("  {name}"), &about);

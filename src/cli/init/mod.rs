@@ -1,24 +1,22 @@
 //! `quorate init`.
 
 mod job;
+mod subject;
 mod workload;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Error, Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use quorate_engine::cluster::Deployment;
-use quorate_engine::databases::live::Existing;
-use quorate_engine::databases::settings::DatabaseConfig;
-use quorate_engine::explain::{Checkout, Question};
 use quorate_engine::support::escape::shell_path;
+use quorate_engine::support::wording::some_of;
 use quorate_engine::workloads::File;
-use quorate_engine::worlds::live::{Members, discover};
 use quorate_output::report::{command_entry, counted, entry, wrap};
 use serde_json::json;
 
-use self::job::{Service, Source};
+use self::job::{Job, Service, Source};
+use self::subject::Subject;
 use super::Exit;
 use super::connect::TlsArgs;
 use super::database::DatabaseArgs;
@@ -28,8 +26,10 @@ use crate::cli::builtin::BuiltIn;
 const EXAMPLES: &str = "Examples:
   quorate init
       for the database that the files in this directory describe
+  quorate init --system etcd --force
+      for the real etcd, which the job starts
   quorate init kafka --acks all --min-insync-replicas 2 --force
-      for a database with these settings, instead of the files written before
+      for a simulation of these settings, instead of the files written before
   quorate init --connect etcd://10.0.0.1 --force
       for a cluster that runs
   quorate init --examples
@@ -38,15 +38,31 @@ const EXAMPLES: &str = "Examples:
 /// The files of `examples/`, by their path in the repository.
 const EXAMPLE_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 const WORKLOAD: &str = "quorate.toml";
-/// The database of the workload if none is found.
-const STAND_IN: &str = "cassandra";
 
 #[derive(Debug, Clone, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct InitArgs {
-    /// A database, such as cassandra or kafka (default: the one that the files in this directory describe).
+    /// A database to simulate, such as cassandra or kafka (default: the cluster in the files of this directory, which is real if it is in a Compose file).
     #[arg(value_name = "DATABASE")]
     system: Option<String>,
+    /// Let the job install and start this database, such as etcd or etcd@3.7.
+    #[arg(long = "system", value_name = "SYSTEM", conflicts_with_all = ["system", "deployment", "connect", "compose", "kubernetes"])]
+    real: Option<String>,
+    /// Let the job start this Compose file. A URL in --connect then names its services.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["system", "kubernetes"])]
+    compose: Option<PathBuf>,
+    /// Let the job inject faults into this StatefulSet, such as shop/etcd.
+    #[arg(long, value_name = "NAMESPACE/NAME", conflicts_with = "system", requires_all = ["context", "helper_image"])]
+    kubernetes: Option<String>,
+    /// With --kubernetes: the context of kubectl.
+    #[arg(long, value_name = "NAME", requires = "kubernetes")]
+    context: Option<String>,
+    /// With --kubernetes or --compose: an image with `sh`, `nsenter` and `nft`, from which faults are injected.
+    #[arg(long, value_name = "IMAGE")]
+    helper_image: Option<String>,
+    /// Do not fail the job for a lost write that the settings allow.
+    #[arg(long)]
+    may_lose_writes: bool,
     /// Test a cluster that already runs, such as etcd://HOST. It is asked for its members now, which changes nothing there.
     #[arg(long, value_name = "URL", conflicts_with_all = ["system", "deployment"])]
     connect: Option<String>,
@@ -60,91 +76,17 @@ pub(super) struct InitArgs {
     /// The CI service (default: gitlab if there is a .gitlab-ci.yml, and otherwise github).
     #[arg(long, value_enum, value_name = "SERVICE")]
     ci: Option<Service>,
-    /// The Git URL from which the job installs Quorate. Without it, the job reads the CI variable QUORATE_SOURCE.
+    /// Where the job gets Quorate: the URL of a release's .tar.gz, or a Git URL. Without it, the job reads the CI variable QUORATE_SOURCE.
     #[arg(long, value_name = "URL")]
     source: Option<String>,
     /// Replace files that exist.
     #[arg(long)]
     force: bool,
     /// Instead, write the example files that the manual uses.
-    #[arg(long, conflicts_with_all = ["system", "connect", "deployment", "ci", "source"])]
+    #[arg(long, conflicts_with_all = ["system", "real", "compose", "kubernetes", "connect", "deployment", "ci", "source"])]
     examples: bool,
     #[command(flatten)]
     output: OutputArgs,
-}
-
-/// What the workload tests.
-enum Subject {
-    /// A simulation of a database. `origin` is the file and line that describe it.
-    Simulated { config: DatabaseConfig, origin: Option<String>, is_stand_in: bool },
-    /// A cluster that runs, with its read and write levels.
-    Running { cluster: Box<Existing>, levels: [Option<String>; 2] },
-}
-
-/// The settings of the dataset that `explain` puts first, which is the weakest.
-fn weakest(deployment: &Deployment) -> Result<DatabaseConfig> {
-    let review = deployment.review(&Question::default()).map_err(Error::msg)?;
-    Ok(review.groups.first().context("the files describe no data")?.answer.guarantee.config.clone())
-}
-
-impl InitArgs {
-    fn subject(&self) -> Result<Subject> {
-        if let Some(url) = &self.connect {
-            if let Some(option) = self.database.without_levels().given() {
-                bail!(
-                    "{option} does not apply to a cluster that runs; expected only --read and --write"
-                );
-            }
-            let cluster = self.tls.cluster(url)?;
-            discover(&cluster, Members::Answering)?;
-            let levels = [self.database.read.clone(), self.database.write.clone()];
-            return Ok(Subject::Running { cluster: cluster.into(), levels });
-        }
-        self.tls.refuse()?;
-        if let Some(path) =
-            self.system.as_deref().filter(|name| super::database::is_server_file(name))
-        {
-            bail!(
-                "{path} is a workload already; expected a database, or this file in `quorate torture`"
-            );
-        }
-        let (mut database, mut origin) = (self.database.clone(), None);
-        if !database.is_named(self.system.as_deref()) {
-            let checkout =
-                Checkout::of_folder(Path::new("."), None, database.fetch).map_err(Error::msg)?;
-            if let Some((name, place)) = checkout.first().map_err(Error::msg)? {
-                (database, origin) = (database.of_cluster(Path::new("."), name), Some(place));
-            }
-        }
-        let is_stand_in = !database.is_named(self.system.as_deref());
-        let system = self.system.as_deref().or(is_stand_in.then_some(STAND_IN));
-        let config = weakest(&database.deployment(system, self.nodes.clone())?)?;
-        Ok(Subject::Simulated { config, origin, is_stand_in })
-    }
-}
-
-impl Subject {
-    /// What was found, as a sentence.
-    fn found(&self) -> Result<String> {
-        Ok(match self {
-            Self::Running { cluster, .. } => {
-                format!("The workload tests the cluster at {}, without faults.", cluster.url)
-            }
-            Self::Simulated { config, origin, is_stand_in } => {
-                let name = config.choice().map_err(Error::msg)?;
-                match origin {
-                    Some(origin) => {
-                        format!("The workload simulates {name}, which {origin} describes.")
-                    }
-                    None if *is_stand_in => format!(
-                        "No database was found in this directory, so the workload is only an example: it simulates {name}. \
-                         Put your database into its table [like]."
-                    ),
-                    None => format!("The workload simulates {name}."),
-                }
-            }
-        })
-    }
 }
 
 /// Writes a workload and a CI job.
@@ -157,20 +99,50 @@ pub(super) fn init(args: &InitArgs) -> Result<Exit> {
     if let Some(path) = paths.iter().find(|path| path.exists() && !args.force) {
         bail!("{} exists; expected --force to replace it", path.display());
     }
-    let (subject, source) = (args.subject()?, Source::of(args.source.as_deref()));
-    let (found, workload) = (subject.found()?, workload::text(&subject)?);
-    // Nothing is written that would not run.
-    File::parse(&paths[0], &workload)?.to_spec()?;
+    let checkout = args.checkout()?;
+    let clusters = checkout.ranked();
+    let (subject, chosen) = args.subject(&clusters)?;
+    let (found, workload) = (subject.about()?, workload::text(&subject, args)?);
+    // Nothing is written that would not run. Containers without a URL are only known once they run.
+    let file = File::parse(&paths[0], &workload)?;
+    if subject.url().is_some() || file.location()?.is_none() {
+        file.to_spec()?;
+    }
+    let has_gate = clusters.iter().any(|it| !it.0.is_single);
+    let is_single = chosen.is_some_and(|it| it.is_single);
+    let job = Job {
+        subject: &subject,
+        service,
+        source: Source::of(args.source.as_deref()),
+        has_gate,
+        is_single,
+        may_lose_writes: args.may_lose_writes,
+    };
+    let others: Vec<&str> = clusters
+        .iter()
+        .filter(|it| chosen.is_some_and(|own| !std::ptr::eq(own, it.0)))
+        .map(|it| &*it.1)
+        .collect();
     write_with_folder(&paths[0], &workload)?;
-    write_with_folder(&paths[1], &service.job(&subject, source))?;
+    write_with_folder(&paths[1], &job.text())?;
     let text = || {
         let mut text = wrap(&found, 0, 0) + "\n";
         entry(&mut text, "workload", WORKLOAD);
         entry(&mut text, "CI job", &shell_path(&paths[1]));
-        for step in service.steps_left(&subject, source) {
+        if has_gate {
+            entry(
+                &mut text,
+                "also",
+                "A pull request fails if it weakens a cluster in these files. `quorate explain --from .` shows today's weaknesses.",
+            );
+        }
+        if !others.is_empty() {
+            entry(&mut text, "not chosen", &some_of(&others));
+        }
+        for step in job.steps_left() {
             entry(&mut text, "to do", step);
         }
-        command_entry(&mut text, "try it", &format!("quorate run {WORKLOAD}"));
+        command_entry(&mut text, "try it", &job.trial());
         text
     };
     args.output.print(|| json!({ "workload": paths[0], "job": paths[1], "about": found }), text)?;

@@ -1,21 +1,23 @@
 //! The commented workload that `quorate init` writes.
 
 use std::fmt::{Display, Write as _};
+use std::path::Path;
 
-use anyhow::{Error, Result};
+use anyhow::{Context as _, Error, Result, ensure};
 use quorate_engine::databases::live::Existing;
 use quorate_engine::databases::settings::DatabaseConfig;
 use quorate_engine::support::escape;
+use quorate_engine::workloads::File;
 use toml::Value;
 
-use super::Subject;
+use super::{InitArgs, Subject};
 
 const HEAD: &str = r#"# A workload says which cluster Quorate tests, what the clients do, and which faults strike.
 #   quorate run quorate.toml                   one run
-#   quorate torture quorate.toml --runs 1000   many runs, each with other faults
+#   quorate torture quorate.toml --runs 10     many runs, each with other faults
 
-# "promise" only fails for what your settings rule out. "linearizable" also fails for every stale read.
-expect = "promise"
+# "promise" only fails for what your settings rule out. "durable" also fails for every lost write, and "linearizable" for
+# every stale read.
 "#;
 
 const SIMULATED_LOAD: &str = r#"
@@ -37,7 +39,9 @@ const REAL_LOAD: &str = r#"
 # Quorate only reads and writes test data of its own, and removes it at the end.
 [clients]
 rate = 100          # operations per second
-time_limit = "10s"
+"#;
+
+const WITHOUT_FAULTS: &str = r#"time_limit = "10s"
 
 # Faults disturb all users of the cluster. On a test cluster, add `commands = "docker"` to [system] (or "podman",
 # "systemd" or "chaos-mesh"), and remove the comment signs below.
@@ -46,6 +50,20 @@ time_limit = "10s"
 #
 # [[nemesis]]
 # fault = "crash"
+"#;
+
+/// A run from the user's shell must not disturb a project that is up, so the faults are not in this file.
+const IN_CONTAINERS: &str = "
+# The CI job adds the faults, with --nemesis.
+";
+
+const INSTALLED: &str = r#"
+# A single run has these faults.
+[[nemesis]]
+fault = "partition"
+
+[[nemesis]]
+fault = "crash"
 "#;
 
 fn quoted(text: impl Display) -> Value {
@@ -79,8 +97,8 @@ fn simulated(config: &DatabaseConfig, origin: Option<&str>) -> Result<String> {
     Ok(text + SIMULATED_LOAD)
 }
 
-fn running(cluster: &Existing, levels: &[Option<String>; 2]) -> Result<String> {
-    let mut text = format!("name = \"my-cluster\"\n\n[system]\nurl = {}\n", quoted(&cluster.url));
+fn running(cluster: &Existing, levels: [&Option<String>; 2]) -> Result<String> {
+    let mut text = format!("url = {}\n", quoted(&cluster.url));
     text += if cluster.login.is_some() {
         "# The password is in the environment variable QUORATE_PASSWORD.\n"
     } else {
@@ -102,21 +120,79 @@ fn running(cluster: &Existing, levels: &[Option<String>; 2]) -> Result<String> {
         [("read", facts.reads), ("write", facts.writes)].into_iter().zip(levels)
     {
         let names: Vec<&str> = modes.iter().map(|mode| mode.name).collect();
-        match level {
-            Some(level) => writeln!(text, "{name} = {}", quoted(level))?,
-            None if names.len() > 1 => {
-                writeln!(text, "# {name} = {}   # one of {}", quoted(names[0]), names.join(", "))?;
-            }
-            None => {}
+        if level.is_none() && names.len() > 1 {
+            writeln!(text, "# {name} = {}   # one of {}", quoted(names[0]), names.join(", "))?;
         }
     }
-    Ok(text + REAL_LOAD)
+    Ok(text)
 }
 
-pub(super) fn text(subject: &Subject) -> Result<String> {
+fn field(name: &str, value: Option<impl Display>) -> String {
+    value.map(|value| format!("{name} = {}\n", quoted(value))).unwrap_or_default()
+}
+
+/// The end of the table `[system]` for a database that Quorate starts, and the tables after it.
+fn installed(name: &str, args: &InitArgs) -> Result<String> {
+    args.database.set_up(&mut File::default())?;
+    let mut text = field("name", Some(name)) + &field("rf", args.database.rf.as_ref());
+    if !args.database.node.is_empty() {
+        writeln!(text, "node = {}", Value::from(args.database.node.clone()))?;
+    }
+    let settings = args.database.without_levels().of("").settings;
+    text.extend(
+        settings
+            .iter()
+            .map(|(name, value)| field(&format!("settings.{}", quoted(name)), Some(value))),
+    );
+    let varied = "# In a campaign, each run draws these anew.\nvary = [\"clients\", \"keys\", \"rate\", \"faults\", \"time\"]\n";
+    // Only some databases have such a campaign.
+    if File::parse(Path::new(""), &format!("[system]\n{text}{varied}"))
+        .is_ok_and(|it| it.to_spec().is_ok())
+    {
+        text += varied;
+    }
+    if !args.nodes.is_empty() {
+        let count: u16 =
+            args.nodes.join(",").parse().context("--nodes: expected one number with --system")?;
+        writeln!(text, "\n[cluster]\nnodes = {count}")?;
+    }
+    Ok(text + INSTALLED)
+}
+
+pub(super) fn text(subject: &Subject, args: &InitArgs) -> Result<String> {
+    let (read, write) = (&args.database.read, &args.database.write);
+    let is_in_containers = matches!(subject, Subject::Compose { .. } | Subject::Kubernetes { .. });
+    ensure!(
+        is_in_containers || args.helper_image.is_none(),
+        "--helper-image has no effect alone; expected --compose or --kubernetes as well"
+    );
     let rest = match subject {
-        Subject::Simulated { config, origin, .. } => simulated(config, origin.as_deref())?,
-        Subject::Running { cluster, levels } => running(cluster, levels)?,
+        Subject::Simulated { config, origin, .. } => {
+            return Ok(format!(
+                "{HEAD}expect = \"promise\"\n{}",
+                simulated(config, origin.as_deref())?
+            ));
+        }
+        Subject::Installed(name) => installed(name, args)?,
+        Subject::Running(_) => format!("{REAL_LOAD}{WITHOUT_FAULTS}"),
+        Subject::Compose { services, .. } => {
+            field("compose", Some(&services.file)) + REAL_LOAD + IN_CONTAINERS
+        }
+        Subject::Kubernetes { pods, .. } => {
+            field("kubernetes", Some(pods)) + REAL_LOAD + IN_CONTAINERS
+        }
     };
-    Ok(format!("{HEAD}{rest}"))
+    // A weaker setting also weakens the promise, so only "durable" notices such a change in the user's cluster.
+    let expect = if is_in_containers && !args.may_lose_writes { "durable" } else { "promise" };
+    let url = subject.url().map(|url| running(url, [read, write])).transpose()?.unwrap_or_default();
+    let given = [
+        ("read", read),
+        ("write", write),
+        ("context", &args.context),
+        ("helper_image", &args.helper_image),
+    ];
+    let given = given.map(|(name, value)| field(name, value.as_ref())).concat();
+    Ok(format!(
+        "{HEAD}expect = \"{expect}\"\nname = \"my-cluster\"\n\n[system]\n{url}{given}{rest}"
+    ))
 }

@@ -19,6 +19,8 @@ use quorate_output::report::{
 
 use super::{RunArgs, again};
 use crate::cli::database::Modelled;
+use crate::cli::next::{Next, Tested, ended, for_budget};
+use crate::cli::vocabulary::Retyped;
 use crate::cli::{Exit, failure_page, print, report};
 
 pub(super) struct Ended<'a> {
@@ -40,9 +42,72 @@ impl Ended<'_> {
             judged.certificate.clone(),
             trace.finish(),
         )?;
-        self.args.output.print(|| verdict, || self.text(checked, &contexts))?;
+        self.args.output.print(
+            || verdict,
+            || {
+                ended(self.text(checked, &contexts), &verdict.headline, |line| {
+                    self.next(checked, line)
+                })
+            },
+        )?;
         self.args.write_files(self.dir, self.workload, verdict)?;
         Ok(Exit::of_headline(&verdict.headline))
+    }
+
+    fn page(&self) -> Next {
+        Next::new(
+            "This shows the faults and the operations around the failure",
+            format!("quorate report {} --open", shell_path(self.dir.path())),
+        )
+    }
+
+    fn next(&self, checked: &Checked, line: Retyped) -> Option<Next> {
+        let Self { args, workload, dir, info, .. } = *self;
+        let (headline, guarantee) = (&checked.verdict.headline, &checked.grounds.guarantee);
+        let is_simulated = info.world == WorldKind::Sim;
+        // A script and a runbook determine their settings and their length.
+        if workload.script.is_some() || workload.runbook().is_some() {
+            return Some(self.page());
+        }
+        let tested = Tested { workload, line };
+        let shrink = || {
+            Next::new(
+                "This reduces the failure to a few steps",
+                format!("quorate shrink {}", shell_path(dir.path())),
+            )
+        };
+        let is_bug = headline.text.starts_with("BUG");
+        if headline.exit_code() == 1 && (is_bug || !workload.expect.is_found()) {
+            let of_settings = (!is_bug && !checked.grounds.has_too_much_downtime)
+                .then(|| tested.after_violation())
+                .flatten();
+            return of_settings
+                .or((is_simulated && !checked.judged.violations.is_empty()).then(shrink))
+                .or(Some(self.page()));
+        }
+        if self.was_interrupted {
+            return Some(Next::new("This runs it again", tested.line));
+        }
+        if let Some(Cut::Memory { .. }) = checked.cut {
+            return Next::checked(
+                "This needs less memory",
+                &tested.line.with("record-only", "").with("until-violation", ""),
+            );
+        }
+        if headline.text.contains("budget") {
+            return for_budget(&tested.line, args.budget.budget);
+        }
+        let is_whole = guarantee.gaps().is_empty();
+        is_whole.then(|| tested.without_guarantee()).flatten().or_else(|| {
+            let is_timed =
+                !is_simulated || args.duration.is_some() && workload.clients.pace.is_some();
+            let (ops, time) = (
+                if args.duration.is_some() { 0 } else { workload.clients.ops },
+                checked.duration.min(workload.clients.time_limit),
+            );
+            Tested { workload, line: tested.line.without(&["time-limit"]) }
+                .longer(ops, is_timed.then_some(time))
+        })
     }
 
     /// The failure of a user's server has the exit code of a violation. For other nodes, scripts rely on the code of an error.
@@ -82,7 +147,8 @@ impl Ended<'_> {
         let (text, again) = (Document::from(result).with_body(&body).text(), again(dir, info));
         let files =
             format!("run          {path}\nreport       {path}/report.html\nreproduce    {again}\n");
-        args.output.print(|| result, || text + &files)?;
+        args.output
+            .print(|| result, || ended(text + &files, &result.headline, |_| Some(self.page())))?;
         args.write_files(dir, workload, result)?;
         Ok(Exit::of_headline(&result.headline))
     }

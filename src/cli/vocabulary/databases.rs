@@ -16,6 +16,19 @@ use crate::cli::workloads::load;
 const OF_A_DATABASE: [&str; 3] = ["explain", "recommend", "init"];
 /// The options that name a real cluster, or files that describe one.
 const CLUSTERS: [&str; 5] = ["system", "connect", "compose", "kubernetes", "from"];
+/// Options that describe a cluster, so that it is not one that runs.
+const OF_A_MODEL: [&str; 10] = [
+    "n",
+    "nodes",
+    "rf",
+    "replicas",
+    "standbys",
+    "racks",
+    "zones",
+    "node",
+    "controllers",
+    "sentinels",
+];
 /// Values of --consistency that are models, even if a database also has a level of that name.
 const MODELS: [&str; 4] = ["linearizable", "serializable", "eventual", "none"];
 
@@ -58,8 +71,16 @@ fn describes_cluster(path: &Path) -> bool {
 
 /// The option that a positional argument stands for.
 fn option_for(line: &Line<'_>, text: &str) -> Option<&'static str> {
-    let (path, is_workload) = (Path::new(text), !BuiltIn::named(text).is_empty());
-    let (name, is_database) = (text.split('@').next()?, System::named(text).is_some());
+    let (path, name, is_database) =
+        (Path::new(text), text.split('@').next()?, System::named(text).is_some());
+    // The name of a database only selects an example for those who have started its containers.
+    let is_meant = |it: &BuiltIn| {
+        !is_database
+            || !line.takes("like")
+            || line.has(&["dry-run", "commands"])
+            || !line.has(&OF_A_MODEL) && !it.lacks_cluster()
+    };
+    let is_workload = BuiltIn::named(text).iter().any(is_meant);
     if text.contains("://") && !path.exists() {
         return Some("connect");
     }
@@ -89,7 +110,9 @@ pub(super) fn name_cluster(line: &mut Line<'_>) {
         line.replace(|line, word| {
             let (name, value) = word.as_option()?;
             let is_meant = name == "like"
-                || name == "system" && (!line.takes(name) || System::named(value?).is_some());
+                || name == "system"
+                    && line.name() != "init"
+                    && (!line.takes(name) || System::named(value?).is_some());
             is_meant.then(|| value.map(|it| vec![Word::Positional(it.to_owned())]))?
         });
     }

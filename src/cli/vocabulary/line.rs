@@ -41,7 +41,7 @@ impl Word {
         Self::Option { name: name.to_owned(), values: values.clone(), typed: None }
     }
 
-    fn arguments(&self) -> Vec<String> {
+    pub(super) fn arguments(&self) -> Vec<String> {
         match self {
             Self::Option { typed: Some(typed), .. } => typed.clone(),
             Self::Option { name, values, .. } => match &values[..] {
@@ -156,7 +156,7 @@ impl<'c> Line<'c> {
     }
 
     pub(super) fn value(&self, option: &str) -> Option<&str> {
-        self.words.iter().filter_map(Word::as_option).find(|(name, _)| *name == option)?.1
+        self.words.iter().filter_map(Word::as_option).rfind(|(name, _)| *name == option)?.1
     }
 
     pub(super) fn positionals(&self) -> impl Iterator<Item = &str> {

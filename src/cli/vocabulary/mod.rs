@@ -5,7 +5,9 @@
 
 mod databases;
 mod line;
+mod repeats;
 mod results;
+mod retyped;
 mod shape;
 mod synonyms;
 #[cfg(test)]
@@ -18,6 +20,7 @@ use std::path::Path;
 use clap::{ArgAction, ArgMatches, Command};
 
 use self::line::Line;
+pub(super) use self::retyped::Retyped;
 
 /// Parses a command line. An error has tips that lead to what was probably meant.
 pub(super) fn parse(all: &Command, arguments: &[OsString]) -> Result<ArgMatches, clap::Error> {
@@ -25,6 +28,7 @@ pub(super) fn parse(all: &Command, arguments: &[OsString]) -> Result<ArgMatches,
         return all.clone().try_get_matches_from(arguments).map_err(tips::without_command);
     };
     let typed = line.clone();
+    quorate_output::report::set_words(shape::own_words(&typed));
     translate(&mut line);
     grammar(all, &line)
         .try_get_matches_from(line.arguments())
@@ -43,6 +47,8 @@ fn grammar(all: &Command, line: &Line<'_>) -> Command {
 }
 
 fn translate(line: &mut Line<'_>) {
+    repeats::bare_settings(line);
+    shape::numbered_zones(line);
     databases::own_server(line);
     synonyms::of_clusters(line);
     databases::name_cluster(line);
@@ -54,4 +60,5 @@ fn translate(line: &mut Line<'_>) {
     shape::data_centres(line);
     shape::roles(line);
     results::name_runs(line);
+    repeats::last_values(line);
 }

@@ -18,6 +18,48 @@ const ROLES: [(&str, &str); 4] = [
     ("observers", "learner"),
 ];
 
+/// The user's words for racks and regions, each after the word of the output that it replaces.
+pub(super) fn own_words(line: &Line<'_>) -> Vec<(String, String)> {
+    let has = |part: &str| {
+        line.words.iter().filter_map(Word::as_option).any(|(name, _)| name.contains(part))
+    };
+    let of_regions = [
+        ("regions", "region"),
+        ("-region", "region"),
+        ("datacenter", "datacenter"),
+        ("center", "data center"),
+        ("centre", "data centre"),
+        ("dc", "data centre"),
+    ];
+    let region = of_regions.into_iter().find(|(part, _)| has(part)).map(|(_, word)| word);
+    let rack =
+        (line.has(&["zones", "azs", "lose-zone", "lose-az"]) && !has("racks")).then_some("zone");
+    let pairs = [("rack", rack), ("data centre", region), ("region", region)]
+        .into_iter()
+        .filter_map(|(old, new)| Some((old, new?)));
+    let nouns = pairs
+        .flat_map(|(old, new)| ["", "s"].map(|end| (format!("{old}{end}"), format!("{new}{end}"))));
+    nouns.chain(names_of_zones(line)).collect()
+}
+
+/// `--zones 2` makes rack1 and rack2, which the text calls zone1 and zone2.
+fn names_of_zones(line: &Line<'_>) -> impl Iterator<Item = (String, String)> + use<> {
+    let count = line.value("zones").or(line.value("azs")).and_then(|it| it.parse::<u8>().ok());
+    (1..=count.unwrap_or(0)).map(|number| (format!("rack{number}"), format!("zone{number}")))
+}
+
+/// Lets `--down` take those names.
+pub(super) fn numbered_zones(line: &mut Line<'_>) {
+    line.replace(|line, word| {
+        let down = word.as_option().filter(|(name, _)| *name == "down")?.1?;
+        Some(vec![Word::option(
+            "down",
+            names_of_zones(line)
+                .fold(down.to_owned(), |all, (rack, zone)| all.replace(&zone, &rack)),
+        )])
+    });
+}
+
 /// Translates `--replicas 2` to three nodes, where users count the replicas without their primary.
 pub(super) fn standbys(line: &mut Line<'_>) {
     let has_fixed_primary = named(line).is_some_and(|it| it.setting("no-failover").is_some());

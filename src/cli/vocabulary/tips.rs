@@ -78,7 +78,12 @@ fn context(error: &Error, kind: ContextKind) -> String {
 }
 
 /// Guessed options that have another answer in one command.
-const OF_A_COMMAND: [(&str, &str, &str); 3] = [
+const OF_A_COMMAND: [(&str, &str, &str); 4] = [
+    (
+        "compare",
+        "latency rtt delay",
+        "--latencies FILE sets round-trip times, from a CSV file with the columns from,to,rtt_ms; --max-latency limits the latency of operations",
+    ),
     (
         "torture",
         "baseline since against fail-on only-new",
@@ -169,6 +174,13 @@ fn with_other_command(all: &Command, typed: &Line<'_>) -> Option<String> {
         let mut line = typed.for_command(all.find_subcommand(name)?);
         let words: Vec<String> = line.arguments()[1..].iter().map(shell_word).collect();
         super::translate(&mut line);
+        // Only `compare` takes lists of settings, but the parser cannot tell them from single values.
+        let has_list = ["read", "write", "min-insync", "set"]
+            .iter()
+            .any(|it| line.value(it).is_some_and(|it| it.contains(',')));
+        if has_list && name != "compare" {
+            return None;
+        }
         all.clone()
             .try_get_matches_from(line.arguments())
             .ok()

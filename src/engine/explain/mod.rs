@@ -10,6 +10,7 @@
 //! | in which order can it be restarted | `Deployment::restart` |
 //! | is a change safe in every intermediate state | `Deployment::change` |
 //! | does a gate pass, whatever the unknown facts are | `Deployment::conclude` |
+//! | with which other options would it pass | [`Search::propose`] |
 //! | which lines of a repository are to blame | `Lint::report` |
 //! | which simulated cluster models it | `Deployment::simulated` |
 
@@ -27,6 +28,7 @@ mod nodes;
 mod options;
 mod platform;
 mod procedures;
+mod proposal;
 mod repository;
 mod requirements;
 mod restart;
@@ -44,6 +46,7 @@ pub use facts::Fact;
 pub use file::is_deployment;
 pub use gate::{Conclusion, Outcome};
 pub use options::Options;
+pub use proposal::{Proposal, Search};
 pub use repository::{Accepted, Checkout, Examined, Finding, Gate, Level, Lint, Report, State};
 pub use requirements::{Requirement, Requirements, Unmet};
 pub use restart::Restart;

@@ -199,7 +199,17 @@ impl RunDir {
     pub fn open(path: &Path) -> Result<Self> {
         let dir = Self { path: path.to_owned() };
         if !dir.file("run.json").is_file() {
-            bail!("{} is not a run directory: it has no run.json", path.display());
+            let is_of_campaigns =
+                ["archive.json", "campaign.json"].iter().any(|it| dir.file(it).is_file());
+            let word = crate::support::escape::shell_path(path);
+            let tip = format!(
+                "; it has campaigns, so `quorate report {word}` shows it, and `quorate regress {word}/findings` repeats its findings"
+            );
+            bail!(
+                "{} is not a run directory: it has no run.json{}",
+                path.display(),
+                if is_of_campaigns { &tip } else { "" }
+            );
         }
         Ok(dir)
     }

@@ -33,6 +33,11 @@ pub struct DurabilityTest {
 }
 
 impl DurabilityTest {
+    /// Whether the settings are known to allow a lost write.
+    pub fn may_lose_writes(self) -> bool {
+        self.promise == DurabilityPromise::NotGuaranteed
+    }
+
     /// Whether a lost write fails the run.
     pub(crate) fn is_required(self) -> bool {
         self.is_expected || self.promise == DurabilityPromise::Guaranteed

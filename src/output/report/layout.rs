@@ -1,5 +1,6 @@
 //! The layout of text in a terminal: wrapped lines, with labels in the left margin.
 
+use std::borrow::Cow;
 use std::fmt::Write;
 use std::sync::OnceLock;
 
@@ -12,6 +13,30 @@ static COLUMNS: OnceLock<usize> = OnceLock::new();
 /// Sets the text width, in columns, for the whole process. Ignored if already set.
 pub fn set_columns(columns: usize) {
     let _ = COLUMNS.set(columns);
+}
+
+static WORDS: OnceLock<Vec<(String, String)>> = OnceLock::new();
+
+/// Sets the words that replace others in all wrapped text, such as "zone" for "rack". Ignored if already set.
+pub fn set_words(words: Vec<(String, String)>) {
+    let _ = WORDS.set(words);
+}
+
+/// Only whole words are replaced, so that options and settings stay as they are.
+pub(super) fn in_users_words(text: &str) -> Cow<'_, str> {
+    let mut text = Cow::from(text);
+    for (old, new) in WORDS.get().into_iter().flatten() {
+        let is_whole = |at: &usize| {
+            (*at == 0 || text[..*at].ends_with([' ', '(', '/']))
+                && text[at + old.len()..].chars().next().is_none_or(|it| " ,.;:)'".contains(it))
+        };
+        let places: Vec<usize> =
+            text.rmatch_indices(old).map(|(at, _)| at).filter(is_whole).collect();
+        for at in places {
+            text.to_mut().replace_range(at..at + old.len(), new);
+        }
+    }
+    text
 }
 
 pub(super) fn columns() -> usize {
@@ -52,7 +77,7 @@ pub fn wrap(text: &str, first: usize, rest: usize) -> String {
     let columns = columns();
     let mut out = " ".repeat(first);
     let mut column = first;
-    for word in text.split(' ') {
+    for word in in_users_words(text).split(' ') {
         let length = word.chars().count();
         if column + length > columns && column > rest {
             out.truncate(out.trim_end_matches(' ').len());

@@ -52,7 +52,7 @@ pub use html::{diagram_count, page_with};
 pub use keys::{documents_json, keys_json};
 pub use layout::command_entry;
 pub(crate) use layout::items;
-pub use layout::{entry, entry_at, set_columns, wrap};
+pub use layout::{entry, entry_at, set_columns, set_words, wrap};
 pub(crate) use nights::trend_policy;
 pub use nights::{
     NightReport, regressions_junit, regressions_markdown, regressions_text, trend_page,

@@ -66,6 +66,30 @@ impl CampaignStore {
         Ok((store, rows))
     }
 
+    /// Whether a directory is the store of another campaign. A damaged store is not, so that opening it reports the damage.
+    #[doc(hidden)]
+    pub fn has_another(dir: &Path, manifest: &CampaignManifest, workloads: &[RunSpec]) -> bool {
+        let manifest = CampaignManifest { version: VERSION, ..manifest.with_digests(workloads) };
+        read_manifest(dir)
+            .and_then(|found| Self::conflict(dir, &found, &manifest))
+            .is_ok_and(|it| it.is_some())
+    }
+
+    /// Why a campaign cannot continue the one that was found in a directory.
+    fn conflict(
+        dir: &Path,
+        found: &CampaignManifest,
+        wanted: &CampaignManifest,
+    ) -> Result<Option<String>> {
+        let today = if found.workloads == wanted.workloads {
+            found.clone()
+        } else {
+            as_of_today(dir, found)?
+        };
+        Ok((!today.is_part_of(wanted) || !today.parts.keys().eq(wanted.parts.keys()))
+            .then(|| difference(&today, wanted)))
+    }
+
     fn open_with(
         dir: &Path,
         manifest: &CampaignManifest,
@@ -81,13 +105,12 @@ impl CampaignStore {
         if manifest_path.exists() {
             let found = read_manifest(dir)?;
             is_written_alike = found.workloads == manifest.workloads;
-            let today = if is_written_alike { found.clone() } else { as_of_today(dir, &found)? };
-            if !today.is_part_of(&manifest) || !today.parts.keys().eq(manifest.parts.keys()) {
+            if let Some(why) = Self::conflict(dir, &found, &manifest)? {
                 bail!(
                     "{} is the store of another campaign: {}; expected the original command, or \
                      another --store",
                     dir.display(),
-                    difference(&today, &manifest)
+                    why
                 );
             }
             if found.version < VERSION {

@@ -29,6 +29,7 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             && name.to_ascii_lowercase().contains("consistency")
     },
     add_clients,
+    logins: &[["CASSANDRA_PASSWORD", "CASSANDRA_USER", "cassandra"]],
     ..Manifests::BASE
 };
 

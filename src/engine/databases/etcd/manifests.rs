@@ -7,8 +7,13 @@ use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{Cluster, Manifests, Store, absent, described};
 use crate::model::topology::Node;
 
-pub(super) const MANIFESTS: Manifests =
-    Manifests { words: &["etcd"], directories, clusters, ..Manifests::BASE };
+pub(super) const MANIFESTS: Manifests = Manifests {
+    words: &["etcd"],
+    directories,
+    clusters,
+    logins: &[["ETCD_ROOT_PASSWORD", "", "root"]],
+    ..Manifests::BASE
+};
 
 fn is_server(process: &Process) -> bool {
     let has_option = ["listen-client-urls", "initial-cluster", "config-file"]

@@ -21,6 +21,10 @@ pub(super) const MANIFESTS: Manifests = Manifests {
             && !value.contains("w=majority")
     },
     add_clients,
+    logins: &[
+        ["MONGO_INITDB_ROOT_PASSWORD", "MONGO_INITDB_ROOT_USERNAME", "root"],
+        ["MONGODB_ROOT_PASSWORD", "MONGODB_ROOT_USER", "root"],
+    ],
     ..Manifests::BASE
 };
 

@@ -18,6 +18,10 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     directories: patroni::directories,
     outputs: Some(("patroni", "`patronictl list`, patroni.yml")),
     clusters,
+    logins: &[
+        ["PATRONI_SUPERUSER_PASSWORD", "PATRONI_SUPERUSER_USERNAME", "postgres"],
+        ["PGPASSWORD_SUPERUSER", "PGUSER_SUPERUSER", "postgres"],
+    ],
     ..Manifests::BASE
 };
 

@@ -17,6 +17,7 @@ pub(super) const MANIFESTS: Manifests = Manifests {
     clusters: |repository| {
         in_containers(repository).into_iter().chain(cluster::all(repository)).collect()
     },
+    logins: &[["REDIS_PASSWORD", "", "default"], ["VALKEY_PASSWORD", "", "default"]],
     ..Manifests::BASE
 };
 

@@ -12,6 +12,7 @@ use crate::databases::manifests::repository::{BYTES_MAX, extension, file_name};
 use crate::databases::manifests::tree::Tree;
 use crate::databases::manifests::{self, Cluster, Input, native};
 use crate::explain::file;
+use crate::support::sort::StableSort as _;
 use crate::support::wording::some_of;
 
 /// Folders with what tools have fetched or built.
@@ -152,13 +153,25 @@ impl Checkout {
         self.clusters.iter().filter(|cluster| !cluster.is_single).count() > 1
     }
 
-    /// The first cluster that can be read, as [`Self::chosen`] names it, and its file and line; `None` if there is no cluster.
-    pub fn first(&self) -> Result<Option<(String, String)>, String> {
-        let best = self.clusters.iter().min_by_key(|it| (it.deployment.is_err(), it.is_single));
-        let Some(cluster @ Cluster { path, line, deployment, .. }) = best else { return Ok(None) };
-        let path = self.shown(path);
-        deployment.as_ref().map_err(|problem| format!("{path}:{line}: {problem}"))?;
-        Ok(Some((self.full_name(cluster), format!("{path}:{line}"))))
+    /// Each cluster with the name that [`Self::chosen`] takes, the one that users most likely care about first.
+    pub fn ranked(&self) -> Vec<(&Cluster, String)> {
+        // Beside another database, these usually only hold its locks.
+        let is_lock_store = |it: &Cluster| {
+            it.deployment.as_ref().is_ok_and(|it| ["etcd", "zookeeper"].contains(&&*it.system))
+        };
+        let mut all: Vec<&Cluster> = self.clusters.iter().collect();
+        // A variant of a file has a longer name.
+        all.stable_sort_by_key(|it| {
+            (
+                it.deployment.is_err() && it.services.is_none(),
+                it.is_single,
+                is_lock_store(it),
+                it.services.is_none(),
+                it.deployment.is_err(),
+                it.place.home().len(),
+            )
+        });
+        all.into_iter().map(|it| (it, self.full_name(it))).collect()
     }
 
     /// `FILE:NAME`, with the file that deploys a cluster if its own does not tell it from others.

@@ -68,7 +68,7 @@ impl Judged {
 
 impl Deployment {
     /// The datasets of a group.
-    pub(super) fn datasets_of<'a>(&'a self, group: &Group) -> Vec<&'a Dataset> {
+    pub(in crate::explain) fn datasets_of<'a>(&'a self, group: &Group) -> Vec<&'a Dataset> {
         let names: BTreeSet<&str> = group.datasets.iter().map(String::as_str).collect();
         let all = self.datasets.iter().chain(&self.dependencies);
         all.filter(|it| names.contains(&*it.name) || names.is_empty() && it.name.is_empty())

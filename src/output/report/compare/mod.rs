@@ -1,7 +1,7 @@
 //! A comparison of configurations as a table, CSV, JSON, SVG, HTML and HdrHistogram logs.
 
 mod answer;
-
+mod brief;
 mod chart;
 mod choice;
 mod csv;

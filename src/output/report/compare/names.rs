@@ -179,8 +179,8 @@ impl ComparisonReport<'_> {
     }
 }
 
-/// What went wrong at a point, as clauses.
-pub(super) fn troubles(point: &Point) -> Vec<String> {
+/// Why the latencies of a point may not be those of its settings, as clauses.
+pub(super) fn distortions(point: &Point) -> Vec<String> {
     let measured = &point.measured;
     let achieved = measured.throughput().map_or(0.0, |achieved| achieved.value);
     let rates = format!("{} of {} per second achieved", rate(achieved), rate(point.rate));
@@ -195,6 +195,20 @@ pub(super) fn troubles(point: &Point) -> Vec<String> {
             format!("the client could not keep up: {rates}; the cluster may sustain more")
         }
     });
+    overload
+        .into_iter()
+        .chain(measured.client_cpu().map(|time| {
+            format!(
+                "latencies include the client program: {} ms of CPU per operation",
+                millis_in_table(time as f64)
+            )
+        }))
+        .collect()
+}
+
+/// What went wrong at a point, as clauses.
+pub(super) fn troubles(point: &Point) -> Vec<String> {
+    let measured = &point.measured;
     let all: u64 = measured.errors.values().sum();
     let mut errors: Vec<(&str, u64)> =
         measured.errors.iter().map(|(name, count)| (*name, *count)).collect();
@@ -208,16 +222,10 @@ pub(super) fn troubles(point: &Point) -> Vec<String> {
             .map(|(name, count)| format!("{name} {}", percent_in_table(*count as f64 / all as f64)))
             .collect(),
     };
-    overload
+    distortions(point)
         .into_iter()
         .chain((!errors.is_empty()).then(|| format!("errors: {}", errors.join(", "))))
         .chain(super::risks::visibility(point))
-        .chain(measured.client_cpu().map(|time| {
-            format!(
-                "latencies include the client program: {} ms of CPU per operation",
-                millis_in_table(time as f64)
-            )
-        }))
         .collect()
 }
 

@@ -42,6 +42,7 @@ fn latencies(axis: &Axis, point: &Point, times: Of, y: f64) -> Markup {
         @for (time, (y, is_median)) in measured.zip([(y - 5.0, true), (y + 5.0, false)]) {
             (bar_across(axis, time, y))
             (dot((axis.at(time.value), y), is_median))
+            (text("soft figure", (axis.at(time.value) + 6.0, y + if is_median { -2.0 } else { 10.0 }), &super::millis_in_table(time.value * 1e6)))
         }
         @if let Some(time) = predicted { (cross((axis.at(time), y - 5.0), 4.0)) }
     }
@@ -129,7 +130,6 @@ impl ComparisonReport<'_> {
         };
         html! {
             ul.cards {
-                li.note { @for caption in self.captions(&points, chosen) { p { (caption) } } }
                 @for point in &points {
                     li class=[(chosen == Some(point.row)).then_some("chosen")] {
                         p { strong { (point.row + 1) "\u{2002}" (self.name(point.row)) } }
@@ -138,6 +138,7 @@ impl ComparisonReport<'_> {
                         @if let Some(why) = loss_of(point, losses) { p.note { (why) } }
                     }
                 }
+                li.note { @for caption in self.captions(&points, chosen) { p { (caption) } } }
             }
         }
     }

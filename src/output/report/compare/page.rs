@@ -27,6 +27,8 @@ const OWN_STYLE: &str = concat!(include_str!("page.css"), include_str!("heat.css
 #[derive(Debug, Clone)]
 pub struct Answer {
     title: String,
+    /// The headline, unless that is the title.
+    verdict: Markup,
     body: Markup,
     /// The row that is marked in the charts.
     chosen: Option<usize>,
@@ -45,7 +47,13 @@ impl Answer {
             }
         }
         let title = title.split_whitespace().collect::<Vec<_>>().join(" ");
-        Self { title, body: definitions(&entries), chosen, losses: Vec::new() }
+        Self {
+            title,
+            verdict: Markup::default(),
+            body: definitions(&entries),
+            chosen,
+            losses: Vec::new(),
+        }
     }
 
     /// The same with the reason why each other candidate of a recommendation lost.
@@ -125,14 +133,17 @@ fn gate(regressions: &Regressions) -> Markup {
 impl ComparisonReport<'_> {
     /// `answer` replaces the headline and the recommendation.
     pub fn page(&self, answer: Option<Answer>) -> String {
-        let Answer { title, body, chosen, losses } = answer.unwrap_or_else(|| self.answer());
+        let Answer { title, verdict, body, chosen, losses } =
+            answer.unwrap_or_else(|| self.answer());
+        let first = self.plan.scenarios[0];
         let body = html! {
             main {
-                header { h1 { (title) } p.source { (self.source()) } (body) (definitions(&self.facts_of_page())) }
-                @for scenario in &self.plan.scenarios { "\n" (self.section_of_page(*scenario, chosen, &losses))
+                header { h1 { (title) } (verdict) p.source { (self.source()) } p.note { (first.name()) ": " (self.condition(first)) } (self.main_chart(first, chosen, &losses)) (body) }
+                @for scenario in &self.plan.scenarios { "\n" (self.section_of_page(*scenario, chosen))
                 }
                 @if let Some(note) = self.visibility_note() { p.note { (note) } }
                 @if let Some(losses) = self.losses() { (lost_writes(&losses)) }
+                footer { (definitions(&self.facts_of_page())) }
             }
         };
         let style = [STYLE, OWN_STYLE, &dark_style(&body.0)].concat();
@@ -151,8 +162,8 @@ impl ComparisonReport<'_> {
         let is_choice = headline.text.starts_with("Recommended");
         let title =
             if is_choice { &headline.text } else { "Latency and consistency by configuration" };
+        let verdict = html! { @if !is_choice { p class=(tone) { (headline.to_string()) } } };
         let body = html! {
-            @if !is_choice { p class=(tone) { (headline.to_string()) } }
             (definitions(&self.summary()))
             @if let Some((name, (label, texts))) = self.grounds() {
                 p.note { (name) ", " (label) ":" }
@@ -162,7 +173,7 @@ impl ComparisonReport<'_> {
         };
         let choice = ChoiceReport(self.choice());
         let losses = (0..self.plan.rows.len()).filter_map(|row| Some((row, choice.lost(row)?)));
-        Answer { title: title.to_owned(), body, chosen, losses: losses.collect() }
+        Answer { title: title.to_owned(), verdict, body, chosen, losses: losses.collect() }
     }
 
     fn source(&self) -> &'static str {
@@ -190,14 +201,12 @@ impl ComparisonReport<'_> {
         facts
     }
 
-    fn section_of_page(
-        &self,
-        scenario: Scenario,
-        chosen: Option<usize>,
-        losses: &[Loss],
-    ) -> Markup {
-        // The ranking quotes the figures of the first condition.
-        let losses = if scenario == self.plan.scenarios[0] { losses } else { &[] };
+    /// A narrow screen shows the cards instead of the overview.
+    fn main_chart(&self, scenario: Scenario, chosen: Option<usize>, losses: &[Loss]) -> Markup {
+        html! { div.wide { (self.overview(scenario, chosen, losses).element()) } (self.cards(scenario, chosen, losses)) }
+    }
+
+    fn section_of_page(&self, scenario: Scenario, chosen: Option<usize>) -> Markup {
         let mut groups = self.groups();
         groups.retain(|group| group.is_counted && group.rows.len() > 1);
         html! {
@@ -209,8 +218,7 @@ impl ComparisonReport<'_> {
                     ul { @for (row, rate) in capacities { li { (self.name(row)) ": " (rate) } } }
                     p.note { "Charts without an axis for throughput show the lowest rate." }
                 }
-                div.wide { (self.overview(scenario, chosen, losses).element()) }
-                (self.cards(scenario, chosen, losses))
+                @if scenario != self.plan.scenarios[0] { (self.main_chart(scenario, chosen, &[])) }
                 @if let Some(ties) = self.ties(scenario) { p.note { (ties) } }
                 ul.keys { @for row in 0..self.plan.rows.len() { (self.key(row)) } }
                 div.maps {

@@ -24,12 +24,18 @@ const WIDTH: usize = 80;
 const REMARK: usize = 6;
 
 impl ComparisonReport<'_> {
-    /// The headline, the recommendation, and a table for each condition.
-    pub fn table(&self) -> String {
+    /// The headline, the recommendation and the method.
+    pub(super) fn head(&self) -> String {
         let mut out = wrap(&self.headline().to_string(), 0, 2) + "\n";
         for (label, text) in self.summary().into_iter().chain(self.facts()) {
             entry(&mut out, label, &text);
         }
+        out
+    }
+
+    /// All of it, with a table for each condition.
+    pub fn table(&self) -> String {
+        let mut out = self.head();
         for scenario in &self.plan.scenarios {
             out += &self.section(*scenario);
         }
@@ -66,6 +72,12 @@ impl ComparisonReport<'_> {
             entry_at(&mut out, REMARK + 1, sign, meaning);
         }
         out.extend(self.visibility_note().map(|note| wrap(&note, 0, 2)));
+        out + &self.foot()
+    }
+
+    /// The gate, and what the guarantee rests on.
+    pub(super) fn foot(&self) -> String {
+        let mut out = String::new();
         out.extend(self.regressions.map(|regressions| format!("\n{}", gate::text(regressions))));
         if let Some((name, (label, text))) = self.grounds() {
             out += &format!("\n{}", wrap(&format!("The guarantee of {name}"), 0, 2));
@@ -150,6 +162,12 @@ impl ComparisonReport<'_> {
                 );
             }
         }
+        out + &self.below(scenario)
+    }
+
+    /// The highest rates and the ties of a condition.
+    pub(super) fn below(&self, scenario: Scenario) -> String {
+        let mut out = String::new();
         if let Some((heading, capacities)) = self.capacities(scenario) {
             let _ = writeln!(out, "{heading}:");
             for (row, capacity) in capacities {
@@ -229,8 +247,8 @@ fn line(name: &str, times: &[impl AsRef<str>], others: &[impl AsRef<str>]) -> St
     out.trim_end().to_owned() + "\n"
 }
 
-/// The figures of some clients, and a line with their intervals. `all` is the point if these are all of its clients.
-fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -> String {
+/// The latencies and the other figures of some clients. `all` is the point if these are all of its clients.
+pub(super) fn cells(point: &Point, seen: &ClientStats, all: Option<&Point>) -> [[String; 4]; 2] {
     let value = |estimate: Option<Estimate>| estimate.map(|estimate| estimate.value);
     let percentiles = seen.percentiles();
     let count = |seen: &ClientStats| (seen.reads.count() + seen.writes.count()) as f64;
@@ -241,8 +259,14 @@ fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -
         shown(value(seen.stale()), percent_in_table),
         shown(seen.ages.quantile(0.99).map(|age| age as f64), millis_in_table),
     ];
-    let mut out = line(name, &percentiles.map(|time| shown(value(time), millis_in_table)), &others);
-    let margins = percentiles.map(margin);
+    [percentiles.map(|time| shown(value(time), millis_in_table)), others]
+}
+
+/// The same as a line, and a line with their intervals.
+fn figures(name: &str, point: &Point, seen: &ClientStats, all: Option<&Point>) -> String {
+    let [times, others] = cells(point, seen, all);
+    let mut out = line(name, &times, &others);
+    let margins = seen.percentiles().map(margin);
     if margins.iter().any(|margin| !margin.is_empty()) {
         out += &line("", &margins, &[""]);
     }

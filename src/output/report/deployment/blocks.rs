@@ -3,6 +3,7 @@
 use quorate_engine::support::escape;
 use quorate_engine::support::wording::capitalised;
 
+use crate::report::layout::in_users_words;
 use crate::report::text::command_entry;
 use crate::report::{entry, items, wrap};
 
@@ -38,7 +39,8 @@ pub(super) fn text(blocks: &[Block]) -> String {
             Block::Heading(text) => own = wrap(&escape::line(text), 0, 2),
             Block::Entry(label, lines) => {
                 for (place, line) in lines.iter().enumerate() {
-                    entry(&mut own, if place == 0 { label } else { "" }, &escape::line(line));
+                    let add = if line.starts_with("quorate ") { command_entry } else { entry };
+                    add(&mut own, if place == 0 { label } else { "" }, &escape::line(line));
                 }
             }
             Block::List(label, lines) => {
@@ -61,7 +63,12 @@ pub(super) fn text(blocks: &[Block]) -> String {
                     entry(&mut own, if place == 0 { label } else { "" }, page);
                 }
             }
-            Block::Table(rows) => own = columns(rows),
+            Block::Table(rows) => {
+                let row = |row: &Vec<String>| {
+                    row.iter().map(|it| in_users_words(it).into_owned()).collect()
+                };
+                own = columns(&rows.iter().map(row).collect::<Vec<_>>());
+            }
         }
         is_apart |= matches!(block, Block::Break | Block::Heading(_) | Block::Table(_));
         if !own.is_empty() {

@@ -240,6 +240,7 @@ impl Explained<'_> {
     /// A page for a design review.
     pub fn markdown(&self) -> String {
         let whole = Self { is_detailed: true, ..self.clone() };
-        blocks::markdown(&self.headline(), &whole.blocks())
+        super::layout::in_users_words(&blocks::markdown(&self.headline(), &whole.blocks()))
+            .into_owned()
     }
 }

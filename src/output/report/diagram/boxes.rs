@@ -5,6 +5,7 @@ use quorate_engine::model::topology::{Node, Role, Topology};
 
 use super::super::chart::svg::{circle, moved, rect, text};
 use super::super::chart::{LETTER, Xy, name_within};
+use crate::report::layout::in_users_words;
 
 const GAP: f64 = 12.0;
 /// The room for the name of a box.
@@ -62,7 +63,7 @@ fn framed(kind: &str, name: &str, nodes: &[usize], inside: Part) -> Part {
         inside.size.1 + HEAD + GAP,
     );
     let content = html! {
-        g class=(kind) data-nodes=(numbers(nodes)) data-name=(name) { (rect("", (0.0, 0.0), size, 10)) (text("", (GAP, 20.0), &label)) }
+        g class=(kind) data-nodes=(numbers(nodes)) data-name=(name) { (rect("", (0.0, 0.0), size, 10)) (text("", (GAP, 20.0), &in_users_words(&label))) }
         (moved((GAP, HEAD), &inside.content))
     };
     Part { size, content }

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::chart::svg::{Picture, moved, text};
 use super::chart::{LETTER, THEME};
 use super::frame::{self, Head};
+use super::layout::in_users_words;
 use super::nights::tone;
 use super::{Explained, fingerprint};
 
@@ -21,6 +22,7 @@ const SCRIPT: &str = include_str!("page.js");
 const MARGIN: f64 = 20.0;
 const LINE: f64 = 21.0;
 const WIDTH_MIN: f64 = 760.0;
+const PHONE: f64 = 340.0;
 
 /// The least that has some effect on the worst dataset.
 struct Loss {
@@ -76,11 +78,15 @@ impl Drawn<'_> {
         };
         let cluster =
             boxes::cluster(&self.explained.deployment.topology, &self.diagram.replicas, &letters);
-        let width = (cluster.size.0 + 2.0 * MARGIN).max(WIDTH_MIN);
+        let width =
+            (cluster.size.0 + 2.0 * MARGIN).max(if has_headline { WIDTH_MIN } else { PHONE });
         let (mut parts, mut y) = (Vec::<Markup>::new(), MARGIN);
         let mut paragraph = |class: &str, words: &str, left: f64, y: &mut f64| {
             let letter = if class == "title" { 1.3 * LETTER } else { LETTER };
-            for line in lines(&escape::line(words), ((width - left - MARGIN) / letter) as usize) {
+            for line in lines(
+                &in_users_words(&escape::line(words)),
+                ((width - left - MARGIN) / letter) as usize,
+            ) {
                 *y += LINE;
                 parts.push(text(class, (left, *y), &line));
             }
@@ -152,11 +158,11 @@ impl Drawn<'_> {
         let buttons = ["Stop reads", "Stop writes", "Lose data"].into_iter().zip(self.losses());
         let body = html! {
             main data-cluster=[data.as_ref()] {
-                header class=[self.explained.verdict().as_ref().map(tone)] { h1 { (self.explained.headline()) } }
+                header class=[self.explained.verdict().as_ref().map(tone)] { h1 { (in_users_words(&self.explained.headline())) } }
                 section {
                     h2 { "What if nodes fail?" }
                     @if data.is_some() {
-                        p { "Click a node, a rack or a region to take it down, and again to bring it back." }
+                        p { (in_users_words("Click a node, a rack or a region to take it down, and again to bring it back.")) }
                         div class="tools" {
                             @for (label, loss) in buttons { button data-show=(boxes::numbers(&loss.nodes)) { (label) } }
                             button data-show="" { "Reset" }

@@ -148,7 +148,8 @@ fn header(night: &Night, source: &str, allowed: &BTreeMap<String, u64>) -> Marku
     let Night { headline, about, workloads, regressions, missing, covered, .. } = night;
     html! {
         header class=(tone(headline)) {
-            h1 { (fit_line(&headline.to_string())) }
+            // The table of findings has their identifiers.
+            h1 { (fit_line(headline.to_string().split("; see ").next().unwrap_or_default())) }
             p.source { (source) }
             dl {
                 dt { "started" } dd { (time(&about.started)) " UTC"
@@ -183,7 +184,7 @@ fn findings(rows: &[Row], has_nights: bool) -> Markup {
         status => (if status.fails() { "bad" } else { "open" }, status.name()),
     };
     html! {
-        div.wide { table {
+        div.wide { table.cards {
             thead { tr { th { "status" } th { "finding" } @if has_nights { th { "latest night" } th { "first seen" } th { "last seen" } } @else { th { "seen" } } th { "accepted" } } }
             tbody { @for row in rows {
                 @let (Row { finding, seen, .. }, (class, status)) = (row, badge(row));
@@ -192,8 +193,8 @@ fn findings(rows: &[Row], has_nights: bool) -> Markup {
                     td { @if seen.is_some() { a href={ "#" (finding.id) } { (fit(&finding.id)) } } @else { (fit(&finding.id)) } }
                     td { @if row.is_current { (sighting(finding)) } }
                     @if has_nights {
-                        td { @if let Some(seen) = seen { (when(seen.first)) } }
-                        td { @if let Some(seen) = seen { (when(seen.last)) } }
+                        td data-name="first seen" { @if let Some(seen) = seen { (when(seen.first)) } }
+                        td data-name="last seen" { @if let Some(seen) = seen { (when(seen.last)) } }
                     }
                     td { (acceptance(finding).unwrap_or_default()) }
                 }
@@ -205,7 +206,7 @@ fn findings(rows: &[Row], has_nights: bool) -> Markup {
 fn table(nights: &[Night]) -> Markup {
     let has_software = nights.iter().any(|night| !software(night).is_empty());
     html! {
-        div.wide { table {
+        div.wide { table.cards {
             thead { tr {
                 th { "started (UTC)" } th { "result" } th.number { "runs" } th.number { "inconclusive" } th.number { "coverage" }
                 @if has_software { th { "system" } } th { "quorate" }
@@ -217,7 +218,7 @@ fn table(nights: &[Night]) -> Markup {
                     @let allowed = &night.allowed;
                     @if !allowed.is_empty() { div.note { "Found, but allowed by the guarantee: " (anomalies(allowed)) } }
                 }
-                @for number in [night.runs(), night.inconclusive(), night.covered] { td.number { (grouped(number)) } }
+                @for (name, number) in [("runs", night.runs()), ("inconclusive", night.inconclusive()), ("coverage", night.covered)] { td.number data-name=(name) { (grouped(number)) } }
                 @if has_software { td.whole { (software(night)) } }
                 td.whole { (fit(&night.about.quorate)) }
             } } }
@@ -260,7 +261,10 @@ fn details(finding: &Finding, saved: Option<&Saved>, report: Option<String>) -> 
             @if let Some(saved) = saved {
                 @let (text, picture) = (&saved.finding.counterexample, picture(saved));
                 // Only scripts have a picture.
-                pre tabindex="0" { (fit_lines(&if picture.is_some() { without_times(text) } else { text.clone() })) }
+                @let text = fit_lines(&if picture.is_some() { without_times(text) } else { text.clone() });
+                @let (proof, timeline) = text.split_once("\n\n").unwrap_or(("", &text));
+                p.proof { (proof) }
+                pre tabindex="0" { (timeline) }
                 @if let Some(picture) = picture {
                     div.wide { img src={ "data:image/svg+xml;base64," (picture) } alt="The messages between the nodes over time"; }
                 }

@@ -35,6 +35,12 @@ impl Plot {
             let shade = series.function().and_then(|it| functions.binary_search(&it).ok());
             let shade = shade.map(|place| shades[place]);
             let colour = match series.outcome {
+                // Thin lines in shades of one hue cannot be told apart.
+                Some(Outcome::Ok)
+                    if series.name.contains(", p") && shade.is_some_and(|it| it < 2) =>
+                {
+                    Colour::of_series(shade.unwrap_or(0))
+                }
                 Some(outcome) => Colour::of_outcome(outcome, shade),
                 None if series.stands_out => Colour::Text,
                 None => Colour::of_series(place),

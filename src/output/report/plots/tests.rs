@@ -154,7 +154,7 @@ fn the_hue_is_the_outcome_and_the_shade_is_the_function() {
     let failed = pens(&[("write fail, p50", fail), ("read fail, p50", fail)]);
     assert_eq!(failed, [("fail-2", 1.6), ("fail", 3.6)]);
     let succeeded = pens(&[("read ok, p50", ok), ("read ok, p99", ok), ("cas ok, p50", ok)]);
-    assert_eq!(succeeded, [("line-2", 1.8), ("line-2", 0.9), ("ok-3", 1.8)]);
+    assert_eq!(succeeded, [("line-3", 1.8), ("line-3", 0.9), ("ok-3", 1.8)]);
     assert_eq!(pens(&[("n1", None), ("n2", None)]), [("line-3", 1.8), ("line-4", 1.8)]);
 }
 

@@ -15,6 +15,7 @@ mod render;
 pub mod repository;
 pub(crate) mod risks;
 mod script;
+mod services;
 mod settings;
 mod signs;
 pub(crate) mod storage;
@@ -32,6 +33,7 @@ use std::path::PathBuf;
 use self::pods::Pods;
 use self::process::Process;
 use self::repository::{Repository, closest, extension, file_name};
+pub use self::services::Services;
 use self::storage::{Directory, Storage};
 use self::tree::Tree;
 use crate::cluster::{Dataset, Deployment, Otherwise, Platform, Risk, RiskKind, Source, Unknown};
@@ -59,6 +61,8 @@ pub(crate) struct Manifests {
     /// A product and the output of its tools that `clusters` reads, for a user who gave something else.
     pub(crate) outputs: Option<(&'static str, &'static str)>,
     pub(crate) clusters: fn(&Repository) -> Vec<Cluster>,
+    /// The variables with which its images create a login: that of the password, that of the user, and the default user.
+    pub(crate) logins: &'static [[&'static str; 3]],
     /// Whether a setting is one of its clients that matters.
     pub(crate) is_of_client: fn(&str, &Tree) -> bool,
     /// Whether a name and a value may weaken a cluster, as they stand in a file that cannot be parsed.
@@ -73,6 +77,7 @@ impl Manifests {
         fields: "",
         directories: |_| None,
         outputs: None,
+        logins: &[],
         clusters: |_| Vec::new(),
         is_of_client: |_, _| false,
         may_weaken: |_, _| false,
@@ -141,12 +146,14 @@ pub struct Cluster {
     /// The error says why it cannot be read.
     pub deployment: Result<Deployment, String>,
     /// Whether it is one server that makes no claim to be more, as for development.
-    pub(crate) is_single: bool,
+    pub is_single: bool,
     /// If it cannot be read, the risks of its pods that no setting of a database could remove.
     pub(crate) risks: Vec<Risk>,
     pub(crate) place: Tree,
     /// A hash of what defines it, which tells whether a pull request touches it.
     pub(crate) digest: u64,
+    /// `None` unless a Compose file starts it.
+    pub services: Option<Services>,
 }
 
 impl Cluster {
@@ -160,6 +167,7 @@ impl Cluster {
             risks: Vec::new(),
             place: place.clone(),
             digest: place.digest(),
+            services: None,
         }
     }
 
@@ -210,6 +218,7 @@ impl Cluster {
         };
         let mut cluster = Self {
             is_single,
+            services: pods.is_empty().then(|| Services::of(all, deployment.as_ref().ok())),
             risks: if deployment.is_err() { risks::certain(all) } else { Vec::new() },
             ..Self::new(if name.is_empty() { &first.name } else { name }, &first.place, deployment)
         };
@@ -234,7 +243,7 @@ impl Cluster {
         self
     }
 
-    pub(crate) fn origin(&self) -> Origin {
+    pub fn origin(&self) -> Origin {
         Origin::File { path: self.path.clone(), line: self.line }
     }
 }

@@ -36,9 +36,30 @@ function shortLabel({ label }) {
   return label.length > 34 ? `${label.slice(0, 33)}…` : label;
 }
 
+/** The place of the read that the argument ends in, or else of the read that returned last; -1 without a read. */
+function guiltyOf(ops, cited, story) {
+  const reads = cited.filter((op) => ops.isRead(op) && ops.outcomeOf(op) === "ok").sort((a, b) => ops.endOf(b) - ops.endOf(a));
+  const isNamed = (op) => story.some((line) => line.startsWith(`However, ${letter(cited.indexOf(op))} `));
+  return cited.indexOf(reads.find(isNamed) ?? reads[0]);
+}
+
+/** Marks an operation in both pictures. On a narrow screen, it scrolls the bars to it. */
+function markGuilty(figure, place) {
+  for (const part of figure.querySelectorAll(`:is(.bar, .operation)[data-op="${place}"]`)) part.classList.add("guilty");
+  const bar = figure.querySelector(".bar.guilty");
+  if (!bar) return figure;
+  figure.querySelector(".legend").append(legendItem("guilty", `${letter(place)} shows the violation`));
+  requestAnimationFrame(() => {
+    const picture = bar.closest(".picture");
+    picture.scrollLeft += Math.max(0, bar.getBoundingClientRect().right - picture.getBoundingClientRect().right + 4);
+  });
+  return figure;
+}
+
 function drawCounterexample(report, ops, cited) {
   const all = bars(ops, cited);
-  const lanes = [...new Set(all.map((bar) => bar.lane))];
+  // In the order of the diagram of messages.
+  const lanes = [...new Set(all.map((bar) => bar.lane))].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const { columns, width } = columnsOf(all);
   const height = BAR.top + lanes.length * (BAR.height + BAR.gap);
   const top = (bar) => BAR.top + lanes.indexOf(bar.lane) * (BAR.height + BAR.gap);
@@ -59,7 +80,10 @@ function drawCounterexample(report, ops, cited) {
   });
   const title = `${counted(all.length, "operation")} over time: ${all.map((bar) => bar.label).join(", ")}`;
   const attributes = { viewBox: `0 0 ${width} ${height}`, width, height, role: "img", "aria-label": title };
-  return svg("svg", attributes, ...names, ...shapes);
+  const picture = svg("svg", attributes, ...names, ...shapes);
+  // It shrinks to fit a phone, as long as its text stays legible.
+  picture.style.minWidth = `${0.6 * width}px`;
+  return picture;
 }
 
 /** What the outline and the colour of these bars mean. */
@@ -82,7 +106,7 @@ function renderStory(report, ops, proofs, violation, index) {
     ? element("div", { class: "picture", tabindex: 0, role: "group", "aria-label": "The operations over time" }, drawCounterexample(report, ops, cited))
     : element("pre", { class: "picture", tabindex: 0 }, violation.timeline);
   const story = violation.story.map((line) => element("li", {}, line));
-  return element(
+  const figure = element(
     "figure",
     {},
     element("p", { class: "meaning" }, violation.title),
@@ -92,6 +116,7 @@ function renderStory(report, ops, proofs, violation, index) {
     renderSpaceTime(violation.proof),
     copyOf(`context-${index}`),
   );
+  return markGuilty(figure, guiltyOf(ops, cited, violation.story));
 }
 
 function renderCounterexample(report, ops, proofs, onShow) {

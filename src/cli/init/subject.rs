@@ -1,0 +1,187 @@
+//! Chooses what the job of `quorate init` tests: a real cluster wherever one can be started or reached.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Error, Result, bail, ensure};
+use quorate_engine::cluster::Deployment;
+use quorate_engine::databases::live::Existing;
+use quorate_engine::databases::manifests::{Cluster, Services};
+use quorate_engine::databases::settings::DatabaseConfig;
+use quorate_engine::explain::{Checkout, Question};
+use quorate_engine::worlds::live::{Members, discover};
+
+use super::InitArgs;
+use crate::cli::database::{DatabaseArgs, is_server_file};
+
+/// The database of the workload if none is found.
+const STAND_IN: &str = "cassandra";
+
+pub(super) enum Subject {
+    /// `origin` is the file and line that describe the database.
+    Simulated {
+        config: DatabaseConfig,
+        origin: Option<String>,
+        is_stand_in: bool,
+    },
+    /// A database that Quorate starts, perhaps with its version.
+    Installed(String),
+    Running(Box<Existing>),
+    /// Without a URL, a run recognises the database by its processes.
+    Compose {
+        services: Services,
+        url: Option<Box<Existing>>,
+    },
+    Kubernetes {
+        pods: String,
+        url: Option<Box<Existing>>,
+    },
+}
+
+/// The settings of the dataset that `explain` puts first, which is the weakest.
+fn weakest(deployment: &Deployment) -> Result<DatabaseConfig> {
+    let review = deployment.review(&Question::default()).map_err(Error::msg)?;
+    Ok(review.groups.first().context("the files describe no data")?.answer.guarantee.config.clone())
+}
+
+impl InitArgs {
+    /// `found` has the clusters in this directory, the most important first. Also returns the one that was chosen.
+    pub(super) fn subject<'c>(
+        &self,
+        found: &[(&'c Cluster, String)],
+    ) -> Result<(Subject, Option<&'c Cluster>)> {
+        let url =
+            self.connect.as_ref().map(|url| self.tls.cluster(url).map(Box::new)).transpose()?;
+        if url.is_none() {
+            self.tls.refuse()?;
+        }
+        let of_model = self
+            .database
+            .without_levels()
+            .given()
+            .or((!self.nodes.is_empty()).then_some("--nodes"));
+        if let Some(option) = of_model
+            .filter(|_| url.is_some() || self.compose.is_some() || self.kubernetes.is_some())
+        {
+            bail!(
+                "{option} does not apply to a cluster that runs; expected only --read and --write"
+            );
+        }
+        if let Some(file) = &self.compose {
+            ensure!(file.is_file(), "--compose {}: there is no such file", file.display());
+            let is_in_it = |it: &Services| {
+                PathBuf::from(&it.file).canonicalize().ok() == file.canonicalize().ok()
+            };
+            let own = found
+                .iter()
+                .map(|it| it.0)
+                .find(|it| url.is_none() && it.services.as_ref().is_some_and(is_in_it));
+            let services = Services { file: file.display().to_string(), ..Services::default() };
+            return Ok((
+                own.and_then(in_compose).unwrap_or(Subject::Compose { services, url }),
+                own,
+            ));
+        }
+        let subject = match (&self.kubernetes, &self.real, url, found.first()) {
+            (Some(pods), _, url, _) => Subject::Kubernetes { pods: pods.clone(), url },
+            (_, Some(name), ..) => Subject::Installed(name.clone()),
+            (_, _, Some(cluster), _) => {
+                discover(&cluster, Members::Answering).map(|_| Subject::Running(cluster))?
+            }
+            (.., Some((cluster, name))) if !self.database.is_named(self.system.as_deref()) => {
+                let simulated = || {
+                    self.simulated(
+                        &self.database.clone().of_cluster(Path::new("."), name.clone()),
+                        Some(cluster.origin().to_string()),
+                    )
+                };
+                let real = in_compose(cluster).filter(|_| of_model.is_none());
+                return Ok((real.map_or_else(simulated, Ok)?, Some(cluster)));
+            }
+            _ => self.simulated(&self.database, None)?,
+        };
+        Ok((subject, None))
+    }
+
+    fn simulated(&self, database: &DatabaseArgs, origin: Option<String>) -> Result<Subject> {
+        if let Some(path) = self.system.as_deref().filter(|name| is_server_file(name)) {
+            bail!(
+                "{path} is a workload already; expected a database, or this file in `quorate torture`"
+            );
+        }
+        let is_stand_in = !database.is_named(self.system.as_deref());
+        let system = self.system.as_deref().or(is_stand_in.then_some(STAND_IN));
+        let config = weakest(&database.deployment(system, self.nodes.clone())?)?;
+        Ok(Subject::Simulated { config, origin, is_stand_in })
+    }
+
+    /// The files of this directory, unless the options name the database to simulate.
+    pub(super) fn checkout(&self) -> Result<Checkout> {
+        if self.system.is_some() {
+            return Ok(Checkout::default());
+        }
+        Checkout::of_folder(Path::new("."), None, self.database.fetch).map_err(Error::msg)
+    }
+}
+
+fn in_compose(cluster: &Cluster) -> Option<Subject> {
+    let services = cluster.services.clone()?;
+    let user = services.login.as_ref().map(|(user, _)| format!("{user}@")).unwrap_or_default();
+    let url = |it: &Deployment| {
+        Existing::parse(&format!("{}://{user}{}", it.system, services.names.join(","))).ok()
+    };
+    Some(Subject::Compose {
+        url: cluster.deployment.as_ref().ok().and_then(url).map(Box::new),
+        services,
+    })
+}
+
+impl Subject {
+    pub(super) fn url(&self) -> Option<&Existing> {
+        match self {
+            Self::Running(url) => Some(url),
+            Self::Compose { url, .. } | Self::Kubernetes { url, .. } => url.as_deref(),
+            Self::Simulated { .. } | Self::Installed(_) => None,
+        }
+    }
+
+    /// What was chosen, in sentences.
+    pub(super) fn about(&self) -> Result<String> {
+        let database = self.url().map_or("the database", |it| it.real.system.facts().name);
+        Ok(match self {
+            Self::Running(cluster) => {
+                format!("The workload tests the cluster at {}, without faults.", cluster.url)
+            }
+            Self::Installed(name) => {
+                format!("Each night, the job starts the real {name}, and tests it under faults.")
+            }
+            Self::Compose { services: Services { file, names, .. }, .. } => {
+                let names = if names.is_empty() {
+                    String::new()
+                } else {
+                    format!(" ({})", names.join(", "))
+                };
+                format!(
+                    "Each night, the job starts {file}, and tests {database}{names} under faults."
+                )
+            }
+            Self::Kubernetes { pods, .. } => format!(
+                "Each night, the job kills and cuts off the pods of {pods}, and tests {database} there. That disturbs all its users."
+            ),
+            Self::Simulated { config, origin, is_stand_in } => {
+                let name = config.choice().map_err(Error::msg)?;
+                let first = match origin {
+                    Some(origin) => {
+                        format!("The workload simulates {name}, which {origin} describes.")
+                    }
+                    None if *is_stand_in => format!(
+                        "No database was found in this directory, so the workload is only an example: it simulates {name}."
+                    ),
+                    None => format!("The workload simulates {name}."),
+                };
+                format!(
+                    "{first} A simulation cannot notice a change in your database. To test the real one, use --compose, --kubernetes or --system."
+                )
+            }
+        })
+    }
+}

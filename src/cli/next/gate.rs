@@ -1,0 +1,99 @@
+//! The next command after a gate of `explain` has not passed.
+
+use quorate_engine::databases::settings::System;
+use quorate_engine::explain::{Asked, Proposal, Requirements, Search};
+
+use super::{Next, Retyped};
+use crate::cli::Command;
+use crate::cli::requirements::CONDITIONS;
+
+fn proposed(line: &Retyped, search: Search<'_>, purpose: &str) -> Option<Next> {
+    let Proposal { shape, settings, assumed } = search.propose()?;
+    let mut line = line.with_settings(System::named(&search.deployment.system)?, &settings);
+    for (option, value) in shape {
+        line = line.without(if option == "rf" { &["n"] } else { &[] }).with(option, value);
+    }
+    let condition = if assumed.is_empty() {
+        String::new()
+    } else {
+        format!(", but only use it if {}", assumed.join(", and "))
+    };
+    Next::checked(format!("{purpose}{condition}"), &line)
+}
+
+/// A cluster that passes. Only if there is none, the strongest requirements that one can meet.
+pub(in crate::cli) fn for_gate(line: &Retyped, search: Search<'_>) -> Option<Next> {
+    let goal = if search.asked.restart {
+        "This can be restarted node by node"
+    } else {
+        "This meets the requirements"
+    };
+    proposed(line, search, goal).or_else(|| {
+        let required = search.asked.requirements?;
+        let is_weaker = |it: &&(_, &str)| {
+            required.condition.is_some_and(|own| own != it.0 && own.implies(it.0))
+        };
+        let weaker = CONDITIONS.iter().filter(is_weaker).map(Some);
+        let mut all =
+            [None].into_iter().chain(weaker).flat_map(|it| [(it, false), (it, true)]).skip(1);
+        all.find_map(|(weaker, loses)| {
+            let condition = weaker.map(|it| it.0).or(required.condition);
+            let less = Requirements::new(
+                condition,
+                required.durability && !loses,
+                required.failures,
+                required.zones.clone(),
+            );
+            let (mut line, mut accepted) = (line.clone(), Vec::new());
+            if let Some((condition, name)) = weaker {
+                line = line.with("consistency", name);
+                accepted.push(condition.name());
+            }
+            if loses {
+                line = required.durability.then(|| line.with("may-lose-writes", ""))?;
+                accepted.push("lost writes");
+            }
+            let purpose = format!(
+                "No change was found that meets the requirements. This passes, since it accepts {}",
+                accepted.join(" and ")
+            );
+            proposed(
+                &line,
+                Search { asked: Asked { requirements: Some(&less), ..search.asked }, ..search },
+                &purpose,
+            )
+        })
+    })
+}
+
+/// The same after `recommend` or `compare` has found no settings. `explain` can also change the cluster.
+pub(in crate::cli) fn for_requirements(line: &Retyped, required: &Requirements) -> Option<Next> {
+    let unlimited = line.without(&["max-latency", "max-stale"]);
+    if unlimited.to_string() != line.to_string() {
+        return Next::checked(
+            "This shows the best settings without the limits on latency and stale reads",
+            &unlimited,
+        );
+    }
+    let mut gate = line
+        .without(&["latencies", "html", "svg", "junit", "markdown", "rounds", "seed"])
+        .for_command("explain")?
+        .with("failures", required.failures);
+    if let Some((_, name)) = CONDITIONS.iter().find(|it| Some(it.0) == required.condition) {
+        gate = gate.with("consistency", name);
+    }
+    let Command::Explain(args) = gate.parsed().filter(|_| gate.is_repeatable())? else {
+        return None;
+    };
+    let (options, question) = args.described()?;
+    let asked = Asked { requirements: Some(required), ..Asked::default() };
+    for_gate(
+        &gate,
+        Search {
+            options: &options,
+            deployment: &options.deployment().ok()?,
+            question: &question,
+            asked,
+        },
+    )
+}

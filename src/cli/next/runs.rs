@@ -1,0 +1,212 @@
+//! The next command after a run or a campaign has failed, or was inconclusive.
+
+use quorate_checker::Budget;
+use quorate_engine::databases::settings::DatabaseSettings;
+use quorate_engine::model::promise::{Condition, Hazards, keeps_acknowledged, promise};
+use quorate_engine::model::protocol::Object;
+use quorate_engine::support::time::{Nanos, SECOND};
+use quorate_engine::workloads::{Expectation, RunSpec};
+use quorate_engine::worlds::Target;
+
+use super::{Next, Retyped};
+use crate::cli::Command;
+use crate::cli::database::Modelled;
+use crate::cli::target::Resolved;
+
+/// Each try parses a command line, and resolves its workload.
+const TRIES_MAX: usize = 6;
+
+/// A workload, with the command line that has tested it.
+#[derive(Clone)]
+pub(in crate::cli) struct Tested<'a> {
+    pub(in crate::cli) workload: &'a RunSpec,
+    pub(in crate::cli) line: Retyped,
+}
+
+pub(in crate::cli) fn for_budget(line: &Retyped, budget: Budget) -> Option<Next> {
+    let steps = budget.steps.saturating_mul(10).max(Budget::GENEROUS.steps);
+    let mebibytes = (budget.bytes >> 19).max(Budget::GENEROUS.bytes >> 20);
+    Next::checked(
+        "A larger budget may decide it",
+        &line.with("budget", format!("{steps},{mebibytes}MiB")),
+    )
+}
+
+/// What a workload expects, if its settings do not guarantee that.
+fn lacking(workload: &RunSpec) -> Option<&'static str> {
+    let condition = workload.promise().condition;
+    let is_weak = match workload.clients.registers.object {
+        Object::Register => condition != Condition::Linearizable,
+        _ => !workload.promise().remedy.is_empty(),
+    };
+    match workload.expect {
+        Expectation::Linearizable if is_weak => Some("linearizability"),
+        Expectation::DURABLE if workload.durability().may_lose_writes() => {
+            Some("that no write is lost")
+        }
+        Expectation::Promise if condition <= Condition::WrittenValues => {
+            Some("something that a run can test")
+        }
+        _ => None,
+    }
+}
+
+/// Only for a simulated cluster, since resolving a real one contacts it.
+fn resolved(line: &Retyped) -> Option<Resolved> {
+    match line.parsed().filter(|_| line.is_repeatable())? {
+        Command::Run(args) => args.resolve().ok(),
+        Command::Torture(args) => args.resolve_only(),
+        _ => None,
+    }
+}
+
+impl Tested<'_> {
+    /// The modes of a real database that guarantee what is expected, with as few changes as possible.
+    fn stronger_modes(&self) -> Option<Retyped> {
+        let real = self.workload.real()?;
+        let facts = real.system.facts();
+        let is_strong = |(read, write): &(&'static str, &'static str)| {
+            let mut workload = self.workload.clone();
+            let own = match &mut workload.target {
+                Target::Installed(real) => real,
+                Target::Existing(existing) => &mut existing.real,
+                _ => return false,
+            };
+            (own.modes.read, own.modes.write) = (read, write);
+            lacking(&workload).is_none()
+        };
+        let all = facts
+            .reads
+            .iter()
+            .flat_map(|read| facts.writes.iter().map(|write| (read.name, write.name)));
+        // A level that needs every replica stops at the first fault.
+        let cost = |(read, write): &(&str, &str)| {
+            (
+                [read, write].contains(&&"ALL"),
+                u8::from(*read != real.modes.read) + u8::from(*write != real.modes.write),
+            )
+        };
+        let (read, write) = all.filter(is_strong).min_by_key(cost)?;
+        let changes = [("read", read, real.modes.read), ("write", write, real.modes.write)];
+        Some(
+            changes
+                .into_iter()
+                .filter(|(_, new, old)| new != old)
+                .fold(self.line.clone(), |line, (option, new, _)| line.with(option, new)),
+        )
+    }
+
+    /// Other settings that may guarantee what is expected, the most promising first.
+    fn other_settings(&self, own: &DatabaseSettings<'_>) -> Vec<Retyped> {
+        let may_help = |it: &DatabaseSettings<'_>| {
+            let condition = it
+                .promise(self.workload.hazards())
+                .map_or(Condition::NoGuarantee, |it| it.condition);
+            match self.workload.expect {
+                Expectation::Promise => condition > Condition::WrittenValues,
+                Expectation::DURABLE
+                    if it.config().is_ok_and(|it| keeps_acknowledged(&it) == Some(true)) =>
+                {
+                    condition > Condition::WrittenValues
+                }
+                _ => condition == Condition::Linearizable,
+            }
+        };
+        let all = own.nearest_first().into_iter().skip(1).filter(may_help).take(10 * TRIES_MAX);
+        let (robust, fragile): (Vec<_>, Vec<_>) =
+            all.partition(|it| it.survived().is_some_and(|it| it.reads.min(it.writes) > 0));
+        robust
+            .iter()
+            .chain(&fragile)
+            .take(TRIES_MAX)
+            .map(|it| self.line.with_settings(own.system, &it.changes_from(own)))
+            .collect()
+    }
+
+    fn stronger(&self) -> Option<Next> {
+        let purpose = format!("These settings guarantee {}", lacking(self.workload)?);
+        if self.workload.is_real() {
+            return Next::checked(purpose, &self.stronger_modes()?);
+        }
+        let all = if let Some(Modelled(config)) = resolved(&self.line)?.modelled {
+            self.other_settings(&config.choice().ok()?)
+        } else {
+            let majority = self.workload.config.n / 2 + 1;
+            let quorums = self.line.with("r", majority).with("w", majority);
+            vec![
+                quorums.clone(),
+                self.line.with("protocol", "abd"),
+                quorums.with("protocol", "abd"),
+            ]
+        };
+        let (line, found) = all
+            .iter()
+            .filter_map(|it| Some((it, resolved(it)?.workload)))
+            .find(|it| lacking(&it.1).is_none())?;
+        let with_skew = promise(&found.config, Hazards { clock_skew: true, ..found.hazards() });
+        let clocks =
+            if with_skew.condition < found.promise().condition { ", if clocks agree" } else { "" };
+        Some(Next::new(purpose + clocks, line))
+    }
+
+    /// Expects only what is guaranteed, without the faults that leave no guarantee.
+    fn weaker(&self, start: &str) -> Option<Next> {
+        let (line, condition) = (
+            self.line.without(&["consistency"]).with("expect", "promise"),
+            self.workload.promise().condition,
+        );
+        if condition > Condition::WrittenValues {
+            return Next::checked(
+                format!(
+                    "{start}This tests what these settings guarantee, which is {}",
+                    condition.name()
+                ),
+                &line,
+            );
+        }
+        let line = line.with("nemesis", "partition");
+        let helps = !self.workload.is_real() && lacking(&resolved(&line)?.workload).is_none();
+        helps.then(|| {
+            Next::new(
+                "Nothing is guaranteed with these faults. This tests the guarantee with partitions",
+                line,
+            )
+        })
+    }
+
+    /// After a violation; `None` unless the settings allow it.
+    pub(in crate::cli) fn after_violation(&self) -> Option<Next> {
+        let start = format!("No options were found that guarantee {}. ", lacking(self.workload)?);
+        self.stronger().or_else(|| self.weaker(&start))
+    }
+
+    /// After no violation was seen; `None` if the settings guarantee what is expected.
+    pub(in crate::cli) fn without_guarantee(&self) -> Option<Next> {
+        lacking(self.workload)?;
+        if self.workload.expect == Expectation::Linearizable
+            && self.workload.promise().condition > Condition::WrittenValues
+        {
+            return self.weaker("");
+        }
+        self.after_violation()
+    }
+
+    /// After a test of so many operations, or of this real time, has seen too little.
+    pub(in crate::cli) fn longer(&self, ops: u64, time: Option<Nanos>) -> Option<Next> {
+        let mut line = match time {
+            Some(time) => self
+                .line
+                .without(&["ops"])
+                .with("duration", format!("{}s", (time / SECOND * 3).max(30))),
+            None => self.line.without(&["duration"]).with("ops", ops.saturating_mul(5).max(5000)),
+        };
+        let mix = self.workload.clients.registers.mix;
+        if mix.read == 0 || mix.write + mix.cas == 0 {
+            line = line.with("read-fraction", "0.5");
+        }
+        let longer = Self { line, ..*self };
+        longer
+            .without_guarantee()
+            .or_else(|| Next::checked("A longer run may decide it", &longer.line))
+    }
+}
