@@ -176,7 +176,7 @@ apt_install() (
 # The programs that tests use, besides the real systems.
 step_packages() {
     apt_install chromium chromium-driver curl e2fsprogs faketime iproute2 jq nftables openssh-client openssh-server \
-        strace xfsprogs
+        procps strace xfsprogs
     command -v mvn > /dev/null || apt_install maven default-jdk-headless
 }
 
@@ -198,6 +198,18 @@ step_nextest() {
         retry cargo install --locked --debug --root target/ci/nextest "cargo-nextest@$version"
     fi
     ln -sf "$PWD/target/ci/nextest/bin/cargo-nextest" "$bin"
+}
+
+# Lets the step compile for another platform, in a target directory of its own.
+use_target() {
+    export CARGO_TARGET_DIR=$PWD/target/ci/cross
+    if [ -d "target/ci/rust/lib/rustlib/$1" ]; then
+        PATH=$PWD/target/ci/rust/bin:$PATH
+    elif command -v micromamba > /dev/null; then
+        conda_install rust rust=1.96.0 "rust-std-$1=1.96.0"
+    else
+        retry rustup target add "$1"
+    fi
 }
 
 # Calls a command of cargo-nextest with the project's profiles.

@@ -146,6 +146,29 @@ step_containers() {
     run_connect "tests/connect/test_$1.py"
 }
 
+# The code for macOS, on Linux: the quick tests, and what tests/connect/test_portable.py tries.
+step_portable() {
+    step_packages
+    step_venv
+    step_renderers
+    apt_install busybox-static docker.io etcd-server
+    export QUORATE_PORTABLE=1 CARGO_TARGET_DIR=$PWD/target/ci/portable
+    cargo test
+    quorate=target/ci/portable/debug/quorate run_connect tests/connect/test_portable.py
+}
+
+# Links the program for macOS. Nothing here can run it.
+step_macos() {
+    local target=aarch64-apple-darwin
+    step_venv
+    retry "$venv/bin/pip" install --requirement .ci/zig.txt
+    use_target "$target"
+    PATH=$PATH:$PWD/$venv/bin CARGO_ZIGBUILD_PYTHON_PATH=$PWD/$venv/bin/python \
+        cargo-zigbuild rustc --locked --target "$target" --bin quorate -- -L "framework=$PWD/target/ci/frameworks"
+    # The first bytes of a Mach-O file for arm64.
+    [ "$(od -An -N8 -tx4 "$CARGO_TARGET_DIR/$target/debug/quorate")" = ' feedfacf 0100000c' ]
+}
+
 step_slurm() {
     step_venv
     step_build

@@ -12,9 +12,10 @@ jobs:
     strategy:
       matrix:
         include:
-          # The oldest runners, so that the binaries need no newer glibc than 2.35.
-          - { runner: ubuntu-22.04, arch: amd64 }
-          - { runner: ubuntu-22.04-arm, arch: arm64 }
+          - { runner: ubuntu-24.04, arch: amd64 }
+          - { runner: ubuntu-24.04-arm, arch: arm64 }
+          - { runner: macos-15-intel, arch: amd64 }
+          - { runner: macos-15, arch: arm64 }
     runs-on: ${{ matrix.runner }}
     permissions:
       contents: read
@@ -22,13 +23,19 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup default stable
+      - if: runner.os == 'Linux'
+        run: |
+          python3 -m venv "$RUNNER_TEMP/zig"
+          "$RUNNER_TEMP/zig/bin/pip" install --requirement .ci/zig.txt
+          echo "$RUNNER_TEMP/zig/bin" >> "$GITHUB_PATH"
       - name: binary
         run: .ci/release dist "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
-          name: dist-${{ matrix.arch }}
+          name: dist-${{ matrix.runner }}
           path: dist
       - name: image
+        if: runner.os == 'Linux'
         env:
           TOKEN: ${{ github.token }}
         run: |

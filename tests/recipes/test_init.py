@@ -1,0 +1,49 @@
+"""The jobs of `quorate init` are valid workflows, and download a release only once."""
+
+import os
+
+import pytest
+from support import VERSION, call, documents, environment, write
+
+JOB = ".github/workflows/quorate.yml"
+REPLICAS = """services:
+  a: { image: bitnami/redis, environment: { REDIS_PASSWORD: hunter2 } }
+  b: { image: bitnami/redis, environment: { REDIS_REPLICATION_MODE: slave, REDIS_MASTER_HOST: a } }
+"""
+
+
+def init(folder, options=""):
+    done = call([os.environ["QUORATE"], "init", *options.split()], folder, environment(folder))
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+@pytest.mark.parametrize(
+    ("options", "field"),
+    [
+        ("", 'url = "redis://default@a,b"'),
+        ("--compose compose.yaml", 'compose = "compose.yaml"'),
+        ("--system etcd@3.7", 'name = "etcd@3.7"'),
+        ("--kubernetes shop/db --context staging --helper-image nft", 'kubernetes = "shop/db"'),
+    ],
+)
+def test_the_night_is_real_and_pull_requests_are_explained(tmp_path, options, field):
+    write(tmp_path / "compose.yaml", REPLICAS)
+    said = init(tmp_path, options)
+    workload, job = (tmp_path / "quorate.toml").read_text(), (tmp_path / JOB).read_text()
+    assert field in workload
+    assert "hunter2" not in said + workload + job
+    assert list(documents(tmp_path / JOB)[0]["jobs"]) == ["quorate", "explain"]
+    linted = call(["actionlint", JOB], tmp_path, dict(os.environ))
+    assert linted.returncode == 0, linted.stdout
+
+
+def test_a_release_is_downloaded_once(tmp_path, server):
+    init(tmp_path)
+    _, path = server.release()
+    steps = documents(tmp_path / JOB)[0]["jobs"]["quorate"]["steps"]
+    script = next(step["run"] for step in steps if "run" in step) + "quorate --version"
+    variables = {"PATH": "/usr/bin:/bin", "QUORATE_SOURCE": server.url + path, "GITHUB_PATH": "paths"}
+    for _ in range(2):
+        assert f"quorate {VERSION} " in call(["bash", "-ec", script], tmp_path, variables).stdout
+    assert len(server.requests) == 1
