@@ -47,7 +47,8 @@ pub(crate) const INTERNALS: Internals = Internals {
             "QuorumPeer - LOOKING",
             "Reading configuration from",
         ],
-        repeated_as: "Digests are not matching",
+        // Data that differs fails every later transaction. Only such a series is logged with a space after the colon.
+        repeated_as: "Message: Digests are not matching",
     }),
     settings: Some(&[
         ServerSetting {

@@ -86,6 +86,7 @@ mod tests {
         let diff = "Learner - Getting a diff from the leader 0x100000562";
         let first = "DataTree - First digest mismatch on txn: 2161,462,4294968674";
         let again = "DataTree - [2 times] Message: Digests are not matching. Value is Zxid.";
+        let once = "DataTree - Message:Digests are not matching. Value is Zxid. Value:12884902977";
         for end in [
             "Learner - Learner received NEWLEADER message",
             "QuorumPeer - LOOKING",
@@ -94,6 +95,8 @@ mod tests {
             assert_eq!(report(&[snapshot, first, again, end]), "");
             assert_eq!(report(&[snapshot, first, end, snapshot, again, end]), "");
             assert_eq!(report(&[snapshot, first, end, again]), again);
+            assert_eq!(report(&[snapshot, first, end, once]), "");
+            assert_eq!(report(&[snapshot, first, end, once, again]), again);
             assert_eq!(report(&[snapshot, end, first]), first);
             assert_eq!(report(&[first, snapshot, end]), first);
             assert_eq!(report(&[diff, first, end]), first);
