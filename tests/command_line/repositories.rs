@@ -580,3 +580,20 @@ fn only_the_directories_of_a_vendors_image_are_known() {
         }
     }
 }
+
+#[test]
+fn a_script_does_not_pass_for_servers_of_another_set() {
+    let script = "rs.initiate({ _id: 'shop', members: [{ _id: 0, host: 'a:27017' }, { _id: 1, host: 'b:27017' }, { _id: 2, host: 'c:27017' }] })";
+    for (options, code) in
+        [("--replSet shop", 0), ("--replSet other", 2), ("--config /in/the/image", 2)]
+    {
+        let server = json!({ "image": "mongo", "command": options });
+        let compose = serde_yaml_ng::to_string(
+            &json!({ "services": { "a": server, "b": server, "c": server } }),
+        )
+        .unwrap();
+        with_files(&[("compose.yaml", &compose), ("setup/set.js", script)])
+            .quorate("explain --from .")
+            .ends(code);
+    }
+}

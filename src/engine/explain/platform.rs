@@ -44,7 +44,7 @@ impl Exposure {
             RiskKind::Rollout => ("rollout", format!("use a rolling update with maxUnavailable {most}")),
             RiskKind::NoEvictions => ("no-evictions", format!("set maxUnavailable to {most}")),
             RiskKind::NoBudget => ("no-budget", format!("add a PodDisruptionBudget with maxUnavailable {most}")),
-            RiskKind::Ephemeral => ("ephemeral", "keep the data and the write-ahead log in a persistent volume claim".to_owned()),
+            RiskKind::Ephemeral => ("ephemeral", "keep the data and the write-ahead log in a persistent volume claim, mounted where the server writes them".to_owned()),
         }
     }
 }

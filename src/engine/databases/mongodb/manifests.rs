@@ -142,9 +142,19 @@ fn is_scripted(process: &Process) -> bool {
 }
 
 fn clusters(repository: &Repository) -> Vec<Cluster> {
+    // Otherwise the script alone would pass for a cluster, whatever its servers are.
+    let is_initiated = |it: &Process| {
+        let names_it = |config: &Tree| {
+            config.text().split(['"', '\'', ':']).any(|host| !host.is_empty() && it.is_at(host))
+        };
+        scripts(repository, &[it], "rs.initiate")
+            .iter()
+            .flat_map(configurations)
+            .any(|config| names_it(&config))
+    };
     let key = |it: &Process| match set_of(it) {
         set if set.exists() => set.text().to_owned(),
-        _ if is_scripted(it) => String::new(),
+        _ if is_scripted(it) || is_initiated(it) => String::new(),
         _ => format!(" {}", it.name),
     };
     let groups = grouped(repository.processes.iter().filter(|it| is_server(it)), key);
@@ -362,7 +372,7 @@ fn deployment(repository: &Repository, servers: &[&Process]) -> Result<Deploymen
             deployment
                 .knowledge
                 .unknowns
-                .push(Unknown::opaque(assumed, "add the script with rs.initiate and its members"));
+                .push(Unknown::opaque(assumed, "add a script whose rs.initiate has the name of this set as its _id, and lists the members"));
         }
         deployment.datasets[0].origins.unmentioned = Origin::Assumed;
         deployment.datasets[0]

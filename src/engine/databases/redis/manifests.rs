@@ -243,7 +243,7 @@ fn in_containers(repository: &Repository) -> Vec<Cluster> {
         }
         if let Some(stray) = all.iter().find(|it| !leads(it) && primary_of(it).is_none()) {
             let why = stray.process.place.wrong(format!(
-                "it is unknown which server {} follows or monitors; expected the name of a service",
+                "it is unknown which server {} follows or monitors; expected the name of a service in its command or its file, and not in a script",
                 stray.process.name
             ));
             clusters.push(Cluster::of_processes(repository, &[stray.process], Err(why)));

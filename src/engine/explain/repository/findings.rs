@@ -134,7 +134,8 @@ impl Lint<'_> {
                                 .first()
                                 .map(|it| it.origins.member.clone())
                                 .unwrap_or_default(),
-                            why.replace(" with --nodes", " nodes"),
+                            why.split_once(" with --nodes")
+                                .map_or(why.clone(), |it| format!("{} nodes", it.0)),
                             String::new(),
                         ),
                     ),

@@ -101,7 +101,7 @@ fn mentions_database(text: &str) -> bool {
 
 /// Whether a file with this name is worth reading.
 pub(crate) fn may_describe(path: &str) -> bool {
-    const EXTENSIONS: [&str; 21] = [
+    const EXTENSIONS: [&str; 22] = [
         "jsonnet",
         "libsonnet",
         "cue",
@@ -113,6 +113,7 @@ pub(crate) fn may_describe(path: &str) -> bool {
         "properties",
         "conf",
         "cfg",
+        "config",
         "dynamic",
         "cql",
         "toml",
@@ -384,6 +385,9 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, input: Input) -> Survey {
         clusters.is_empty() && repository.unread.is_empty(),
     ));
     add_clients(&repository, &mut clusters, &clients);
+    for cluster in &mut clusters {
+        heed_local_volumes(&repository, cluster);
+    }
     clusters.extend(unread::all(&repository, &clusters));
     for cluster in &clusters {
         repository.mark_path(&cluster.path);
@@ -407,6 +411,29 @@ pub(crate) fn survey(texts: BTreeMap<String, String>, input: Input) -> Survey {
         repository.of_tests.intersection(&repository.relevant).filter(|it| !repository.is_used(it));
     skipped.extend(of_tests.map(|path| (path.clone(), "it belongs to tests".to_owned())));
     Survey { clusters, skipped }
+}
+
+/// A volume on one machine holds its pod there, whatever the rules of that pod allow.
+fn heed_local_volumes(repository: &Repository, cluster: &mut Cluster) {
+    let is_claimed = |volume: &&Tree| {
+        let class = volume.at("spec.storageClassName");
+        let claims = |(name, it): &&Setting| {
+            ["class", "storageClass", "storageClassName"].contains(&&**name) && it.is(class.text())
+        };
+        volume.at("spec.nodeAffinity").exists()
+            && !class.is_empty()
+            && cluster.place.descendants().iter().any(claims)
+    };
+    let Some(volume) = repository.objects("PersistentVolume").find(is_claimed) else { return };
+    cluster.risks.retain(|it| it.kind != RiskKind::OneMachine);
+    if let Ok(Deployment { knowledge, .. }) = &mut cluster.deployment {
+        let risks = knowledge.risks.extract_if(.., |it| it.kind == RiskKind::OneMachine).collect();
+        let doubt = volume.doubt(
+            "the local volumes keep the pods on different machines",
+            "add a required podAntiAffinity",
+        );
+        knowledge.unknowns.push(doubt.risking(risks));
+    }
 }
 
 /// Gives the settings of each client to the nearest clusters of its database.

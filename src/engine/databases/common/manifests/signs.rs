@@ -223,6 +223,12 @@ pub(super) fn in_text(text: &str) -> Vec<(usize, Sign)> {
                 installs_database(&text.lines().skip(index).take(length).collect::<String>())
                     .then_some(Sign::Chart)
             }
+            "docker" | "podman" if value.starts_with("run ") && !value.contains("--rm") => value
+                .split(' ')
+                .rev()
+                .filter(|it| !it.contains('='))
+                .find_map(server_of_image)
+                .map(Sign::Image),
             "resource" | "Type" => is_hosted_cluster(value.split('"').next().unwrap_or_default())
                 .then_some(Sign::Resource),
             _ => {

@@ -134,7 +134,7 @@ fn file(
     Some(unread(
         &place,
         name,
-        "Quorate does not read this kind of file; pipe what it deploys to `quorate explain --from -`",
+        "Quorate does not read this kind of file; pipe what it deploys to `quorate explain --from -`, or describe the cluster as TOML",
     ))
 }
 

@@ -136,6 +136,7 @@ pub(super) fn render(files: Files<'_>, documents: &[Tree], may_fetch: bool) -> R
             .map(|it| ((*it).clone(), Source::Chart(renderer.release_of(folder(&it.path), None)))),
     );
     renderer.deploy_outermost(starts);
+    renderer.deploy_switched_off(&charts);
     for component in components {
         // A patch looks like an object, but is only a part of one.
         renderer
@@ -249,6 +250,30 @@ impl Renderer<'_> {
         for (_, (place, source)) in &sized {
             if !self.out.consumed.contains(&*place.path) {
                 self.deploy(place, source);
+            }
+        }
+    }
+
+    /// A chart beside another one can be installed alone, although that only has it as a dependency which is switched off.
+    fn deploy_switched_off(&mut self, charts: &[&Tree]) {
+        let is_rendered = |out: &Rendered, home: &str| {
+            let templates = files::within(home, "templates");
+            out.objects.iter().any(|it| it.path.starts_with(&templates))
+        };
+        for chart in charts {
+            for dependency in chart.get("dependencies").items() {
+                let link = dependency.get("repository");
+                let Some(path) = link.text().strip_prefix("file://../") else { continue };
+                let home = beside(&chart.path, &format!("../{path}"));
+                let has_succeeded = self.with_defaults.contains(&*chart.path)
+                    || is_rendered(&self.out, folder(&chart.path));
+                if has_succeeded
+                    && !is_rendered(&self.out, &home)
+                    && charts.iter().any(|it| folder(&it.path) == home)
+                {
+                    let release = self.release_of(&home, None);
+                    self.deploy(&release.place.clone(), &Source::Chart(release));
+                }
             }
         }
     }
